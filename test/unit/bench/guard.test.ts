@@ -1,8 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Operation } from '../../bench/engine/operation.js';
 import { compare, type Figures, isAlarm, isBetter, leastOf } from '../../bench/guard/comparison.js';
 import { measure } from '../../bench/guard/measure.js';
-import { createReferences } from '../../bench/guard/references.js';
 import { slowed } from '../../bench/guard/slowed.js';
 
 const BASELINE = { parse: { ratio: 2, bytes: 100 }, dedupe: { ratio: 0.5, bytes: 0 } };
@@ -65,67 +64,63 @@ describe('the guard', () => {
   });
 });
 
-/**
- * Sums up numbers, and leaves an array of so many bytes each time: on the heap, since array buffers make the collector come early,
- * and what it collects meanwhile nobody weighs.
- */
-function summing(bytes: number): Operation {
-  const numbers = Uint32Array.from({ length: 300 }, (_, i) => i);
-  const left = Array.from({ length: bytes / 8 }, (_, i) => i);
-  let kept = left;
-  const count = 100;
-  return {
-    name: 'sum',
-    what: 'of some numbers',
-    count,
-    run() {
-      for (let i = 0; i < count; i++) {
-        for (let j = 1; j < numbers.length; j++) numbers[j] = (numbers[j]! + numbers[j - 1]!) | 0;
-        if (bytes > 0) kept = left.slice();
-        numbers[0] = kept.length;
-      }
-    },
-  };
-}
-
 describe('measuring', () => {
   const ROUNDS = { warmUp: 50, timed: 200, weighed: 40 };
-  const references = createReferences();
-  const sum = summing(0);
 
-  /**
-   * The figures of the first operation are the baseline of the second: the least of some attempts, as other tests run beside.
-   * @param most attempts before an alarm is believed, as the guard has it.
-   */
-  async function compareTwo(before: Operation, after: Operation, most = 4) {
-    const attempts: Awaited<ReturnType<typeof measure>>[] = [];
-    const operations = [
-      { ...before, name: 'before' },
-      { ...after, name: 'after' },
-    ];
-    for (;;) {
-      attempts.push(await measure(operations, references, ROUNDS));
-      const [baseline, measured] = leastOf(attempts);
-      const comparison = compare([measured!], { after: baseline! }, true)[0]!;
-      if (attempts.length >= most || (attempts.length >= 4 && !isAlarm(comparison))) return comparison;
-    }
+  /** Virtual, as other tests run beside these. Looking at it takes a tick, so that who waits for it comes to an end. */
+  let clock = 0;
+  beforeEach(() => void vi.stubGlobal('performance', { now: () => clock++ }));
+  afterEach(() => void vi.unstubAllGlobals());
+
+  /** An operation whose runs take so many ticks, by their number. */
+  function taking(ticks: (run: number) => number): Operation {
+    let runs = 0;
+    return { name: 'work', what: '', count: 100, run: () => void (clock += ticks(runs++)) };
   }
 
-  // The same function in both: of two that are alike, the compiler of JavaScript may make code that is not.
+  const steady = taking(() => 1_000);
+
+  /**
+   * Leaves an array of so many bytes each time: on the heap, since array buffers make the collector come early, and what it collects
+   * meanwhile nobody weighs.
+   */
+  function leaving(bytes: number): Operation {
+    let kept = Array.from({ length: bytes / 8 }, (_, i) => i);
+    return {
+      ...steady,
+      run() {
+        for (let i = 0; i < steady.count; i++) kept = kept.slice();
+      },
+    };
+  }
+
+  /** The figures of the first operation are the baseline of the second. */
+  async function verdictOf(before: Operation, after: Operation, referenceAfter = steady) {
+    const [baseline] = await measure([before], () => steady, ROUNDS);
+    return compare(await measure([after], () => referenceAfter, ROUNDS), { work: baseline! }, true)[0]!.verdict;
+  }
+
   it('finds nothing when an operation is as it was', async () => {
-    const { verdict } = await compareTwo(sum, sum, 40);
-    expect(verdict).toBe('passed');
+    expect(await verdictOf(steady, steady)).toBe('passed');
   });
 
-  it('alarms when an operation has 30 % extra work', async () => {
-    const { verdict } = await compareTwo(sum, slowed(sum, 0.3));
-    // Looking at the clock leaves some garbage as well.
-    expect(verdict).toContain('slower');
+  it('finds nothing when most runs are disturbed', async () => {
+    const disturbed = taking(run => (run % 10 === 5 ? 1_000 : 3_000));
+    expect(await verdictOf(steady, disturbed)).toBe('passed');
+  });
+
+  it('finds nothing when the whole machine is slower', async () => {
+    const slow = taking(() => 2_000);
+    expect(await verdictOf(steady, slow, slow)).toBe('passed');
+  });
+
+  it('alarms when an operation has 16 % extra work, and not at 14 %', async () => {
+    expect(await verdictOf(steady, slowed(steady, 0.16))).toBe('slower');
+    expect(await verdictOf(steady, slowed(steady, 0.14))).toBe('passed');
   });
 
   it('alarms when an operation leaves a fourth more behind', async () => {
-    const { verdict } = await compareTwo(summing(1_000), summing(1_248));
-    expect(verdict).toContain('more garbage');
+    expect(await verdictOf(leaving(160), leaving(208))).toBe('more garbage');
   });
 
   it('prepares and cleans up each run, and waits for those that take a turn', async () => {
@@ -141,7 +136,7 @@ describe('measuring', () => {
       },
       cleanUp: () => void calls.push('clean up'),
     };
-    await measure([slowed(operation, 0.1)], references, { warmUp: 1, timed: 1, weighed: 1 });
+    await measure([slowed(operation, 0.1)], () => steady, { warmUp: 1, timed: 1, weighed: 1 });
     expect(calls).toEqual(Array.from({ length: 3 }, () => ['prepare', 'run', 'clean up']).flat());
   });
 });
