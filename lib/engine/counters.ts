@@ -83,6 +83,8 @@ export class Counters {
   segmentsRetracted = 0;
   repairsRequested = 0;
   segmentsRepaired = 0;
+  /** How often a link was asked whether we missed the beginning of a stream. */
+  backfillsRequested = 0;
   /** Datagrams sent to find out whether larger ones get through, those that did not, and how often larger ones did no more. */
   sizeProbes = 0;
   sizeProbesLost = 0;

@@ -73,6 +73,12 @@ export class FrameDispatch {
         case Frame.repairRequest:
           dissemination.repair.onRequest(peer, reader, length);
           break;
+        case Frame.backfillRequest:
+          dissemination.backfill.onRequest(peer, reader, now);
+          break;
+        case Frame.backfillReply:
+          dissemination.backfill.onReply(reader, now);
+          break;
         case Frame.wish:
           dissemination.wishes.onWish(peer, reader, now);
           break;

@@ -567,7 +567,7 @@ function secondsOf(work: () => void): number {
 describe('a member that says what it wants and offers what it likes', () => {
   const numbers = [0, 1, 2, 65_535, 65_536, 65_537, 2 ** 31, 2 ** 32, 2 ** 48, LARGEST - 65_536, LARGEST - 1, LARGEST];
 
-  it('cannot make a node throw or hang with wishes, offers and digests of any numbers', () => {
+  it('cannot make a node throw or hang with wishes, offers, digests and backfills of any numbers', () => {
     const { cluster, insider, target } = clusterWithInsider(51);
     const honest = Uint8Array.from(Buffer.from(cluster.homies[1]!.id, 'hex'));
     const own = Uint8Array.from(Buffer.from(target.id, 'hex'));
@@ -587,6 +587,8 @@ describe('a member that says what it wants and offers what it likes', () => {
                 [Frame.wish, origin, boot, first, second],
                 [Frame.wish, origin, boot, Wish.eager, second],
                 [Frame.digest, origin, boot, first, second],
+                [Frame.backfillRequest, origin, boot, first, second],
+                [Frame.backfillReply, origin, boot, first, second],
               ]);
             }
           }

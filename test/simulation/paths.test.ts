@@ -27,8 +27,7 @@ describe('a busy origin', () => {
   });
 
   it('is heard by all within thrice the time even when nearly every third datagram is lost', () => {
-    // With seed 1 a node loses all copies of the very first message, and so never hears of it.
-    const result = run({ loss: 0.3, messages: 80, warmUp: 100, seed: 2 });
+    const result = run({ loss: 0.3, messages: 80, warmUp: 100 });
     expect(isSound(result)).toBe(true);
     expect(result.delivered).toBe(1);
     expect(result.stretch.p99).toBeLessThanOrEqual(3);

@@ -13,8 +13,8 @@ interface Beginning {
 }
 
 /**
- * Where our own stream stood when a peer became a link: from there on it misses what does not come. Nobody else tells it so, so it
- * is told with each heartbeat until one is answered.
+ * Where our own stream stood when a peer became a link: from there on it misses what does not come, however long it is cut off.
+ * It is told with each heartbeat until one is answered.
  */
 export class Beginnings {
   /** Of all that were links; undefined once they have heard it. */

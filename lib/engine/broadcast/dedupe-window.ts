@@ -24,10 +24,10 @@ export class DedupeWindow {
   private floor: number;
   /** Lowest sequence that was ever accepted. */
   private lowest = Infinity;
-  /** The first sequence that is wanted. */
-  private owedFrom: number;
   private turnedAt: number;
   private turnedSequence: number;
+  /** The first sequence that is wanted. */
+  owedFrom: number;
   /** Highest sequence that arrived or that another node told of. */
   highest: number;
   /** All sequences up to here have arrived, are not wanted, or are given up. */

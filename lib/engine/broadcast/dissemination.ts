@@ -16,6 +16,7 @@ import {
   Segment,
 } from '../wire/segment-frame.js';
 import { Announcements } from './announcements.js';
+import { Backfill } from './backfill.js';
 import { Beginnings } from './beginnings.js';
 import { areCopiesFew } from './copies.js';
 import { Delivery } from './delivery.js';
@@ -41,6 +42,7 @@ export class Dissemination {
   private readonly cache: SegmentCache;
   private readonly delivery: Delivery;
   readonly repair: Repair;
+  readonly backfill: Backfill;
   private readonly announcements: Announcements;
   readonly beginnings: Beginnings;
   private readonly paths: Paths;
@@ -61,12 +63,14 @@ export class Dissemination {
   ) {
     const own = new OriginStream(nodeIdToBytes(context.options.id), boot, 1, now);
     own.isOwn = true;
-    this.streams = new Streams(context, members, own, stream => this.forget(stream));
+    const begun = (stream: OriginStream, at: number) => this.backfill.begun(stream, at);
+    this.streams = new Streams(context, members, own, begun, stream => this.forget(stream));
     const { table } = this.streams;
     this.cache = new SegmentCache(context.options.repairCache);
     this.segmentation = new Segmentation(context, own, peers, this.cache);
     this.delivery = new Delivery(context, members, this.cache);
     this.repair = new Repair(context, peers, table, this.cache);
+    this.backfill = new Backfill(context, peers, this.streams, this.cache, this.repair);
     this.announcements = new Announcements(context, peers, (stream, now) => this.paths.paused(stream, now));
     this.beginnings = new Beginnings(context, peers, own);
     this.paths = new Paths(context, peers, this.repair);
@@ -229,6 +233,7 @@ export class Dissemination {
 
   /** There is one more link. Walks over all streams. */
   linkAdded(now: number): void {
+    this.streams.linkAdded(now);
     this.announcements.linkAdded(this.streams.table, now);
   }
 
@@ -265,6 +270,7 @@ export class Dissemination {
 
   private forget(stream: OriginStream): void {
     this.repair.forget(stream);
+    this.backfill.forget(stream);
     this.announcements.forget(stream);
     this.large.forget(stream);
   }

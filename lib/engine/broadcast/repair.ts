@@ -254,7 +254,7 @@ export class Repair {
    * Whom to ask: the quickest few in turn, then all links. One that has not proved to hold it may do so all the same, and
    * be near; one that hears the stream from us lacks what we lack.
    */
-  private holderFor(stream: OriginStream, upTo: number, attempt: number): Peer | undefined {
+  holderFor(stream: OriginStream, upTo: number, attempt: number): Peer | undefined {
     const cost = (peer: Peer) => {
       const link = stream.links.get(peer);
       const isProved = link !== undefined && link.held >= upTo;

@@ -83,11 +83,24 @@ export class SegmentCache {
 
   /** A segment's frame, to send; undefined when it is not held. */
   get(stream: OriginStream, sequence: number): Uint8Array | undefined {
-    const { entries } = this;
-    const number = stream.cached?.numberOf(sequence);
-    if (number === undefined || !this.holds(number, stream)) return undefined;
-    const isIt = entries.sequenceOf(number) === sequence && entries.bootOf(number) === stream.boot;
-    return isIt ? this.frameOf(number) : undefined;
+    const number = this.find(stream, sequence);
+    return number === undefined ? undefined : this.frameOf(number);
+  }
+
+  /**
+   * How many sequences back from `before` the segments reach that came after that time. By bisection, since any peer may ask:
+   * where some are not held, it may stop short at one of those.
+   */
+  countSince(stream: OriginStream, before: number, since: number): number {
+    let least = 0;
+    let most = Math.min(before - 1, CACHE_SEGMENTS);
+    while (least < most) {
+      const count = Math.ceil((least + most) / 2);
+      const number = this.find(stream, before - count);
+      if (number !== undefined && this.entries.timeOf(number) > since) least = count;
+      else most = count - 1;
+    }
+    return least;
   }
 
   /** What is held of a stream from a sequence on. The cost is that of what is held, or of the range, whichever is less. */
@@ -167,6 +180,14 @@ export class SegmentCache {
 
   private growIndex(index: SegmentIndex, stream: OriginStream): void {
     index.grow(number => (this.holds(number, stream) ? this.entries.sequenceOf(number) : undefined));
+  }
+
+  /** The number of a segment's entry; undefined when it is not held. */
+  private find(stream: OriginStream, sequence: number): number | undefined {
+    const { entries } = this;
+    const number = stream.cached?.numberOf(sequence);
+    if (number === undefined || !this.holds(number, stream)) return undefined;
+    return entries.sequenceOf(number) === sequence && entries.bootOf(number) === stream.boot ? number : undefined;
   }
 
   /** Whether the entry is here still, and of this stream. */

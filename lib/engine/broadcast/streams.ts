@@ -5,6 +5,7 @@ import type { Peer } from '../peers/peer.js';
 import type { Segment } from '../wire/segment-frame.js';
 import { ORIGIN_IDLE_MS, OriginStream, OriginTable } from './origin-stream.js';
 import { LARGE_PATHS_MS } from './paths.js';
+import { REPAIR_HORIZON_MS } from './repair.js';
 import { isLargeUnderWay } from './waiting.js';
 
 /** Finds the stream that a frame speaks of, begins new ones, and tells former lives of an origin from its present one. */
@@ -13,17 +14,33 @@ export class Streams {
   private readonly byTag = new Map<number, OriginStream>();
   /** The one that a continuation came of last: most are of the same message as the one before. */
   private last: OriginStream | undefined;
+  /** When we had our first link. */
+  private joinedAt = Infinity;
 
   constructor(
     private readonly context: EngineContext,
     private readonly members: MemberTable,
     /** Our own stream: nobody can tell us anything of it but how far they have it. */
     readonly own: OriginStream,
+    /** A stream of somebody else has begun here, or begun anew. */
+    private readonly begun: (stream: OriginStream, now: number) => void,
     /** A stream ends, or begins anew: whatever was under way for it is over. */
     private readonly ended: (stream: OriginStream) => void,
   ) {
     this.table.add(own);
     this.byTag.set(own.tag, own);
+  }
+
+  linkAdded(now: number): void {
+    this.joinedAt = Math.min(this.joinedAt, now);
+  }
+
+  /**
+   * How old the segments of an unknown stream may be that we want, ms: back to our first link, whatever became of that one. Never so
+   * old that we may have had them, and forgotten their stream.
+   */
+  owedSpanMs(now: number): number {
+    return Math.max(0, Math.min(now - this.joinedAt, REPAIR_HORIZON_MS));
   }
 
   /** The stream of a segment that came; undefined when it is to be dropped, which is counted. */
@@ -56,7 +73,7 @@ export class Streams {
 
   /**
    * The stream a peer tells us of, whose newest segment is so old; undefined when it is none of our business: of another
-   * life, or from before we were linked with whoever tells.
+   * life, or from before our time.
    */
   toldOf(
     peer: Peer,
@@ -70,9 +87,12 @@ export class Streams {
     if (stream !== undefined && (stream === this.own || stream.boot >= boot)) {
       return stream.boot === boot ? stream : undefined;
     }
-    const isEarlier = isFromBefore(peer, newest, ageMs, now);
+    const isOrigin = sameNodeId(idBytes, peer.idBytes);
+    // What an origin emitted before it met us it may have emitted alone. If not, backfill finds that out.
+    const spanMs = Math.max(now - peer.metAt, isOrigin ? 0 : this.owedSpanMs(now));
+    const isEarlier = newest === 0 || ageMs >= spanMs;
     // The origin itself says where it stands: all that follows is owed.
-    if (isEarlier && !sameNodeId(idBytes, peer.idBytes)) return undefined;
+    if (isEarlier && !isOrigin) return undefined;
     const owedFrom = isEarlier ? newest + 1 : newest;
     if (stream === undefined) return this.begin(idBytes, boot, owedFrom, now);
     this.restart(stream, boot, owedFrom, now);
@@ -105,6 +125,7 @@ export class Streams {
       return undefined;
     }
     this.byTag.set(stream.tag, stream);
+    this.begun(stream, now);
     return stream;
   }
 
@@ -113,9 +134,6 @@ export class Streams {
     this.byTag.delete(stream.tag);
     this.context.counters.drop('segment_lost', stream.restart(boot, owedFrom, now));
     this.byTag.set(stream.tag, stream);
+    this.begun(stream, now);
   }
-}
-
-function isFromBefore(peer: Peer, newest: number, ageMs: number, now: number): boolean {
-  return newest === 0 || ageMs >= now - peer.metAt;
 }

@@ -37,6 +37,10 @@ export const Frame = {
   report: 16,
   /** `[17, hops, tag, sequence, index, count, payload]`: a segment but the first of its message, of a stream that is known. */
   continuation: 17,
+  /** `[18, origin, boot, before, age]`: how many segments before this sequence came to you within so many ms? */
+  backfillRequest: 18,
+  /** `[19, origin, boot, before, count]`: so many. */
+  backfillReply: 19,
 } as const;
 
 /** What the sender of a heartbeat says of the link, added up. */
@@ -64,6 +68,8 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.probeResult]: 3,
   [Frame.reportRequest]: 1,
   [Frame.report]: 6,
+  [Frame.backfillRequest]: 5,
+  [Frame.backfillReply]: 5,
 };
 
 export const KNOWN_FRAMES: ReadonlySet<number> = new Set(Object.values(Frame));

@@ -75,12 +75,19 @@ describe('an origin that was not heard of', () => {
     expect([drops().segment_lost, lab.context.counters.repairsRequested]).toEqual([0, 0]);
   });
 
-  it('is none of our business when its news is older than our link with the teller', () => {
+  it('is none of our business when its news is older than our first link', () => {
+    lab.dissemination.linkAdded(5_000);
     const late = lab.meet(3, { now: 5_000, isSubscriber: true });
     lab.digest(late, 8, 5_500, { ageMs: 600 });
     expect(lab.stream()).toBeUndefined();
     lab.digest(late, 8, 5_500, { ageMs: 400 });
     expect(lab.stream()).toBeDefined();
+  });
+
+  it('is wanted when its news is older than our link with the teller, but not than our first one', () => {
+    lab.dissemination.linkAdded(0);
+    lab.digest(lab.meet(3, { now: 5_000, isSubscriber: true }), 8, 5_500, { ageMs: 600 });
+    expect(lab.stream()!.window.missingRanges(1_000)).toEqual([8, 1]);
   });
 
   it('is none of our business when it has sent nothing', () => {
