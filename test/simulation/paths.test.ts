@@ -89,6 +89,14 @@ describe('the death of every second node', () => {
   });
 });
 
+describe('the death of four nodes in five', () => {
+  it('leaves paths that lead from subscribers to feeds, and the first broadcast takes them', () => {
+    const { kill } = run({ scenario: 'kill', nodes: 400, killShare: 0.8, messages: 1 });
+    expect(kill!.broadcasts[0]!.reachable).toBeGreaterThan(40);
+    expect(kill!.broadcasts[0]!.withinTwoSeconds).toBeGreaterThanOrEqual(0.95);
+  });
+});
+
 describe('a busy stream whose feeds die', () => {
   it('stalls for some of its intervals, not until the dead are known to be dead', () => {
     const cluster = new VirtualCluster({ seed: 4, conditions: { latencyMs: 20 }, checkEvery: 0 });

@@ -6,6 +6,7 @@ import { randomUnit } from '../random.js';
 import { Timer } from '../timer-heap.js';
 import { areCopiesFew } from './copies.js';
 import type { OriginStream } from './origin-stream.js';
+import type { SegmentCache } from './segment-cache.js';
 import { writeDigests } from './stream-digest.js';
 import type { StreamLink } from './stream-link.js';
 
@@ -51,6 +52,12 @@ const PAUSE_SPREAD_MS = 5;
  */
 const PAUSE_ROUND_TRIPS = 2;
 
+/**
+ * For so long a digest to a silent feed has the segment with it, ms. Less: a far feed is told later than that, and has to ask. More:
+ * further copies for feeds that are dead.
+ */
+export const LATE_COPY_MS = 1_000;
+
 /** What is to be told to one peer. */
 class Announcer {
   readonly due: StreamLink[] = [];
@@ -66,6 +73,7 @@ export class Announcements {
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
+    private readonly cache: SegmentCache,
     /** A stream pauses, for us at least. */
     private readonly paused: (stream: OriginStream, now: number) => void,
   ) {}
@@ -193,6 +201,7 @@ export class Announcements {
       if (link.isAnnounced && isOwed(link.stream, peer, link)) {
         streams.push(link.stream);
         link.unanswered = 0;
+        this.copyLate(link, now);
       }
       link.isAnnounced = false;
     }
@@ -200,6 +209,20 @@ export class Announcements {
     if (streams.length === 0) return;
     announcer.lastAt = now;
     for (const frame of writeDigests(this.context.writer, streams, now)) this.peers.send(peer, Priority.digest, frame);
+  }
+
+  /**
+   * A feed that was spared the copy of a quiet event, and sent none, gets it after all. Its own feeds may be dead, and it would ask
+   * them first: after many deaths that adds up to seconds along a path.
+   */
+  private copyLate({ stream, peer, held }: StreamLink, now: number): void {
+    if (stream.isOwn || stream.hasWishes || stream.isBulk || held >= stream.newest) return;
+    const wasSpared = !peer.isSubscriber && !areCopiesFew(peer, this.context.options.subscriptions);
+    if (!wasSpared || peer.metAt > stream.newestAt || now - stream.newestAt >= LATE_COPY_MS) return;
+    const frame = this.cache.get(stream, stream.newest);
+    if (frame !== undefined && this.peers.send(peer, Priority.repair, frame, stream.lane)) {
+      this.context.counters.segmentsSent++;
+    }
   }
 }
 

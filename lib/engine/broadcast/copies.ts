@@ -19,3 +19,11 @@ export const LOSSY_SHARE = 0.05;
 export function areCopiesFew(peer: Peer, subscriptions: number): boolean {
   return subscriptions <= FEW_SUBSCRIPTIONS || peer.current.lostShare > LOSSY_SHARE;
 }
+
+/**
+ * Whether a first copy that this peer passed on shows that all our feeds have failed: it sends us none otherwise. Those of our neighbours
+ * may have, too.
+ */
+export function haveFeedsFailed(from: Peer, subscriptions: number): boolean {
+  return !from.isFeed && !areCopiesFew(from, subscriptions);
+}

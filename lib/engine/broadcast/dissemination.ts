@@ -18,7 +18,7 @@ import {
 import { Announcements } from './announcements.js';
 import { Backfill } from './backfill.js';
 import { Beginnings } from './beginnings.js';
-import { areCopiesFew } from './copies.js';
+import { areCopiesFew, haveFeedsFailed } from './copies.js';
 import { Delivery } from './delivery.js';
 import { FLOOD_SEGMENTS, LargeMessages } from './large-messages.js';
 import { OriginStream } from './origin-stream.js';
@@ -71,7 +71,7 @@ export class Dissemination {
     this.delivery = new Delivery(context, members, this.cache);
     this.repair = new Repair(context, peers, table, this.cache);
     this.backfill = new Backfill(context, peers, this.streams, this.cache, this.repair);
-    this.announcements = new Announcements(context, peers, (stream, now) => this.paths.paused(stream, now));
+    this.announcements = new Announcements(context, peers, this.cache, (stream, at) => this.paths.paused(stream, at));
     this.beginnings = new Beginnings(context, peers, own);
     this.paths = new Paths(context, peers, this.repair);
     this.room = new Room(peers);
@@ -313,7 +313,8 @@ export class Dissemination {
    */
   private isFlooded(stream: OriginStream, peer: Peer, from: Peer | undefined): boolean {
     if (peer.isSubscriber || from === undefined || stream.hasWishes || stream.arrivalTimes !== undefined) return true;
-    return areCopiesFew(peer, this.context.options.subscriptions);
+    const { subscriptions } = this.context.options;
+    return areCopiesFew(peer, subscriptions) || (from.id !== stream.id && haveFeedsFailed(from, subscriptions));
   }
 
   /** Notes a new segment, before it is passed on. */

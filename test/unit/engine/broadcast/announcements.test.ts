@@ -9,6 +9,7 @@ import {
 } from '../../../../lib/engine/broadcast/announcements.js';
 import { FEW_SUBSCRIPTIONS, LOSSY_SHARE } from '../../../../lib/engine/broadcast/copies.js';
 import { OriginStream } from '../../../../lib/engine/broadcast/origin-stream.js';
+import { SegmentCache } from '../../../../lib/engine/broadcast/segment-cache.js';
 import { nodeIdToBytes } from '../../../../lib/engine/node-id.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
@@ -30,7 +31,7 @@ let paused: number[];
 beforeEach(() => {
   lab = new EngineLab();
   paused = [];
-  announcements = new Announcements(lab.context, lab.peers, (_, now) => paused.push(now));
+  announcements = new Announcements(lab.context, lab.peers, new SegmentCache(), (_, now) => paused.push(now));
   stream = new OriginStream(ORIGIN, BOOT, 1, 0);
   peer = link(1);
 });
@@ -238,7 +239,7 @@ describe('a stream that pauses', () => {
 
   it('is told of to all links where nodes have few feeds', () => {
     lab = new EngineLab({ subscriptions: FEW_SUBSCRIPTIONS });
-    announcements = new Announcements(lab.context, lab.peers, () => undefined);
+    announcements = new Announcements(lab.context, lab.peers, new SegmentCache(), () => undefined);
     const subscriber = link(2, ROUND_TRIP_MS, false);
     arrive(1, 0);
     lab.advanceTo(FIRST_PAUSE_MS + SPREAD_MS);

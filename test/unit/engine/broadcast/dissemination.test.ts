@@ -146,10 +146,11 @@ function relay() {
   return { lab, subscriber };
 }
 
-/** A node with a subscriber, and a feed that did not subscribe to it, gets small messages from somebody else. */
+/** A node with a subscriber, and a feed that did not subscribe to it, gets small messages from a link that is both. */
 function relayed({ options = {}, sequences = [1], lostShare = 0 } = {}) {
   const lab = new BroadcastLab(options);
   const [from, subscriber, feed] = [lab.link(1), lab.link(2), lab.feed(3)];
+  from.isFeed = true;
   vi.spyOn(feed.current, 'lostShare', 'get').mockReturnValue(lostShare);
   for (const sequence of sequences) lab.segment(from, sequence, sequence);
   return { lab, from, feed, toSubscriber: takeFrom(subscriber).segments, toFeed: takeFrom(feed).segments };
@@ -158,6 +159,26 @@ function relayed({ options = {}, sequences = [1], lostShare = 0 } = {}) {
 describe('a small message of a quiet stream', () => {
   it('is passed on to those who subscribed to us', () => {
     expect(relayed()).toMatchObject({ toSubscriber: [1], toFeed: [] });
+  });
+
+  it('is passed on to all when a subscriber brought it before any feed did, unless that is its origin', () => {
+    const toFeed = [1, 0x77].map(number => {
+      const lab = new BroadcastLab();
+      const feed = lab.feed(2);
+      lab.segment(lab.link(number), 1, 1);
+      return takeFrom(feed).segments;
+    });
+    expect(toFeed).toEqual([[1], []]);
+  });
+
+  it('goes to a feed after all when that sends no copy, but only with the first digests', () => {
+    const { lab, feed } = relayed();
+    lab.advanceTo(100);
+    expect(takeFrom(feed)).toMatchObject({ segments: [1], digests: [{ newest: 1 }] });
+    lab.advanceTo(900);
+    takeFrom(feed);
+    lab.advanceTo(2_000);
+    expect(takeFrom(feed)).toMatchObject({ segments: [], digests: [{ newest: 1 }] });
   });
 
   it('goes to all links at its origin', () => {
