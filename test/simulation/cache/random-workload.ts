@@ -1,15 +1,30 @@
-import { GwyhCache } from '../../../lib/cache/index.js';
+import { Keyv } from 'keyv';
+import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Deployment } from '../delivery/deployment.js';
 
 const KEYS = Array.from({ length: 48 }, (_, key) => key);
 const tagOf = key => `group-${key % 16}`;
 
+export const CACHES = {
+  GwyhCache: node => new GwyhCache(node, { ttlMs: Infinity }),
+  /** Used as CacheInterceptor does: each miss loads, and then sets. */
+  GwyhKeyvStore(node) {
+    const keyv = new Keyv(new GwyhKeyvStore(node));
+    return {
+      has: key => keyv.has(key),
+      wrap: async (key, load) => (await keyv.get(key)) ?? keyv.set(key, await load()),
+      invalidate: key => keyv.delete(key),
+      invalidateTag: tag => keyv.delete(KEYS.filter(key => tagOf(key) === tag).map(String)),
+    };
+  },
+};
+
 /**
  * Reads and writes a database through the caches of 2 to 6 nodes at 0 to 30 % loss, during a short fault and one of
  * 45 to 150 s. Compares all entries with the database 15 s after each fault has ended. Entries never expire.
  */
-export async function runRandomWorkload(seed) {
+export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const conditions = { loss: pick([0, 0.02, 0.1, 0.2, 0.3]), latencyMs: pick([0.3, 2, 30]), jitterMs: pick([0, 3]) };
@@ -30,13 +45,13 @@ export async function runRandomWorkload(seed) {
   };
   async function join() {
     const instance = await deployment.add();
-    caches.set(instance, new GwyhCache(instance.node, { ttlMs: Infinity }));
+    caches.set(instance, createCache(instance.node));
     return instance;
   }
   function read(instance, key) {
-    const version = versions[key];
     const endsAt = network.now() + random.below(pick([50, 500, 5_000]));
-    const load = () => new Promise(resolve => loads.add({ instance, endsAt, finish: () => resolve(version) }));
+    const load = (version = versions[key]) =>
+      new Promise(resolve => loads.add({ instance, endsAt, finish: () => resolve(version) }));
     void caches.get(instance).wrap(`${key}`, load, { tags: [tagOf(key)] });
   }
   function write(instance, key) {
@@ -54,7 +69,8 @@ export async function runRandomWorkload(seed) {
   }
   async function check(context) {
     for (const [instance, cache] of caches) {
-      for (const key of KEYS.filter(key => cache.has(`${key}`))) {
+      for (const key of KEYS) {
+        if (!(await cache.has(`${key}`))) continue;
         result.checked++;
         const version = await cache.wrap(`${key}`, () => undefined);
         if (version !== versions[key]) result.stale.push(`key ${key} on ${instance.host} after ${context}`);
@@ -67,6 +83,12 @@ export async function runRandomWorkload(seed) {
     mute: instance => instances.forEach(other => network.block(instance.endpoint, other.endpoint)),
     stall: instance => instance.stall(),
     startIsolated: async () => network.partition([(await join()).host]),
+    startIsolatedPair: async () => network.partition([(await join()).host, (await join()).host]),
+    joinDuringSplit: async ({ host }) => {
+      network.partition([host]);
+      await work(8_000, 0.7);
+      await join();
+    },
   };
 
   for (let count = 2 + random.below(5); count > 0; count--) await join();
