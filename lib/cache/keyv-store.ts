@@ -26,7 +26,7 @@ interface Entry {
 }
 
 /**
- * An in-process Keyv 5 store for `@nestjs/cache-manager`. `delete()` and `clear()` reach all instances, and `set()`
+ * An in-process Keyv store for `@nestjs/cache-manager`. `delete()` and `clear()` reach all instances, and `set()`
  * drops their copies unless they hold the same value. Values never leave the process.
  *
  * @publicApi
@@ -89,8 +89,23 @@ export class GwyhKeyvStore extends EventEmitter {
     return wasHeld;
   }
 
-  clear(): Promise<void> {
-    return this.client.invalidate({ kind: 'tag', id: this.tag });
+  // Keyv 6 leaves namespaces to a store only if it has these batch methods, all async. Otherwise its `clear()` fails.
+
+  async hasMany(keys: readonly string[]): Promise<boolean[]> {
+    return Promise.all(keys.map(key => this.has(key)));
+  }
+
+  async setMany(entries: readonly { key: string; value: unknown; ttl?: number }[]): Promise<boolean[]> {
+    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+  }
+
+  /** Resolves with whether this instance held all the keys. */
+  async deleteMany(keys: readonly string[]): Promise<boolean> {
+    return (await Promise.all(keys.map(key => this.delete(key)))).every(Boolean);
+  }
+
+  async clear(): Promise<void> {
+    await this.client.invalidate({ kind: 'tag', id: this.tag });
   }
 
   /** Stops caching. Invalidations are still sent, since other shutdown hooks may write. */

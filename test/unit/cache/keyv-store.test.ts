@@ -102,3 +102,14 @@ it('still invalidates after disconnect()', async () => {
   await settle();
   expect([await a.get('k'), await b.get('k')]).toEqual([undefined, undefined]);
 });
+
+it('has the async methods that Keyv 6 requires before it lets a store clear a namespace', async () => {
+  const { caches, settle } = await startCaches(2, node => new GwyhKeyvStore(node));
+  const [a, b] = caches;
+  const required = ['get', 'has', 'hasMany', 'set', 'setMany', 'delete', 'deleteMany', 'clear'];
+  expect(required.filter(name => a[name]?.constructor.name !== 'AsyncFunction')).toEqual([]);
+  expect(await b.setMany(['x', 'y', 'z'].map(key => ({ key, value: key })))).toEqual([true, true, true]);
+  expect(await a.deleteMany(['x', 'z'])).toBe(false);
+  await settle();
+  expect(await b.hasMany(['x', 'y', 'z'])).toEqual([false, true, false]);
+});
