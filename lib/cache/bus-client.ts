@@ -1,5 +1,5 @@
 import { GwyhClosedError, type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
-import type { InvalidateOptions, StoreSettings } from './cache-options.js';
+import type { InvalidateSettings, StoreSettings } from './cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
 import { ALL, type Invalidation } from './invalidation.js';
 
@@ -33,7 +33,7 @@ export class BusClient {
   }
 
   /** Applies an invalidation everywhere: on this node, before the call returns. */
-  invalidate(invalidation: Invalidation, { confirm, timeoutMs }: InvalidateOptions = {}): Promise<void> {
+  invalidate(invalidation: Invalidation, { confirm, timeoutMs }: InvalidateSettings = {}): Promise<void> {
     const sent = this.invalidateOthers(invalidation);
     this.subscriber.apply(invalidation);
     if (!confirm) return sent;

@@ -1,10 +1,10 @@
 import { GwyhOptionsError } from '../runtime/index.js';
 import {
-  checkOptions,
   checkString,
-  INVALIDATE_RULES,
+  INVALIDATE_OPTIONS,
   type InvalidateOptions,
-  WRAP_RULES,
+  parseOptions,
+  WRAP_OPTIONS,
   type WrapOptions,
 } from './cache-options.js';
 import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from './invalidation.js';
@@ -35,9 +35,9 @@ export class GwyhCacheNamespace {
     const value = this.storage.get(id);
     if (value !== undefined) return value as T;
     if (typeof loader !== 'function') throw new GwyhOptionsError('loader', loader, 'use a function.');
-    checkOptions(options, WRAP_RULES);
-    const tags = this.paths.map(namespaceTag).concat(options.tags?.map(tag => idOf(this.path, tag)) ?? []);
-    return this.storage.load(id, loader, tags, options.ttlMs) as T | PromiseLike<T>;
+    const { tags = [], ttlMs } = parseOptions(options, WRAP_OPTIONS);
+    const tagIds = this.paths.map(namespaceTag).concat(tags.map(tag => idOf(this.path, tag)));
+    return this.storage.load(id, loader, tagIds, ttlMs) as T | PromiseLike<T>;
   }
 
   /** Whether `wrap()` would return a cached value now. */
@@ -70,8 +70,7 @@ export class GwyhCacheNamespace {
     return new GwyhCacheNamespace(this.storage, [...this.paths, pathOf(this.path, checkString('namespace', name))]);
   }
 
-  private publish(invalidation: Invalidation, options: InvalidateOptions | undefined): Promise<void> {
-    if (options !== undefined) checkOptions(options, INVALIDATE_RULES);
-    return this.storage.client.invalidate(invalidation, options);
+  private publish(invalidation: Invalidation, options: InvalidateOptions = {}): Promise<void> {
+    return this.storage.client.invalidate(invalidation, parseOptions(options, INVALIDATE_OPTIONS));
   }
 }

@@ -1,85 +1,96 @@
+import { boolean, integer, lifetime, type Parser, timeout } from '../runtime/config/scalars.js';
+import { isUnset } from '../runtime/config/spelling.js';
 import { type GwyhLogger, GwyhOptionsError } from '../runtime/index.js';
 
+/** As in the node's options, numbers and booleans may be strings, such as `'5m'` or `'true'`. */
 export interface GwyhKeyvStoreOptions {
   /** Beyond this many entries, the least recently used one is evicted. Default: 10,000. */
-  maxEntries?: number;
+  maxEntries?: number | string;
   /** A load that has run for this many milliseconds is presumed to have failed. Default: 60,000. */
-  maxLoadMs?: number;
+  maxLoadMs?: number | string;
   /** Whether to cache nothing while the node is not ready, which includes a lone instance. Default: false. */
-  bypassWhenIsolated?: boolean;
+  bypassWhenIsolated?: boolean | string;
   /** Receives warnings about invalidations that could not be sent. Default: the console. */
   logger?: Pick<GwyhLogger, 'warn'>;
 }
 
 export interface GwyhCacheOptions extends GwyhKeyvStoreOptions {
   /** Lifetime of an entry in milliseconds, or `Infinity`. Default: 300,000. */
-  ttlMs?: number;
+  ttlMs?: number | string;
   /** Confines the cache to this namespace, as `namespace()` does. Default: none. */
   namespace?: string;
 }
 
 export interface WrapOptions {
   /** Lifetime in milliseconds from the end of the load, or `Infinity`. Default: the cache's `ttlMs`. */
-  ttlMs?: number;
+  ttlMs?: number | string;
   /** Names by which `invalidateTag()` drops the entry. */
   tags?: readonly string[];
 }
 
 export interface InvalidateOptions {
   /** Whether to wait until every live member has applied the invalidation. Default: false. */
-  confirm?: boolean;
+  confirm?: boolean | string;
   /** How long `confirm` waits, in milliseconds. Default: 10,000. */
-  timeoutMs?: number;
+  timeoutMs?: number | string;
 }
 
-export type StoreSettings = Required<GwyhKeyvStoreOptions>;
+type Parsers<Options> = Record<keyof Options, Parser<unknown>>;
 
-interface Rule {
-  readonly accepts: (value: unknown) => boolean;
-  readonly fix: string;
-}
+type Parsed<Table extends Record<string, Parser<unknown>>> = { [Name in keyof Table]?: ReturnType<Table[Name]> };
 
-type Rules<Options> = Record<keyof Options, Rule>;
+export const STORE_OPTIONS = {
+  maxEntries: integer(1, Number.MAX_SAFE_INTEGER),
+  maxLoadMs: lifetime,
+  bypassWhenIsolated: boolean,
+  logger: parseLogger,
+} satisfies Parsers<GwyhKeyvStoreOptions>;
 
-const STRING: Rule = { accepts: value => typeof value === 'string', fix: 'use a string.' };
-const BOOLEAN: Rule = { accepts: value => typeof value === 'boolean', fix: 'use true or false.' };
-const DURATION: Rule = {
-  accepts: value => typeof value === 'number' && value > 0,
-  fix: 'use a number of milliseconds above 0.',
-};
+export const CACHE_OPTIONS = {
+  ...STORE_OPTIONS,
+  ttlMs: lifetime,
+  namespace: (value, name) => checkString(name, value),
+} satisfies Parsers<GwyhCacheOptions>;
 
-export const STORE_RULES: Rules<GwyhKeyvStoreOptions> = {
-  maxEntries: { accepts: value => Number.isSafeInteger(value) && Number(value) > 0, fix: 'use an integer above 0.' },
-  maxLoadMs: DURATION,
-  bypassWhenIsolated: BOOLEAN,
-  logger: {
-    accepts: value => typeof (value as GwyhLogger | null)?.warn === 'function',
-    fix: 'use an object with a warn() method.',
-  },
-};
-export const CACHE_RULES: Rules<GwyhCacheOptions> = { ...STORE_RULES, ttlMs: DURATION, namespace: STRING };
-export const WRAP_RULES: Rules<WrapOptions> = {
-  ttlMs: DURATION,
-  tags: { accepts: value => Array.isArray(value) && value.every(STRING.accepts), fix: 'use an array of strings.' },
-};
-export const INVALIDATE_RULES: Rules<InvalidateOptions> = { confirm: BOOLEAN, timeoutMs: DURATION };
+export const WRAP_OPTIONS = { ttlMs: lifetime, tags: parseTags } satisfies Parsers<WrapOptions>;
 
-/** Throws a GwyhOptionsError for an unknown or invalid option. */
-export function checkOptions(options: unknown, rules: Record<string, Rule>): void {
-  const names = (): string => Object.keys(rules).join(', ');
+export const INVALIDATE_OPTIONS = { confirm: boolean, timeoutMs: timeout } satisfies Parsers<InvalidateOptions>;
+
+export type StoreSettings = Required<Parsed<typeof STORE_OPTIONS>>;
+
+export type InvalidateSettings = Parsed<typeof INVALIDATE_OPTIONS>;
+
+/** Leaves out options that are unset. Throws a GwyhOptionsError for an unknown or invalid one. */
+export function parseOptions<Table extends Record<string, Parser<unknown>>>(
+  options: unknown,
+  table: Table,
+): Parsed<Table> {
+  const names = (): string => Object.keys(table).join(', ');
   if (typeof options !== 'object' || options === null) {
     throw new GwyhOptionsError('options', options, `use an object with any of ${names()}.`);
   }
+  const parsed: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined) continue;
-    if (!Object.hasOwn(rules, name)) throw new GwyhOptionsError(name, value, `it is unknown. Use ${names()}.`);
-    if (!rules[name].accepts(value)) throw new GwyhOptionsError(name, value, rules[name].fix);
+    if (isUnset(value)) continue;
+    if (!Object.hasOwn(table, name)) throw new GwyhOptionsError(name, value, `it is unknown. Use ${names()}.`);
+    parsed[name] = table[name](value, name);
   }
+  return parsed as Parsed<Table>;
 }
 
 export function checkString(name: string, value: unknown): string {
   if (typeof value === 'string') return value;
-  throw new GwyhOptionsError(name, value, STRING.fix);
+  throw new GwyhOptionsError(name, value, 'use a string.');
+}
+
+function parseLogger(value: unknown, name: string): Pick<GwyhLogger, 'warn'> {
+  if (typeof (value as GwyhLogger).warn === 'function') return value as GwyhLogger;
+  throw new GwyhOptionsError(name, value, 'use an object with a warn() method.');
+}
+
+function parseTags(value: unknown, name: string): readonly string[] {
+  if (Array.isArray(value) && value.every(tag => typeof tag === 'string')) return value;
+  throw new GwyhOptionsError(name, value, 'use an array of strings.');
 }
 
 export function withDefaults({
@@ -87,7 +98,7 @@ export function withDefaults({
   maxLoadMs = 60_000,
   bypassWhenIsolated = false,
   logger = { warn: message => console.warn(`[gwyh] ${message}`) },
-}: GwyhKeyvStoreOptions): StoreSettings {
+}: Partial<StoreSettings>): StoreSettings {
   return { maxEntries, maxLoadMs, bypassWhenIsolated, logger };
 }
 

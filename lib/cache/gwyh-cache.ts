@@ -1,6 +1,6 @@
 import type { GwyhNode } from '../runtime/index.js';
 import { GwyhCacheNamespace } from './cache-namespace.js';
-import { CACHE_RULES, checkOptions, type GwyhCacheOptions, withDefaults } from './cache-options.js';
+import { CACHE_OPTIONS, type GwyhCacheOptions, parseOptions, withDefaults } from './cache-options.js';
 import { pathOf } from './invalidation.js';
 import { type GwyhCacheStats, LoadingCache } from './loading-cache.js';
 
@@ -12,9 +12,11 @@ import { type GwyhCacheStats, LoadingCache } from './loading-cache.js';
 export class GwyhCache extends GwyhCacheNamespace {
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhCacheOptions = {}) {
-    checkOptions(options, CACHE_RULES);
-    const { ttlMs = 300_000, namespace } = options;
-    super(new LoadingCache(node, withDefaults(options), ttlMs), namespace === undefined ? [] : [pathOf('', namespace)]);
+    const { ttlMs = 300_000, namespace, ...settings } = parseOptions(options, CACHE_OPTIONS);
+    super(
+      new LoadingCache(node, withDefaults(settings), ttlMs),
+      namespace === undefined ? [] : [pathOf('', namespace)],
+    );
   }
 
   stats(): GwyhCacheStats {

@@ -3,10 +3,10 @@ import { EventEmitter } from 'node:events';
 import type { GwyhNode } from '../runtime/index.js';
 import { BusClient } from './bus-client.js';
 import {
-  checkOptions,
   type GwyhKeyvStoreOptions,
   maxLoads,
-  STORE_RULES,
+  parseOptions,
+  STORE_OPTIONS,
   type StoreSettings,
   withDefaults,
 } from './cache-options.js';
@@ -42,8 +42,7 @@ export class GwyhKeyvStore extends EventEmitter {
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
     super();
-    checkOptions(options, STORE_RULES);
-    this.opts = withDefaults(options);
+    this.opts = withDefaults(parseOptions(options, STORE_OPTIONS));
     this.entries = new TaggedTable(this.opts.maxEntries);
     this.fills = new TaggedTable(maxLoads(this.opts));
     this.client = new BusClient(node, this.opts, {

@@ -25,6 +25,16 @@ const MAX_TIMER_MS = 2_147_483_647;
 /** A timer delay in milliseconds. */
 export const delay = numeric(`milliseconds from 0 to ${MAX_TIMER_MS}`, n => n >= 0 && n <= MAX_TIMER_MS, MILLISECONDS);
 
+/** A timer delay above 0. */
+export const timeout = numeric(
+  `milliseconds above 0, up to ${MAX_TIMER_MS}`,
+  n => n > 0 && n <= MAX_TIMER_MS,
+  MILLISECONDS,
+);
+
+/** A duration that needs no timer, and so has no upper limit. */
+export const lifetime = numeric('milliseconds above 0, or Infinity', n => n > 0, MILLISECONDS);
+
 function numeric(expected: string, isValid: (value: number) => boolean, units: Units): Parser<number> {
   return (value, source) => {
     if (typeof value === 'string' && AMBIGUOUS_SEPARATOR.test(unquote(value))) {
@@ -38,6 +48,7 @@ function numeric(expected: string, isValid: (value: number) => boolean, units: U
 }
 
 function toNumber(text: string, units: Units): number | undefined {
+  if (/^infinity$/i.test(text)) return Infinity;
   const match = /^([+-]?\d+(?:_\d+)*(?:\.\d+)?(?:e\+?\d+)?)\s*([a-z]*)$/.exec(text.toLowerCase());
   if (match === null) return undefined;
   const [, digits, suffix] = match;

@@ -200,3 +200,25 @@ it('names invalid arguments', async () => {
   for (const options of [5_000, { ttlMs: NaN }, { tags: 't' }])
     await expect(fill(a, 'k', options)).rejects.toThrow('cannot be');
 });
+
+it('reads numbers and booleans as ConfigService provides them', async () => {
+  const { a, b, network } = await start({
+    ttlMs: '2s\n',
+    maxEntries: '"3"',
+    maxLoadMs: '',
+    bypassWhenIsolated: 'FALSE',
+  });
+  await fill(b);
+  await a.invalidate('other', { confirm: 'false' });
+  expect(await network.until(a.invalidate('k', { confirm: 'true', timeoutMs: '5s' }).then(() => b.has('k')))).toBe(
+    false,
+  );
+  vi.useFakeTimers({ toFake: ['performance'] });
+  const lifetimes = { evicted: '1h', default: undefined, month: '720h', forever: 'Infinity' };
+  for (const [key, ttlMs] of Object.entries(lifetimes)) await fill(a, key, { ttlMs });
+  const held = () => Object.keys(lifetimes).filter(key => a.has(key));
+  expect(held()).toEqual(['default', 'month', 'forever']);
+  vi.advanceTimersByTime(2_000);
+  expect(held()).toEqual(['month', 'forever']);
+  await expect(fill(a, 'k', { ttlMs: '60.000' })).rejects.toThrow('ambiguous');
+});
