@@ -13,9 +13,10 @@ export class BusClient {
   sendErrors = 0;
   private readonly bus: InvalidationBus;
   private readonly removeListeners: (() => void)[];
-  private readonly warnedAt = { full: -Infinity, failed: -Infinity };
+  private readonly warnedAt = { full: -Infinity, failed: -Infinity, unstarted: -Infinity };
   private pendingClear: Promise<void> | undefined;
   private isClosed = false;
+  private hasStarted = false;
 
   constructor(
     private readonly node: GwyhNode,
@@ -30,6 +31,18 @@ export class BusClient {
 
   get isBypassing(): boolean {
     return this.isClosed || this.node.isClosed || (this.settings.bypassWhenIsolated && !this.node.isReady);
+  }
+
+  /** Whether a load may be stored. A node that nobody starts would never receive its invalidation. */
+  canFill(): boolean {
+    if (this.isBypassing) return false;
+    if ((this.hasStarted ||= isBound(this.node))) return true;
+    this.warn(
+      'unstarted',
+      'The cache stores nothing until its node has started, because no invalidation can arrive. ' +
+        'Call node.start(), or init() of the Nest application, before filling the cache.',
+    );
+    return false;
   }
 
   /** Applies an invalidation everywhere: on this node, before the call returns. */
@@ -87,10 +100,19 @@ export class BusClient {
     await this.send(ALL);
   }
 
-  private warn(kind: 'full' | 'failed', message: string): void {
+  private warn(kind: keyof BusClient['warnedAt'], message: string): void {
     const now = performance.now();
     if (now < this.warnedAt[kind] + WARNING_INTERVAL_MS) return;
     this.warnedAt[kind] = now;
     this.settings.logger.warn(message);
+  }
+}
+
+/** A node has no address before it has started. */
+function isBound(node: GwyhNode): boolean {
+  try {
+    return node.address !== undefined;
+  } catch {
+    return false;
   }
 }

@@ -10,7 +10,7 @@ export interface GwyhKeyvStoreOptions {
   maxLoadMs?: number | string;
   /** Whether to cache nothing while the node is not ready, which includes a lone instance. Default: false. */
   bypassWhenIsolated?: boolean | string;
-  /** Receives warnings about invalidations that could not be sent. Default: the console. */
+  /** Receives warnings, for example about invalidations that could not be sent. Default: the console. */
   logger?: Pick<GwyhLogger, 'warn'>;
 }
 

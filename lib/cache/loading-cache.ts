@@ -72,7 +72,7 @@ export class LoadingCache implements Subscriber {
   }
 
   load(id: string, loader: () => unknown, tags: readonly string[], ttlMs = this.ttlMs): unknown {
-    const { isBypassing } = this.client;
+    const isBypassing = !this.client.canFill();
     const running = isBypassing ? undefined : this.loads.get(id);
     const now = performance.now();
     if (running?.result !== undefined && now < running.joinUntil) return running.result;

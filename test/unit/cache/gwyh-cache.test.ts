@@ -167,6 +167,18 @@ describe('an invalidation', () => {
   });
 });
 
+it('stores nothing until the node has started, and says so', async () => {
+  const logger = { warn: vi.fn<(line: string) => void>() };
+  const { network } = await startCaches(0);
+  const { node } = new Instance(network, network.newAddress(), { peers: [] });
+  const cache = new GwyhCache(node, { logger });
+  expect([await fill(cache), await cache.wrap('k', () => 'new')]).toEqual(['old', 'new']);
+  expect(logger.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('node.start()'));
+  await node.start();
+  await fill(cache);
+  expect(cache.has('k')).toBe(true);
+});
+
 it('flushes on first joining', async () => {
   const { deployment } = await start();
   const cache = new GwyhCache((await deployment.add()).node);
