@@ -12,9 +12,12 @@ export const NO_TAGS: Tags = Object.freeze({});
 
 const MAX_TAGS_BYTES = 4_096;
 
+/** Text up to the next comma or line break that is not in a quoted value. */
+const PAIR = /(?:=[ \t]*(?:"[^"]*"|'[^']*')|[^,\r\n])+/g;
+
 /** Accepts an object, its JSON, or `name=value,name=value`. Returns a frozen copy. */
 export function parseTags(value: unknown, source: string): Tags {
-  const tags = typeof value === 'string' ? fromText(unquote(value)) : value;
+  const tags = typeof value === 'string' ? fromText(unquote(value), source) : value;
   if (!isTags(tags)) {
     throw new GwyhOptionsError(source, value, 'use an object of strings, or text such as "role=api,tier=1".');
   }
@@ -29,7 +32,7 @@ export function isTags(value: unknown): value is Tags {
   return Object.entries(value as object).every(([name, text]) => name !== '' && typeof text === 'string');
 }
 
-function fromText(text: string): unknown {
+function fromText(text: string, source: string): unknown {
   if (text.startsWith('{')) {
     try {
       return JSON.parse(text);
@@ -37,6 +40,17 @@ function fromText(text: string): unknown {
       return undefined;
     }
   }
-  const pairs = text.split(/[,\n]/).filter(pair => pair.trim() !== '');
-  return Object.fromEntries(pairs.map(pair => pair.split(/=(.*)/s, 2).map(unquote)));
+  const invalid = (fix: string): Error => new GwyhOptionsError(source, text, fix);
+  const tags = new Map<string, string>();
+  for (const pair of text.match(PAIR) ?? []) {
+    if (pair.trim() === '') continue;
+    const [name, value] = unquote(pair).split(/=(.*)/s, 2);
+    if (value === undefined) return undefined;
+    if (unquote(value) === value.trim() && /[\s;][^\s;=]+\s*=/.test(value.trim())) {
+      throw invalid('a space or semicolon could separate tags or belong to a value. Use commas, or quote the value.');
+    }
+    if (tags.has(unquote(name))) throw invalid('a name occurs twice. Give each tag one value.');
+    tags.set(unquote(name), unquote(value));
+  }
+  return Object.fromEntries(tags);
 }

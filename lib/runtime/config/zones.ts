@@ -12,13 +12,18 @@ export function parseZones(value: unknown): readonly string[] {
 }
 
 function splitZones(text: string): unknown[] {
-  return (
-    parseJsonArray(text) ??
-    unquote(text)
-      .split(/[,;\n]/)
-      .map(unquote)
-      .filter(Boolean)
-  );
+  const array = parseJsonArray(text);
+  if (array !== undefined) return array;
+  // YAML prints lists as [a, b].
+  const entries = unquote(text)
+    .replace(/^\[(.*)\]$/s, '$1')
+    .split(/[,;\r\n]/);
+  // Nobody is told about an event for a zone that does not exist, so a wrong guess would lose it silently.
+  if (entries.some(entry => /\s/.test(unquote(entry)))) {
+    const fix = 'a space could separate zones or belong to a name. Use commas, or an array for names with spaces.';
+    throw new GwyhOptionsError('zones', text, fix);
+  }
+  return entries.map(unquote).filter(Boolean);
 }
 
 function isZone(zone: unknown): zone is string {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { variableOf } from '../../../../lib/runtime/config/option-table.js';
+import { parseZones } from '../../../../lib/runtime/config/zones.js';
 import { MemoryLogger } from '../../nest/memory-logger.js';
 
 let logger: MemoryLogger;
@@ -23,6 +24,8 @@ describe('options and variables', () => {
     ['peers', ['a:1', 'b'], ['["a:1", "b"]', `'["a:1","b"]'`, "['a:1', 'b']", '[a:1 b]']],
     ['peers', ['[::1]', '[fd00::2]'], ['[::1],[fd00::2]', '::1 fd00::2', '["[::1]","[fd00::2]"]']],
     ['peers', [], ['[]']],
+    ['tags', { a: '1', b: 'x y' }, ['a=1,b=x y', 'a = 1\r\nb = "x y"', '"a=1","b=x y"', 'a=1\rb=x y']],
+    ['tags', { a: '1,b=2', c: '3 d=4' }, [`a="1,b=2", c='3 d=4'`]],
   ])('read %s as %j', (option, clean, spellings) => {
     const expected = resolve({ [option]: clean });
     for (const text of spellings) {
@@ -41,6 +44,10 @@ describe('options and variables', () => {
     ['peers', 'fd00::1:7000', 'brackets'],
     ['peers', 'a 7000', 'host is missing'],
     ['advertise', ':7000', 'host:port'],
+    ['tags', 'role=api tier=1', 'Use commas'],
+    ['tags', 'role=api;tier=1', 'Use commas'],
+    ['tags', 'role=api,role=db', 'twice'],
+    ['timeLockMs', 'Infinity', 'whole number'],
   ])('refuse %s of %j', (option, text, cause) => {
     expect(() => resolve({ [option]: text })).toThrow(cause);
     expect(() => resolve({}, { [variableOf(option)]: text })).toThrow(variableOf(option));
@@ -55,6 +62,20 @@ describe('options and variables', () => {
     expect(resolve({ detectionTimeMs: 600 }, both).heartbeat).toEqual({ intervalMs: 300, missed: 2 });
     expect(resolve({ heartbeat: { intervalMs: '1s' } }, both).heartbeat).toEqual({ intervalMs: 1_000, missed: 5 });
     expect(() => resolve({}, both)).toThrow(/GWYH_DETECTION_TIME_MS.*GWYH_HEARTBEAT_MISSED/);
+  });
+});
+
+describe('target zones', () => {
+  it.each(['eu,us', 'eu; us\n', '"eu","us"', '["eu","us"]', '[eu, us]', "['eu', 'us']"])('are read from %j', text => {
+    expect(parseZones(text)).toEqual(['eu', 'us']);
+  });
+
+  it.each(['eu us', '[eu us]'])('are ambiguous in %j', text => {
+    expect(() => parseZones(text)).toThrow('Use commas');
+  });
+
+  it('keep spaces in an array', () => {
+    expect([parseZones(['eu west']), parseZones('["eu west"]')]).toEqual([['eu west'], ['eu west']]);
   });
 });
 
