@@ -37,20 +37,38 @@ export function reasonUnsupported(value: object): string | undefined {
   return undefined;
 }
 
-/** For an instance that was written as `{}`: why that would lose data. Undefined if the instance really is empty. */
+/** For an object that was written as `{}`: why that would lose data. Undefined if the object really is empty. */
 export function reasonOpaque(value: object): string | undefined {
   const prototypes = classPrototypes(value);
-  // With enumerable keys it is a DTO whose fields are all undefined.
-  if (prototypes.length === 0 || Object.keys(value).length > 0) return undefined;
-  if (Reflect.ownKeys(value).length === 0 && !prototypes.some(hidesState)) return undefined;
+  if (prototypes.length === 0) {
+    // Query operators such as Sequelize's `{ [Op.gt]: 5 }`. Non-enumerable properties are hidden on purpose.
+    const isLost = (key: symbol): boolean => Object.prototype.propertyIsEnumerable.call(value, key);
+    if (!Object.getOwnPropertySymbols(value).some(isLost)) return undefined;
+    return 'has only symbol keys and would arrive as {}: use string keys';
+  }
+  if (Object.keys(value).length > 0) {
+    // A DTO whose fields are all undefined is empty, whatever getters derive from them.
+    if (!prototypes.some(hasPrivateFields)) return undefined;
+  } else if (Reflect.ownKeys(value).length === 0 && !prototypes.some(hidesState)) return undefined;
   const name = (value as { [Symbol.toStringTag]?: string })[Symbol.toStringTag] ?? value.constructor?.name;
-  return `(${name}) has no enumerable properties and would arrive as {}: convert it to plain data or add a toJSON() method`;
+  return `(${name}) has no enumerable values and would arrive as {}: convert it to plain data or add a toJSON() method`;
 }
 
 /** Private fields cannot be reflected on: they show only in the class's source, native or as compilers lower them. */
 const PRIVATE_FIELD = /\bthis\.#|^\s*#[\w$]+\s*[;=]|_class_?private_?field|__privateAdd/im;
 
 const verdicts = new WeakMap<object, boolean>();
+const privateFieldVerdicts = new WeakMap<object, boolean>();
+
+function hasPrivateFields(prototype: object): boolean {
+  let verdict = privateFieldVerdicts.get(prototype);
+  if (verdict === undefined) {
+    const owner: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;
+    verdict = typeof owner === 'function' && PRIVATE_FIELD.test(Function.prototype.toString.call(owner));
+    privateFieldVerdicts.set(prototype, verdict);
+  }
+  return verdict;
+}
 
 function hidesState(prototype: object): boolean {
   let verdict = verdicts.get(prototype);
@@ -59,7 +77,7 @@ function hidesState(prototype: object): boolean {
       const member: unknown = Object.getOwnPropertyDescriptor(prototype, key)!.value;
       // Getters, inherited data and the Symbol.toStringTag of built-in classes are not functions.
       if (typeof member !== 'function' || key === Symbol.iterator || key === Symbol.asyncIterator) return true;
-      return key === 'constructor' && PRIVATE_FIELD.test(Function.prototype.toString.call(member));
+      return key === 'constructor' && hasPrivateFields(prototype);
     });
     verdicts.set(prototype, verdict);
   }

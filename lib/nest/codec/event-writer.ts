@@ -92,7 +92,7 @@ export class EventWriter {
     if (!isJson && hasToJson(value) && isCustomToJson(value)) return this.json(value, depth + 1);
     if (Array.isArray(value)) return this.elements(value, depth);
     const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === Object.prototype || prototype === null) this.properties(value, value, depth);
+    if (prototype === Object.prototype || prototype === null) this.fields(value, depth);
     else this.instance(value, depth);
   }
 

@@ -62,8 +62,17 @@ describe.each([
     'new (class { #id = 1; id() { return this.#id; } })',
     'new (class { get id() { return 1; } })',
     'Object.create({ id: 1 })',
+    'new (class { note; #id = 1; id() { return this.#id; } })',
   ])('is refused rather than sent as {}: %s', source => {
     expect(() => roundTrip({ 'a\n': [evaluate(source)] })).toThrow(/data\["a\\n"]\[0] \(.*would arrive as {}/);
+  });
+
+  it('is refused if it has only symbol keys', () => {
+    expect(() => roundTrip(evaluate('{ price: { [Symbol.for("gt")]: 5 } }'))).toThrow(
+      'data.price has only symbol keys',
+    );
+    expect(roundTrip(evaluate('{ a: 1, [Symbol()]: 2 }'))).toStrictEqual({ a: 1 });
+    expect(roundTrip(evaluate('Object.defineProperty({}, Symbol(), { value: 1 })'))).toStrictEqual({});
   });
 });
 
