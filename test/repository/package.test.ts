@@ -5,14 +5,16 @@ import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 
+type Target = string | { [condition: string]: Target };
+
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const { exports: entries, peerDependencies: peers } = JSON.parse(readFileSync(`${ROOT}package.json`, 'utf8')) as {
-  exports: Record<string, string | Record<string, string>>;
+  exports: Record<string, Target>;
   peerDependencies: Record<string, string>;
 };
-const files = Object.entries(entries).flatMap(([entry, target]) =>
-  Object.values(typeof target === 'string' ? { target } : target).map(file => ({ entry, file })),
-);
+const filesOf = (target: Target): string[] =>
+  typeof target === 'string' ? [target] : Object.values(target).flatMap(filesOf);
+const files = Object.entries(entries).flatMap(([entry, target]) => filesOf(target).map(file => ({ entry, file })));
 
 /** What a process has loaded when it has imported an entry: whether anything of Nest is among it. */
 function loadsNest(entry: string): boolean {
@@ -24,12 +26,24 @@ function loadsNest(entry: string): boolean {
 const installed = (path: string) => path.replace('/app/node_modules/nestjs-gwyh/', ROOT);
 
 /** The types that TypeScript finds there for what is imported. */
-function typesOf(imported: string, moduleResolution: ts.ModuleResolutionKind): string | undefined {
+function typesOf(
+  imported: string,
+  moduleResolution: ts.ModuleResolutionKind,
+  mode?: ts.ResolutionMode,
+): string | undefined {
   const host: ts.ModuleResolutionHost = {
     fileExists: path => ts.sys.fileExists(installed(path)),
     readFile: path => ts.sys.readFile(installed(path)),
   };
-  const { resolvedModule } = ts.resolveModuleName(imported, '/app/main.ts', { moduleResolution }, host);
+  const { resolvedModule } = ts.resolveModuleName(
+    imported,
+    '/app/main.ts',
+    { moduleResolution },
+    host,
+    undefined,
+    undefined,
+    mode,
+  );
   return resolvedModule && installed(resolvedModule.resolvedFileName);
 }
 
@@ -38,11 +52,13 @@ describe('the package', () => {
     expect(existsSync(`${ROOT}${file}`)).toBe(true);
   });
 
-  it.each(files.filter(({ file }) => file.endsWith('.d.ts')))(
-    'has types for its entry $entry, also for CommonJS, where TypeScript does not read "exports"',
+  it.each(files.filter(({ file }) => /^.\/dist\/lib\/.*\.d\.ts$/.test(file)))(
+    'has types for its entry $entry, in the format of the importing file, and where TypeScript does not read "exports"',
     ({ entry, file }) => {
       const imported = entry.replace('.', 'nestjs-gwyh');
-      expect(typesOf(imported, ts.ModuleResolutionKind.NodeNext)).toBe(join(ROOT, file));
+      const { Node16 } = ts.ModuleResolutionKind;
+      expect(typesOf(imported, Node16, ts.ModuleKind.ESNext)).toBe(join(ROOT, file));
+      expect(typesOf(imported, Node16, ts.ModuleKind.CommonJS)).toBe(join(ROOT, file.replace('/lib/', '/cjs/')));
       expect(typesOf(imported, ts.ModuleResolutionKind.Node10)).toBe(join(ROOT, file));
     },
   );
