@@ -1,14 +1,13 @@
-/** The event that a homie emits after it has changed a product. */
+/** Emitted after a product has changed. */
 export const CACHE_INVALIDATE = 'cache.invalidate';
 
-/** Its data. */
 export interface CacheInvalidation {
   readonly productId: string;
   readonly revision: string;
 }
 
 /**
- * Header with the time of the emit, nanoseconds of `process.hrtime`. On Linux that is CLOCK_MONOTONIC, which is the same
- * for all processes of a machine, so that homies of one machine can tell how long an event took; of several they cannot.
+ * Header with the emit time, in nanoseconds of `process.hrtime`. Processes on one Linux machine share that clock, so it
+ * measures latency between them, but not between machines.
  */
 export const EMITTED_AT = 'emitted-at-ns';

@@ -1,26 +1,26 @@
 import { Injectable } from '@nestjs/common';
 import type { CacheInvalidation } from './cache-invalidation.js';
 
-/** One arrival of an event at this homie. An event that arrived twice would be here twice. */
+/** One arrival of an event. A duplicate would get its own record. */
 export interface InvalidationReceived extends CacheInvalidation {
-  /** Id of the homie that emitted it. */
+  /** Id of the emitting node. */
   readonly from: string;
-  /** Links it crossed on its way. */
+  /** Number of links that the event crossed. */
   readonly hops: number;
-  /** Milliseconds from the emit there to the handler here. */
+  /** Milliseconds from the emit to the handler. */
   readonly afterMs: number;
 }
 
-const MOST_KEPT = 1_000;
+const MAX_RECORDS = 1_000;
 
-/** The latest invalidations this homie received, for whoever wants to see what happened. */
+/** The latest invalidations that this instance received. The demo reads them to report delivery. */
 @Injectable()
 export class InvalidationLog {
   private readonly received: InvalidationReceived[] = [];
 
   add(invalidation: InvalidationReceived): void {
     this.received.push(invalidation);
-    if (this.received.length > MOST_KEPT) this.received.shift();
+    if (this.received.length > MAX_RECORDS) this.received.shift();
   }
 
   all(): readonly InvalidationReceived[] {

@@ -9,7 +9,7 @@ import { InvalidationLog, type InvalidationReceived } from './invalidation-log.j
 export class InvalidationsController {
   constructor(private readonly log: InvalidationLog) {}
 
-  // With <string>, because Nest 12 otherwise takes the decorator for one of handlers without a context.
+  // Without <string>, Nest 12 picks an overload that does not allow a context parameter.
   @EventPattern<string>(CACHE_INVALIDATE)
   invalidate(@Payload() { productId, revision }: CacheInvalidation, @Ctx() context: GwyhContext): void {
     const now = process.hrtime.bigint();

@@ -1,6 +1,6 @@
 import { BadRequestException, Injectable, type PipeTransform } from '@nestjs/common';
 
-/** Lets ids pass that are safe as the name of a file. */
+/** Accepts only ids that are safe as file names. */
 @Injectable()
 export class ProductIdPipe implements PipeTransform<string, string> {
   transform(id: string): string {

@@ -7,10 +7,9 @@ import type { Product, ProductChange } from './product.js';
 import { STARTING_CATALOGUE } from './starting-catalogue.js';
 
 /**
- * The database of this sample: a directory that all homies of the machine share, with a JSON file for each product.
+ * The database of this sample: a directory that all instances on the machine share, with a JSON file for each product.
  *
- * A change is written beside the file and renamed over it, which is atomic: readers see the old product or the new one,
- * never half of either. Of two changes at the same time the later rename wins, and the other is lost: this is no database.
+ * A change goes to a temporary file that is then renamed, so readers never see a partial write. The last rename wins.
  */
 @Injectable()
 export class ProductStore {

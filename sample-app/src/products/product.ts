@@ -3,16 +3,16 @@ export interface Product {
   readonly id: string;
   readonly name: string;
   readonly priceCents: number;
-  /** New with each change, so that anyone can tell which state of the product they hold. */
+  /** Unique to each change. */
   readonly revision: string;
 }
 
 /** The body of `PUT /products/:id`. */
 export type ProductChange = Pick<Product, 'name' | 'priceCents'>;
 
-/** What `GET /products/:id` answers. */
+/** The response of `GET /products/:id`. */
 export interface ProductView {
   readonly product: Product;
-  /** Whether this homie already had the product, without asking the store. */
+  /** Whether the read was a cache hit. */
   readonly fromCache: boolean;
 }

@@ -4,7 +4,7 @@ import { ProductIdPipe } from './product-id.pipe.js';
 import type { Product, ProductChange, ProductView } from './product.js';
 import { ProductsService } from './products.service.js';
 
-/** The catalogue over HTTP: any homie answers for all of them. */
+/** The catalogue over HTTP: every instance serves all products. */
 @Controller('products')
 export class ProductsController {
   constructor(private readonly products: ProductsService) {}

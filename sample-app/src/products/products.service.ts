@@ -6,7 +6,7 @@ import { CACHE_INVALIDATE, type CacheInvalidation, EMITTED_AT } from './cache-in
 import { ProductStore } from './product-store.js';
 import type { Product, ProductChange, ProductView } from './product.js';
 
-/** Reads products through the cache, and tells the other homies of changes. */
+/** Reads products through the cache, and notifies the other instances of changes. */
 @Injectable()
 export class ProductsService {
   constructor(
@@ -22,20 +22,20 @@ export class ProductsService {
     return { product, fromCache };
   }
 
-  /** When the emit fails the request does too, although the product is stored: whoever repeats it does no harm. */
+  /** If the emit fails, the request fails although the product is stored. Retrying is safe. */
   async change(id: string, change: ProductChange): Promise<Product> {
     const product = await this.store.replace(id, change);
     await this.cache.invalidate(id);
     // GwyhCache needs no more than that. The event shows how to reach handlers of your own.
-    await this.tellOthers({ productId: id, revision: product.revision });
+    await this.emitChange({ productId: id, revision: product.revision });
     return product;
   }
 
-  private async tellOthers(invalidation: CacheInvalidation): Promise<void> {
+  private async emitChange(invalidation: CacheInvalidation): Promise<void> {
     const record = new GwyhRecordBuilder(invalidation)
       .setHeaders({ [EMITTED_AT]: String(process.hrtime.bigint()) })
       .build();
-    // Awaited for the sake of its errors and of back-pressure; that nobody answers is the nature of gossip.
+    // Awaiting gives errors and backpressure. It does not wait for the receivers.
     await lastValueFrom(this.gossip.emit(CACHE_INVALIDATE, record));
   }
 }

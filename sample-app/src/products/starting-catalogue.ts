@@ -1,6 +1,6 @@
 import type { Product } from './product.js';
 
-/** What the store holds before anyone changed anything. */
+/** The initial contents of the store. */
 export const STARTING_CATALOGUE: ReadonlyMap<string, Product> = new Map(
   [
     { id: 'chair', name: 'Chair', priceCents: 4_900 },
