@@ -40,7 +40,7 @@ export class BusClient {
     this.warn(
       'unstarted',
       'The cache stores nothing until its node has started, because no invalidation can arrive. ' +
-        'Call node.start(), or init() of the Nest application, before filling the cache.',
+        'Await node.start() first. To warm the cache in a cluster, await node.ready(): joining flushes it.',
     );
     return false;
   }
