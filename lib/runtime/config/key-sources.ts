@@ -114,14 +114,19 @@ function findPassphraseMistake(passphrase: string): string | undefined {
 
 /** The key file format: a JSON array, or keys separated by line breaks or commas, with `#` comment lines. */
 function splitKeyText(text: string, source: string): unknown[] {
-  const array = parseJsonArray(text);
-  if (array !== undefined) return array;
   const lines = text
     .split(/\r\n?|\n/)
     .map((line, i) => ({ line: line.trim(), number: i + 1 }))
     .filter(({ line }) => line !== '' && !line.startsWith('#'));
   if (lines.length === 0) {
     throw new GwyhOptionsError(source, REDACTED, 'it is empty or has only "#" comment lines. Add a key.');
+  }
+  const content = lines.map(({ line }) => line).join('\n');
+  const array = parseJsonArray(content);
+  if (array !== undefined) return array;
+  if (/^\[\s*["']/m.test(content)) {
+    const fix = 'it is not a valid JSON array. Check the double quotes, commas and brackets, and remove other text.';
+    throw new GwyhOptionsError(source, REDACTED, fix);
   }
   return lines.flatMap(({ line, number }) => {
     const invalid = (fix: string): Error => new GwyhOptionsError(source, REDACTED, `line ${number} ${fix}`);

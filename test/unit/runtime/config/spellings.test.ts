@@ -116,3 +116,14 @@ describe('unknown variables', () => {
     expect(logger.lines).toEqual([]);
   });
 });
+
+describe('keys as a JSON array', () => {
+  it('may follow a comment line', () => {
+    expect(resolve({ keys: '# Keys\n["a passphrase"]' }).keys.reveal()).toEqual(['a passphrase']);
+  });
+
+  it.each(['["a passphrase",]', '["a passphrase"', "['a passphrase']", '// Keys\n["a passphrase"]'])(
+    'do not become a passphrase if the syntax is wrong: %j',
+    keys => expect(() => resolve({ keys })).toThrow('not a valid JSON array'),
+  );
+});
