@@ -32,6 +32,7 @@ export { GwyhEngine } from './engine.js';
 export { SEGMENTED_RATIO } from './peers/outbox.js';
 export type { Peer } from './peers/peer.js';
 export type { Transmit } from './peers/transmits.js';
+export { UNICAST_KEPT_BYTES } from './unicast/message-framing.js';
 export { UNICAST_EXTRA_BYTES } from './unicast/unicast.js';
 export { decodeEndpoint, encodeEndpoint } from './wire/endpoint-codec.js';
 export { Capability } from './wire/hello-payload.js';

@@ -1,6 +1,9 @@
 /** Body length (4 bytes), kind (1) and id (6), big-endian. */
 export const HEADER_BYTES = 11;
 
+/** An incomplete body up to this size is kept when its sender departs, so that it is never skipped. */
+export const UNICAST_KEPT_BYTES = 4_096;
+
 /** Called for each message. `body` is undefined if its `length` exceeds the limit. */
 export type MessageListener = (kind: number, id: number, body: Uint8Array | undefined, length: number) => void;
 
@@ -41,8 +44,9 @@ export class MessageParser {
     }
   }
 
-  /** Frees an incomplete body. The rest of its message will be skipped. */
+  /** Frees a large incomplete body. The rest of its message will be skipped. */
   discardBody(): void {
+    if (this.length <= UNICAST_KEPT_BYTES) return;
     this.isSkipping ||= this.body !== undefined;
     this.body = undefined;
   }

@@ -50,7 +50,7 @@ export class ReceiveStream {
     return { number: this.number, offset: this.offset, ranges };
   }
 
-  /** Frees all buffers, but keeps the offset: if the member returns, nothing is delivered twice. */
+  /** Frees the buffers, but keeps the offset: if the member returns, nothing is delivered twice. */
   release(): void {
     this.held.length = 0;
     this.parser.discardBody();

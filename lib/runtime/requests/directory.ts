@@ -1,14 +1,28 @@
 import { Capability, type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.js';
 import { Kind } from './messages.js';
 import type { Messenger } from './messenger.js';
-import { decodeOwner, decodeProfile, EMPTY_PROFILE, encodeOwner, type Profile } from './profile.js';
+import {
+  decodeReferences,
+  EMPTY_PROFILE,
+  encodeProfiles,
+  encodeReferences,
+  type Profile,
+  ProfileDecoder,
+  type ProfileRecord,
+  profileRecord,
+  type ProfileReference,
+} from './profile.js';
 import type { Scheduler } from './scheduler.js';
 import type { Services } from './services.js';
 
 /** Changes within this time are announced together. */
 const BATCH_MS = 5;
 
-/** After this time, a wanted profile is requested from the next node that has it, and new links are updated. */
+/** Larger clusters change more often, so the pause between two announcements grows with the member count. */
+const PAUSE_MS_PER_MEMBER = 0.5;
+const MAX_PAUSE_MS = 500;
+
+/** A source that sends no profile for this long is replaced by the next one. New links are updated as often. */
 const RETRY_MS = 1_000;
 
 /** A member whose profile has not arrived within this time is assumed to have none. */
@@ -18,12 +32,22 @@ const SPREAD_MS = 10_000;
 const MAX_ABSENT = 4_096;
 const MAX_WANTED = 20_000;
 
+/** Owners that one retry asks directly. Each may cost a handshake. */
+const MAX_OWNERS_ASKED = 16;
+
 interface Entry {
-  /** Chosen by the owner. 0 is the empty profile that every node starts with, and is not gossiped. */
-  readonly version: number;
-  readonly profile: Profile;
+  readonly record: ProfileRecord;
   /** The value of `changes` when the entry last had to be announced. */
   change: number;
+  /** The member that sent the profile, and so needs no announcement. */
+  source: NodeId | undefined;
+}
+
+interface Wanted extends ProfileReference {
+  asked: NodeId;
+  askedAt: number;
+  /** Other members that have the profile, the next to ask last. */
+  readonly sources: Set<NodeId>;
 }
 
 /** The profiles of all members, spread by gossip over unicast. Silent unless a profile or the membership changes. */
@@ -33,13 +57,13 @@ export class Directory {
   private readonly unsupported = new Set<NodeId>();
   /** Members that were asked for their own profile. */
   private readonly queried = new Set<NodeId>();
-  private readonly wanted = new Map<NodeId, { version: number; askedAt: number; sources: Set<NodeId> }>();
+  private readonly wanted = new Map<NodeId, Wanted>();
   /** The last change that was announced to each member. */
   private readonly announced = new Map<NodeId, number>();
   private changes = 0;
-  /** Replicas have equal profiles, and share one object. */
-  private lastDecoded = EMPTY_PROFILE;
-  private readonly batchTimer = new Timer(() => this.announce());
+  private pausedUntil = 0;
+  private readonly decoder = new ProfileDecoder();
+  private readonly batchTimer = new Timer(now => this.announce(now));
   private readonly retryTimer = new Timer(now => this.retry(now));
 
   constructor(
@@ -49,12 +73,13 @@ export class Directory {
     private readonly services: Services,
     private readonly onChange: (id: NodeId, haveTagsChanged: boolean) => void,
   ) {
-    this.entries.set(messenger.self.id, { version: 0, profile: EMPTY_PROFILE, change: 0 });
+    const { id } = messenger.self;
+    this.entries.set(id, { record: profileRecord(id, 0, EMPTY_PROFILE), change: 0, source: undefined });
     this.updateOwnEntry();
   }
 
   profileOf(id: NodeId): Profile {
-    return id === this.messenger.self.id ? this.services.profile : (this.entries.get(id)?.profile ?? EMPTY_PROFILE);
+    return id === this.messenger.self.id ? this.services.profile : (this.entries.get(id)?.record ?? EMPTY_PROFILE);
   }
 
   /** Whether the member is known to run a version without unicast. */
@@ -67,14 +92,14 @@ export class Directory {
     if (this.entries.has(id) || this.isUnsupported(id)) return false;
     const member = this.engine.member(id);
     if (member?.state !== 'up' || now - member.changedAt >= SPREAD_MS) return false;
-    if (!this.queried.has(id)) this.messenger.send(id, Kind.want, 0, encodeOwner(id));
+    if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ owner: id, version: 0 }]));
     this.queried.add(id);
     return true;
   }
 
   announceSoon(): void {
-    if (this.changes === 0 && this.services.isBlank) return;
-    this.scheduler.after(this.batchTimer, BATCH_MS);
+    if (this.batchTimer.isSet || (this.changes === 0 && this.services.isBlank)) return;
+    this.scheduler.at(this.batchTimer, Math.max(this.scheduler.now() + BATCH_MS, this.pausedUntil));
   }
 
   memberChanged(id: NodeId): void {
@@ -82,7 +107,10 @@ export class Directory {
     if (!this.isLive(id)) {
       this.unsupported.delete(id);
       if (entry !== undefined) this.markAbsent(id);
-    } else if (this.absent.delete(id) && entry!.version > 0) entry!.change = ++this.changes;
+    } else if (this.absent.delete(id) && entry!.record.version > 0) {
+      entry!.change = ++this.changes;
+      entry!.source = undefined;
+    }
     if (this.changes === 0) return;
     this.announceSoon();
     this.scheduler.after(this.retryTimer, RETRY_MS);
@@ -95,56 +123,72 @@ export class Directory {
     if (this.announced.delete(id)) this.announceSoon();
   }
 
-  /** Handles `have`, `want` and `profile`. Returns false if the message is malformed. */
-  receive(from: NodeId, kind: number, version: number, body: Uint8Array): boolean {
-    const message = decodeOwner(body);
-    if (message === undefined) return false;
-    const { owner, json } = message;
-    if (kind === Kind.want) this.sendProfile(from, owner);
-    else if (owner !== this.messenger.self.id && version > (this.entries.get(owner)?.version ?? -1)) {
-      if (kind === Kind.profile) return this.store(owner, version, json);
-      this.want(from, owner, version);
-    }
+  /** Handles `have`, `want` and `profiles`. Returns false if the message is malformed. */
+  receive(from: NodeId, kind: number, body: Uint8Array): boolean {
+    if (kind === Kind.profiles) return this.receiveProfiles(from, body);
+    const references = decodeReferences(body);
+    if (references === undefined) return false;
+    if (kind === Kind.want) this.sendProfiles(from, references);
+    else this.send(from, Kind.want, encodeReferences(references.filter(each => this.want(from, each))));
     return true;
   }
 
-  private want(from: NodeId, owner: NodeId, version: number): void {
+  private receiveProfiles(from: NodeId, body: Uint8Array): boolean {
+    const records = this.decoder.decode(body);
+    if (records === undefined) return false;
+    for (const record of records) if (this.isNew(record)) this.store(record, from);
+    // A long download is not a reason to ask others for the same profiles.
+    const now = this.scheduler.now();
+    for (const wanted of this.wanted.values()) if (wanted.asked === from) wanted.askedAt = now;
+    return true;
+  }
+
+  private isNew({ owner, version }: ProfileReference): boolean {
+    return version > (this.entries.get(owner)?.record.version ?? -1) && owner !== this.messenger.self.id;
+  }
+
+  /** Notes that a member has a profile. Returns whether to ask it now. */
+  private want(from: NodeId, reference: ProfileReference): boolean {
+    if (!this.isNew(reference)) return false;
+    const { owner, version } = reference;
     const wanted = this.wanted.get(owner);
     if (wanted?.version === version) wanted.sources.add(from);
-    if (wanted === undefined ? this.wanted.size >= MAX_WANTED : wanted.version >= version) return;
+    if (wanted === undefined ? this.wanted.size >= MAX_WANTED : wanted.version >= version) return false;
     // The owner is the last resort.
-    this.wanted.set(owner, { version, askedAt: this.scheduler.now(), sources: new Set([owner]) });
-    this.messenger.send(from, Kind.want, 0, encodeOwner(owner));
+    this.wanted.set(owner, { owner, version, asked: from, askedAt: this.scheduler.now(), sources: new Set([owner]) });
     this.scheduler.after(this.retryTimer, RETRY_MS);
+    return true;
   }
 
   private retry(now: number): void {
+    const bySource = new Map<NodeId, Wanted[]>();
+    let ownersAsked = 0;
     for (const [owner, wanted] of this.wanted) {
       if (now < wanted.askedAt + RETRY_MS) continue;
       const source = [...wanted.sources].filter(id => this.isLive(id)).at(-1);
       if (source === undefined) this.wanted.delete(owner);
-      else {
+      else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
         wanted.sources.delete(source);
+        wanted.asked = source;
         wanted.askedAt = now;
-        this.messenger.send(source, Kind.want, 0, encodeOwner(owner));
+        if (!bySource.has(source)) bySource.set(source, []);
+        bySource.get(source)!.push(wanted);
       }
     }
+    for (const [source, references] of bySource) this.send(source, Kind.want, encodeReferences(references));
     if (this.wanted.size > 0) this.scheduler.after(this.retryTimer, RETRY_MS);
-    this.announce();
+    this.announceSoon();
   }
 
-  private store(owner: NodeId, version: number, json: string): boolean {
-    const profile = json === this.lastDecoded.json ? this.lastDecoded : decodeProfile(json);
-    if (profile === undefined) return false;
-    this.lastDecoded = profile;
+  private store(record: ProfileRecord, source: NodeId): void {
+    const { owner, version } = record;
     const { tags } = this.profileOf(owner);
-    this.entries.set(owner, { version, profile, change: version > 0 ? ++this.changes : 0 });
+    this.entries.set(owner, { record, change: version > 0 ? ++this.changes : 0, source });
     if (version >= (this.wanted.get(owner)?.version ?? 0)) this.wanted.delete(owner);
     if (this.isLive(owner)) {
       this.announceSoon();
-      this.onChange(owner, JSON.stringify(tags) !== JSON.stringify(profile.tags));
+      this.onChange(owner, JSON.stringify(tags) !== JSON.stringify(record.tags));
     } else this.markAbsent(owner);
-    return true;
   }
 
   private markAbsent(id: NodeId): void {
@@ -158,34 +202,46 @@ export class Directory {
   private updateOwnEntry(): void {
     const { id } = this.messenger.self;
     const { profile } = this.services;
-    const entry = this.entries.get(id)!;
-    if (profile.json === entry.profile.json) return;
-    this.entries.set(id, { version: entry.version + 1, profile, change: ++this.changes });
+    const { version, tags, catalog } = this.entries.get(id)!.record;
+    if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
+    this.entries.set(id, {
+      record: profileRecord(id, version + 1, profile),
+      change: ++this.changes,
+      source: undefined,
+    });
   }
 
-  private sendProfile(to: NodeId, owner: NodeId): void {
+  private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {
     this.updateOwnEntry();
-    const entry = this.entries.get(owner);
-    if (entry === undefined || this.messenger.queuedFor(to) >= this.messenger.maxBytes) return;
-    this.messenger.send(to, Kind.profile, entry.version, encodeOwner(owner, entry.profile.json));
+    if (this.messenger.queuedFor(to) >= this.messenger.maxBytes) return;
+    const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
+    this.send(to, Kind.profiles, encodeProfiles(records));
   }
 
-  private announce(): void {
+  private send(to: NodeId, kind: number, bodies: Iterable<Uint8Array>): void {
+    for (const body of bodies) this.messenger.send(to, kind, 0, body);
+  }
+
+  private announce(now: number): void {
     this.updateOwnEntry();
     if (this.changes === 0) return;
     const neighbours = [...new Set(this.neighbours())].map(to => ({ to, announced: this.announced.get(to) ?? 0 }));
     const oldest = Math.min(...neighbours.map(({ announced }) => announced));
     if (oldest >= this.changes) return;
-    this.entries.forEach(({ version, change }, owner) => {
-      if (change <= oldest || this.absent.has(owner)) return;
-      const body = encodeOwner(owner);
-      for (const { to, announced } of neighbours) {
-        if (change <= announced || owner === to) continue;
-        if (owner === this.messenger.self.id) this.sendProfile(to, owner);
-        else this.messenger.send(to, Kind.have, version, body);
-      }
-    });
-    for (const { to } of neighbours) this.announced.set(to, this.changes);
+    this.pausedUntil = now + Math.min(MAX_PAUSE_MS, this.engine.members.length * PAUSE_MS_PER_MEMBER);
+    const own = this.entries.get(this.messenger.self.id)!;
+    const changed = [...this.entries.values()].filter(
+      ({ change, record }) => change > oldest && !this.absent.has(record.owner),
+    );
+    for (const { to, announced } of neighbours) {
+      // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
+      if (own.change > announced) this.sendProfiles(to, [own.record]);
+      const news = changed.filter(
+        ({ change, source, record }) => change > announced && source !== to && record.owner !== to,
+      );
+      this.send(to, Kind.have, encodeReferences(news.map(({ record }) => record)));
+      this.announced.set(to, this.changes);
+    }
   }
 
   /** Links make gossip fast. The ring of members with unicast makes it complete, whatever versions the links run. */

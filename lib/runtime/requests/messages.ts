@@ -18,7 +18,7 @@ export const Kind = {
   draining: 13,
   have: 14,
   want: 15,
-  profile: 16,
+  profiles: 16,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

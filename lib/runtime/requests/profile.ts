@@ -1,24 +1,30 @@
-import { NODE_ID_BYTES, type NodeId } from '../../engine/index.js';
+import { NODE_ID_BYTES, type NodeId, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../engine/index.js';
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from './messages.js';
 import { compilePattern } from './wildcards.js';
 
-/** A member's tags and advertised names. Names and patterns are `ServiceName` keys. */
-export class Profile {
+const VERSION_BYTES = 6;
+const REFERENCE_BYTES = NODE_ID_BYTES + VERSION_BYTES;
+
+/** Nobody asks again for a `have`, so it must be small enough that a receiver never skips it. */
+const MAX_REFERENCES = Math.floor(UNICAST_KEPT_BYTES / REFERENCE_BYTES);
+
+const MAX_SHARED_CATALOGS = 64;
+const NEWLINE = 10;
+
+/** The names that a member advertises, as `ServiceName` keys. Replicas share one catalog. */
+export class Catalog {
   private readonly names: ReadonlySet<string>;
   private readonly patterns: readonly ((service: ServiceName) => boolean)[];
-  /** The encoded form. A relay passes it on unchanged, with any fields of a later version. */
-  readonly json: string;
 
+  /** @param json The encoded form. A relay passes it on unchanged, with any fields of a later version. */
   constructor(
-    readonly tags: Tags,
     names: readonly string[],
     patterns: readonly string[],
-    json?: string,
+    readonly json = JSON.stringify({ names, patterns }),
   ) {
     this.names = new Set(names);
     this.patterns = patterns.map(compileKey);
-    this.json = json ?? JSON.stringify({ tags, names, patterns });
   }
 
   serves(service: ServiceName): boolean {
@@ -26,7 +32,28 @@ export class Profile {
   }
 }
 
-export const EMPTY_PROFILE = new Profile(NO_TAGS, [], []);
+export interface Profile {
+  readonly tags: Tags;
+  readonly catalog: Catalog;
+}
+
+export const EMPTY_PROFILE: Profile = { tags: NO_TAGS, catalog: new Catalog([], []) };
+
+/** Identifies one version of a member's profile. */
+export interface ProfileReference {
+  readonly owner: NodeId;
+  /** Chosen by the owner. 0 is the empty profile that every node starts with, and is not gossiped. */
+  readonly version: number;
+}
+
+export interface ProfileRecord extends Profile, ProfileReference {
+  /** Owner, version and tags as encoded, with any elements of a later version. */
+  readonly json: string;
+}
+
+export function profileRecord(owner: NodeId, version: number, { tags, catalog }: Profile): ProfileRecord {
+  return { owner, version, tags, catalog, json: JSON.stringify([owner, version, tags]) };
+}
 
 /** Returns a test for the names that a pattern matches within its namespace. */
 export function compileKey(key: string): (service: ServiceName) => boolean {
@@ -36,12 +63,103 @@ export function compileKey(key: string): (service: ServiceName) => boolean {
   return service => service.namespace === namespace && matches(service.name);
 }
 
+/** The bodies of `have` or `want` messages. */
+export function* encodeReferences(references: readonly ProfileReference[]): Iterable<Uint8Array> {
+  for (let first = 0; first < references.length; first += MAX_REFERENCES) {
+    const part = references.slice(first, first + MAX_REFERENCES);
+    const body = Buffer.allocUnsafe(part.length * REFERENCE_BYTES);
+    part.forEach(({ owner, version }, i) => {
+      body.write(owner, i * REFERENCE_BYTES, 'hex');
+      body.writeUIntBE(version, i * REFERENCE_BYTES + NODE_ID_BYTES, VERSION_BYTES);
+    });
+    yield body;
+  }
+}
+
 /** Undefined if malformed. */
-export function decodeProfile(json: string): Profile | undefined {
+export function decodeReferences(body: Uint8Array): ProfileReference[] | undefined {
+  if (body.length % REFERENCE_BYTES > 0) return undefined;
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+  const references: ProfileReference[] = [];
+  for (let at = 0; at < bytes.length; at += REFERENCE_BYTES) {
+    const owner = bytes.toString('hex', at, at + NODE_ID_BYTES);
+    references.push({ owner, version: bytes.readUIntBE(at + NODE_ID_BYTES, VERSION_BYTES) });
+  }
+  return references;
+}
+
+/** The bodies of `profiles` messages: lines of JSON, in which each catalog is followed by the members that have it. */
+export function* encodeProfiles(records: readonly ProfileRecord[]): Iterable<Uint8Array> {
+  const byCatalog = new Map<string, string[]>();
+  for (const { catalog, json } of records) {
+    if (!byCatalog.has(catalog.json)) byCatalog.set(catalog.json, []);
+    byCatalog.get(catalog.json)!.push(json);
+  }
+  let text = '';
+  let bytes = 0;
+  for (const [catalog, members] of byCatalog) {
+    for (const [i, member] of members.entries()) {
+      let lines = i === 0 ? `${catalog}\n${member}\n` : `${member}\n`;
+      if (bytes > 0 && bytes + Buffer.byteLength(lines) > UNICAST_EXTRA_BYTES) {
+        yield Buffer.from(text);
+        [text, bytes, lines] = ['', 0, `${catalog}\n${member}\n`];
+      }
+      text += lines;
+      bytes += Buffer.byteLength(lines);
+    }
+  }
+  if (bytes > 0) yield Buffer.from(text);
+}
+
+/** Reads `profiles` messages, and shares equal catalogs between them. */
+export class ProfileDecoder {
+  private readonly catalogs = new Map<string, Catalog>();
+
+  /** Undefined if malformed. */
+  decode(body: Uint8Array): ProfileRecord[] | undefined {
+    const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+    const records: ProfileRecord[] = [];
+    let catalog: Catalog | undefined;
+    for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
+      end = bytes.indexOf(NEWLINE, start);
+      if (end < 0) return undefined;
+      const json = bytes.toString('utf8', start, end);
+      if (json.startsWith('{')) catalog = this.catalogOf(json);
+      else {
+        const record = catalog && decodeRecord(json, catalog);
+        if (record === undefined) return undefined;
+        records.push(record);
+      }
+    }
+    return records;
+  }
+
+  private catalogOf(json: string): Catalog | undefined {
+    const known = this.catalogs.get(json);
+    if (known !== undefined) return known;
+    const { names, patterns } = (parse(json) ?? {}) as Record<string, unknown>;
+    if (!isStrings(names) || !isStrings(patterns)) return undefined;
+    const catalog = new Catalog(names, patterns, json);
+    if (this.catalogs.size >= MAX_SHARED_CATALOGS) this.catalogs.clear();
+    this.catalogs.set(json, catalog);
+    return catalog;
+  }
+}
+
+function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined {
+  const fields = parse(json);
+  if (!Array.isArray(fields)) return undefined;
+  const [owner, version, tags] = fields as unknown[];
+  if (typeof owner !== 'string' || !/^[0-9a-f]{32}$/.test(owner) || !isTags(tags)) return undefined;
+  if (typeof version !== 'number' || !Number.isInteger(version) || version < 0 || version >= 256 ** VERSION_BYTES) {
+    return undefined;
+  }
+  return { owner, version, tags: Object.freeze(tags), catalog, json };
+}
+
+function parse(json: string): unknown {
   try {
-    const { tags, names, patterns } = JSON.parse(json) as Record<string, unknown>;
-    if (!isTags(tags) || !isStrings(names) || !isStrings(patterns)) return undefined;
-    return new Profile(Object.freeze(tags), names, patterns, json);
+    return JSON.parse(json);
   } catch {
     return undefined;
   }
@@ -49,18 +167,4 @@ export function decodeProfile(json: string): Profile | undefined {
 
 function isStrings(value: unknown): value is string[] {
   return Array.isArray(value) && value.every(each => typeof each === 'string');
-}
-
-/** The body of `have`, `want` and `profile` messages: the owner's id, then the profile's JSON, if any. */
-export function encodeOwner(owner: NodeId, json = ''): Uint8Array {
-  const body = Buffer.allocUnsafe(NODE_ID_BYTES + Buffer.byteLength(json));
-  body.write(owner, 'hex');
-  body.write(json, NODE_ID_BYTES);
-  return body;
-}
-
-export function decodeOwner(body: Uint8Array): { owner: NodeId; json: string } | undefined {
-  if (body.length < NODE_ID_BYTES) return undefined;
-  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
-  return { owner: bytes.toString('hex', 0, NODE_ID_BYTES), json: bytes.toString('utf8', NODE_ID_BYTES) };
 }

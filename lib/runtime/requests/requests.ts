@@ -101,7 +101,7 @@ export class Requests {
   }
 
   receive(message: UnicastEvent): void {
-    const { from, kind, id, body } = message;
+    const { from, kind, body } = message;
     switch (kind) {
       case Kind.request:
       case Kind.cancel:
@@ -113,8 +113,8 @@ export class Requests {
         return void this.messenger.send(from, Kind.drainingAck, 0);
       case Kind.have:
       case Kind.want:
-      case Kind.profile:
-        if (!this.directory.receive(from, kind, id, body ?? NO_BYTES)) this.engine.context.counters.drop('malformed');
+      case Kind.profiles:
+        if (!this.directory.receive(from, kind, body ?? NO_BYTES)) this.engine.context.counters.drop('malformed');
         return;
       default:
         return this.client.receive(message);

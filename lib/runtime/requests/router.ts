@@ -9,6 +9,9 @@ const PROPAGATION_MS = 250;
 /** After this time a node takes its member list for complete, even if it is empty or still growing. */
 const JOIN_MS = 5_000;
 
+/** Members that a request without a target asks for their profile at a time. Each may cost a handshake. */
+const MAX_FETCHES = 16;
+
 const MAX_ROUTES = 1_024;
 
 /** A member to ask, or why there is none. `absent`: the requested member is not in the cluster. */
@@ -77,8 +80,11 @@ export class Router {
     // A member in this node's zone may be about to appear.
     if (member !== undefined) return isRecent && this.isJoining(now) ? 'wait' : member;
     if (isRecent || this.isJoining(now)) return 'wait';
-    const unknown = this.engine.members.filter(({ id }) => this.check(query, id, now) === 'wait');
-    return unknown.length > 0 ? 'wait' : 'none';
+    let fetches = 0;
+    for (const { id } of this.engine.members) {
+      if (this.check(query, id, now) === 'wait' && ++fetches === MAX_FETCHES) break;
+    }
+    return fetches > 0 ? 'wait' : 'none';
   }
 
   /** Decides whether the query applies to one member. */
@@ -112,7 +118,7 @@ export class Router {
 
   private matches(query: Query, member: MemberIdentity): boolean {
     const profile = this.directory.profileOf(member.id);
-    if (query.mustAdvertise && (!profile.serves(query.service) || this.draining.has(member.id))) return false;
+    if (query.mustAdvertise && (!profile.catalog.serves(query.service) || this.draining.has(member.id))) return false;
     return isInZones(query, member) && (query.tags?.every(([name, value]) => profile.tags[name] === value) ?? true);
   }
 

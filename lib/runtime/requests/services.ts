@@ -2,7 +2,7 @@ import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import { GwyhOptionsError } from '../errors.js';
 import { type ServiceName, serviceName } from './messages.js';
-import { compileKey, Profile } from './profile.js';
+import { Catalog, compileKey, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from './request-types.js';
 import { hasWildcards } from './wildcards.js';
 
@@ -39,7 +39,7 @@ export class Services {
     for (const [key, { isAdvertised, matches }] of this.byKey) {
       if (isAdvertised && !this.isDraining) (matches === undefined ? names : patterns).push(key);
     }
-    return (this.cachedProfile = new Profile(this.tags, names, patterns));
+    return (this.cachedProfile = { tags: this.tags, catalog: new Catalog(names, patterns) });
   }
 
   add(

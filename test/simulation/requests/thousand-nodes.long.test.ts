@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import { bytes, RequestCluster, text } from './request-cluster.js';
 
-// One node in 50 advertises: the cost of simulating profile gossip is nodes times profiles.
-const serve = (node, i) => node.serve('id', () => bytes(node.id), { advertise: i % 50 === 1 });
+const serve = node => node.serve('id', () => bytes(node.id));
 
 it('requestAll() accounts for each of 1,000 members at a tenth loss', { timeout: 900_000 }, async () => {
   const cluster = new RequestCluster();
@@ -17,10 +16,8 @@ it('requestAll() accounts for each of 1,000 members at a tenth loss', { timeout:
   network.conditions = () => ({ loss: 0.1 });
   const dead = nodes.slice(-3);
   cluster.isolate(...dead);
-  const advertised = nodes[400].requestAll('id', bytes());
-  const call = nodes[500].requestAll('id', bytes(), { advertised: false });
-  for (let i = 0; i <= 30 && nodes.some(node => node.metrics().requestsPending > 0); i++) network.advance(1_000);
-  expect((await advertised).filter(({ payload }) => payload !== undefined)).toHaveLength(20);
+  const call = nodes[500].requestAll('id', bytes());
+  for (let i = 0; i <= 30 && nodes[500].metrics().requestsPending > 0; i++) network.advance(1_000);
   const results = await call;
   expect(results).toHaveLength(1_000);
   expect(

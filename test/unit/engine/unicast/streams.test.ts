@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { MessageParser } from '../../../../lib/engine/unicast/message-framing.js';
+import { MessageParser, UNICAST_KEPT_BYTES } from '../../../../lib/engine/unicast/message-framing.js';
 import { ReceiveStream } from '../../../../lib/engine/unicast/receive-stream.js';
 import { SendStream, UNICAST_WINDOW_BYTES } from '../../../../lib/engine/unicast/send-stream.js';
 
 const MAX_BODY = 50;
 
-function streams() {
+function streams(maxBody = MAX_BODY) {
   const received = [];
-  const parser = new MessageParser(MAX_BODY, (kind, id, body) => received.push([kind, id, body]));
+  const parser = new MessageParser(maxBody, (kind, id, body) => received.push([kind, id, body]));
   return { sender: new SendStream(1), receiver: new ReceiveStream(parser), received };
 }
 
@@ -44,15 +44,18 @@ it('delivers each message once and in order, however chunks and acks are cut, lo
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
-it('repeats nothing after the receiver has freed its buffers', () => {
-  const { sender, receiver, received } = streams();
-  for (const id of [1, 2, 3]) sender.write(0, id, new Uint8Array(20));
-  const [first, second] = [sender.next(50, 0), sender.next(50, 0)];
+it.each([
+  [UNICAST_KEPT_BYTES, [1, 2, 3]],
+  [UNICAST_KEPT_BYTES + 1, [1, 3]],
+])('repeats nothing, and skips only a large body, after the receiver has freed its buffers (%i)', (size, ids) => {
+  const { sender, receiver, received } = streams(size);
+  for (const id of [1, 2, 3]) sender.write(0, id, new Uint8Array(size));
+  const [first, second] = [sender.next(size + 50, 0), sender.next(2 * size, 0)];
   receiver.receive(first);
   receiver.release();
   receiver.receive(first);
   receiver.receive(second);
-  expect(received.map(([, id]) => id)).toEqual([1, 3]);
+  expect(received.map(([, id]) => id)).toEqual(ids);
 });
 
 it('refuses an abandoned stream, and data beyond the window', () => {
