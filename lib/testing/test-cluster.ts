@@ -1,5 +1,6 @@
 import type { DynamicModule, INestApplicationContext, Type } from '@nestjs/common';
 import type { GwyhNodeOptionsInput } from '../runtime/config/gwyh-node-options.js';
+import { resolveSettings } from '../runtime/config/node-settings.js';
 import { integer } from '../runtime/config/scalars.js';
 import { GwyhNode } from '../runtime/gwyh-node.js';
 import * as system from '../runtime/network/system-timers.js';
@@ -9,6 +10,8 @@ import type { VirtualNetwork, VirtualNetworkOptions } from './virtual-network.js
 
 /** Not a secret: it lets each node have an address of its own on the virtual network. */
 const KEY = `hex:${'0123456789abcdef'.repeat(4)}`;
+
+const SILENT = { log() {}, warn() {}, error() {} };
 
 /** Virtual ms without a handled event after which retransmissions count as finished. */
 const QUIET_MS = 3_000;
@@ -62,7 +65,7 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
   readonly apps: App[] = [];
 
   private readonly running: RunningNetwork;
-  private readonly hosts: { node: GwyhNode; address: string; cluster: unknown; index: number | undefined }[] = [];
+  private readonly hosts: { node: GwyhNode; address: string; index: number | undefined }[] = [];
   private readonly handlers: HandlerActivity[] = [];
   private readonly open = new Set<App>();
   private readonly fallbackScope = this.scopeOf(undefined);
@@ -168,11 +171,11 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
     const { network, hosts } = this;
     const options = { ...own, ...(index !== undefined && this.options.nodeOptions?.(index)) };
     const address = network.newAddress();
-    const peers = hosts
-      .filter(host => host.cluster === options.cluster && !host.node.isClosed)
-      .map(host => host.address);
-    const node = new GwyhNode({ ...options, network, bind: address, advertise: address, peers, keys: [KEY] });
-    hosts.push({ node, address, cluster: options.cluster, index });
+    const isolated = { ...options, network, bind: address, advertise: address, peers: [], keys: [KEY] };
+    const { cluster } = resolveSettings({ ...isolated, logger: SILENT }, process.env);
+    const peers = hosts.filter(({ node }) => node.cluster === cluster && !node.isClosed).map(host => host.address);
+    const node = new GwyhNode({ ...isolated, peers });
+    hosts.push({ node, address, index });
     return node;
   }
 

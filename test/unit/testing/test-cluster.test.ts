@@ -85,3 +85,8 @@ it('closes the other applications if one fails to start', async () => {
   );
   expect(app.close).toHaveBeenCalledOnce();
 });
+
+it('joins applications that spell one cluster name differently', async () => {
+  const cluster = await startCluster(2, AppModule, { nodeOptions: i => (i === 0 ? { cluster: 'default' } : {}) });
+  expect(memberCounts(cluster)).toEqual([1, 1]);
+});
