@@ -95,7 +95,7 @@ export class GwyhEngine {
     return this.coordinator.unicast.send(to, kind, id, body, now);
   }
 
-  get unicast(): Readonly<Pick<Unicast, 'queuedBytes' | 'progressOf' | 'abandon'>> {
+  get unicast(): Readonly<Pick<Unicast, 'queuedBytes' | 'progressOf' | 'isStalled' | 'abandon'>> {
     return this.coordinator.unicast;
   }
 

@@ -50,7 +50,7 @@ export class RequestHandlers {
     }
     for (const [pattern, entry] of this.handlers) {
       const options = { namespace: NAMESPACE, wildcards: entry.wildcards };
-      entry.stop ??= this.node.serve(pattern, request => void this.receive(entry.handler, request), options);
+      entry.stop ??= this.node.serve(pattern, request => this.receive(entry.handler, request), options);
       this.isServing = true;
     }
   }

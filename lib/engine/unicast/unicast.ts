@@ -32,6 +32,9 @@ const MAX_OUTBOX_BYTES = 16_384;
 const MAX_BACKOFF_MS = 1_000;
 const DIAL_RETRY_MS = 250;
 
+/** Fewer timeouts than this may be due to a stall of this process. */
+const STALL_RETRIES = 3;
+
 /** A peer that has been silent for this long, despite retransmissions, may have dropped the session. */
 const REDIAL_MS = 1_000;
 
@@ -88,6 +91,13 @@ export class Unicast {
   /** How far the stream to a member has got. */
   progressOf(id: NodeId): Readonly<Pick<SendStream, 'acked' | 'sent' | 'end' | 'queuedBytes'>> | undefined {
     return this.connections.get(id)?.outgoing;
+  }
+
+  /** Whether the member has acknowledged nothing for a while, despite retransmissions. */
+  isStalled(id: NodeId, now: number): boolean {
+    const connection = this.connections.get(id);
+    if (connection?.outgoing === undefined || connection.retries < STALL_RETRIES) return false;
+    return now - connection.progressAt >= REDIAL_MS;
   }
 
   /** Discards what is queued for a member. A later message starts a new stream. */
@@ -234,8 +244,7 @@ export class Unicast {
     const peer = this.peers.get(id);
     // What congestion control still holds back is not lost.
     if (peer?.outbox.unicastBytes === 0) outgoing.probe();
-    // The first timeouts may be due to a stall of this process.
-    if (++connection.retries < 3) return;
+    if (++connection.retries < STALL_RETRIES) return;
     if (now - connection.progressAt >= UNREACHABLE_MS) {
       this.context.events.push({ type: 'unicast_failed', id, reason: 'unreachable' });
     } else if (peer !== undefined) {

@@ -213,7 +213,7 @@ export class Directory {
 
   private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {
     this.updateOwnEntry();
-    if (this.messenger.queuedFor(to) >= this.messenger.maxBytes) return;
+    if (this.messenger.isFull(to)) return;
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
     this.send(to, Kind.profiles, encodeProfiles(records));
   }

@@ -32,6 +32,16 @@ export class Messenger {
     return id === this.self.id ? this.localBytes : (this.engine.unicast.progressOf(id)?.queuedBytes ?? 0);
   }
 
+  /** Whether a reply to the member no longer fits. One member gets half of the queue, so that it cannot block others. */
+  isFull(id: NodeId): boolean {
+    return this.exceeds(id, this.maxBytes / 2, this.maxBytes);
+  }
+
+  /** Whether messages that can wait should. The rest of the queue is kept for replies that cannot. */
+  isCrowded(id: NodeId): boolean {
+    return this.exceeds(id, this.maxBytes / 4, (3 * this.maxBytes) / 4);
+  }
+
   identify(id: NodeId): MemberIdentity {
     return id === this.self.id ? this.self : { id, zone: (this.engine.member(id) ?? this.engine.peer(id))?.zone ?? '' };
   }
@@ -47,6 +57,11 @@ export class Messenger {
     const offset = this.engine.send(this.pump.timeOfMessage(), to, kind, id, body);
     this.pump.drainAfterReactions();
     return offset;
+  }
+
+  private exceeds(id: NodeId, memberBytes: number, totalBytes: number): boolean {
+    const { queuedBytes } = this;
+    return queuedBytes >= memberBytes && (queuedBytes >= totalBytes || this.queuedFor(id) >= memberBytes);
   }
 
   private readonly deliverLocal = (): void => {

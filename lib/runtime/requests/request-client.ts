@@ -168,10 +168,8 @@ export class RequestClient {
 
   private route(call: Call, now: number): void {
     const { messenger } = this;
-    // Half of the queue is kept for replies.
-    const isFull = messenger.queuedBytes >= messenger.maxBytes / 2;
-    const choice = isFull ? 'wait' : this.router.choose(call.query, call.refused, now);
-    if (choice === 'wait') {
+    const choice = this.router.choose(call.query, call.refused, now);
+    if (choice === 'wait' || (typeof choice !== 'string' && messenger.isCrowded(choice.id))) {
       this.waiting.add(call);
       return this.scheduler.after(this.routeTimer, ROUTE_RETRY_MS);
     }

@@ -1,4 +1,4 @@
-import { type GwyhEngine, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
+import { Capability, type GwyhEngine, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
 import { isPromise } from '../is-promise.js';
 import {
   decodeServiceName,
@@ -20,7 +20,13 @@ const HIGH_WATER_BYTES = 262_144;
 /** A request that its caller has not confirmed for this many keep-alive intervals is cancelled. */
 const MAX_SILENT_INTERVALS = 24;
 
-/** A live member that has sent a request. */
+/** How long a draining node waits for a caller to confirm that it sends no more requests. */
+const DRAIN_NOTICE_MS = 1_000;
+
+/** The same for a member that has not called yet, beyond two round trips. It is less likely to have one in flight. */
+const BYSTANDER_NOTICE_MS = 20;
+
+/** A live member that has sent a request, or was told of the drain. */
 interface Caller {
   readonly identity: MemberIdentity;
   readonly requests: Map<number, ServedRequest>;
@@ -28,6 +34,8 @@ interface Caller {
   repliedUntil: number;
   /** `routing`: it sends requests for advertised names. `notified`: it has yet to acknowledge the drain. */
   state: 'idle' | 'routing' | 'notified';
+  /** When the drain stops waiting for its acknowledgement. */
+  awaitedUntil: number;
 }
 
 /** Runs handlers for incoming requests. */
@@ -51,10 +59,6 @@ export class RequestServer implements ReplySink {
     readonly onListenerError: (error: unknown) => void,
   ) {}
 
-  get isQueueFull(): boolean {
-    return this.messenger.queuedBytes >= this.messenger.maxBytes;
-  }
-
   get hasUnackedReplies(): boolean {
     const { unicast } = this.engine;
     return [...this.callers].some(([id, caller]) => (unicast.progressOf(id)?.acked ?? Infinity) < caller.repliedUntil);
@@ -62,7 +66,8 @@ export class RequestServer implements ReplySink {
 
   /** Whether requests may be in flight from a caller that does not know of the drain. */
   get isAwaitingCallers(): boolean {
-    return [...this.callers.values()].some(({ state }) => state === 'notified');
+    const now = this.scheduler.now();
+    return [...this.callers.values()].some(({ state, awaitedUntil }) => state === 'notified' && now < awaitedUntil);
   }
 
   receive(message: UnicastEvent): void {
@@ -77,9 +82,21 @@ export class RequestServer implements ReplySink {
     else request.silentIntervals = 0;
   }
 
-  /** Tells connected callers that this node drains. The others learn it by gossip, or when they are refused. */
+  /** Tells connected members that this node drains. The others learn it by gossip, or when they are refused. */
   notifyCallers(): void {
-    for (const [id, caller] of this.callers) if (this.engine.peer(id) !== undefined) this.notify(caller);
+    for (const [id, caller] of this.callers) {
+      if (caller.state === 'routing' && this.engine.peer(id) !== undefined) this.notify(caller, DRAIN_NOTICE_MS);
+    }
+    if (!this.services.advertisesNames) return;
+    // A member's first request may be on its way.
+    for (const { id } of this.engine.members) {
+      const peer = this.engine.peer(id);
+      if (!peer?.supports(Capability.unicast)) continue;
+      const caller = this.callers.get(id) ?? this.addCaller(id);
+      const roundTripMs = peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs;
+      if (caller.state === 'idle')
+        this.notify(caller, Math.min(DRAIN_NOTICE_MS, 2 * roundTripMs + BYSTANDER_NOTICE_MS));
+    }
   }
 
   /** Stops all replies to a member whose stream was discarded. Returns its requests, which must be cancelled. */
@@ -99,9 +116,13 @@ export class RequestServer implements ReplySink {
     if (caller !== undefined) this.reply(caller, kind, id, body);
   }
 
+  isQueueFull({ from }: ServedRequest): boolean {
+    return this.messenger.isFull(from.id);
+  }
+
   isWritable({ from }: ServedRequest): boolean {
     const { messenger } = this;
-    return messenger.queuedFor(from.id) < HIGH_WATER_BYTES && messenger.queuedBytes < messenger.maxBytes / 2;
+    return messenger.queuedFor(from.id) < HIGH_WATER_BYTES && !messenger.isCrowded(from.id);
   }
 
   whenWritable(request: ServedRequest): Promise<void> {
@@ -119,7 +140,7 @@ export class RequestServer implements ReplySink {
   remove(request: ServedRequest): void {
     this.callers.get(request.from.id)?.requests.delete(request.id);
     this.size--;
-    this.bytes -= request.payload.length + REQUEST_OVERHEAD_BYTES;
+    if (!request.isAwaited) this.release(request);
     if (this.writers.size > 0) this.resume(request);
   }
 
@@ -130,7 +151,7 @@ export class RequestServer implements ReplySink {
 
   private addCaller(id: NodeId): Caller {
     const identity = Object.freeze(this.messenger.identify(id));
-    const caller: Caller = { identity, requests: new Map(), repliedUntil: 0, state: 'idle' };
+    const caller: Caller = { identity, requests: new Map(), repliedUntil: 0, state: 'idle', awaitedUntil: 0 };
     this.callers.set(id, caller);
     return caller;
   }
@@ -146,8 +167,13 @@ export class RequestServer implements ReplySink {
     if (name === undefined || service === undefined) return this.refuse(caller, Kind.noHandler, id);
     if (service.isAdvertised && caller.state === 'idle') caller.state = 'routing';
     const isDraining = service.isAdvertised && this.services.isDraining;
-    if (isDraining) this.notify(caller);
-    if (isDraining || this.isClosed || this.isQueueFull || this.bytes >= this.messenger.maxBytes) {
+    if (isDraining && caller.state === 'routing') this.notify(caller, DRAIN_NOTICE_MS);
+    if (
+      isDraining ||
+      this.isClosed ||
+      this.messenger.isFull(caller.identity.id) ||
+      this.bytes >= this.messenger.maxBytes
+    ) {
       return this.refuse(caller, Kind.busy, id);
     }
     const request = new ServedRequest(this, id, caller.identity, name.name, body.subarray(name.prefix.length));
@@ -156,11 +182,41 @@ export class RequestServer implements ReplySink {
     this.bytes += bytes + REQUEST_OVERHEAD_BYTES;
     this.counters.requestsServed++;
     this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
-    run(service.handler, request);
+    this.run(service.handler, request);
   }
 
-  private notify(caller: Caller): void {
-    if (caller.state !== 'routing') return;
+  private run(handler: RequestHandler, request: ServedRequest): void {
+    try {
+      const result = handler(request);
+      if (!isPromise(result)) return endWith(request, result);
+      // A handler may ignore a cancellation. It counts until it ends, or callers that time out would pile handlers up.
+      request.isAwaited = !request.isOver;
+      result.then(
+        reply => {
+          this.handlerEnded(request);
+          endWith(request, reply);
+        },
+        (error: unknown) => {
+          this.handlerEnded(request);
+          request.fail(error);
+        },
+      );
+    } catch (error) {
+      request.fail(error);
+    }
+  }
+
+  private handlerEnded(request: ServedRequest): void {
+    if (request.isAwaited && request.isOver) this.release(request);
+    request.isAwaited = false;
+  }
+
+  private release({ payload }: ServedRequest): void {
+    this.bytes -= payload.length + REQUEST_OVERHEAD_BYTES;
+  }
+
+  private notify(caller: Caller, waitMs: number): void {
+    caller.awaitedUntil = this.scheduler.now() + waitMs;
     caller.state = 'notified';
     this.messenger.send(caller.identity.id, Kind.draining, 0);
   }
@@ -185,20 +241,6 @@ export class RequestServer implements ReplySink {
 
   private openRequests(): ServedRequest[] {
     return [...this.callers.values()].flatMap(({ requests }) => [...requests.values()]);
-  }
-}
-
-function run(handler: RequestHandler, request: ServedRequest): void {
-  try {
-    const result = handler(request);
-    if (isPromise(result)) {
-      result.then(
-        reply => endWith(request, reply),
-        (error: unknown) => request.fail(error),
-      );
-    } else endWith(request, result);
-  } catch (error) {
-    request.fail(error);
   }
 }
 

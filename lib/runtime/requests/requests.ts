@@ -17,8 +17,6 @@ import { Router } from './router.js';
 import { Scheduler } from './scheduler.js';
 import type { Services } from './services.js';
 
-/** How long a draining node waits for callers to confirm that they send no more requests. */
-const DRAIN_NOTICE_MS = 1_000;
 const DRAIN_POLL_MS = 5;
 
 /** What requests need from their node. */
@@ -172,11 +170,10 @@ export class Requests {
 
   private async awaitHandlers(): Promise<void> {
     const { server, scheduler } = this;
-    const start = scheduler.now();
     server.notifyCallers();
     await this.waitWhile(
-      () => server.size > 0 || (server.isAwaitingCallers && scheduler.now() - start < DRAIN_NOTICE_MS),
-      start + this.settings.closeTimeoutMs,
+      () => server.size > 0 || server.isAwaitingCallers,
+      scheduler.now() + this.settings.closeTimeoutMs,
     );
   }
 

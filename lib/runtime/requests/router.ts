@@ -12,6 +12,9 @@ const JOIN_MS = 5_000;
 /** Members that a request without a target asks for their profile at a time. Each may cost a handshake. */
 const MAX_FETCHES = 16;
 
+/** How long a list of candidates is reused. No event reports that a member stalls or recovers. */
+const ROUTE_MS = 250;
+
 const MAX_ROUTES = 1_024;
 
 /** A member to ask, or why there is none. `absent`: the requested member is not in the cluster. */
@@ -19,7 +22,7 @@ export type Choice = MemberIdentity | 'wait' | 'none' | 'absent';
 
 /** Chooses the members that get a request. */
 export class Router {
-  private readonly routes = new Map<string, { readonly members: readonly MemberIdentity[]; next: number }>();
+  private readonly routes = new Map<string, { members: readonly MemberIdentity[]; next: number; expiresAt: number }>();
   /** Members that announced a drain directly. Their new profile may arrive later. */
   private readonly draining = new Set<NodeId>();
   /** Where a new round robin starts. Differs between nodes, so that they do not all start with the same member. */
@@ -75,7 +78,8 @@ export class Router {
       const isUnknown = query.member !== this.self.id && this.engine.member(query.member) === undefined;
       return isUnknown && (isRecent || this.isJoining(now)) ? 'wait' : this.check(query, query.member, now);
     }
-    const member = refused === undefined ? this.nextInRoute(query) : pick(this.best(query, refused), this.rotation++);
+    const member =
+      refused === undefined ? this.nextInRoute(query, now) : pick(this.best(query, refused, now), this.rotation++);
     if (member?.zone === this.self.zone) return member;
     // A member in this node's zone may be about to appear.
     if (member !== undefined) return isRecent && this.isJoining(now) ? 'wait' : member;
@@ -95,23 +99,29 @@ export class Router {
     return isInZones(query, member) && this.directory.fetchIfUnknown(id, now) ? 'wait' : 'none';
   }
 
-  private nextInRoute(query: Query): MemberIdentity | undefined {
+  private nextInRoute(query: Query, now: number): MemberIdentity | undefined {
     let route = this.routes.get(query.routeKey);
     if (route === undefined) {
       if (this.routes.size >= MAX_ROUTES) this.routes.clear();
-      route = { members: this.best(query, []), next: this.rotation++ };
+      route = { members: [], next: this.rotation++, expiresAt: now };
       this.routes.set(query.routeKey, route);
+    }
+    if (now >= route.expiresAt) {
+      route.members = this.best(query, [], now);
+      route.expiresAt = now + ROUTE_MS;
     }
     return pick(route.members, route.next++);
   }
 
-  /** The matching members of the best rank: not suspect first, then in this node's zone. */
-  private best(query: Query, refused: readonly NodeId[]): MemberIdentity[] {
+  /** The matching members of the best rank: responsive and not suspect first, then in this node's zone. */
+  private best(query: Query, refused: readonly NodeId[], now: number): MemberIdentity[] {
     const ranks: MemberIdentity[][] = [[], [], [], []];
     for (const member of [{ ...this.self, state: 'up' }, ...this.engine.members]) {
       const { id, zone, state } = member;
       if (refused.includes(id) || !this.matches(query, member)) continue;
-      ranks[(state === 'up' ? 0 : 2) + (zone === this.self.zone ? 0 : 1)]!.push(Object.freeze({ id, zone }));
+      // A member stays up while others reach it, even if this node does not.
+      const isHealthy = state === 'up' && !this.engine.unicast.isStalled(id, now);
+      ranks[(isHealthy ? 0 : 2) + (zone === this.self.zone ? 0 : 1)]!.push(Object.freeze({ id, zone }));
     }
     return ranks.find(members => members.length > 0) ?? [];
   }

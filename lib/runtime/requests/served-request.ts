@@ -8,7 +8,7 @@ const MAX_ERROR_BYTES = 1_024;
 /** What a request needs from its server. */
 export interface ReplySink {
   readonly maxMessageBytes: number;
-  readonly isQueueFull: boolean;
+  isQueueFull(request: ServedRequest): boolean;
   send(request: ServedRequest, kind: number, body: Uint8Array): void;
   isWritable(request: ServedRequest): boolean;
   whenWritable(request: ServedRequest): Promise<void>;
@@ -19,6 +19,8 @@ export interface ReplySink {
 export class ServedRequest implements IncomingRequest {
   isCancelled = false;
   isOver = false;
+  /** Whether the handler's promise is pending. */
+  isAwaited = false;
   /** Keep-alive intervals since the caller last confirmed the request. */
   silentIntervals = 0;
   // Private at run time too: handlers may log a request, and the sink leads to the session keys.
@@ -78,10 +80,10 @@ export class ServedRequest implements IncomingRequest {
 
   /** Cancels the request if the reply cannot be sent, because a stream must not have holes. */
   private admit(payload: Uint8Array): boolean {
-    const { maxMessageBytes, isQueueFull } = this.#sink;
+    const { maxMessageBytes } = this.#sink;
     if (!isBytes(payload)) this.cancel(Kind.failed, Buffer.from('A reply must be a Uint8Array or Buffer.'));
     else if (payload.length > maxMessageBytes) this.cancel(Kind.tooLarge, encodeSizes(payload.length, maxMessageBytes));
-    else if (isQueueFull) {
+    else if (this.#sink.isQueueFull(this)) {
       this.cancel(Kind.failed, Buffer.from('The reply queue is full. Reply more slowly, or raise maxSendQueueBytes.'));
     }
     return !this.isOver;

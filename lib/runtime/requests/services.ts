@@ -29,7 +29,11 @@ export class Services {
 
   /** Whether there is nothing to tell other nodes. */
   get isBlank(): boolean {
-    return this.advertisedBytes === 0 && Object.keys(this.tags).length === 0;
+    return !this.advertisesNames && Object.keys(this.tags).length === 0;
+  }
+
+  get advertisesNames(): boolean {
+    return this.advertisedBytes > 0;
   }
 
   get profile(): Profile {

@@ -115,3 +115,65 @@ it('shares a link between requests and broadcasts', async () => {
   expect(received).toBeGreaterThan(300);
   expect(received).toBeLessThan(800);
 });
+
+it.each([0, 20, 40])("answers a caller's first request %i ms into a distant server's close", async delayMs => {
+  const cluster = new RequestCluster();
+  const { network } = cluster;
+  network.conditions = () => ({ latencyMs: 40 });
+  const [caller, leaving] = await cluster.add(
+    [{}, {}, { zone: 'far' }],
+    (node, i) => i > 0 && node.serve('job', () => bytes()),
+  );
+  void leaving.close();
+  await network.run(delayMs);
+  const log = record(caller, 'job');
+  await network.run(2_000);
+  expect(log.ends).toEqual(['complete']);
+});
+
+it('keeps serving and sending while one caller does not take its stream', async () => {
+  const cluster = new RequestCluster();
+  const small = { maxSendQueueBytes: 65_536 };
+  const [server, stalled, other] = await cluster.add([small, {}, {}]);
+  const streams = [];
+  server.serve('stream', request => void streams.push(request));
+  server.serve('job', () => bytes());
+  other.serve('other', () => bytes());
+  cluster.network.advance(100);
+  record(stalled, 'stream');
+  cluster.network.advance(100);
+  cluster.isolate(stalled);
+  while (!streams[0].isCancelled) streams[0].write(Buffer.alloc(10_000));
+  const logs = [record(other, 'job'), record(server, 'other')];
+  cluster.network.advance(500);
+  expect(logs.map(({ ends }) => ends)).toEqual([['complete'], ['complete']]);
+});
+
+it('counts a handler that outlives its request until it ends', async () => {
+  const cluster = new RequestCluster();
+  const [caller, server] = await cluster.add([{}, { maxSendQueueBytes: 65_536 }]);
+  const stuck = [];
+  server.serve('job', () => new Promise(resolve => stuck.push(resolve)));
+  const ask = () => cluster.outcome(caller.request('job', Buffer.alloc(2 ** 20), { timeoutMs: 2_000 }));
+  const errors = [];
+  for (let i = 0; i < 5; i++) errors.push((await ask()).name);
+  expect(errors).toEqual([...Array(4).fill('GwyhTimeoutError'), 'GwyhBusyError']);
+  stuck[0]();
+  expect((await ask()).name).toBe('GwyhTimeoutError');
+});
+
+it.each(['default', 'far'])('avoids a member that only the caller cannot reach, for one in zone %s', async zone => {
+  const cluster = new RequestCluster();
+  const { network } = cluster;
+  const [caller, cut] = await cluster.add(
+    [{}, {}, { zone }, {}],
+    (node, i) => i % 3 > 0 && node.serve('job', () => bytes()),
+  );
+  network.block(caller.address, cut.address);
+  network.block(cut.address, caller.address);
+  for (let i = 0; i < 2; i++) record(caller, 'job');
+  network.advance(2_000);
+  const logs = Array.from({ length: 4 }, () => record(caller, 'job'));
+  network.advance(100);
+  expect(logs.flatMap(({ ends }) => ends)).toEqual(Array(4).fill('complete'));
+});
