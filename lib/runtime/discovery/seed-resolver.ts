@@ -17,6 +17,9 @@ const TOGETHER_MS = 200;
 /** Min time between warnings about one unresolvable seed, ms. */
 const WARN_MS = 60_000;
 
+/** A seed whose first lookup takes this long draws a warning, ms. The system may take half a minute to give up. */
+const SLOW_MS = 2_000;
+
 /** A provider that has not answered after this time is aborted and asked again, ms. */
 const LIST_TIMEOUT_MS = 30_000;
 
@@ -80,7 +83,10 @@ export class SeedResolver {
     if (this.isStopped || this.unanswered.has(name)) return;
     const lookup = new AbortController();
     this.unanswered.set(name, lookup);
+    const cancelWarning = this.network.schedule(this.network.now() + SLOW_MS, () => this.warnOfDelay(seed, name));
+    lookup.signal.addEventListener('abort', cancelWarning);
     await (isProvider(seed) ? this.list(seed, lookup) : this.resolve(seed, lookup.signal));
+    cancelWarning();
     this.unanswered.delete(name);
     if (!this.isStopped && (this.isLate || this.unanswered.size === 0)) this.handOver();
   }
@@ -135,6 +141,14 @@ export class SeedResolver {
     } catch (error) {
       if (!signal.aborted) this.warnOfFailure(name, error);
     }
+  }
+
+  private warnOfDelay(seed: Seed, name: string): void {
+    if (this.resolved.has(name) || this.listed.has(seed) || this.warnedAt.has(name)) return;
+    this.logger.warn(
+      `The lookup of the peer "${name}" has had no answer for ${SLOW_MS} ms. ` +
+        `Still waiting; check "peers" (GWYH_PEERS)${isProvider(seed) ? '' : ' and the DNS server'}.`,
+    );
   }
 
   private warnOfFailure(name: string, error: unknown): void {

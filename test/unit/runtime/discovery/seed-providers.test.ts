@@ -52,10 +52,12 @@ describe('a peers function', () => {
     expect(peers.mock.calls.length).toBeGreaterThan(2);
   });
 
-  it('runs once at a time and is aborted on close', async () => {
+  it('runs once at a time, warns of the delay, and is aborted silently on close', async () => {
     const peers = vi.fn<() => unknown>(never);
     const { network, resolver, warn, lists } = await start(peers);
     await network.run(20_000);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('no answer for 2000 ms')]]);
+    warn.mockClear();
     resolver.stop();
     await network.run(60_000);
     expect(peers.mock.calls.map(([signal]) => signal.aborted)).toEqual([true]);

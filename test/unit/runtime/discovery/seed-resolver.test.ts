@@ -155,3 +155,15 @@ describe('seeds', () => {
     expect(resolved).toEqual([]);
   });
 });
+
+it('warns once of a first lookup that hangs, and not of a later one', async () => {
+  const answers = answerByHand('slow.test');
+  startWith('one.test', 'slow.test');
+  await network.run(1_999);
+  expect(warnings).toEqual([]);
+  await network.run(20_000);
+  answers[0](['10.0.0.2']);
+  await network.run(20_000);
+  expect(answers).toHaveLength(2);
+  expect(warnings).toEqual([expect.stringMatching(/"slow.test:7" has had no answer.*DNS server/)]);
+});
