@@ -47,7 +47,9 @@ export class ClusterMonitor {
   private readonly inFlight = new Set<Entry>();
   private readonly inspector: GwyhInspector;
   private readonly removeListeners: (() => void)[];
-  private latestProbe: { probeId: string; probeOrigin: string } | undefined;
+  private latestProbe: { probeId: string; probeOrigin: string; targets: ReadonlySet<string> } | undefined;
+  /** Where others reach this node. The bound address may be 0.0.0.0. */
+  private ownAddress: string | undefined;
 
   constructor(
     private readonly node: GwyhNode,
@@ -67,7 +69,7 @@ export class ClusterMonitor {
     const { node } = this;
     const self: Member = {
       id: node.id,
-      address: node.toJSON().address ?? '',
+      address: this.ownAddress ?? node.toJSON().address ?? '',
       zone: node.zone,
       tags: node.tags,
       state: 'up',
@@ -89,7 +91,8 @@ export class ClusterMonitor {
   }
 
   async probe(probeOrigin: string): Promise<void> {
-    this.latestProbe = { probeOrigin, probeId: await this.inspector.probe(probeOrigin) };
+    const targets = new Set([this.node, ...this.node.members()].map(({ id }) => id));
+    this.latestProbe = { probeOrigin, targets, probeId: await this.inspector.probe(probeOrigin) };
     for (const entry of this.entries.values()) entry.arrival = undefined;
   }
 
@@ -132,6 +135,7 @@ export class ClusterMonitor {
       const windowMs = Math.max(RATE_WINDOW_MS, 2 * POLL_MS_PER_MEMBER * this.entries.size);
       entry.samples = [...entry.samples.filter(({ uptimeMs }) => status.uptimeMs - uptimeMs <= windowMs), status];
       entry.arrival ??= status.probes.find(({ id }) => id === this.latestProbe?.probeId);
+      this.ownAddress ??= status.links.find(({ id }) => id === this.node.id)?.address;
       entry.problem = undefined;
       entry.answeredAt = performance.now();
     } catch (error) {
@@ -152,6 +156,7 @@ export class ClusterMonitor {
       tags,
       state,
       isVisitor: isVisitor(member),
+      isProbeTarget: this.latestProbe?.targets.has(id) ?? false,
       arrival,
       links: [],
       actions: Object.keys(this.actions(id)),

@@ -20,6 +20,8 @@ export interface MemberView {
   readonly receivedPerSecond?: number;
   readonly missed?: number;
   readonly links: readonly LinkView[];
+  /** Whether it was a live member when the latest probe was sent. */
+  readonly isProbeTarget: boolean;
   /** How the latest probe arrived. */
   readonly arrival?: { readonly receivedFrom: string; readonly hops: number };
   readonly actions: readonly string[];

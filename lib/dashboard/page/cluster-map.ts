@@ -3,10 +3,12 @@ import type { MemberView } from '../snapshot.js';
 import { formatLoss, formatMs, markOf } from './format.js';
 import { layOut } from './layout.js';
 import { mapStyle } from './map-style.js';
+import { routeTo } from './route.js';
 
 declare const cytoscape: typeof Cytoscape;
 
 const MAX_LABELLED_MEMBERS = 24;
+const MAX_NAMED_TROUBLED = 8;
 const LOSSY = 0.01;
 const MAX_FIT_ZOOM = 1.3;
 
@@ -15,6 +17,8 @@ export class ClusterMap {
   /** The definition that each element was last drawn from, as JSON. */
   private drawn = new Map<string, string>();
   private isCompact = false;
+  /** False once the user has zoomed or panned, so that a joining member does not reset the view. */
+  private isFitted = true;
 
   constructor(container: HTMLElement, onSelect: (id: string) => void) {
     this.graph = cytoscape({
@@ -26,21 +30,18 @@ export class ClusterMap {
       maxZoom: 4,
     });
     this.graph.on('tap', '.member', event => onSelect(event.target.id()));
-    this.graph.on('resize', () => this.fit());
+    this.graph.on('scrollzoom pinchzoom dragpan', () => void (this.isFitted = false));
+    this.graph.on('resize', () => this.isFitted && this.fit());
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () =>
       this.graph.style(mapStyle(this.isCompact)),
     );
   }
 
-  draw(all: readonly MemberView[], selectedId: string | undefined): void {
+  draw(members: readonly MemberView[], selectedId: string | undefined, originId: string | undefined): void {
     const { graph } = this;
-    // A visitor is drawn only if the probe passed through it.
-    const members = all.filter(
-      ({ id, isVisitor }) => !isVisitor || all.some(({ arrival }) => arrival?.receivedFrom === id),
-    );
     const isCompact = members.length > MAX_LABELLED_MEMBERS;
     if (isCompact !== this.isCompact) graph.style(mapStyle((this.isCompact = isCompact)));
-    const elements = [...nodesOf(members, selectedId, isCompact), ...edgesOf(members, selectedId)];
+    const elements = [...nodesOf(members, selectedId, originId, isCompact), ...edgesOf(members, selectedId)];
     const wanted = new Map(elements.map(element => [element.data.id!, JSON.stringify(element)]));
     const nodesBefore = graph.nodes().length;
     graph.batch(() => {
@@ -56,16 +57,18 @@ export class ClusterMap {
       }
     });
     this.drawn = wanted;
-    if (graph.nodes().length !== nodesBefore) this.fit();
+    if (this.isFitted && graph.nodes().length !== nodesBefore) this.fit();
   }
 
   fit(): void {
+    this.isFitted = true;
     this.graph.fit(undefined, 20);
     if (this.graph.zoom() > MAX_FIT_ZOOM) this.graph.zoom(MAX_FIT_ZOOM).center();
   }
 
   /** Centres on the selected member, which is how the keyboard pans. */
   zoom(factor: number): void {
+    this.isFitted = false;
     this.graph.zoom(this.graph.zoom() * factor).center(this.graph.nodes('.chosen'));
   }
 }
@@ -73,6 +76,7 @@ export class ClusterMap {
 function nodesOf(
   members: readonly MemberView[],
   selectedId: string | undefined,
+  originId: string | undefined,
   isCompact: boolean,
 ): Cytoscape.ElementDefinition[] {
   const instances = members.filter(({ isVisitor }) => !isVisitor);
@@ -82,6 +86,8 @@ function nodesOf(
     groups.map(group => group.length),
     isCompact,
   );
+  const troubled = instances.filter(({ state }) => state === 'suspect' || state === 'down');
+  const named = new Set([originId, ...(troubled.length <= MAX_NAMED_TROUBLED ? troubled.map(({ id }) => id) : [])]);
   return [
     ...zones.map((zone, z) => ({
       data: { id: `zone ${zone}`, label: `${zone} (${groups[z].length})` },
@@ -92,7 +98,13 @@ function nodesOf(
       group.map((member, i) => ({
         data: { id: member.id, parent: `zone ${member.zone}`, label: member.name },
         position: positions[z][i],
-        classes: `member ${markOf(member)} ${positions[z][i].y < 0 ? 'above' : ''} ${member.id === selectedId ? 'chosen' : ''}`,
+        classes: [
+          'member',
+          markOf(member),
+          positions[z][i].y < 0 ? 'above' : '',
+          named.has(member.id) ? 'named' : '',
+          member.id === selectedId ? 'chosen' : '',
+        ].join(' '),
       })),
     ),
     ...members
@@ -122,11 +134,8 @@ function edgesOf(members: readonly MemberView[], selectedId: string | undefined)
       classes: `${kind} ${isChosen ? 'chosen' : ''} ${loss >= LOSSY ? 'lossy' : ''}`,
     });
   };
-  for (let step = byId.get(selectedId ?? ''), hops = 0; step?.arrival && hops < members.length; hops++) {
-    const previous = byId.get(step.arrival.receivedFrom);
-    add(previous, step, 'probe route');
-    step = previous;
-  }
+  const route = routeTo(byId.get(selectedId ?? ''), members);
+  route.forEach((step, i) => add(route[i - 1], step, 'probe route'));
   for (const member of members) if (member.arrival) add(byId.get(member.arrival.receivedFrom), member, 'probe');
   for (const member of members) for (const { id } of member.links) add(byId.get(id), member, 'link');
   return [...edges.values()];

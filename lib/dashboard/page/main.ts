@@ -23,8 +23,12 @@ function draw(): void {
   drawTotals(members);
   drawProbe(members, snapshot.probeOrigin);
   drawMembers(members, selected);
-  drawDetails(all, selected);
-  map.draw(all, selected?.id);
+  // A visitor is shown only if the probe passed through it.
+  const shown = all.filter(
+    ({ id, isVisitor }) => !isVisitor || all.some(({ arrival }) => arrival?.receivedFrom === id),
+  );
+  drawDetails(shown, selected);
+  map.draw(shown, selected?.id, snapshot.probeOrigin);
 }
 
 function select(id: string | undefined): void {

@@ -47,6 +47,7 @@ export function mapStyle(isCompact: boolean): StylesheetJson {
     { selector: '.suspect', style: { 'background-color': color('suspect'), shape: 'triangle' } },
     { selector: '.down', style: { 'background-color': color('down'), shape: 'rectangle' } },
     { selector: '.visitor', style: { 'background-color': color('link'), shape: 'diamond' } },
+    { selector: '.named', style: { label: 'data(label)', 'z-index': 8 } },
     {
       selector: 'node.chosen',
       style: {
@@ -89,7 +90,7 @@ export function mapStyle(isCompact: boolean): StylesheetJson {
       style: {
         width: isCompact ? 1.5 : 2.5,
         'line-color': color('accent'),
-        'line-opacity': isCompact ? 0.3 : 1,
+        'line-opacity': isCompact ? 0.22 : 1,
         'target-arrow-shape': 'triangle',
         'target-arrow-color': color('accent'),
         'z-index': 2,

@@ -1,6 +1,7 @@
 import type { MemberView } from '../snapshot.js';
 import { byId, setChildren, setText, syncChildren } from './elements.js';
 import { formatLoss, formatMs, formatNumber, markOf, plural } from './format.js';
+import { routeTo } from './route.js';
 
 export function drawTotals(members: readonly MemberView[]): void {
   const totals: Record<string, (member: MemberView) => number | boolean | undefined> = {
@@ -13,7 +14,10 @@ export function drawTotals(members: readonly MemberView[]): void {
   };
   for (const [id, valueOf] of Object.entries(totals)) {
     const total = members.reduce((sum, member) => sum + Number(valueOf(member) ?? 0), 0);
-    setText(byId(id), formatNumber(total));
+    // Rates take two polls, and some members cannot report.
+    const isPartial = members.some(member => isLive(member) && valueOf(member) === undefined);
+    const isUnknown = isPartial && members.every(member => valueOf(member) === undefined);
+    setText(byId(id), isUnknown ? '–' : `${isPartial ? '≥ ' : ''}${formatNumber(total)}`);
     byId(id).classList.toggle('raised', total > 0);
   }
 }
@@ -21,7 +25,9 @@ export function drawTotals(members: readonly MemberView[]): void {
 export function drawProbe(members: readonly MemberView[], originId: string | undefined): void {
   if (originId === undefined) return setText(byId('probe'), 'Send a probe to see the path that an event takes.');
   const origin = members.find(({ id }) => id === originId);
-  const others = members.filter(member => member !== origin && (member.arrival || isLive(member)));
+  const others = members.filter(
+    member => member !== origin && (member.arrival || (member.isProbeTarget && isLive(member))),
+  );
   const older = others.filter(({ problem }) => problem === 'older version').length;
   const hops = others.flatMap(({ arrival }) => arrival?.hops ?? []);
   setText(
@@ -54,6 +60,8 @@ export function drawDetails(members: readonly MemberView[], selected: MemberView
   setText(byId('about'), selected ? factsOf(selected).join(' · ') : '');
   byId<HTMLButtonElement>('send-probe').disabled = !selected || markOf(selected) !== 'up';
   setChildren(byId('actions'), 'button', selected?.actions ?? []);
+  const route = routeTo(selected, members).map(({ name }) => name);
+  setText(byId('route'), route.length > 1 ? `Probe route: ${route.join(' → ')}` : '');
   const rows = members.flatMap(peer => {
     const link = selected?.links.find(({ id }) => id === peer.id);
     if (selected === undefined || link === undefined) return [];

@@ -22,6 +22,7 @@ export class LiveMap {
       bind: '127.0.0.1:0',
       peers: homies.map(({ address }) => address),
       zone: GWYH_VISITOR,
+      observer: true,
       logger: { log() {}, warn() {}, error: console.error },
     });
   }

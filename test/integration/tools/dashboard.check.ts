@@ -40,6 +40,7 @@ const column = n => page.locator(`#members td:nth-child(${n})`).allTextContents(
 const press = name => page.getByRole('button', { name }).press('Enter');
 /** How many elements of the graph match. */
 const drawn = selector => page.evaluate(`document.getElementById('map')._cyreg.cy.$('${selector}').length`);
+const zoom = () => page.evaluate(`document.getElementById('map')._cyreg.cy.zoom()`);
 
 async function screenshots(name) {
   for (const colorScheme of ['light', 'dark']) {
@@ -75,6 +76,13 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
   await expect.poll(text(`[data-key="${instances[0].id}"] [data-state]`)).toBe('down');
   expect(await drawn('.down')).toBe(1);
   await screenshots('crash');
+
+  // A newcomer neither resets the view nor counts as missed by the earlier probe.
+  await press('Zoom in');
+  const [zoomed, summary] = [await zoom(), await page.textContent('#probe')];
+  await site.start({ GWYH_PEERS: instances[1].address });
+  await expect.poll(text('#up')).toBe('6');
+  expect([await zoom(), await page.textContent('#probe')]).toEqual([zoomed, summary]);
   expect(errors).toEqual([]);
 
   dashboard.child.kill('SIGINT');
@@ -90,6 +98,7 @@ it('lets the demo change a product, and pause, kill and restart an instance', as
   await expect.poll(text('#outcome')).toContain('5 of 5 others');
   await expect.poll(text('#probe')).toContain('reached 5 of 5');
   await expect.poll(() => column(5)).not.toContain('–');
+  expect(await page.locator('#links tr').count()).toBe(5);
   await screenshots('demo');
   for (const [button, up] of Object.entries({ Pause: '5', Resume: '6', Kill: '5', Restart: '6' })) {
     await press(button);
@@ -115,6 +124,7 @@ it('marks a node of the released version, as the other commands do', async () =>
   }
   await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
   await expect.poll(async () => (await column(3)).sort()).toEqual(['up', 'up, older version']);
+  await expect.poll(text('#missed')).toBe('≥ 0');
 });
 
 it('shows 200 nodes', async () => {
@@ -125,6 +135,9 @@ it('shows 200 nodes', async () => {
   expect(await drawn('.probe')).toBe(199);
   await page.locator('#members tr').nth(150).click();
   expect(await drawn('.route')).toBeGreaterThan(0);
+  expect(await drawn('.named')).toBe(1);
+  expect(await page.textContent('#route')).toMatch(new RegExp(`: 10.0.0.1 → .*${(await column(1))[150]}$`));
+  await expect.poll(text('#received')).toMatch(/^[\d.]+$/);
   await screenshots('large');
   await page.fill('#filter', 'eu-west');
   expect(await column(2)).toEqual(Array(40).fill('eu-west'));
