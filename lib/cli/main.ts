@@ -3,7 +3,9 @@ import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
 import { collectPair, integerIn, parseDuration, parseJson, parsePattern } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
-import { messageOf, print, printError, toJson } from './output.js';
+import { messageOf, print, printError, stderr, stdout, toJson } from './output.js';
+
+const USAGE_ERRORS = ['CommanderError', 'GwyhOptionsError', 'GwyhBindError'];
 
 const { version } = createRequire(import.meta.url)('../../../package.json') as { version: string };
 
@@ -68,19 +70,19 @@ command(
 ).option('--port <port>', 'TCP port; 0 selects a free one', integerIn(0, 65_535), 6970);
 
 function report(error: unknown): number {
+  if (error instanceof CommanderError && error.exitCode === 0) return Exit.ok;
+  if (error instanceof CommandError && error.message === '') return error.exitCode;
   // Commander has printed its own message.
-  if (error instanceof CommanderError) return error.exitCode === 0 ? Exit.ok : Exit.usage;
-  const message = messageOf(error);
-  if (message !== '') {
-    printError(`error: ${message}`);
-    if (program.opts().json) print(toJson({ error }));
-  }
+  if (!(error instanceof CommanderError)) printError(`error: ${messageOf(error)}`);
+  // Parsing may have stopped before it reached the flag.
+  if (process.argv.includes('--json')) print(toJson({ error }));
   if (error instanceof CommandError) return error.exitCode;
-  return error instanceof Error && error.name === 'GwyhOptionsError' ? Exit.usage : Exit.failed;
+  const isUsage = error instanceof Error && USAGE_ERRORS.includes(error.name);
+  return isUsage ? Exit.usage : Exit.failed;
 }
 
-process.stderr.on('error', () => undefined);
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+stderr.on('error', () => undefined);
+stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') return;
   printError(`error: Cannot write the output: ${error.message}`);
   process.once('exit', () => void (process.exitCode = Exit.failed));

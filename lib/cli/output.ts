@@ -1,3 +1,20 @@
+import { createWriteStream } from 'node:fs';
+import type { Writable } from 'node:stream';
+
+/**
+ * Outside Windows, Node.js writes to a terminal synchronously. A slow or paused one would stall the node, which the
+ * cluster would then suspect, so the thread pool does the writing. One stream keeps the order of the lines.
+ */
+const [terminalFd] = [process.stdout, process.stderr].flatMap(({ isTTY, fd }) => (isTTY ? fd : []));
+const terminal =
+  terminalFd === undefined || process.platform === 'win32'
+    ? undefined
+    : createWriteStream('', { fd: terminalFd, autoClose: false });
+
+export const [stdout, stderr] = [process.stdout, process.stderr].map(
+  (stream): Writable => (stream.isTTY && terminal) || stream,
+);
+
 /** Control characters, line separators and the characters that reorder text. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
@@ -7,11 +24,11 @@ export function escapeControls(text: string): string {
 }
 
 export function print(line: string): void {
-  process.stdout.write(`${escapeControls(line)}\n`);
+  stdout.write(`${escapeControls(line)}\n`);
 }
 
 export function printError(line: string): void {
-  process.stderr.write(`${escapeControls(line)}\n`);
+  stderr.write(`${escapeControls(line)}\n`);
 }
 
 export function printTable(head: readonly string[], rows: readonly (readonly string[])[]): void {

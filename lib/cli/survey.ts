@@ -20,14 +20,22 @@ export interface MemberReport {
 
 export const NO_STATUS = { ok: '', unsupported: 'older version, no status', unreachable: 'no answer' };
 
+/** The ids of the members that leave gracefully from now on. Their silence is no fault. */
+export function trackLeavers(node: GwyhNode): ReadonlySet<string> {
+  const left = new Set<string>();
+  node.on('left', ({ id }) => void left.add(id));
+  return left;
+}
+
 /** Asks all members except visitors for their status. Sorted by zone and address. */
 export async function survey(node: GwyhNode, timeoutMs: number): Promise<MemberReport[]> {
   const inspector = new GwyhInspector(node, { timeoutMs });
+  const left = trackLeavers(node);
   const members = node
     .members()
     .filter(member => !isVisitor(member))
     .sort((a, b) => a.zone.localeCompare(b.zone) || a.address.localeCompare(b.address, 'en', { numeric: true }));
-  return mapConcurrently(members, async (member): Promise<MemberReport> => {
+  const reports = await mapConcurrently(members, async (member): Promise<MemberReport> => {
     const askedAt = Date.now();
     try {
       const status = await inspector.status(member.id);
@@ -37,6 +45,8 @@ export async function survey(node: GwyhNode, timeoutMs: number): Promise<MemberR
       return { member, answer: error instanceof GwyhUnsupportedError ? 'unsupported' : 'unreachable' };
     }
   });
+  // A visitor's tag may only have arrived with its status.
+  return reports.filter(({ member }) => !left.has(member.id) && !isVisitor(member));
 }
 
 export async function mapConcurrently<In, Out>(items: readonly In[], map: (item: In) => Promise<Out>): Promise<Out[]> {

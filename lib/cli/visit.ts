@@ -3,24 +3,28 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { GWYH_VISITOR, GwyhNode, type GwyhNodeOptionsInput, GwyhNotReadyError } from '../runtime/index.js';
 import type { GlobalFlags } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
-import { printError } from './output.js';
+import { printError, stdout } from './output.js';
 
 /** The member list is taken for complete when it has not grown for this long. */
 const SETTLE_MS = 300;
 const LINK_WAIT_MS = 2_000;
 
+/** The application may have raised the limit in code, where the command cannot read it. */
+const ANY_SIZE: GwyhNodeOptionsInput = { maxMessageBytes: '64MiB', repairCache: { maxBytes: '72MiB' } };
+
 /** For short commands: they are over before they could suspect a member that only they cannot reach. */
-export const BRIEF: GwyhNodeOptionsInput = { heartbeat: { missed: 100 } };
+export const BRIEF: GwyhNodeOptionsInput = { ...ANY_SIZE, heartbeat: { missed: 100 } };
 
-/** For commands that stay and need events: they relay little, and accept whatever size the cluster uses. */
-export const LASTING: GwyhNodeOptionsInput = {
-  subscriptions: 1,
-  maxMessageBytes: '64MiB',
-  repairCache: { maxBytes: '72MiB' },
-};
+/** For commands that stay and need events: they relay little. */
+export const LASTING: GwyhNodeOptionsInput = { ...ANY_SIZE, subscriptions: 1 };
 
-/** For commands that stay and need no events. The second feed keeps the member list current if the first fails. */
+/** For commands that need no events. The second feed keeps the member list current if the first fails. */
 export const OBSERVING: GwyhNodeOptionsInput = { observer: true, subscriptions: 2 };
+
+/** For short commands that only ask. A full member would make a lone instance ready, and take the events it holds. */
+export const ASKING: GwyhNodeOptionsInput = { ...BRIEF, ...OBSERVING };
+
+let interrupted: Promise<never> | undefined;
 
 /** Runs a command with a started node, which leaves gracefully on errors, signals and a closed pipe too. */
 export async function visit<Result>(
@@ -39,7 +43,7 @@ export async function visit<Result>(
     ...options,
   });
   try {
-    return await Promise.race([interruption(), node.start().then(() => command(node))]);
+    return await Promise.race([(interrupted ??= interruption()), node.start().then(() => command(node))]);
   } finally {
     // The leave is announced over links. Without one, members that know this node would come to suspect it.
     if (node.members().length > 0) await node.ready({ timeoutMs: LINK_WAIT_MS }).catch(() => undefined);
@@ -53,7 +57,10 @@ export async function join(node: GwyhNode, { timeout }: GlobalFlags): Promise<vo
     await node.ready({ timeoutMs: timeout });
   } catch (error) {
     if (!(error instanceof GwyhNotReadyError)) throw error;
-    throw new CommandError(`Cannot join the cluster. ${error.message} Run "nestjs-gwyh doctor".`, Exit.unreachable);
+    const { GWYH_KEYS, GWYH_KEYS_FILE } = process.env;
+    const hint = GWYH_KEYS || GWYH_KEYS_FILE ? '' : ' Neither GWYH_KEYS nor GWYH_KEYS_FILE is set.';
+    const message = `Cannot join the cluster. ${error.message}${hint} Run "nestjs-gwyh doctor".`;
+    throw new CommandError(message, Exit.unreachable);
   }
   const deadline = performance.now() + timeout;
   for (let known = 0; node.members().length > known && performance.now() < deadline;) {
@@ -83,7 +90,7 @@ function interruption(): Promise<never> {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       process.on(signal, () => reject(new CommandError('', 128 + constants.signals[signal])));
     }
-    process.stdout.on('error', (error: NodeJS.ErrnoException) =>
+    stdout.on('error', (error: NodeJS.ErrnoException) =>
       reject(error.code === 'EPIPE' ? new CommandError('', Exit.ok) : error),
     );
   });

@@ -2,10 +2,10 @@ import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
 import { print, printTable, shortId, toJson } from '../output.js';
 import { NO_STATUS, survey } from '../survey.js';
-import { BRIEF, join, visit } from '../visit.js';
+import { ASKING, join, visit } from '../visit.js';
 
 export async function members(flags: GlobalFlags): Promise<number> {
-  const reports = await visit(flags, BRIEF, node => join(node, flags).then(() => survey(node, flags.timeout)));
+  const reports = await visit(flags, ASKING, node => join(node, flags).then(() => survey(node, flags.timeout)));
   const rows = reports.map(({ member: { id, address, zone, state, tags }, answer, status }) => ({
     id,
     address,

@@ -2,7 +2,7 @@ import { GwyhClientProxy, type GwyhNode, type GwyhRecord, GwyhRecordBuilder } fr
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
 import { messageOf, print, shortId, toJson } from '../output.js';
-import { BRIEF, join, visit } from '../visit.js';
+import { ASKING, BRIEF, join, visit } from '../visit.js';
 
 interface EmitFlags extends GlobalFlags {
   readonly zones?: string;
@@ -19,6 +19,7 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
   const record = toRecord(data, flags);
   return visit(flags, { ...BRIEF, closeTimeoutMs: Math.min(flags.timeout, 600_000) }, async node => {
     await join(node, flags);
+    checkZones(node, record.zones);
     await new GwyhClientProxy(node).emit(pattern, record).forEach(() => undefined);
     // Closing waits for a member to confirm the event.
     await node.close();
@@ -33,7 +34,7 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
 export function send(pattern: unknown, data: unknown, flags: SendFlags): Promise<number> {
   const record = toRecord(data, flags);
   // This node has no events to hand over, and an interrupted request is not worth waiting for.
-  return visit(flags, { ...BRIEF, closeTimeoutMs: 0 }, async node => {
+  return visit(flags, { ...ASKING, closeTimeoutMs: 0 }, async node => {
     await join(node, flags);
     const client = new GwyhClientProxy(node, { requests: true });
     const options = {
@@ -65,6 +66,13 @@ function toRecord(data: unknown, { zones, header }: EmitFlags): GwyhRecord {
   if (zones !== undefined) builder.setZones(zones);
   if (header !== undefined) builder.setHeaders(header);
   return builder.build();
+}
+
+/** Any member confirms an event, even one that it only relays. */
+function checkZones(node: GwyhNode, zones: readonly string[] | undefined): void {
+  if (zones === undefined || node.members().some(({ zone }) => zones.includes(zone))) return;
+  const fix = 'Use a zone from "nestjs-gwyh members".';
+  throw new CommandError(`No member is in ${toJson(zones)}, so nothing was emitted. ${fix}`, Exit.failed);
 }
 
 function findMember(node: GwyhNode, text: string): string {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { decodeEvent, GWYH_VISITOR, matchesPattern } from '../../index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
-import { print, printError, shortId, toJson } from '../output.js';
+import { print, printError, shortId, stdout, toJson } from '../output.js';
 import { join, LASTING, visit } from '../visit.js';
 
 /** Beyond this, events are skipped: a slow reader must not fill the memory or slow the cluster. */
@@ -18,16 +18,17 @@ export function watch(filter: unknown, flags: WatchFlags): Promise<number> {
   return visit(flags, { ...LASTING, ...place }, async node => {
     let remaining = flags.count ?? Infinity;
     let skipped = 0;
-    process.stdout.on('drain', () => {
+    stdout.on('drain', () => {
       if (skipped > 0) printError(`Skipped ${skipped} events because the output was read too slowly.`);
       skipped = 0;
     });
     node.on('unready', () => node.isClosed || printError('Lost the connection to the cluster. Reconnecting.'));
+    node.on('missed', ({ reason }) => printError(`Missed events (${reason}), so this output is incomplete.`));
     const done = new Promise<number>(resolve => {
       node.onBroadcast((payload, { origin, hops }) => {
         const { pattern, data, metadata: headers } = decode(payload);
         if (remaining === 0 || !matches(filter, pattern)) return;
-        if (process.stdout.writableLength > MAX_UNWRITTEN_BYTES) return void skipped++;
+        if (stdout.writableLength > MAX_UNWRITTEN_BYTES) return void skipped++;
         const time = new Date().toISOString();
         if (flags.json) print(toJson({ time, origin, hops, pattern, data, headers }));
         else print([time, shortId(origin.id), origin.zone ?? '-', pattern ?? '(bytes)', toJson(data)].join('  '));

@@ -1,6 +1,9 @@
 import type { NodeStatus } from '../../runtime/index.js';
 import { type Finding, list } from './finding.js';
 
+/** Each silent seed takes a timeout. */
+const MAX_SEED_TRIALS = 8;
+
 /** @param warnings what the doctor's own node logged. */
 export function checkSeeds({ seeds }: NodeStatus, warnings: readonly string[]): Finding[] {
   const findings = warnings.map((message): Finding => ({
@@ -16,11 +19,22 @@ export function checkSeeds({ seeds }: NodeStatus, warnings: readonly string[]): 
   return [...findings, { check: 'dns', level: 'fail', message: 'No seed resolved to an address.', fix }];
 }
 
-export function checkHandshake({ metrics, keyFingerprints, clock }: NodeStatus, cluster: string): Finding {
+export function checkHandshake(
+  { isReady, metrics, keyFingerprints, clock, seeds }: NodeStatus,
+  cluster: string,
+): Finding {
   const check = 'handshake';
   const key = keyFingerprints.length > 0 ? `key fingerprint ${keyFingerprints[0]}` : 'no key';
   const identity = `cluster "${cluster}" with ${key}`;
-  if (metrics.members > 0) return { check, level: 'ok', message: `Joined ${identity}.` };
+  if (isReady) return { check, level: 'ok', message: `Joined ${identity}.` };
+  if (metrics.members > 0) {
+    const fix = ['Raise --timeout, and close other commands and dashboards: a member admits only eight.'];
+    return { check, level: 'fail', message: `Reached ${identity}, but no member accepted a link.`, fix };
+  }
+  if (keyFingerprints.length === 0 && !seeds.some(seed => /^(127\.|\[::1\])/.test(seed))) {
+    const fix = ['Set GWYH_KEYS or GWYH_KEYS_FILE. The command cannot read keys that the application sets in code.'];
+    return { check, level: 'fail', message: 'No key is set, so only seeds on loopback can be reached.', fix };
+  }
   if (metrics.datagramsReceived > 0) {
     const fix = ['Check for packet loss, an MTU below 1280, and a load balancer or NAT in front of the seeds.'];
     return { check, level: 'fail', message: 'Datagrams arrived, but no handshake completed.', fix };
@@ -37,4 +51,30 @@ export function checkHandshake({ metrics, keyFingerprints, clock }: NodeStatus, 
       'To rule out firewall and clock, run this command on the host of a seed.',
     ],
   };
+}
+
+/**
+ * An instance with a wrong key is no member, so only the seed list reveals it.
+ *
+ * @param seeds those that are no member's address. Each may still be another address of a member.
+ */
+export async function checkOtherSeeds(
+  seeds: readonly string[],
+  answers: (seed: string) => Promise<boolean>,
+): Promise<Finding[]> {
+  const silent: string[] = [];
+  for (const seed of seeds.slice(0, MAX_SEED_TRIALS)) if (!(await answers(seed))) silent.push(seed);
+  if (silent.length === 0) return [];
+  const untried = seeds.length - MAX_SEED_TRIALS;
+  return [
+    {
+      check: 'handshake',
+      level: 'warn',
+      message: `Seeds that do not answer: ${list(silent)}.${untried > 0 ? ` ${untried} more were not tried.` : ''}`,
+      fix: [
+        'If an instance runs there, it may be outside the cluster. Run this command in its shell.',
+        'A wrong key or cluster name, a firewall, clock skew and a stopped instance look alike.',
+      ],
+    },
+  ];
 }

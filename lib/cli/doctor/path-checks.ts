@@ -5,10 +5,12 @@ import { type Finding, list } from './finding.js';
 /** All paths of up to 20 members. Larger clusters are sampled. */
 const MAX_MEMBER_PATHS = 380;
 
+/** @param left the members that have left, which grows during the check. */
 export async function checkPaths(
   inspector: GwyhInspector,
   selfId: string,
   reports: readonly MemberReport[],
+  left: ReadonlySet<string>,
 ): Promise<Finding[]> {
   const self = { id: selfId, address: 'this host' };
   const members = reports.map(({ member }) => member);
@@ -18,10 +20,12 @@ export async function checkPaths(
     const targets = Array.from({ length: perMember }, (_, k) => members[(i + (k + 1) * stride) % members.length]);
     return [[self, member], ...(status ? [self, ...targets] : []).map(target => [member, target])];
   });
-  const paths = await mapConcurrently(pairs, async ([from, to]) => ({
+  const results = await mapConcurrently(pairs, async ([from, to]) => ({
+    ends: [from.id, to.id],
     name: `${from.address} -> ${to.address}`,
     state: await inspector.checkPath(from.id, to.id).catch(() => 'untested'),
   }));
+  const paths = results.filter(({ ends }) => !ends.some(id => left.has(id)));
   const [ok, narrow, unreachable, untested] = ['ok', 'narrow', 'unreachable', 'untested'].map(state =>
     paths.filter(path => path.state === state).map(({ name }) => name),
   );
@@ -37,7 +41,8 @@ export async function checkPaths(
       ],
     });
   } else {
-    const message = `${members.length} members answer, on all ${paths.length - untested.length} tested paths.`;
+    const count = members.filter(({ id }) => !left.has(id)).length;
+    const message = `Members that answer: ${count}, on all ${paths.length - untested.length} tested paths.`;
     findings.push({ check: 'reachability', level: 'ok', message });
   }
   if (untested.length > 0) {

@@ -57,7 +57,7 @@ function checkSettings(reports: readonly Answered[]): Finding[] {
     ];
   });
   if (findings.length > 0) return findings;
-  return [{ check: 'settings', level: 'ok', message: `Equal on ${reports.length} members.` }];
+  return [{ check: 'settings', level: 'ok', message: 'Equal on all members.' }];
 }
 
 function checkKeys(reports: readonly Answered[]): Finding {

@@ -1,5 +1,6 @@
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
 import { KEY, OTHER_KEY, Site } from './site.js';
 
 const ZONE = 'us\u001b[2J\u009b';
@@ -27,6 +28,9 @@ it.each([
   [['members', '--timeout', '5'], 2, 'with a unit'],
   [['members', '--peers', 'tcp://127.0.0.1'], 2, 'uses UDP'],
   [['members', '--cluster', 'other', '--timeout', '300ms'], 3, 'nestjs-gwyh doctor'],
+  [['emit', '--json'], 2, '{"error":{'],
+  [['members', '--bind', '192.0.2.1:0'], 2, 'no such address'],
+  [['emit', 'a', '1', '--zones', 'ue'], 1, 'No member is in ["ue"]'],
   [['send', 'fail'], 1, 'broken\\u009b'],
   [['send', '--all', 'fail'], 1, 'broken\\u009b'],
   [['send', '--all', 'unknown'], 1, 'No matching member serves'],
@@ -64,6 +68,42 @@ it('send prints a stream, the reply of a chosen member, or all replies', async (
   expect((await cli('send', 'zone', '--member', us.id.slice(0, 8))).values).toEqual([ZONE]);
   const { code, values } = await cli('send', '--all', '--json', 'zone');
   expect([code, ...values.map(({ value }) => value).sort()]).toEqual([0, 'eu', ZONE]);
+});
+
+it('send accepts a reply above the default size limit', async () => {
+  const own = new Site();
+  onTestFinished(() => own.close());
+  await own.start({ WITH_NEST: '1', GWYH_MAX_MESSAGE_BYTES: '4MiB' });
+  const { code, stdout } = await own.cli(['send', 'repeat', '2000000']).ended;
+  expect([code, stdout.length]).toEqual([0, 2_000_003]);
+});
+
+it('commands that only ask do not make a lone instance ready', async () => {
+  const own = new Site();
+  onTestFinished(() => own.close());
+  const [lone] = await own.start({ WITH_NEST: '1' });
+  for (const args of [['members'], ['keys'], ['doctor'], ['send', 'zone']]) {
+    expect((await own.cli(args).ended).code).toBe(0);
+  }
+  expect(lone.stdout).not.toContain('became ready');
+  await own.cli(['emit', 'a']).ended;
+  await lone.prints(/became ready/);
+});
+
+it('watch stays responsive while its terminal is paused', async () => {
+  const command = `exec ${join(inject('app'), 'nestjs-gwyh')} watch paused --count 2`;
+  const terminal = site.run(['script', '-qec', command, '/dev/null']);
+  await terminal.prints(/Watching/);
+  terminal.child.stdin.write('\u0013');
+  await cli('emit', 'paused', '"first"');
+  // Longer than it takes to suspect a stalled member.
+  await delay(6_000);
+  const whilePaused = terminal.stdout;
+  terminal.child.stdin.write('\u0011');
+  await cli('emit', 'paused', '"second"');
+  expect(whilePaused).not.toContain('first');
+  expect([...eu.values, ...us.values].filter(({ alarm }) => alarm)).toEqual([]);
+  expect(await terminal.ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/first.*second/s) });
 });
 
 it('keys shows the fingerprints that the members log', async () => {

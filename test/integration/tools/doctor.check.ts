@@ -24,8 +24,27 @@ it('says that a wrong key and a firewall look alike', async () => {
   expect(await failures('1s')).toEqual(expected);
 });
 
+it('names a missing key, as the other commands do', async () => {
+  await site.start({ GWYH_BIND: '10.9.0.1' });
+  const env = { GWYH_KEYS: '', GWYH_BIND: '' };
+  expect(await failures('1s', env)).toEqual({ handshake: expect.stringMatching(/^No key is set/) });
+  const { code, stderr } = await site.cli(['members', '--timeout', '1s'], env).ended;
+  expect([code, stderr]).toEqual([3, expect.stringContaining('Neither GWYH_KEYS nor')]);
+});
+
 it('finds dead DNS', async () => {
   expect(await failures('1s', { GWYH_PEERS: 'seed.test' })).toEqual({ dns: expect.stringContaining('DNS server') });
+});
+
+it('warns of a seed with a wrong key and of an unanswered name, but not of a second address', async () => {
+  await site.start({ GWYH_BIND: '0.0.0.0:7000' });
+  await site.start({ GWYH_BIND: '10.9.0.2', GWYH_KEYS: OTHER_KEY });
+  const GWYH_PEERS = '10.9.0.1:7000,10.9.0.4:7000,10.9.0.2,seed.test';
+  const { code, values } = await site.cli(['doctor', '--json'], { GWYH_PEERS }).ended;
+  const problems = values[0].findings.filter(({ level }) => level !== 'ok');
+  expect(new Set(problems.map(({ check }) => check))).toEqual(new Set(['dns', 'handshake']));
+  expect(problems[0].message).toContain('seed.test');
+  expect([code, problems.at(-1).message]).toEqual([0, 'Seeds that do not answer: 10.9.0.2:6969.']);
 });
 
 it.each([

@@ -6,6 +6,7 @@ Date.now = () => now() + Number(process.env.SKEW_MS ?? 0);
 const { GwyhNode } = await import('nestjs-gwyh/node');
 const node = new GwyhNode();
 for (const alarm of ['suspect', 'down', 'missed']) node.on(alarm, about => say({ alarm, about }));
+node.on('ready', () => say('became ready'));
 if (process.env.WITH_NEST) {
   const { GwyhServer } = await import('nestjs-gwyh');
   const { of, throwError } = await import('rxjs');
@@ -13,6 +14,7 @@ if (process.env.WITH_NEST) {
   server.addHandler('cache.drop', async (data, context) => say({ data, headers: context.getHeaders() }), true);
   server.addHandler('{"cmd":"count"}', async start => of(start, start + 1));
   server.addHandler('zone', async () => node.zone);
+  server.addHandler('repeat', async length => 'a'.repeat(length));
   server.addHandler('fail', async () => throwError(() => ({ message: 'broken\u009b' })));
   await new Promise(resolve => server.listen(resolve));
 }
