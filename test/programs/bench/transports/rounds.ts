@@ -8,9 +8,10 @@ export const BURST_EVENTS = 5_000;
 /** Long enough for gwyh to discard its broadcast tree and restart congestion control. */
 export const IDLE_SECONDS = 11;
 
-/** Unmeasured runs: two for the JIT compiler, and a short one in each round. */
-const FIRST_EVENTS = 10_000;
-const FIRST_SECONDS = 1.5;
+/** Unmeasured, for every transport. The JIT compilers of all processes share the cores, and need seconds to finish. */
+export const JIT_SECONDS = 5;
+const FIRST_EVENTS = 5_000;
+/** Unmeasured, at the start of each round. */
 const WARM_UP_SECONDS = 0.2;
 const HALF_LOAD_SECONDS = 0.4;
 const UNLOADED_EVENTS = 400;
@@ -37,8 +38,10 @@ export async function measureInRounds(
 ): Promise<Record<string, TransportFigures>> {
   const entries = clusters.map(cluster => ({ cluster, rate: 0, idleSince: 0, rounds: [] as TransportFigures[] }));
   for (const entry of entries) {
-    const { receivedPerSecond } = await entry.cluster.emit(FIRST_EVENTS);
-    entry.rate = (await entry.cluster.emit(Math.ceil(receivedPerSecond * FIRST_SECONDS))).receivedPerSecond;
+    const until = performance.now() + (options.isQuick ? 1 : JIT_SECONDS) * 1_000;
+    while (performance.now() < until) {
+      entry.rate = (await entry.cluster.emit(Math.ceil(entry.rate / 2) || FIRST_EVENTS)).receivedPerSecond;
+    }
   }
   for (let round = 0; round < roundsOf(options); round++) {
     for (const entry of entries) {
