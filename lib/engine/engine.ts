@@ -144,6 +144,7 @@ export class GwyhEngine {
     const { membership, dissemination, unicast, transmits } = this.coordinator;
     membership.updates.flush(this.now);
     dissemination.sendEarly(this.now);
+    dissemination.flush(this.now);
     unicast.flush(this.now);
     if (haveLeft) transmits.reuse();
     return transmits.next(this.now);
@@ -222,6 +223,7 @@ export class GwyhEngine {
   /** Asks the links to confirm the recent own messages. Returns whether all of them have. */
   requestConfirmations(now: number): boolean {
     this.now = now;
+    this.coordinator.dissemination.flush(now);
     return this.coordinator.reconciliation.requestConfirmations(now);
   }
 

@@ -65,7 +65,7 @@ export class FrameDispatch {
           unicast.onAck(peer, reader, now);
           break;
         case Frame.batch:
-          dissemination.onBatch(peer, plaintext, reader, length, now);
+          dissemination.onBatch(peer, plaintext, start, reader, length, now);
           continue;
         case Frame.heartbeat:
           heartbeats.onHeartbeat(peer, reader, session, counter, now);

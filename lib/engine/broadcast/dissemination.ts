@@ -6,15 +6,16 @@ import type { MemberTable } from '../membership/member-table.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { BatchReader } from '../wire/batch-frame.js';
+import { splitBatch } from '../wire/batch-frame.js';
 import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
-import type { MessagePackReader } from '../wire/message-pack-reader.js';
+import { MessagePackReader } from '../wire/message-pack-reader.js';
 import {
   HOPS_OFFSET,
   isCanonical,
   MAX_HOPS,
   MAX_SEGMENT_COUNT,
+  readBatch,
   readContinuation,
   readSegment,
   Segment,
@@ -61,9 +62,6 @@ export class Dissemination {
   private readonly backpressure: Backpressure;
   readonly forwarding: ForwardingRequests;
   private readonly segment = new Segment();
-  private readonly batch = new BatchReader();
-  /** Set once no link wants a segment of the current batch, which then holds for the rest of it. */
-  private isBatchUnwanted = false;
   private readonly segmentation: Segmentation;
   private readonly sweepTimer = new Timer(now => this.sweep(now));
 
@@ -96,15 +94,21 @@ export class Dissemination {
     context.timers.set(this.sweepTimer, now + SWEEP_MS);
   }
 
-  /** Sends an own message to all links, if they have room for it. Before the node has joined, the message is held. */
+  /**
+   * Sends an own message to all links, if they have room for it. A short one waits in a batch until `flush`. Before the
+   * node has joined, the message is held.
+   */
   broadcast(payload: Uint8Array, zones: readonly string[] | undefined, now: number): BroadcastResult {
     const { counters, options } = this.context;
     const { segmentation, early } = this;
     this.sendEarly(now);
-    if (payload.length > options.maxMessageBytes || !segmentation.begin(payload.length, zones)) return 'too_large';
-    const { count } = segmentation.segment;
-    if (!this.hasJoined) early.push(payload, zones, count, now);
-    else if (early.length > 0 || !this.send(payload, now)) return 'queue_full';
+    if (payload.length > options.maxMessageBytes) return 'too_large';
+    if (!segmentation.append(payload, zones)) {
+      this.flush(now);
+      if (!segmentation.begin(payload.length, zones)) return 'too_large';
+      if (!this.hasJoined) early.push(payload, zones, segmentation.segment.count, now);
+      else if (early.length > 0 || !this.send(payload, now)) return 'queue_full';
+    }
     counters.broadcastsSent++;
     if (this.peers.broadcastLinks.length === 0) counters.broadcastsUnheard++;
     this.handover.accepted(this.lastSequence, now);
@@ -122,10 +126,19 @@ export class Dissemination {
   sendEarly(now: number): void {
     if (!this.hasJoined) return;
     for (let message = this.early.peek(); message !== undefined; message = this.early.peek()) {
-      this.segmentation.begin(message.payload.length, message.zones);
-      if (!this.send(message.payload, now)) return;
+      if (!this.segmentation.append(message.payload, message.zones)) {
+        this.flush(now);
+        this.segmentation.begin(message.payload.length, message.zones);
+        if (!this.send(message.payload, now)) return;
+      }
       this.early.shift();
     }
+  }
+
+  /** Sends the open batch, if there is one. */
+  flush(now: number): void {
+    const frame = this.segmentation.close();
+    if (frame !== undefined) this.originate(frame, now);
   }
 
   private expireEarly(now: number): void {
@@ -154,13 +167,23 @@ export class Dissemination {
     const isLarge = segment.count > FLOOD_SEGMENTS;
     if (hasLinks && !this.backpressure.canSend(stream, isLarge, now)) return false;
     if (hasLinks && isLarge && !this.large.hasCapacityFor(stream, payload.length, now)) return false;
+    if (segment.count === 1) {
+      segmentation.open(payload);
+      return true;
+    }
     for (let frame = segmentation.next(payload); frame !== undefined; frame = segmentation.next(payload)) {
-      stream.window.add(segment.sequence, now);
-      const { slab, end } = segmentation;
-      this.note(segment, slab, end - frame.length, end, stream, now);
-      this.forward(frame, 0, frame.length, segment, undefined, stream, now);
+      this.originate(frame, now);
     }
     return true;
+  }
+
+  /** Caches and queues the frame that the segmentation wrote last. */
+  private originate(frame: Uint8Array, now: number): void {
+    const { segment, slab, end } = this.segmentation;
+    const stream = this.streams.own;
+    stream.window.addRange(segment.sequence, segment.last, now);
+    this.note(segment, slab, end - frame.length, end, stream, now);
+    this.forward(frame, 0, frame.length, segment, undefined, stream, now);
   }
 
   /** Sequence of the last segment of our own. */
@@ -182,19 +205,11 @@ export class Dissemination {
     if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
   }
 
-  /** `[40, hops, origin, boot, sequence, payload...]` */
-  onBatch(peer: Peer, datagram: Uint8Array, reader: MessagePackReader, length: number, now: number): void {
-    const { batch, segment } = this;
-    if (!batch.begin(datagram, reader, length, segment)) return;
-    let stream: OriginStream | undefined;
-    while (batch.next(reader, segment)) {
-      this.context.counters.segmentsReceived++;
-      stream ??= this.streams.ofSegment(segment, now);
-      if (stream !== undefined) this.take(stream, peer, batch.frames, batch.start, batch.end, now, datagram);
-    }
-    this.isBatchUnwanted = false;
-    // The next batch overwrites the frames.
-    this.cache.settle();
+  /** `[40, hops, origin, boot, sequence, payloads, zones]` */
+  onBatch(peer: Peer, bytes: Uint8Array, start: number, reader: MessagePackReader, length: number, now: number): void {
+    if (!readBatch(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
+    const stream = this.streams.ofSegment(this.segment, now);
+    if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
   }
 
   /** `[17, hops, tag, sequence, index, count, payload]` */
@@ -219,57 +234,64 @@ export class Dissemination {
   /** Validates and counts the segment just read. It must be canonical, because its bytes are forwarded. */
   private isProper(bytes: Uint8Array, start: number, reader: MessagePackReader): boolean {
     if (reader.position - start > MAX_FRAME_BYTES || !isCanonical(bytes, start, this.segment)) reader.fail();
-    else this.context.counters.segmentsReceived++;
+    else this.context.counters.segmentsReceived += this.segment.span;
     return !reader.failed;
   }
 
-  /** Deduplicates a segment, forwards it without re-encoding, then delivers its message if complete. */
-  private take(
-    stream: OriginStream,
-    peer: Peer,
-    plaintext: Uint8Array,
-    start: number,
-    end: number,
-    now: number,
-    datagram: Uint8Array = plaintext,
-  ): void {
+  /** Deduplicates a segment or batch, forwards it without re-encoding, then delivers the complete messages. */
+  private take(stream: OriginStream, peer: Peer, plaintext: Uint8Array, start: number, end: number, now: number): void {
     const { segment } = this;
     const { counters } = this.context;
     segment.origin = stream.idBytes;
     const link = stream.link(peer);
-    link.provedToHold(segment.sequence);
+    const { sequence, last, span } = segment;
+    link.provedToHold(last);
     if (segment.hops < link.minHops) link.minHops = segment.hops;
     const { window } = stream;
     const { lost } = window;
     const isLarge = segment.count > FLOOD_SEGMENTS;
-    const wasKnown = segment.sequence <= window.highest;
+    const wasKnown = sequence <= window.highest;
     // The expected range now starts before the pending NACKs, so start them over.
-    if (window.expectFrom(segment.sequence - segment.index)) this.retransmission.forget(stream);
-    const verdict = window.add(segment.sequence, now);
+    if (window.expectFrom(sequence - segment.index)) this.retransmission.forget(stream);
+    if (span > 1 && window.countSeen(sequence, last) % span > 0) {
+      return this.takeEach(stream, peer, plaintext.subarray(start, end), now);
+    }
+    const verdict = window.addRange(sequence, last, now);
     if (verdict === 'old') {
       stream.staleSegmentArrived();
-      return counters.drop('old_segment');
+      return counters.drop('old_segment', span);
     }
     if (verdict === 'duplicate') {
-      counters.segmentsDuplicate++;
-      if (!isLarge && link.isOrigin) link.brought(segment.sequence);
-      this.retransmission.duplicateReceived(stream, peer, segment.sequence, now);
+      counters.segmentsDuplicate += span;
+      if (!isLarge && link.isOrigin) link.brought(last);
+      this.retransmission.duplicateReceived(stream, peer, sequence, now);
       if (isLarge) this.large.duplicateReceived(stream, link, now);
-      else this.tree.duplicateReceived(stream, link, segment.sequence, now);
+      else this.tree.duplicateReceived(stream, link, last, now, span);
       return;
     }
     if (window.lost > lost) counters.drop('segment_lost', window.lost - lost);
     if (segment.hops < MAX_HOPS) plaintext[start + HOPS_OFFSET] = segment.hops + 1;
     // The sender gets no copy back. If it is the origin or normally gets one, acknowledge by IHAVE instead.
-    if (link.isOrigin || this.isFlooded(stream, peer, peer)) link.brought(segment.sequence);
+    if (link.isOrigin || this.isFlooded(stream, peer, peer)) link.brought(last);
     this.note(segment, plaintext, start, end, stream, now);
-    if (segment.hops < MAX_HOPS) {
-      if (!this.isBatchUnwanted) this.forward(plaintext, start, end, segment, peer, stream, now);
-    } else counters.drop('hop_limit');
-    const wasRetransmitted = this.retransmission.arrived(stream, peer, segment.sequence, wasKnown, now);
+    if (segment.hops < MAX_HOPS) this.forward(plaintext, start, end, segment, peer, stream, now);
+    else counters.drop('hop_limit', span);
+    const wasRetransmitted = this.retransmission.arrived(stream, peer, sequence, wasKnown, now);
     if (isLarge) this.large.arrived(link);
-    else this.tree.arrived(stream, link, segment.sequence, wasRetransmitted, now);
-    this.delivery.arrived(stream, segment, peer, datagram, start, end, now);
+    else this.tree.arrived(stream, link, last, wasRetransmitted, now, span);
+    this.delivery.arrived(stream, segment, peer, plaintext, start, end, now);
+  }
+
+  /** Takes the segments of a batch one by one, because only some of them are new. */
+  private takeEach(stream: OriginStream, peer: Peer, batch: Uint8Array, now: number): void {
+    const reader = new MessagePackReader();
+    for (const frame of splitBatch(batch)) {
+      reader.reset(frame);
+      const length = reader.array();
+      reader.uint();
+      readSegment(reader, length, this.segment);
+      this.take(stream, peer, frame, 0, frame.length, now);
+    }
   }
 
   /** `[7, origin, boot, newest, age, ...]` */
@@ -291,6 +313,7 @@ export class Dissemination {
       if (newest === link.ihaveSequence) this.ihaves.ihaveRepeated(link, newest, now);
       // Everything after the origin's own IHAVE is expected, even if later segments arrived first.
       if (peer.id === stream.id) this.retransmission.expectFrom(stream, newest + 1, now);
+      else if (this.tree.isDirectBurst(stream, now)) continue;
       this.tree.ihaveReceived(stream, link, newest, now - ageMs, now);
       this.expect(stream, newest, now);
     }
@@ -381,7 +404,9 @@ export class Dissemination {
     now: number,
   ): void {
     let frame: Uint8Array | undefined;
+    let parts: Uint8Array[] | undefined;
     const { peers, ihaves } = this;
+    const { counters } = this.context;
     const isLarge = segment.count > FLOOD_SEGMENTS;
     const priority = segment.count > 1 ? Priority.bulk : Priority.event;
     const links = peers.broadcastLinks;
@@ -394,11 +419,16 @@ export class Dissemination {
         mode === ForwardingMode.eager ||
         (mode === ForwardingMode.unset && !isLarge && this.isFlooded(stream, peer, from))
       ) {
-        frame ??= this.frameToQueue(bytes, start, end);
-        if (peers.send(peer, priority, frame, stream.lane)) this.context.counters.segmentsSent++;
+        frame ??= end - start === bytes.length ? bytes : bytes.subarray(start, end);
+        if (segment.span === 1 || takesBatch(peer, frame)) {
+          if (peers.send(peer, priority, frame, stream.lane)) counters.segmentsSent += segment.span;
+        } else {
+          for (const part of (parts ??= splitBatch(frame))) {
+            if (peers.send(peer, priority, part, stream.lane)) counters.segmentsSent++;
+          }
+        }
       } else if (mode === ForwardingMode.lazy && !isLarge) ihaves.schedule(link!, now);
     }
-    this.isBatchUnwanted = frame === undefined && bytes === this.batch.frames && stream.routing.hasModes;
     if (frame !== undefined && from !== undefined) this.delivery.isForwarded = true;
     if (isLarge) this.large.forwarded(stream, segment, from, now);
   }
@@ -429,27 +459,18 @@ export class Dissemination {
     stream: OriginStream,
     now: number,
   ): void {
-    this.cache.add(stream, segment.sequence, now, bytes, start, end);
+    this.cache.add(stream, segment.sequence, now, bytes, start, end, segment.span);
     if (segment.count > FLOOD_SEGMENTS) this.tree.recordLargeActivity(stream, now);
-    else this.tree.recordActivity(stream, now);
+    else this.tree.recordActivity(stream, now, segment.span);
     stream.isBulk = segment.count > 1;
     stream.arrived(segment.sequence, now);
+    if (segment.span > 1) stream.arrived(segment.last, now);
     this.streams.positions.markChanged(stream.position, now);
     this.ihaves.arrived(stream, now);
   }
 
-  /** A view of the frame, or a copy if it was rebuilt from a batch. */
-  private frameToQueue(bytes: Uint8Array, start: number, end: number): Uint8Array {
-    if (end - start === bytes.length) return bytes;
-    const view = bytes.subarray(start, end);
-    if (bytes !== this.batch.frames) return view;
-    const { writer } = this.context;
-    writer.reset();
-    writer.raw(view);
-    return writer.take();
-  }
-
   private sweep(now: number): void {
+    this.flush(now);
     this.cache.noteSendDelay(sendDelayMs(this.peers.broadcastLinks, this.streams.table, this.cache, now), now);
     this.cache.trim(now);
     this.delivery.reassembly.expire(now, this.context.options.repairCache.maxAgeMs);
@@ -459,4 +480,8 @@ export class Dissemination {
     if (now - this.streams.own.activeAt > SWEEP_MS) this.segmentation.rest();
     this.context.timers.set(this.sweepTimer, now + SWEEP_MS);
   }
+}
+
+function takesBatch(peer: Peer, frame: Uint8Array): boolean {
+  return peer.supports(Capability.batches) && frame.length <= peer.datagramSize.frameBytes;
 }

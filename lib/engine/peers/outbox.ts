@@ -151,16 +151,20 @@ export class Outbox {
 
   /** Removes a stream's queued segments, except retransmissions. Returns their count. */
   retract(stream: StreamIdentity, lane: number): number {
-    const isIts = (frame: Uint8Array) => isOfStream(segmentOf(frame)!, stream);
-    let retracted = 0;
+    let segments = 0;
+    const isIts = (frame: Uint8Array) => {
+      const segment = segmentOf(frame)!;
+      if (!isOfStream(segment, stream)) return false;
+      segments += segment.span;
+      return true;
+    };
     for (const priority of [Priority.event, Priority.bulk]) {
       const queue = this.queueOf(priority);
       const before = queue.bytes;
-      retracted += queue.dropWhere(lane, isIts);
+      this.frames -= queue.dropWhere(lane, isIts);
       this.bytes -= before - queue.bytes;
     }
-    this.frames -= retracted;
-    return retracted;
+    return segments;
   }
 
   /**
@@ -193,11 +197,6 @@ export class Outbox {
       this.bulkCredit += (BULK_RATIO / (1 - BULK_RATIO)) * frame.length;
     }
     return this.taken(frame, priority);
-  }
-
-  /** The frame that `shift` would return, if it is a single-segment message. */
-  peekEvent(): Uint8Array | undefined {
-    return !this.hasControl && this.nextClass() === Priority.event ? this.queueOf(Priority.event).peek() : undefined;
   }
 
   clear(): void {

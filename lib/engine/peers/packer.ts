@@ -1,7 +1,5 @@
 import { DATA_OVERHEAD, MAX_FRAME_BYTES, NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
-import { BatchWriter, MAX_HEADER_BYTES } from '../wire/batch-frame.js';
-import { Capability } from '../wire/hello-payload.js';
 import { Priority } from './outbox.js';
 import type { Probe } from './path-limit.js';
 import { writePaddedChallenge } from './path-validation.js';
@@ -23,7 +21,6 @@ export class Packer {
   /** Cached because reading `slab.buffer` costs more than creating a view. */
   private memory = this.slab.buffer;
   private used = 0;
-  private readonly batch = new BatchWriter();
 
   constructor(private readonly context: EngineContext) {}
 
@@ -67,8 +64,8 @@ export class Packer {
           : datagramSize.bytes;
     const longest = Math.max(NETWORK_DATAGRAM_BYTES, flow.longestDatagram);
     const limit = Math.min(max, longest);
-    this.reserve(Math.min(Math.max(limit, NETWORK_DATAGRAM_BYTES), DATA_OVERHEAD + outbox.bytes) + MAX_HEADER_BYTES);
-    const { slab, batch } = this;
+    this.reserve(Math.min(Math.max(limit, NETWORK_DATAGRAM_BYTES), DATA_OVERHEAD + outbox.bytes));
+    const { slab } = this;
     const start = this.used + DATA_OVERHEAD;
     const room = limit - DATA_OVERHEAD;
     const roomNext = Math.min(datagramSize.bulkBytes, longest) - DATA_OVERHEAD;
@@ -95,13 +92,6 @@ export class Packer {
       slab.set(frame, start + length);
       length += frame.length;
       frames++;
-      let next = peer.supports(Capability.batches) ? outbox.peekEvent() : undefined;
-      if (next === undefined || !batch.begin(frame, start + length - frame.length)) continue;
-      for (; next !== undefined && batch.append(slab, start + room, frame, next); next = outbox.peekEvent()) {
-        outbox.shift(next.length, true);
-        frames++;
-      }
-      length = batch.end - start;
     }
     if (frames === 0) {
       if (!outbox.isEmpty) this.context.timers.setEarlier(peer.paced, readyAt);

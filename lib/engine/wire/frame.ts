@@ -51,7 +51,7 @@ export const Frame = {
   unicastData: 22,
   /** `[23, number, offset, [gap, length, ...]]`: what has arrived of that stream. */
   unicastAck: 23,
-  /** `[40, hops, origin, boot, sequence, payload...]`: consecutive single-segment messages with one header. */
+  /** `[40, hops, origin, boot, sequence, payloads, zones]`: consecutive single-segment messages with one header. */
   batch: 40,
 } as const;
 

@@ -53,26 +53,14 @@ export class MessagePackWriter {
     return new Uint8Array(this.memory, start, position - start);
   }
 
-  /** Like `take`, without creating a view: the frame ends at `end`. */
-  commit(): void {
-    this.start = this.position;
+  /** Bytes written since `reset`. */
+  get length(): number {
+    return this.position - this.start;
   }
 
-  /** Starts again at the front of the slab, overwriting earlier frames. */
-  rewind(): void {
-    this.start = this.position = 0;
-  }
-
-  /** Appends encoded bytes from elsewhere in the slab. */
-  copy(start: number, end: number): void {
-    this.buffer.copyWithin(this.position, start, end);
-    this.position += end - start;
-  }
-
-  /** Writes `bytes` bytes prepared by `wordsOf`. For short runs, word writes are faster than a copy. */
-  repeat(words: Uint32Array, bytes: number): void {
-    for (let i = 0; i < words.length; i++) this.view.setUint32(this.position + 4 * i, words[i]!);
-    this.position += bytes;
+  /** Like `take`, but the next frame overwrites this one. */
+  peek(): Uint8Array {
+    return new Uint8Array(this.memory, this.start, this.length);
   }
 
   array(length: number): void {
@@ -144,11 +132,9 @@ export class MessagePackWriter {
 
 const encoder = new TextEncoder();
 
-/** Packs bytes for `MessagePackWriter.repeat`. The last word is padded with zeros, which later writes overwrite. */
-export function wordsOf(bytes: Uint8Array): Uint32Array {
-  const padded = new DataView(new ArrayBuffer(4 * Math.ceil(bytes.length / 4)));
-  for (let i = 0; i < bytes.length; i++) padded.setUint8(i, bytes[i]!);
-  return Uint32Array.from({ length: padded.byteLength / 4 }, (_, i) => padded.getUint32(4 * i));
+/** Bytes that `MessagePackWriter.bytes` needs for a value of this length. */
+export function bytesSize(length: number): number {
+  return length + (length < 0x100 ? 2 : 3);
 }
 
 /** Bytes that `MessagePackWriter.uint` needs for the value. */

@@ -21,10 +21,13 @@ export const NO_TAG = -1;
 /** Max segments per message: the largest `maxMessageBytes` (64 MiB) in segments of about 1,100 bytes. */
 export const MAX_SEGMENT_COUNT = 65_536;
 
+/** Max messages per batch. Must stay below the smallest dedupe window. */
+export const MAX_BATCH_SPAN = 256;
+
 const NO_KEY = new Uint8Array(16);
 
 /**
- * A reusable decoded segment. `origin` is a view of this or an earlier datagram, and `payload` is empty until
+ * A reusable decoded segment or batch. `origin` is a view of this or an earlier datagram, and `payload` is empty until
  * `viewPayload` is called.
  */
 export class Segment {
@@ -36,15 +39,22 @@ export class Segment {
   tag = NO_TAG;
   /** Place in the origin's stream, from 1. */
   sequence = 0;
+  /** How many sequences the frame covers: more than one in a batch. */
+  span = 1;
   /** Place in the message, from 0. */
   index = 0;
   /** How many segments the message has. */
   count = 1;
   payload: Uint8Array = NO_BYTES;
-  /** The payload's range in the source bytes. */
+  /** The payload's range in the source bytes. For a batch, the range of all encoded payloads. */
   payloadStart = 0;
   payloadEnd = 0;
   zones: readonly string[] | undefined = undefined;
+
+  /** The frame's last sequence. */
+  get last(): number {
+    return this.sequence + (this.span - 1);
+  }
 
   /** Sets `payload` from the source bytes. Deferred, because duplicates do not need it. */
   viewPayload(bytes: Uint8Array): void {
@@ -73,13 +83,13 @@ export function messageOfSegment(frame: Uint8Array): number {
   return segment === undefined ? NaN : segment.sequence - segment.index;
 }
 
-/** Decodes a segment or continuation frame into a shared object. Returns undefined if it is malformed. */
+/** Decodes a segment, continuation or batch frame into a shared object. Returns undefined if it is malformed. */
 export function segmentOf(frame: Uint8Array): Readonly<Segment> | undefined {
   reader.reset(frame);
   const length = reader.array();
-  const isFirst = reader.uint() === Frame.segment;
-  const isRead = isFirst ? readSegment(reader, length, scratch) : readContinuation(reader, length, scratch);
-  return isRead ? scratch : undefined;
+  const type = reader.uint();
+  const read = type === Frame.segment ? readSegment : type === Frame.batch ? readBatch : readContinuation;
+  return read(reader, length, scratch) ? scratch : undefined;
 }
 
 export interface StreamIdentity {
@@ -94,7 +104,7 @@ export function isOfStream({ origin, boot, tag }: Readonly<Segment>, stream: Str
 }
 
 /** Bytes of a segment frame around a payload. */
-export function segmentOverhead(segment: Segment): number {
+export function segmentOverhead(segment: Readonly<Segment>): number {
   let bytes = 1 + 1 + 1 + (2 + NODE_ID_BYTES) + uintSize(segment.boot) + placeSize(segment);
   if (segment.zones !== undefined) bytes += 1 + segment.zones.length * (2 + MAX_ZONE_BYTES);
   return bytes;
@@ -105,22 +115,30 @@ export function continuationOverhead(segment: Segment): number {
   return 1 + 1 + 1 + uintSize(segment.tag) + placeSize(segment);
 }
 
-function placeSize({ sequence, index, count }: Segment): number {
+function placeSize({ sequence, index, count }: Readonly<Segment>): number {
   return uintSize(sequence) + uintSize(index) + uintSize(count) + 3;
 }
 
 export function writeSegment(writer: MessagePackWriter, segment: Segment): void {
-  writeHead(writer, segment);
+  writeHead(writer, segment, Frame.segment);
   writePlace(writer, segment);
-  if (segment.zones === undefined) return;
-  writer.array(segment.zones.length);
-  for (const zone of segment.zones) writer.text(zone);
+  writeZones(writer, segment.zones);
+}
+
+export function writeZones(writer: MessagePackWriter, zones: readonly string[] | undefined): void {
+  if (zones === undefined) return;
+  writer.array(zones.length);
+  for (const zone of zones) writer.text(zone);
 }
 
 /** Writes the prefix that an origin's messages have in common. */
-export function writeHead(writer: MessagePackWriter, segment: Segment): void {
-  writer.array(segment.zones === undefined ? 8 : 9);
-  writer.uint(Frame.segment);
+export function writeHead(
+  writer: MessagePackWriter,
+  segment: Readonly<Segment>,
+  type: typeof Frame.segment | typeof Frame.batch,
+): void {
+  writer.array((type === Frame.segment ? 8 : 6) + (segment.zones === undefined ? 0 : 1));
+  writer.uint(type);
   writer.uint(segment.hops);
   writer.bytes(segment.origin);
   writer.uint(segment.boot);
@@ -135,7 +153,7 @@ export function writeContinuation(writer: MessagePackWriter, segment: Segment): 
 }
 
 /** Writes the sequence, index, count and payload. */
-export function writePlace(writer: MessagePackWriter, segment: Segment): void {
+function writePlace(writer: MessagePackWriter, segment: Segment): void {
   writer.uint(segment.sequence);
   writer.uint(segment.index);
   writer.uint(segment.count);
@@ -144,16 +162,28 @@ export function writePlace(writer: MessagePackWriter, segment: Segment): void {
 
 /** Reads what follows the type. False, and the reader has failed, when the frame is malformed. */
 export function readSegment(reader: MessagePackReader, length: number, segment: Segment): boolean {
-  segment.hops = reader.uint();
-  // Most segments are of the same origin as the one before.
-  const { origin } = segment;
-  if (origin.length !== NODE_ID_BYTES || !reader.passBytes(origin)) segment.origin = reader.bytesOf(NODE_ID_BYTES);
-  segment.boot = reader.uint();
-  segment.tag = NO_TAG;
+  readHead(reader, segment);
   readPlace(reader, segment);
   segment.zones = length > 8 && !reader.nil() ? readZones(reader) : undefined;
   for (let i = 9; i < length; i++) reader.skip();
   if (!isSane(segment) || length < 8) reader.fail();
+  return !reader.failed;
+}
+
+/** Like `readSegment`, for a batch. */
+export function readBatch(reader: MessagePackReader, length: number, segment: Segment): boolean {
+  readHead(reader, segment);
+  segment.sequence = reader.uint();
+  segment.span = reader.array();
+  segment.index = 0;
+  segment.count = 1;
+  segment.payload = NO_BYTES;
+  segment.payloadStart = reader.position;
+  for (let i = 0; i < segment.span && !reader.failed; i++) reader.skipBytes();
+  segment.payloadEnd = reader.position;
+  segment.zones = length > 6 && !reader.nil() ? readZones(reader) : undefined;
+  for (let i = 7; i < length; i++) reader.skip();
+  if (!isSane(segment) || segment.span < 2 || segment.span > MAX_BATCH_SPAN || length < 6) reader.fail();
   return !reader.failed;
 }
 
@@ -168,8 +198,18 @@ export function readContinuation(reader: MessagePackReader, length: number, segm
   return !reader.failed;
 }
 
+function readHead(reader: MessagePackReader, segment: Segment): void {
+  segment.hops = reader.uint();
+  // Most segments are of the same origin as the one before.
+  const { origin } = segment;
+  if (origin.length !== NODE_ID_BYTES || !reader.passBytes(origin)) segment.origin = reader.bytesOf(NODE_ID_BYTES);
+  segment.boot = reader.uint();
+  segment.tag = NO_TAG;
+}
+
 function readPlace(reader: MessagePackReader, segment: Segment): void {
   segment.sequence = reader.uint();
+  segment.span = 1;
   segment.index = reader.uint();
   segment.count = reader.uint();
   segment.payload = NO_BYTES;
@@ -186,13 +226,13 @@ function isSane(segment: Segment): boolean {
     segment.index < segment.count &&
     segment.sequence > segment.index &&
     // Beyond the safe integer range, loops over sequences would never end.
-    segment.sequence <= Number.MAX_SAFE_INTEGER - (segment.count - 1 - segment.index)
+    segment.sequence <= Number.MAX_SAFE_INTEGER - (segment.count - 1 - segment.index) - (segment.span - 1)
   );
 }
 
 /** Whether the frame header uses the shortest encoding, in which `hops` can be incremented in place. */
 export function isCanonical(bytes: Uint8Array, start: number, segment: Segment): boolean {
-  const type = segment.tag === NO_TAG ? Frame.segment : Frame.continuation;
+  const type = segment.span > 1 ? Frame.batch : segment.tag === NO_TAG ? Frame.segment : Frame.continuation;
   const isFrame = (bytes[start]! & 0xf0) === 0x90 && bytes[start + 1] === type;
   return isFrame && bytes[start + HOPS_OFFSET] === segment.hops;
 }

@@ -40,6 +40,18 @@ describe('a burst after idle on a LAN', () => {
     expect(burst(idleLan(12, seed, 0.05)).ms).toBeLessThan(2_000);
   });
 
+  it.each([1, 2, 3])('is completed by the other nodes when a link fails in the middle: seed %i', seed => {
+    const { network, nodes } = idleLan(4, seed);
+    const [origin, ...others] = nodes;
+    for (let i = 0; i < 500; i++) origin.broadcast(new Uint8Array(EVENT_BYTES));
+    network.advance(0.8);
+    network.block(origin.endpoint, others[0].endpoint);
+    network.advance(1);
+    expect(others[0].arrivals.length).toBeLessThan(500);
+    network.advance(1_000);
+    expect(others.map(node => node.arrivals.length)).toEqual([500, 500, 500]);
+  });
+
   it('is sent as plain segments to peers that do not support batches', () => {
     const cluster = idleLan(3, 1);
     for (const { engine } of cluster.nodes) for (const peer of engine.links) peer.capabilities &= ~Capability.batches;

@@ -1,7 +1,8 @@
 import type { EngineContext } from '../../context/engine-context.js';
-import { BroadcastEvent, type MissedReason } from '../../context/engine-event.js';
+import { BroadcastEvent, type BroadcastOrigin, type MissedReason } from '../../context/engine-event.js';
 import type { MemberTable } from '../../membership/member-table.js';
 import type { Peer } from '../../peers/peer.js';
+import { MessagePackReader } from '../../wire/message-pack-reader.js';
 import type { Segment } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
@@ -12,6 +13,7 @@ import { type IncompleteMessage, Reassembly } from './reassembly.js';
 export class Delivery {
   readonly reassembly: Reassembly;
   private readonly run = new MessageRun();
+  private readonly reader = new MessagePackReader();
   /** Whether an outbox references the datagram being read. */
   isForwarded = false;
 
@@ -29,7 +31,7 @@ export class Delivery {
     );
   }
 
-  /** Adds a new segment, whose frame spans `start` to `end`, and delivers its message if complete. */
+  /** Adds a new segment or batch, whose frame spans `start` to `end`, and delivers the complete messages. */
   arrived(
     stream: OriginStream,
     segment: Segment,
@@ -39,6 +41,7 @@ export class Delivery {
     end: number,
     now: number,
   ): void {
+    if (segment.span > 1) return this.deliverBatch(stream, segment, peer, datagram);
     if (segment.count === 1) {
       return this.deliver(stream, segment, peer, datagram, segment.payloadStart, segment.payloadEnd);
     }
@@ -75,6 +78,18 @@ export class Delivery {
     if (message !== undefined) this.deliver(stream, message, peer, message.payload, 0, message.payload.length);
   }
 
+  private deliverBatch(stream: OriginStream, segment: Segment, peer: Peer, datagram: Uint8Array): void {
+    const { reader } = this;
+    const origin = this.originOf(stream);
+    reader.reset(datagram);
+    reader.position = segment.payloadStart;
+    for (let i = 0; i < segment.span; i++) {
+      const length = reader.skipBytes();
+      this.deliver(stream, segment, peer, datagram, reader.position - length, reader.position, i, origin);
+    }
+  }
+
+  /** @param offset the message's place in its batch. */
   private deliver(
     stream: OriginStream,
     { sequence, zones, hops }: Pick<Segment, 'sequence' | 'zones' | 'hops'>,
@@ -82,6 +97,8 @@ export class Delivery {
     bytes: Uint8Array,
     start: number,
     end: number,
+    offset = 0,
+    origin = this.originOf(stream),
   ): void {
     const { options, counters, events } = this.context;
     if (end - start > options.maxMessageBytes) {
@@ -93,10 +110,13 @@ export class Delivery {
       return;
     }
     counters.broadcastsDelivered++;
-    const origin = stream.originIn(this.members.get(stream.id)?.zone);
-    const broadcast = new BroadcastEvent(origin, sequence, hops, peer.id, bytes, start, end);
+    const broadcast = new BroadcastEvent(origin, sequence + offset, hops, peer.id, bytes, start, end);
     if (zones === undefined || zones.includes(options.zone)) events.push(broadcast);
     else events.push({ type: 'channel', zone: zones[0]!, broadcast });
+  }
+
+  private originOf(stream: OriginStream): BroadcastOrigin {
+    return stream.originIn(this.members.get(stream.id)?.zone);
   }
 
   private isAddressed(zones: readonly string[] | undefined): boolean {
@@ -107,8 +127,7 @@ export class Delivery {
   private lost({ stream, zones, ...message }: IncompleteMessage): void {
     const { events } = this.context;
     if (!this.isAddressed(zones)) return;
-    const origin = stream.originIn(this.members.get(stream.id)?.zone);
-    events.push({ type: 'message_lost', message: { origin, ...message } });
+    events.push({ type: 'message_lost', message: { origin: this.originOf(stream), ...message } });
     if (message.sequence <= stream.window.excused) return;
     this.missed(message.reason === 'stalled' ? 'lost' : 'overload', stream, zones);
   }
@@ -116,6 +135,6 @@ export class Delivery {
   private missed(reason: MissedReason, stream: OriginStream, zones: readonly string[] | undefined): void {
     const { events } = this.context;
     if (!this.isAddressed(zones)) return;
-    events.push({ type: 'missed', reason, origin: stream.originIn(this.members.get(stream.id)?.zone), count: 1 });
+    events.push({ type: 'missed', reason, origin: this.originOf(stream), count: 1 });
   }
 }

@@ -1,16 +1,16 @@
-import { MAX_FRAME_BYTES } from '../../base/limits.js';
+import { LOOPBACK_DATAGRAM_BYTES, MAX_FRAME_BYTES } from '../../base/limits.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { outboxCapacity } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
-import { MessagePackWriter, wordsOf } from '../../wire/message-pack-writer.js';
+import { batchCapacity, writeBatch } from '../../wire/batch-frame.js';
+import { bytesSize, MessagePackWriter } from '../../wire/message-pack-writer.js';
 import {
   continuationOverhead,
+  MAX_BATCH_SPAN,
   MAX_SEGMENT_COUNT,
   Segment,
   segmentOverhead,
   writeContinuation,
-  writeHead,
-  writePlace,
   writeSegment,
 } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
@@ -20,7 +20,7 @@ import { SegmentSlabs } from './segment-slabs.js';
 /** A message without zones up to this size always fits one segment, with the largest possible header. */
 const SURELY_ONE_BYTES = MAX_FRAME_BYTES - 100;
 
-/** Splits local messages into numbered segments. */
+/** Numbers local messages. Splits long ones into segments, and gathers short ones in batches. */
 export class Segmentation {
   /** The latest segment; reused. */
   readonly segment = new Segment();
@@ -30,9 +30,10 @@ export class Segmentation {
   /** Payload bytes that fit into the first segment of a message, and into each that follows. */
   private firstBytes = 0;
   private restBytes = 0;
-  /** Pre-encoded header of a first segment without zones. */
-  private readonly head: Uint32Array;
-  private readonly headBytes: number;
+  /** The encoded payloads of the open batch, which `segment` describes. */
+  private readonly payloads = new MessagePackWriter(MAX_FRAME_BYTES);
+  /** Max bytes in `payloads`. */
+  private capacity = 0;
   private readonly slabs: SegmentSlabs;
   /** Created on demand and released by `rest()`. */
   private writer: MessagePackWriter | undefined;
@@ -40,7 +41,7 @@ export class Segmentation {
   constructor(
     context: EngineContext,
     own: OriginStream,
-    peers: PeerTable,
+    private readonly peers: PeerTable,
     private readonly cache: SegmentCache,
   ) {
     this.slabs = new SegmentSlabs(peers, own.lane, outboxCapacity(context.options.maxMessageBytes));
@@ -48,18 +49,13 @@ export class Segmentation {
     this.segment.origin = own.idBytes;
     this.segment.boot = own.boot;
     this.segment.tag = own.tag;
-    const { writer } = context;
-    writer.reset();
-    writeHead(writer, this.segment);
-    const head = writer.take();
-    this.headBytes = head.length;
-    this.head = wordsOf(head);
   }
 
-  /** Starts a message. Returns false if it needs more than `MAX_SEGMENT_COUNT` segments. */
+  /** Starts a message while no batch is open. Returns false if it needs more than `MAX_SEGMENT_COUNT` segments. */
   begin(bytes: number, zones: readonly string[] | undefined): boolean {
     const { segment } = this;
     segment.zones = zones;
+    segment.span = 1;
     this.cutAt = 0;
     if (bytes <= SURELY_ONE_BYTES && zones === undefined) {
       segment.index = 0;
@@ -77,7 +73,38 @@ export class Segmentation {
     return segment.count <= MAX_SEGMENT_COUNT;
   }
 
-  /** The frame of its next segment; undefined when there are no more. */
+  /** Opens a batch with the message that was begun, which must have one segment. */
+  open(message: Uint8Array): void {
+    const { segment } = this;
+    segment.sequence = ++this.sequence;
+    segment.zones = segment.zones?.slice();
+    this.payloads.bytes(message);
+  }
+
+  /** Adds a message to the open batch. Returns false if there is none, or the message does not fit it. */
+  append(message: Uint8Array, zones: readonly string[] | undefined): boolean {
+    const { segment, payloads } = this;
+    if (payloads.length === 0) return false;
+    if (segment.span === 1) this.capacity = batchCapacity(segment, this.datagramBytes);
+    if (payloads.length + bytesSize(message.length) > this.capacity) return false;
+    if (segment.span === MAX_BATCH_SPAN || !sameZones(segment.zones, zones)) return false;
+    payloads.bytes(message);
+    segment.span++;
+    this.sequence++;
+    return true;
+  }
+
+  /** Closes the open batch and returns its frame; undefined if there is none. */
+  close(): Uint8Array | undefined {
+    const { segment, payloads } = this;
+    if (payloads.length === 0) return undefined;
+    const writer = this.beginFrame();
+    writeBatch(writer, segment, segment.sequence, segment.span, payloads.peek());
+    payloads.reset();
+    return writer.take();
+  }
+
+  /** The frame of the message's next segment; undefined when there are no more. */
   next(message: Uint8Array): Uint8Array | undefined {
     const { segment, cutAt } = this;
     const isFirst = cutAt === 0;
@@ -91,13 +118,9 @@ export class Segmentation {
     }
     this.cutAt = isFirst ? this.firstBytes : cutAt + this.restBytes;
     segment.sequence = ++this.sequence;
-    segment.payload = segment.count === 1 ? message : message.subarray(cutAt, this.cutAt);
-    const writer = (this.writer ??= new MessagePackWriter(MAX_FRAME_BYTES, this.takeSlab));
-    writer.reset();
-    if (isFirst && segment.zones === undefined) {
-      writer.repeat(this.head, this.headBytes);
-      writePlace(writer, segment);
-    } else if (isFirst) writeSegment(writer, segment);
+    segment.payload = message.subarray(cutAt, this.cutAt);
+    const writer = this.beginFrame();
+    if (isFirst) writeSegment(writer, segment);
     else writeContinuation(writer, segment);
     return writer.take();
   }
@@ -117,11 +140,31 @@ export class Segmentation {
     this.writer = undefined;
   }
 
+  /** The datagram size that all links carry. */
+  private get datagramBytes(): number {
+    let bytes = LOOPBACK_DATAGRAM_BYTES;
+    for (const { datagramSize } of this.peers.broadcastLinks) bytes = Math.min(bytes, datagramSize.bytes);
+    return bytes;
+  }
+
+  private beginFrame(): MessagePackWriter {
+    const writer = (this.writer ??= new MessagePackWriter(MAX_FRAME_BYTES, this.takeSlab));
+    writer.reset();
+    return writer;
+  }
+
   private readonly takeSlab = (): ArrayBufferLike => {
     // The cache may have a deferred copy pending from the slab that is about to be reused.
     this.cache.settle();
     return this.slabs.take();
   };
+}
+
+function sameZones(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
 }
 
 const NOTHING = new Uint8Array(0);

@@ -61,6 +61,15 @@ export const BURST_INTERVAL_MS = 1;
 export const BURST_DUPLICATES = 32;
 
 /**
+ * A burst that comes straight from an origin within this round trip needs no relay, ms. A relay could only seem faster
+ * because the origin serves its links in turn.
+ */
+export const NEAR_ORIGIN_MS = 5;
+
+/** Such a burst counts as interrupted after this long without data, ms. Outlasts a garbage collection at the origin. */
+export const DIRECT_BURST_GAP_MS = 50;
+
+/**
  * Probability per choice of pruning a redundant eager peer, so that neighbours do not all switch to each other at once.
  * Scaled down by round trip for a distant peer, which may be a region's last source.
  */
@@ -98,15 +107,15 @@ export class BroadcastTree {
     private readonly retransmission: Retransmission,
   ) {}
 
-  /** Updates the heat and resets the tree of a quiet stream. Call before forwarding a new small segment. */
-  recordActivity(stream: OriginStream, now: number): void {
+  /** Updates the heat and resets the tree of a quiet stream. Call before forwarding `span` new small segments. */
+  recordActivity(stream: OriginStream, now: number, span = 1): void {
     const heatBefore = Math.max(0, stream.routing.heat - (now - stream.activeAt) / COOLING_MS);
     const hasChosen = stream.routing.hasModes || stream.routing.arrivalTimes !== undefined;
     if (heatBefore < QUIET_HEAT && hasChosen && !isLargeInFlight(stream)) stream.resetTree();
-    const heat = Math.min(MAX_HEAT, heatBefore + 1);
+    const heat = Math.min(MAX_HEAT, heatBefore + span);
     stream.routing.heat = heat;
-    if (heat < 2) stream.routing.intervalMs = Infinity;
-    else smoothInterval(stream, now);
+    if (heatBefore < 1) stream.routing.intervalMs = span > 1 ? 0 : Infinity;
+    else smoothInterval(stream, span, now);
     if (heat >= BUSY_HEAT && !stream.isOwn) stream.routing.arrivalTimes ??= new ArrivalTimes();
   }
 
@@ -115,32 +124,47 @@ export class BroadcastTree {
     if (stream.routing.hasModes && now - stream.activeAt > LARGE_TREE_IDLE_MS) stream.resetTree();
   }
 
-  /** The first copy of a segment of a small message. */
-  arrived(stream: OriginStream, link: StreamLink, sequence: number, wasRetransmitted: boolean, now: number): void {
+  /** The first copy of a small message's segment, or of a batch of `span` segments that ends with `sequence`. */
+  arrived(
+    stream: OriginStream,
+    link: StreamLink,
+    sequence: number,
+    wasRetransmitted: boolean,
+    now: number,
+    span = 1,
+  ): void {
     link.peer.timeliness.sample(0);
-    if (link.excessDuplicates > 0) link.excessDuplicates--;
+    link.excessDuplicates = Math.max(0, link.excessDuplicates - span);
+    if (link.isOrigin && !wasRetransmitted) this.noteDirect(stream, link, now);
     const times = stream.routing.arrivalTimes;
     if (times === undefined) return;
     const slot = times.first(sequence, stream.links, now);
     if (slot >= 0) link.time(slot, now);
     if (sequence <= stream.routing.highestIhave) this.compareIhaves(stream, sequence, now);
-    stream.routing.repairedRatio += REPAIRS_GAIN * (Number(wasRetransmitted) - stream.routing.repairedRatio);
+    const gain = Math.min(1, span * REPAIRS_GAIN);
+    stream.routing.repairedRatio += gain * (Number(wasRetransmitted) - stream.routing.repairedRatio);
     if (!wasRetransmitted) stream.routing.starved = 0;
     else if (++stream.routing.starved >= STARVED_SEGMENTS) this.graft(link, now);
     const wanted = stream.routing.choices === 0 ? MIN_SETTLED : CHOICE_SEGMENTS;
     if (times.opened - stream.routing.timedAtChoice >= wanted) this.choose(stream, now);
   }
 
-  /** A further copy of a segment of a small message. */
-  duplicateReceived(stream: OriginStream, link: StreamLink, sequence: number, now: number): void {
+  /** Like `arrived`, for a further copy. */
+  duplicateReceived(stream: OriginStream, link: StreamLink, sequence: number, now: number, span = 1): void {
     if (sequence === stream.newest) link.peer.timeliness.sample(now - stream.newestAt);
+    if (link.isOrigin) this.noteDirect(stream, link, now);
     if (stream.routing.arrivalTimes !== undefined) {
       const slot = stream.routing.arrivalTimes.slotOf(sequence);
       if (slot >= 0) link.time(slot, now);
-      if (link.isEager) this.pruneIfOverloaded(stream, link, now);
-      if (link.receiveMode === ForwardingMode.unset) this.pruneIfBursting(stream, link, sequence, now);
+      if (link.isEager) this.pruneIfOverloaded(stream, link, span, now);
+      if (link.receiveMode === ForwardingMode.unset) this.pruneIfBursting(stream, link, sequence, span, now);
     }
     if (!link.isEager && sequence > (stream.gap?.requestedUpTo ?? 0)) this.repeatMode(link, now);
+  }
+
+  /** Whether the origin is sending a burst on its own link. What other links have beyond it is then in flight. */
+  isDirectBurst(stream: OriginStream, now: number): boolean {
+    return now < stream.routing.directUntil;
   }
 
   /** Handles an IHAVE. `at` is when the peer had the segment, in local time. */
@@ -196,6 +220,12 @@ export class BroadcastTree {
     if (isUnwanted && !isLargeInFlight(stream)) stream.resetTree();
   }
 
+  private noteDirect({ routing }: OriginStream, origin: StreamLink, now: number): void {
+    const isNear = origin.peer.roundTrip.minimumMs < NEAR_ORIGIN_MS;
+    if (isNear && origin.isEager && routing.intervalMs < BURST_INTERVAL_MS)
+      routing.directUntil = now + DIRECT_BURST_GAP_MS;
+  }
+
   /** Compares the IHAVEs that arrived before their segment. */
   private compareIhaves(stream: OriginStream, sequence: number, now: number): void {
     for (const pruned of stream.links.values()) {
@@ -204,9 +234,10 @@ export class BroadcastTree {
   }
 
   /** Counts a duplicate during overload, and prunes its sender at the limit. */
-  private pruneIfOverloaded(stream: OriginStream, link: StreamLink, now: number): void {
+  private pruneIfOverloaded(stream: OriginStream, link: StreamLink, span: number, now: number): void {
     if (link.peer.id === stream.id || !this.context.overload.isBehind(now)) return;
-    if (++link.excessDuplicates < OVERLOAD_EXCESS_DUPLICATES) return;
+    link.excessDuplicates += span;
+    if (link.excessDuplicates < OVERLOAD_EXCESS_DUPLICATES) return;
     link.excessDuplicates = 0;
     for (const other of stream.links.values()) {
       if (other !== link && other.isEager && other.isIndependent && other.peer.isLink) return this.prune(link, now);
@@ -217,9 +248,10 @@ export class BroadcastTree {
    * A burst is over before arrival times can be compared, so it is pruned by hop count. Each node keeps a link that is
    * nearest to the origin, so that neighbors that prune at the same time do not cut each other off.
    */
-  private pruneIfBursting(stream: OriginStream, link: StreamLink, sequence: number, now: number): void {
+  private pruneIfBursting(stream: OriginStream, link: StreamLink, sequence: number, span: number, now: number): void {
     if (stream.routing.choices > 0 || stream.routing.intervalMs >= BURST_INTERVAL_MS) return;
-    if (++link.burstDuplicates < BURST_DUPLICATES) return;
+    link.burstDuplicates += span;
+    if (link.burstDuplicates < BURST_DUPLICATES) return;
     for (const other of stream.links.values()) {
       const isSource = other !== link && other.isEager && other.peer.isLink && other.held >= sequence;
       if (isSource && other.minHops <= link.minHops) return this.prune(link, now);
@@ -356,10 +388,12 @@ function behindMs({ comparison }: StreamLink): number {
 }
 
 /** Updates the smoothed interval in place, because passing floats would allocate for each event. */
-function smoothInterval(stream: OriginStream, now: number): void {
+function smoothInterval(stream: OriginStream, span: number, now: number): void {
   const usualMs = stream.routing.intervalMs;
   const elapsedMs = now - stream.activeAt;
   const longestMs = Math.max(MIN_INTERVAL_CAP_MS, LONGEST_INTERVALS * usualMs);
   stream.routing.intervalMs =
     usualMs === Infinity ? elapsedMs : usualMs + INTERVAL_GAIN * (Math.min(elapsedMs, longestMs) - usualMs);
+  // The other messages of a batch follow without delay.
+  if (span > 1) stream.routing.intervalMs *= (1 - INTERVAL_GAIN) ** (span - 1);
 }

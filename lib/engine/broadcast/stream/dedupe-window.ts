@@ -73,6 +73,20 @@ export class DedupeWindow {
     return 'new';
   }
 
+  /** How many sequences from `first` to `last` have arrived, or lie too far back to tell. */
+  countSeen(first: number, last: number): number {
+    let count = 0;
+    for (let sequence = first; sequence <= Math.min(last, this.highest); sequence++) if (this.has(sequence)) count++;
+    return count;
+  }
+
+  /** Like `add`, for a range of which either all sequences or none were seen. */
+  addRange(first: number, last: number, now: number): 'new' | 'duplicate' | 'old' {
+    const verdict = this.add(last, now);
+    if (verdict === 'new') for (let sequence = first; sequence < last; sequence++) this.add(sequence, now);
+    return verdict;
+  }
+
   /** Learns that sequences up to here exist, without any having arrived. */
   announce(highest: number, now: number): void {
     if (highest <= this.highest) return;

@@ -8,6 +8,8 @@ export class RoutingState {
   heat = 0;
   /** Smoothed time between messages, ms. */
   intervalMs = Infinity;
+  /** Until when a burst counts as arriving straight from a nearby origin. */
+  directUntil = -Infinity;
   /** Highest sequence in any IHAVE received. */
   highestIhave = 0;
   /** Exists only while the stream is busy. */

@@ -1,6 +1,7 @@
 import { MAX_FRAME_BYTES } from '../../base/limits.js';
 import { CACHE_BYTES, CACHE_MS, type SegmentCacheLimits } from '../../context/engine-options.js';
 import { SEGMENTED_RATIO } from '../../peers/outbox.js';
+import { splitBatch } from '../../wire/batch-frame.js';
 import type { OriginStream } from './origin-stream.js';
 import { SegmentEntries } from './segment-entries.js';
 import { SegmentIndex } from './segment-index.js';
@@ -19,7 +20,7 @@ const INITIAL_BYTES = 16_384;
 
 /**
  * Segments of all streams, kept for retransmission and evicted oldest first. Bytes and metadata live in two ring
- * buffers: objects would burden the garbage collector, and views would retain whole datagrams.
+ * buffers: objects would burden the garbage collector, and views would retain whole datagrams. A batch is one entry.
  */
 export class SegmentCache {
   private entries = new SegmentEntries(INITIAL_ENTRIES);
@@ -38,15 +39,28 @@ export class SegmentCache {
   /** Send delays of the last `maxAgeMs`, longest first. The first is added to the max age. */
   private readonly delays: { ms: number; at: number }[] = [];
   private extraAgeMs = 0;
+  /** Entries, and the segments that they cover. */
+  private count = 0;
   length = 0;
   bytes = 0;
 
   constructor(private readonly limits: SegmentCacheLimits = { maxBytes: CACHE_BYTES, maxAgeMs: CACHE_MS }) {}
 
-  /** Caches a frame. If it is only part of `bytes`, the copy is deferred: call `settle()` before changing them. */
-  add(stream: OriginStream, sequence: number, now: number, bytes: Uint8Array, start = 0, end = bytes.length): void {
+  /**
+   * Caches a frame that covers `span` sequences. If it is only part of `bytes`, the copy is deferred: call `settle()`
+   * before changing them.
+   */
+  add(
+    stream: OriginStream,
+    sequence: number,
+    now: number,
+    bytes: Uint8Array,
+    start = 0,
+    end = bytes.length,
+    span = 1,
+  ): void {
     const size = end - start;
-    if (!this.makeRoom(size, now)) return;
+    if (!this.makeRoom(size, span, now)) return;
     const place = this.placeFor(size);
     if (size < bytes.length) this.defer(bytes, start, end, place);
     else {
@@ -55,7 +69,7 @@ export class SegmentCache {
       this.store.set(bytes, place);
     }
     this.end = place + size;
-    this.append(stream, sequence, now, place, size);
+    this.append(stream, sequence, span, now, place, size);
   }
 
   /** Performs the deferred copy. */
@@ -68,7 +82,8 @@ export class SegmentCache {
   /** A segment's frame, to send; undefined when it is not held. */
   get(stream: OriginStream, sequence: number): Uint8Array | undefined {
     const number = this.find(stream, sequence);
-    return number === undefined ? undefined : this.frameOf(number);
+    if (number === undefined) return undefined;
+    return this.entries.spanOf(number) > 1 ? this.split(number, sequence, sequence)[0] : this.frameOf(number);
   }
 
   /** When a segment arrived, monotonic ms; Infinity when it is not held. */
@@ -102,12 +117,13 @@ export class SegmentCache {
       }
       return;
     }
-    const { oldest, length } = this;
-    for (let i = 0; i < length; i++) {
+    const { oldest, count } = this;
+    for (let i = 0; i < count; i++) {
       const number = (oldest + i) | 0;
       const { entries } = this;
       if (entries.streamOf(number) !== stream || entries.bootOf(number) !== stream.boot) continue;
-      if (entries.sequenceOf(number) >= first) yield this.frameOf(number);
+      if (entries.spanOf(number) > 1) yield* this.split(number, first);
+      else if (entries.sequenceOf(number) >= first) yield this.frameOf(number);
     }
   }
 
@@ -126,7 +142,7 @@ export class SegmentCache {
   /** Evicts expired segments, and others until `moreBytes` fit. */
   trim(now: number, moreBytes = 0): void {
     const { maxBytes, maxAgeMs } = this.limits;
-    while (this.length > 0) {
+    while (this.count > 0) {
       const isOld = this.entries.timeOf(this.oldest) <= now - maxAgeMs - this.extraAgeMs;
       if (!isOld && this.bytes + moreBytes <= maxBytes) return;
       this.dropOldest();
@@ -134,18 +150,16 @@ export class SegmentCache {
   }
 
   check(): void {
-    if (this.bytes > this.limits.maxBytes || this.length > CACHE_SEGMENTS || (this.length === 0 && this.bytes !== 0)) {
+    if (this.bytes > this.limits.maxBytes || this.length > CACHE_SEGMENTS || (this.count === 0 && this.bytes !== 0)) {
       throw new Error('the cache is out of bounds');
     }
   }
 
   /** Returns false if the frame exceeds the whole cache. */
-  private makeRoom(size: number, now: number): boolean {
-    if (this.length === this.entries.capacity) {
-      // Entry numbers are preserved, so the streams' indices stay valid.
-      if (this.length < CACHE_SEGMENTS) this.entries = this.entries.doubled(this.oldest);
-      else this.dropOldest();
-    }
+  private makeRoom(size: number, span: number, now: number): boolean {
+    while (this.length + span > CACHE_SEGMENTS) this.dropOldest();
+    // Entry numbers are preserved, so the streams' indices stay valid.
+    if (this.count === this.entries.capacity) this.entries = this.entries.doubled(this.oldest);
     this.trim(now, size);
     return size <= this.limits.maxBytes;
   }
@@ -161,12 +175,13 @@ export class SegmentCache {
     this.runEnd = end;
   }
 
-  private append(stream: OriginStream, sequence: number, now: number, place: number, size: number): void {
-    const number = (this.oldest + this.length) | 0;
-    this.entries.set(number, stream, sequence, now, place, size);
-    this.length++;
+  private append(stream: OriginStream, sequence: number, span: number, now: number, place: number, size: number): void {
+    const number = (this.oldest + this.count) | 0;
+    this.entries.set(number, stream, sequence, span, now, place, size);
+    this.count++;
+    this.length += span;
     this.bytes += size;
-    this.note(stream, sequence, number);
+    for (let i = 0; i < span; i++) this.note(stream, sequence + i, number);
   }
 
   private note(stream: OriginStream, sequence: number, number: number): void {
@@ -174,14 +189,14 @@ export class SegmentCache {
     index.held++;
     for (;;) {
       const other = index.numberOf(sequence);
-      const isTaken = this.holds(other, stream) && this.entries.sequenceOf(other) !== sequence;
+      const isTaken = this.holds(other, stream) && !this.entries.covers(other, sequence);
       if (!isTaken || !index.mayGrow) return index.note(sequence, number);
       this.growIndex(index, stream);
     }
   }
 
   private growIndex(index: SegmentIndex, stream: OriginStream): void {
-    index.grow(number => (this.holds(number, stream) ? this.entries.sequenceOf(number) : undefined));
+    index.grow(this.entries, number => this.holds(number, stream));
   }
 
   /** The number of a segment's entry; undefined when it is not held. */
@@ -189,12 +204,12 @@ export class SegmentCache {
     const { entries } = this;
     const number = stream.cached?.numberOf(sequence);
     if (number === undefined || !this.holds(number, stream)) return undefined;
-    return entries.sequenceOf(number) === sequence && entries.bootOf(number) === stream.boot ? number : undefined;
+    return entries.covers(number, sequence) && entries.bootOf(number) === stream.boot ? number : undefined;
   }
 
   /** Whether the entry is here still, and of this stream. */
   private holds(number: number, stream: OriginStream): boolean {
-    return (number - this.oldest) >>> 0 < this.length && this.entries.streamOf(number) === stream;
+    return (number - this.oldest) >>> 0 < this.count && this.entries.streamOf(number) === stream;
   }
 
   private frameOf(number: number): Uint8Array {
@@ -207,13 +222,21 @@ export class SegmentCache {
     return frame;
   }
 
+  /** Segment frames from a batch. */
+  private split(number: number, first: number, last?: number): Uint8Array[] {
+    if (this.entries.lastOf(number) < first) return [];
+    this.settle();
+    const place = this.entries.placeOf(number);
+    return splitBatch(this.store.subarray(place, place + this.entries.sizeOf(number)), first, last);
+  }
+
   /** Where the frame goes; makes room by growing as long as that is allowed, then by dropping the oldest. */
   private placeFor(size: number): number {
     for (;;) {
       const capacity = this.store.length;
-      if (this.length === 0 && size <= capacity) return 0;
+      if (this.count === 0 && size <= capacity) return 0;
       const start = this.start;
-      const isWrapped = this.length > 0 && this.end <= start;
+      const isWrapped = this.count > 0 && this.end <= start;
       if (!isWrapped && this.end + size <= capacity) return this.end;
       if (isWrapped ? this.end + size < start : size < start) return isWrapped ? this.end : 0;
       // Frames never wrap, so allow for unused bytes at the end.
@@ -226,14 +249,16 @@ export class SegmentCache {
   private dropOldest(): void {
     const { entries, oldest } = this;
     const stream = entries.streamOf(oldest)!;
-    if (entries.bootOf(oldest) === stream.boot)
-      stream.position.evict(entries.sequenceOf(oldest), entries.timeOf(oldest));
+    if (entries.bootOf(oldest) === stream.boot) stream.position.evict(entries.lastOf(oldest), entries.timeOf(oldest));
     entries.clear(oldest);
     if (this.lent.size > 0) this.lent.delete(oldest);
-    if (--stream.cached!.held === 0) stream.cached = undefined;
+    const span = entries.spanOf(oldest);
+    stream.cached!.held -= span;
+    if (stream.cached!.held === 0) stream.cached = undefined;
+    this.length -= span;
     this.bytes -= entries.sizeOf(oldest);
     this.oldest = (this.oldest + 1) | 0;
-    if (--this.length > 0) return;
+    if (--this.count > 0) return;
     this.end = 0;
     this.run = undefined;
     // Free the memory that a burst needed.
@@ -242,19 +267,19 @@ export class SegmentCache {
 
   /** Where the oldest frame stands. */
   private get start(): number {
-    return this.length === 0 ? 0 : this.entries.placeOf(this.oldest);
+    return this.count === 0 ? 0 : this.entries.placeOf(this.oldest);
   }
 
   /** Grows the ring and unwraps it, with the oldest frame at offset 0. */
   private growStore(capacity: number): void {
     this.settle();
-    const { store, start, length, entries } = this;
-    const isWrapped = length > 0 && this.end <= start;
+    const { store, start, count, entries } = this;
+    const isWrapped = count > 0 && this.end <= start;
     const behind = store.length - start;
     this.store = new Uint8Array(capacity);
     this.store.set(store.subarray(start, isWrapped ? store.length : this.end));
     if (isWrapped) this.store.set(store.subarray(0, this.end), behind);
-    for (let i = 0; i < length; i++) {
+    for (let i = 0; i < count; i++) {
       const place = entries.placeOf(this.oldest + i);
       entries.move(this.oldest + i, place + (place < start ? behind : -start));
     }

@@ -8,7 +8,9 @@ const BOOT = 0;
 const SEQUENCE = 1;
 const TIME = 2;
 const PLACE = 6;
+/** The frame's bytes, and above `SPAN_SHIFT` how many sequences follow its first. */
 const SIZE = 7;
+const SPAN_SHIFT = 24;
 
 /**
  * Ring buffer of cache metadata, indexed by entry number modulo capacity. An entry's fields are adjacent, because one
@@ -26,7 +28,15 @@ export class SegmentEntries {
     this.streams = Array.from({ length: capacity });
   }
 
-  set(number: number, stream: OriginStream, sequence: number, now: number, place: number, size: number): void {
+  set(
+    number: number,
+    stream: OriginStream,
+    sequence: number,
+    span: number,
+    now: number,
+    place: number,
+    size: number,
+  ): void {
     const at = number & (this.capacity - 1);
     const first = (WORDS / 2) * at;
     this.streams[at] = stream;
@@ -34,7 +44,7 @@ export class SegmentEntries {
     this.numbers[first + SEQUENCE] = sequence;
     this.numbers[first + TIME] = now;
     this.words[WORDS * at + PLACE] = place;
-    this.words[WORDS * at + SIZE] = size;
+    this.words[WORDS * at + SIZE] = size | ((span - 1) << SPAN_SHIFT);
   }
 
   /** Releases the entry's reference to its stream. */
@@ -65,7 +75,20 @@ export class SegmentEntries {
   }
 
   sizeOf(number: number): number {
-    return this.words[WORDS * (number & (this.capacity - 1)) + SIZE]!;
+    return this.words[WORDS * (number & (this.capacity - 1)) + SIZE]! & ((1 << SPAN_SHIFT) - 1);
+  }
+
+  /** How many sequences the frame covers. */
+  spanOf(number: number): number {
+    return (this.words[WORDS * (number & (this.capacity - 1)) + SIZE]! >>> SPAN_SHIFT) + 1;
+  }
+
+  lastOf(number: number): number {
+    return this.sequenceOf(number) + (this.spanOf(number) - 1);
+  }
+
+  covers(number: number, sequence: number): boolean {
+    return sequence >= this.sequenceOf(number) && sequence <= this.lastOf(number);
   }
 
   move(number: number, place: number): void {

@@ -1,3 +1,5 @@
+import type { SegmentEntries } from './segment-entries.js';
+
 /** Slots of an index at first: 64 bytes, for a stream of which little is held. */
 const INITIAL_SLOTS = 16;
 
@@ -10,7 +12,7 @@ const SLOTS_PER_SEGMENT = 16;
 
 /** Maps the low bits of a stream's sequences to cache entry numbers. On a collision the later entry wins. */
 export class SegmentIndex {
-  /** How many entries of the cache are of this stream. */
+  /** How many segments in the cache are of this stream. */
   held = 0;
   private slots = new Int32Array(INITIAL_SLOTS);
 
@@ -27,13 +29,19 @@ export class SegmentIndex {
     return this.slots.length < Math.max(SLOTS_ANYWAY, SLOTS_PER_SEGMENT * this.held);
   }
 
-  /** Doubles the slots. `sequenceOf` returns undefined for an entry that is not of this stream. */
-  grow(sequenceOf: (number: number) => number | undefined): void {
+  /** Doubles the slots. `isOwn` tells whether an entry is still cached, and of this stream. */
+  grow(entries: SegmentEntries, isOwn: (number: number) => boolean): void {
     const { slots } = this;
-    this.slots = new Int32Array(2 * slots.length);
-    for (const number of slots) {
-      const sequence = sequenceOf(number);
-      if (sequence !== undefined) this.note(sequence, number);
-    }
+    const { length } = slots;
+    this.slots = new Int32Array(2 * length);
+    slots.forEach((number, slot) => {
+      if (!isOwn(number)) return;
+      const first = entries.sequenceOf(number);
+      const last = entries.lastOf(number);
+      // Each of the entry's sequences that maps to this slot.
+      for (let sequence = first + ((slot - first) & (length - 1)); sequence <= last; sequence += length) {
+        this.note(sequence, number);
+      }
+    });
   }
 }

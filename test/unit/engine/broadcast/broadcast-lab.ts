@@ -48,6 +48,13 @@ export class BroadcastLab extends EngineLab {
     return peer;
   }
 
+  /** Broadcasts without waiting for more messages to share the frame. */
+  broadcast(payload: Uint8Array, zones: readonly string[] | undefined, now: number) {
+    const result = this.dissemination.broadcast(payload, zones, now);
+    this.dissemination.flush(now);
+    return result;
+  }
+
   /** A segment comes from a peer. */
   segment(from: Peer, sequence: number, now: number, fields: SegmentFields = {}): void {
     const { origin = ORIGIN, boot = BOOT, index = 0, count = 1, bytes = 600 } = fields;

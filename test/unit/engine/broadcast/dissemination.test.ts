@@ -183,7 +183,7 @@ describe('a small message of a quiet stream', () => {
   it('goes to all links at its origin', () => {
     const lab = new BroadcastLab();
     const links = [lab.link(1), lab.feed(2)];
-    lab.dissemination.broadcast(new Uint8Array(10), undefined, 0);
+    lab.broadcast(new Uint8Array(10), undefined, 0);
     expect(links.map(link => takeFrom(link).segments)).toEqual([[1], [1]]);
   });
 
@@ -277,8 +277,7 @@ it('losing the last eager link restores flooding and backpressure for local mess
   lab.peers.remove(taker);
   lab.dissemination.linkChanged(taker, 0);
   let accepted = 0;
-  while (lab.dissemination.broadcast(new Uint8Array(1_000), undefined, 0) === 'accepted' && accepted < 10_000)
-    accepted++;
+  while (lab.broadcast(new Uint8Array(1_000), undefined, 0) === 'accepted' && accepted < 10_000) accepted++;
   expect(accepted).toBeLessThan(100);
   expect(takeFrom(other).segments.length).toBe(accepted);
 });

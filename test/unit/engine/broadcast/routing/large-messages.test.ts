@@ -35,12 +35,12 @@ const bytesOf = (segments: number) => new Uint8Array((segments - 0.5) * 1_100);
 
 describe('a local message', () => {
   it('is flooded when it is small', () => {
-    lab.dissemination.broadcast(bytesOf(FLOOD_SEGMENTS), undefined, 100);
+    lab.broadcast(bytesOf(FLOOD_SEGMENTS), undefined, 100);
     for (const link of [a, b, c]) expect(takeFrom(link)).toMatchObject({ segments: [1, 2, 3, 4], offers: [] });
   });
 
   it('is offered once to all links when it is large, and not sent', () => {
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 100);
+    lab.broadcast(bytesOf(COUNT), undefined, 100);
     for (const link of [a, b, c]) {
       const { segments, offers } = takeFrom(link);
       expect(segments).toEqual([]);
@@ -49,7 +49,7 @@ describe('a local message', () => {
   });
 
   it('is sent to a link that wants it, from where it wants it', () => {
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 100);
+    lab.broadcast(bytesOf(COUNT), undefined, 100);
     lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
     lab.wish(b, ForwardingMode.eager, 11, 110, OWN);
     const last = lab.dissemination.lastSequence;
@@ -59,17 +59,17 @@ describe('a local message', () => {
   });
 
   it('is sent at once to a link that wanted the last one, and offered to the others', () => {
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 100);
+    lab.broadcast(bytesOf(COUNT), undefined, 100);
     lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
     for (const link of [a, b, c]) takeFrom(link);
     const before = lab.dissemination.lastSequence;
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 5_000);
+    lab.broadcast(bytesOf(COUNT), undefined, 5_000);
     expect(takeFrom(a)).toMatchObject({ offers: [], segments: { length: lab.dissemination.lastSequence - before } });
     expect(takeFrom(b)).toMatchObject({ offers: [[before + 1, expect.any(Number)]], segments: [] });
   });
 
   it('is sent once despite rapidly repeated grafts', () => {
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 100);
+    lab.broadcast(bytesOf(COUNT), undefined, 100);
     for (let i = 0; i < 10; i++) lab.wish(a, ForwardingMode.eager, 1, 110 + i, OWN);
     expect(takeFrom(a).segments.length).toBe(lab.dissemination.lastSequence);
     lab.wish(a, ForwardingMode.eager, 1, 120 + MIN_SERVICE_MS, OWN);
@@ -79,17 +79,17 @@ describe('a local message', () => {
   // A small message must not reset the graft while the large one is still queued.
   it('goes on to a link that waits for the last one, though small ones come between', () => {
     const large = bytesOf(FLOOD_SEGMENTS + 2);
-    lab.dissemination.broadcast(large, undefined, 100);
+    lab.broadcast(large, undefined, 100);
     lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
-    lab.dissemination.broadcast(bytesOf(1), undefined, 150);
-    expect(lab.dissemination.broadcast(large, undefined, 200)).toBe('accepted');
+    lab.broadcast(bytesOf(1), undefined, 150);
+    expect(lab.broadcast(large, undefined, 200)).toBe('accepted');
     const { segments, offers } = takeFrom(a);
     expect(offers).toEqual([[1, FLOOD_SEGMENTS + 2]]);
     expect(segments.length).toBe(lab.dissemination.lastSequence);
   });
 
   it('is not sent again while it waits', () => {
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 100);
+    lab.broadcast(bytesOf(COUNT), undefined, 100);
     lab.wish(a, ForwardingMode.eager, 11, 110, OWN);
     lab.wish(a, ForwardingMode.eager, 5, 120 + MIN_SERVICE_MS, OWN);
     const { segments } = takeFrom(a);
@@ -100,22 +100,22 @@ describe('a local message', () => {
 
   it('is refused while too many bytes are unclaimed', () => {
     const message = new Uint8Array(1_000_000);
-    const results = Array.from({ length: 12 }, () => lab.dissemination.broadcast(message, undefined, 100));
+    const results = Array.from({ length: 12 }, () => lab.broadcast(message, undefined, 100));
     const accepted = results.filter(result => result === 'accepted').length;
     expect(accepted).toBe(Math.floor(OUTBOX_BYTES / 1_100_000));
     expect(results.at(-1)).toBe('queue_full');
     lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
-    const more = [120, 121].map(now => lab.dissemination.broadcast(message, undefined, now));
+    const more = [120, 121].map(now => lab.broadcast(message, undefined, now));
     expect(more.at(-1)).toBe('queue_full');
     expect(lab.context.counters.drops.outbox_full).toBe(0);
     expect(takeFrom(a).segments.length).toBe(lab.dissemination.lastSequence);
-    expect(lab.dissemination.broadcast(message, undefined, 130)).toBe('accepted');
+    expect(lab.broadcast(message, undefined, 130)).toBe('accepted');
   });
 
   it('is accepted again after the claim timeout', () => {
     const message = new Uint8Array(1_000_000);
-    for (let i = 0; i < 12; i++) lab.dissemination.broadcast(message, undefined, 100);
-    expect(lab.dissemination.broadcast(message, undefined, 100 + CLAIM_MS)).toBe('accepted');
+    for (let i = 0; i < 12; i++) lab.broadcast(message, undefined, 100);
+    expect(lab.broadcast(message, undefined, 100 + CLAIM_MS)).toBe('accepted');
   });
 });
 
@@ -364,7 +364,7 @@ describe('an invalid offer', () => {
   });
 
   it('of an own message is ignored', () => {
-    lab.dissemination.broadcast(bytesOf(COUNT), undefined, 100);
+    lab.broadcast(bytesOf(COUNT), undefined, 100);
     lab.offer(a, 1_000, COUNT, 110, OWN);
     expect(takeFrom(a).wishes).toEqual([]);
   });

@@ -4,6 +4,9 @@ import { MAX_FRAME_BYTES } from '../../../../../lib/engine/base/limits.js';
 import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
 import { CACHE_SEGMENTS, SegmentCache } from '../../../../../lib/engine/broadcast/stream/segment-cache.js';
 import { CACHE_BYTES, CACHE_MS } from '../../../../../lib/engine/context/engine-options.js';
+import { Frame } from '../../../../../lib/engine/wire/frame.js';
+import { segmentOf } from '../../../../../lib/engine/wire/segment-frame.js';
+import { pack } from '../../insider.js';
 
 let cache: SegmentCache;
 let stream: OriginStream;
@@ -248,5 +251,25 @@ describe('any order of segments', () => {
       ),
       { seed: 3, numRuns: 60 },
     );
+  });
+});
+
+describe('batches in the cache', () => {
+  it.each([2, 16, 37, 256])('count as their %i segments, each of which can be found', span => {
+    const payloads = Array.from({ length: span }, () => new Uint8Array(0));
+    for (let first = 1; first < 70_000; first += span) {
+      const frame = pack([Frame.batch, 1, stream.idBytes, 1, first, payloads]);
+      stream.arrived(first + span - 1, 0);
+      cache.add(stream, first, 0, frame, 0, frame.length, span);
+    }
+    cache.check();
+    const kept = span * Math.floor(CACHE_SEGMENTS / span);
+    const evicted = stream.newest - kept;
+    expect([cache.length, stream.position.evicted]).toEqual([kept, evicted]);
+    expect(cache.get(stream, evicted)).toBeUndefined();
+    expect(cache.countSince(stream, stream.newest + 1, -1)).toBe(kept);
+    const sequences = [...cache.from(stream, 1)].map(frame => segmentOf(frame)!.sequence);
+    expect(sequences.join()).toBe(Array.from({ length: kept }, (_, i) => evicted + 1 + i).join());
+    expect(sequences.filter(sequence => cache.arrivalOf(stream, sequence) !== 0)).toEqual([]);
   });
 });

@@ -1,0 +1,124 @@
+import { describe, expect, it } from 'vitest';
+import { DIRECT_BURST_GAP_MS, NEAR_ORIGIN_MS } from '../../../../lib/engine/broadcast/routing/broadcast-tree.js';
+import type { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
+import type { Peer } from '../../../../lib/engine/peers/peer.js';
+import { Frame } from '../../../../lib/engine/wire/frame.js';
+import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
+import { frameReader, framesTo } from '../engine-lab.js';
+import { pack } from '../insider.js';
+import { BOOT, BroadcastLab, ORIGIN, takeFrom } from './broadcast-lab.js';
+
+function link(lab: BroadcastLab, number: number, roundTripMs?: number): Peer {
+  const peer = lab.link(number, roundTripMs);
+  lab.peers.setCapabilities(peer, Capability.batches);
+  return peer;
+}
+
+const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, i) => first + i);
+
+/** Each payload is the low byte of its sequence. */
+function receive(lab: BroadcastLab, from: Peer, first: number, last: number, now = 0): void {
+  const fields = [Frame.batch, 1, ORIGIN, BOOT, first, range(first, last).map(sequence => Uint8Array.of(sequence))];
+  const { reader, length } = frameReader(fields);
+  lab.dissemination.onBatch(from, Uint8Array.from(pack(fields)), 0, reader, length, now);
+  lab.dissemination.datagramRead(from, now);
+}
+
+function delivered({ context: { events } }: BroadcastLab): number[][] {
+  const all = Array.from({ length: events.length }, () => events.shift() as BroadcastEvent);
+  return all.map(({ sequence, payload }) => [sequence, ...payload]);
+}
+
+/** The type, first sequence and number of messages of each queued frame. */
+const shapes = (peer: Peer) =>
+  framesTo(peer).map(([type, , , , first, next]) => [type, first, Array.isArray(next) ? next.length : 1]);
+
+describe('messages that are broadcast together', () => {
+  it('fill batches, and a remainder of one is a segment', () => {
+    const lab = new BroadcastLab();
+    const peer = link(lab, 1);
+    for (let i = 0; i < 23; i++) lab.dissemination.broadcast(new Uint8Array(100), undefined, 0);
+    lab.dissemination.flush(0);
+    expect(shapes(peer)).toEqual([
+      [Frame.batch, 1, 11],
+      [Frame.batch, 12, 11],
+      [Frame.segment, 23, 1],
+    ]);
+    expect(lab.context.counters.segmentsSent).toBe(23);
+  });
+
+  it('share a batch only if their zones are equal', () => {
+    const lab = new BroadcastLab();
+    const peer = link(lab, 1);
+    for (const zones of [['a'], ['a'], ['b'], ['b', 'a'], undefined, undefined]) {
+      lab.dissemination.broadcast(new Uint8Array(1), zones, 0);
+    }
+    lab.dissemination.flush(0);
+    expect(framesTo(peer).map(frame => [frame[4], frame[frame[0] === Frame.batch ? 6 : 8]])).toEqual([
+      [1, ['a']],
+      [3, ['b']],
+      [4, ['b', 'a']],
+      [5, undefined],
+    ]);
+  });
+
+  it('keep their sequences around a long message', () => {
+    const lab = new BroadcastLab();
+    const peer = lab.link(1);
+    for (const bytes of [1, 1, 2_000, 1, 1]) lab.dissemination.broadcast(new Uint8Array(bytes), undefined, 0);
+    lab.dissemination.flush(0);
+    expect(takeFrom(peer).segments.toSorted()).toEqual(range(1, 6));
+  });
+});
+
+describe('a received batch', () => {
+  it('is delivered message by message, and forwarded whole only to peers that support it', () => {
+    const lab = new BroadcastLab();
+    const [from, current, released] = [link(lab, 1), link(lab, 2), lab.link(3)];
+    receive(lab, from, 1, 3);
+    expect(delivered(lab)).toEqual(range(1, 3).map(sequence => [sequence, sequence]));
+    expect(shapes(current)).toEqual([[Frame.batch, 1, 3]]);
+    expect(framesTo(released)).toEqual(
+      range(1, 3).map(sequence => [Frame.segment, 2, ORIGIN, BOOT, sequence, 0, 1, Uint8Array.of(sequence)]),
+    );
+  });
+
+  it('delivers and forwards only the messages that are new', () => {
+    const lab = new BroadcastLab();
+    const [from, to] = [link(lab, 1), link(lab, 2)];
+    receive(lab, from, 3, 4);
+    delivered(lab);
+    framesTo(to);
+    receive(lab, from, 1, 6);
+    receive(lab, from, 2, 5);
+    expect(delivered(lab)).toEqual([1, 2, 5, 6].map(sequence => [sequence, sequence]));
+    expect(takeFrom(to).segments).toEqual([1, 2, 5, 6]);
+    expect(lab.context.counters.segmentsDuplicate).toBe(6);
+  });
+
+  it('is retransmitted in the parts that a NACK names', () => {
+    const lab = new BroadcastLab();
+    const [from, to] = [link(lab, 1), link(lab, 2)];
+    for (let first = 1; first < 200; first += 40) receive(lab, from, first, first + 39);
+    framesTo(to);
+    const { reader, length } = frameReader([Frame.nack, ORIGIN, BOOT, 1, 1, 39, 4, 200, 2]);
+    lab.dissemination.retransmission.onNack(to, reader, length);
+    expect(framesTo(to).map(frame => [frame[4], frame[7]])).toEqual(
+      [1, 39, 40, 41, 42, 200].map(sequence => [sequence, Uint8Array.of(sequence)]),
+    );
+  });
+});
+
+describe("an IHAVE that is ahead of the origin's burst", () => {
+  function isExpected(roundTripMs: number, afterMs: number): boolean {
+    const lab = new BroadcastLab();
+    const [origin, relay] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
+    receive(lab, origin, 1, 50);
+    lab.digest(relay, 500, afterMs);
+    return lab.stream()!.window.hasGap;
+  }
+
+  it('opens no gap while a nearby origin is sending', () => expect(isExpected(1, 10)).toBe(false));
+  it('opens one when the origin has stopped', () => expect(isExpected(1, DIRECT_BURST_GAP_MS)).toBe(true));
+  it('opens one when the origin is far away', () => expect(isExpected(NEAR_ORIGIN_MS, 10)).toBe(true));
+});
