@@ -313,7 +313,7 @@ export class Dissemination {
       if (newest === link.ihaveSequence) this.ihaves.ihaveRepeated(link, newest, now);
       // Everything after the origin's own IHAVE is expected, even if later segments arrived first.
       if (peer.id === stream.id) this.retransmission.expectFrom(stream, newest + 1, now);
-      else if (this.tree.isDirectBurst(stream, now)) continue;
+      else if (this.tree.awaitFromOrigin(stream, newest, now)) continue;
       this.tree.ihaveReceived(stream, link, newest, now - ageMs, now);
       this.expect(stream, newest, now);
     }

@@ -1,6 +1,7 @@
 import { UsageError } from '../../support/processes/program.js';
 import { missingRequirements } from '../netns/bed/requirements.js';
 import { nameOf, SwitchedHosts } from '../netns/bed/switched-hosts.js';
+import { listOption } from './list-option.js';
 
 export type NetworkPath = 'veth' | 'loopback';
 
@@ -29,6 +30,8 @@ export async function withHosts<T>(
   }
   const hosts = new SwitchedHosts(count);
   try {
+    const mtu = listOption(args, '--mtu')?.[0];
+    if (mtu !== undefined) hosts.setMtu(Number(mtu));
     return await use({
       path: 'veth',
       at: index => ({ address: hosts.addressOf(index), prefix: hosts.namespaces.prefixOf(nameOf(index)) }),

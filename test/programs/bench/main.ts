@@ -43,6 +43,7 @@ Options:
   --json                print JSON instead of a table; progress goes to stderr
   --quick               do a short run, too noisy to cite
   --loopback            transports, bare: use 127.0.0.1 instead of network namespaces, which need root
+  --mtu <bytes>         transports, bare: the links' MTU (default: 1500); also set GWYH_MAX_DATAGRAM_BYTES
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
   --nodes <n,...>       scale: cluster sizes (default: 10,100,1000); peers: one size (default: 20)

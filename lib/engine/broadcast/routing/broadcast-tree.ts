@@ -69,6 +69,9 @@ export const NEAR_ORIGIN_MS = 5;
 /** Such a burst counts as interrupted after this long without data, ms. Outlasts a garbage collection at the origin. */
 export const DIRECT_BURST_GAP_MS = 50;
 
+/** Max time that the origin's link may lag behind another link, ms. Well above what backpressure lets it queue. */
+export const MAX_DIRECT_LAG_MS = 500;
+
 /**
  * Probability per choice of pruning a redundant eager peer, so that neighbours do not all switch to each other at once.
  * Scaled down by round trip for a distant peer, which may be a region's last source.
@@ -152,7 +155,6 @@ export class BroadcastTree {
   /** Like `arrived`, for a further copy. */
   duplicateReceived(stream: OriginStream, link: StreamLink, sequence: number, now: number, span = 1): void {
     if (sequence === stream.newest) link.peer.timeliness.sample(now - stream.newestAt);
-    if (link.isOrigin) this.noteDirect(stream, link, now);
     if (stream.routing.arrivalTimes !== undefined) {
       const slot = stream.routing.arrivalTimes.slotOf(sequence);
       if (slot >= 0) link.time(slot, now);
@@ -162,9 +164,14 @@ export class BroadcastTree {
     if (!link.isEager && sequence > (stream.gap?.requestedUpTo ?? 0)) this.repeatMode(link, now);
   }
 
-  /** Whether the origin is sending a burst on its own link. What other links have beyond it is then in flight. */
-  isDirectBurst(stream: OriginStream, now: number): boolean {
-    return now < stream.routing.directUntil;
+  /** Whether a sequence that another link has announced can be left to a burst on the origin's own link. */
+  awaitFromOrigin({ routing, newest }: OriginStream, sequence: number, now: number): boolean {
+    if (now >= routing.directUntil) return false;
+    if (routing.awaited <= newest) {
+      routing.awaited = sequence;
+      routing.awaitedSince = now;
+    }
+    return now - routing.awaitedSince < MAX_DIRECT_LAG_MS;
   }
 
   /** Handles an IHAVE. `at` is when the peer had the segment, in local time. */
@@ -271,8 +278,12 @@ export class BroadcastTree {
     }
     // An overloaded node causes its own delay, and duplicates add to it: keep one eager peer and do not graft.
     const isBehind = this.context.overload.isBehind(now);
-    this.pruneSome(stream, eager, slots, isBehind ? 1 : MAX_EAGER_PEERS, now);
-    if (!isBehind) this.graftLeader(pruned, now);
+    if (now < stream.routing.directUntil) {
+      for (const link of eager) if (!link.isOrigin) this.prune(link, now);
+    } else {
+      this.pruneSome(stream, eager, slots, isBehind ? 1 : MAX_EAGER_PEERS, now);
+      if (!isBehind) this.graftLeader(pruned, now);
+    }
     this.ensureEagerPeer(stream, now);
     this.updateLazyPeers(stream, now);
   }

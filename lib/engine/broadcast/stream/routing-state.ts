@@ -10,6 +10,9 @@ export class RoutingState {
   intervalMs = Infinity;
   /** Until when a burst counts as arriving straight from a nearby origin. */
   directUntil = -Infinity;
+  /** An announced sequence that this burst has yet to bring, and since when. */
+  awaited = 0;
+  awaitedSince = -Infinity;
   /** Highest sequence in any IHAVE received. */
   highestIhave = 0;
   /** Exists only while the stream is busy. */

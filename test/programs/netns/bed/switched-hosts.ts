@@ -62,6 +62,14 @@ export class SwitchedHosts {
     this.namespaces.ip(SWITCH, `link set ${portOf(host)} mtu ${mtu}`);
   }
 
+  /** Sets the MTU of all hosts and of the switch. */
+  setMtu(mtu: number): void {
+    for (let host = 0; host < this.count; host++) {
+      this.narrow(host, mtu);
+      this.namespaces.ip(nameOf(host), `link set eth0 mtu ${mtu}`);
+    }
+  }
+
   close(): Promise<void> {
     return this.namespaces.close();
   }

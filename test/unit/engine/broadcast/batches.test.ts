@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { DIRECT_BURST_GAP_MS, NEAR_ORIGIN_MS } from '../../../../lib/engine/broadcast/routing/broadcast-tree.js';
+import {
+  DIRECT_BURST_GAP_MS,
+  MAX_DIRECT_LAG_MS,
+  NEAR_ORIGIN_MS,
+} from '../../../../lib/engine/broadcast/routing/broadcast-tree.js';
 import type { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
@@ -121,4 +125,15 @@ describe("an IHAVE that is ahead of the origin's burst", () => {
   it('opens no gap while a nearby origin is sending', () => expect(isExpected(1, 10)).toBe(false));
   it('opens one when the origin has stopped', () => expect(isExpected(1, DIRECT_BURST_GAP_MS)).toBe(true));
   it('opens one when the origin is far away', () => expect(isExpected(NEAR_ORIGIN_MS, 10)).toBe(true));
+
+  it("opens one when the origin's link stays behind", () => {
+    const lab = new BroadcastLab();
+    const [origin, relay] = [link(lab, 0x77, 1), link(lab, 2)];
+    const gaps = range(0, MAX_DIRECT_LAG_MS / 10).map(step => {
+      receive(lab, origin, 50 * step + 1, 50 * step + 50, 10 * step);
+      lab.digest(relay, 10_000 + step, 10 * step);
+      return lab.stream()!.window.hasGap;
+    });
+    expect(gaps.indexOf(true)).toBe(MAX_DIRECT_LAG_MS / 10);
+  });
 });
