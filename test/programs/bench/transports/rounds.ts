@@ -9,7 +9,7 @@ export const BURST_EVENTS = 5_000;
 export const IDLE_SECONDS = 11;
 
 /** Unmeasured, for every transport. The JIT compilers of all processes share the cores, and need seconds to finish. */
-export const JIT_SECONDS = 5;
+export const JIT_SECONDS = 6;
 const FIRST_EVENTS = 5_000;
 /** Unmeasured, at the start of each round. */
 const WARM_UP_SECONDS = 0.2;
