@@ -1,5 +1,3 @@
-import type { SegmentEntries } from './segment-entries.js';
-
 /** Slots of an index at first: 64 bytes, for a stream of which little is held. */
 const INITIAL_SLOTS = 16;
 
@@ -9,6 +7,12 @@ const INITIAL_SLOTS = 16;
  */
 const SLOTS_ANYWAY = 64;
 const SLOTS_PER_SEGMENT = 16;
+
+/** The first and last sequence of each cache entry. */
+interface SequenceRanges {
+  sequenceOf(number: number): number;
+  lastOf(number: number): number;
+}
 
 /** Maps the low bits of a stream's sequences to cache entry numbers. On a collision the later entry wins. */
 export class SegmentIndex {
@@ -30,7 +34,7 @@ export class SegmentIndex {
   }
 
   /** Doubles the slots. `isOwn` tells whether an entry is still cached, and of this stream. */
-  grow(entries: SegmentEntries, isOwn: (number: number) => boolean): void {
+  grow(entries: SequenceRanges, isOwn: (number: number) => boolean): void {
     const { slots } = this;
     const { length } = slots;
     this.slots = new Int32Array(2 * length);
