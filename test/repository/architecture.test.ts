@@ -147,6 +147,15 @@ it('the command line and the dashboard import only entry points', () => {
   expect(new Set(targets)).toEqual(new Set(['index.ts', 'runtime/index.ts', 'dashboard/index.ts']));
 });
 
+it('the cache imports only the public entry point and the stateless option parsers', () => {
+  const targets = importsOf(library)
+    .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
+    .map(({ target }) => target);
+  expect(new Set(targets)).toEqual(
+    new Set(['runtime/index.ts', 'runtime/config/scalars.ts', 'runtime/config/spelling.ts']),
+  );
+});
+
 describe.each([
   ['an import cycle', cycles, 'engine/peers/outbox.ts', "import type { Peer } from './peer.js';"],
   ['an import of a higher layer', upwardImports, 'engine/base/fifo.ts', "export * from '../wire/frame.js';"],
