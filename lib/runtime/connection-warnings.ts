@@ -21,7 +21,7 @@ const FORGET_MS = 150_000;
 export class ConnectionWarnings {
   private keyWarnedAt = -Infinity;
   /** The tracked unauthenticated sender, with the times of its first and latest datagram. */
-  private stranger: { endpoint: Endpoint; since: number; at: number } | undefined;
+  private unknownSender: { endpoint: Endpoint; since: number; at: number } | undefined;
   private clockWarnedAt = -Infinity;
   private hasWarnedOfNoPeers = false;
   private cancelNext: () => void = () => undefined;
@@ -38,11 +38,12 @@ export class ConnectionWarnings {
   /** Called when a datagram fails authentication with every key. */
   noKeyFits(endpoint: Endpoint): void {
     const now = this.settings.network.now();
-    const { stranger } = this;
-    if (stranger === undefined || now - stranger.at > FORGET_MS) this.stranger = { endpoint, since: now, at: now };
-    else if (sameEndpoint(stranger.endpoint, endpoint)) stranger.at = now;
+    const { unknownSender } = this;
+    if (unknownSender === undefined || now - unknownSender.at > FORGET_MS)
+      this.unknownSender = { endpoint, since: now, at: now };
+    else if (sameEndpoint(unknownSender.endpoint, endpoint)) unknownSender.at = now;
     else return;
-    if (now - this.stranger!.since < RESTART_GRACE_MS || now - this.keyWarnedAt < WARN_MS) return;
+    if (now - this.unknownSender!.since < RESTART_GRACE_MS || now - this.keyWarnedAt < WARN_MS) return;
     this.keyWarnedAt = now;
     this.settings.logger.warn(
       `Cannot authenticate datagrams from ${formatEndpoint(endpoint)} with any configured key. ` +

@@ -450,7 +450,7 @@ export class GwyhNode {
     return (this.engine?.peerCount ?? 0) > 0;
   }
 
-  private portPatienceMs(): number {
+  private portMoveDelayMs(): number {
     if (this.state !== 'running') return Infinity;
     return this.hasPeers ? VACANT_MS : 0;
   }
@@ -468,7 +468,7 @@ export class GwyhNode {
       const socket = await bindSocket(
         settings,
         (from, datagram) => this.pump?.receive(from, datagram),
-        () => this.portPatienceMs(),
+        () => this.portMoveDelayMs(),
       );
       this.socket = socket;
       if (this.isClosed) return await socket.close();

@@ -304,10 +304,10 @@ function idleUntil(peer: Peer): number {
 /**
  * Whether a link is evidently alive: a packet arrived recently or after it was suspected.
  *
- * @param doubtedAt when the suspicion began, monotonic ms; Infinity if there is none.
+ * @param suspectedAt when the suspicion began, monotonic ms; Infinity if there is none.
  */
-export function isFresh(peer: Peer, { intervalMs }: HeartbeatOptions, doubtedAt: number, now: number): boolean {
-  return peer.isLink && (peer.lastReceivedAt > doubtedAt || now - peer.lastReceivedAt < FRESH_INTERVALS * intervalMs);
+export function isFresh(peer: Peer, { intervalMs }: HeartbeatOptions, suspectedAt: number, now: number): boolean {
+  return peer.isLink && (peer.lastReceivedAt > suspectedAt || now - peer.lastReceivedAt < FRESH_INTERVALS * intervalMs);
 }
 
 /**

@@ -8,7 +8,7 @@ import type { NodeSettings } from '../config/node-settings.js';
 import { logSocketErrors } from './socket-error-log.js';
 
 /** How long to wait for a required port, ms: after a hot reload the previous process is still closing. */
-const PATIENCE_MS = 3_000;
+const BIND_TIMEOUT_MS = 3_000;
 
 /** How long to wait for a port when another would do, ms. Covers a graceful leave; delays each further local node. */
 const LEAVE_MS = 150;
@@ -19,15 +19,15 @@ const MAX_WORKER_OFFSET = 255;
 /**
  * Binds the configured address. If the port is in use, a cluster worker takes the next free one, and a node without a
  * configured port takes any.
- * @param patienceMs how long the preferred port must have been free before a node on another port moves there.
+ * @param moveDelayMs how long the preferred port must have been free before a node on another port moves there.
  */
 export async function bindSocket(
   settings: NodeSettings,
   listener: DatagramListener,
-  patienceMs: () => number,
+  moveDelayMs: () => number,
 ): Promise<DatagramSocket> {
   try {
-    const socket = await bindOrFallBack(settings, listener, patienceMs);
+    const socket = await bindOrFallBack(settings, listener, moveDelayMs);
     socket.onError?.(logSocketErrors(settings.logger, settings.network));
     return socket;
   } catch (cause) {
@@ -42,14 +42,14 @@ export async function bindSocket(
 async function bindOrFallBack(
   { bind, isBindFlexible, advertise, network, logger }: NodeSettings,
   listener: DatagramListener,
-  patienceMs: () => number,
+  moveDelayMs: () => number,
 ): Promise<DatagramSocket> {
   const addresses = await network.resolve(bind.host);
   // Prefer IPv4, where peers look by default: `localhost` may resolve to ::1 first.
   const local = { address: addresses.find(each => !each.includes(':')) ?? addresses[0]!, port: bind.port };
   // An advertised address maps to exactly one port.
   const isShared = isClusterWorker() && advertise === undefined && bind.port !== 0;
-  if (!isShared && !isBindFlexible) return network.bind(local, listener, PATIENCE_MS);
+  if (!isShared && !isBindFlexible) return network.bind(local, listener, BIND_TIMEOUT_MS);
   try {
     return await network.bind(local, listener, LEAVE_MS);
   } catch (error) {
@@ -62,7 +62,7 @@ async function bindOrFallBack(
         'Peers on other hosts must be able to reach that UDP port too.',
     );
   }
-  return new FallbackSocket(network, logger, local, socket, listener, patienceMs, isShared);
+  return new FallbackSocket(network, logger, local, socket, listener, moveDelayMs, isShared);
 }
 
 /** Consecutive ports, unlike ephemeral ones, fit in one firewall rule. */

@@ -37,9 +37,9 @@ export type DatagramListener = (from: Endpoint, datagram: Uint8Array) => void;
 export interface DatagramNetwork {
   /**
    * Rejects with the socket's error, such as `EADDRINUSE`.
-   * @param patienceMs how long to retry a port that is in use, ms. A virtual network ignores it.
+   * @param retryMs how long to retry a port that is in use, ms. A virtual network ignores it.
    */
-  bind(local: Endpoint, onDatagram: DatagramListener, patienceMs?: number): Promise<DatagramSocket>;
+  bind(local: Endpoint, onDatagram: DatagramListener, retryMs?: number): Promise<DatagramSocket>;
   /** All addresses of a host name; an address resolves to itself. Rejects when the name is unknown. */
   resolve(host: string, signal?: AbortSignal): Promise<string[]>;
   /** The SRV records of a name. Rejects when there are none. Needed only for `srv:` peers. */

@@ -35,7 +35,7 @@ export class FallbackSocket implements DatagramSocket {
 
   /**
    * @param home the preferred port, at the socket's address.
-   * @param patienceMs how long `home` must have been free; Infinity while the socket must not move.
+   * @param moveDelayMs how long `home` must have been free; Infinity while the socket must not move.
    * @param isShared whether `home` is the port that cluster workers share.
    */
   constructor(
@@ -44,7 +44,7 @@ export class FallbackSocket implements DatagramSocket {
     private readonly home: Endpoint,
     private socket: DatagramSocket,
     private readonly onDatagram: DatagramListener,
-    private readonly patienceMs: () => number,
+    private readonly moveDelayMs: () => number,
     private readonly isShared: boolean = false,
   ) {
     this.tryLater();
@@ -91,7 +91,7 @@ export class FallbackSocket implements DatagramSocket {
     const { network } = this;
     const delay = RETURN_MS * (0.5 + randomUnit(network.random));
     this.cancelNext = network.schedule(network.now() + delay, () => {
-      if (this.patienceMs() === Infinity) this.tryLater();
+      if (this.moveDelayMs() === Infinity) this.tryLater();
       else this.moving = this.tryNow();
     });
   }
@@ -100,7 +100,7 @@ export class FallbackSocket implements DatagramSocket {
     const { network } = this;
     const next = await network.bind(this.home, this.onDatagram, 0).catch(() => undefined);
     this.freeSince = next === undefined ? Infinity : Math.min(this.freeSince, network.now());
-    const isVacant = network.now() - this.freeSince >= this.patienceMs();
+    const isVacant = network.now() - this.freeSince >= this.moveDelayMs();
     if (next !== undefined && isVacant && !this.isClosed) return this.moveTo(next);
     await next?.close();
     if (!this.isClosed) this.tryLater();

@@ -57,8 +57,8 @@ const BIND_RETRY_MS = 20;
 /** Longest delay `setTimeout` takes; a timer that fires early is simply set again. */
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
 
-async function bind(local: Endpoint, onDatagram: DatagramListener, patienceMs = 0): Promise<DatagramSocket> {
-  const until = performance.now() + patienceMs;
+async function bind(local: Endpoint, onDatagram: DatagramListener, retryMs = 0): Promise<DatagramSocket> {
+  const until = performance.now() + retryMs;
   for (;;) {
     try {
       return await bindOnce(local, onDatagram);

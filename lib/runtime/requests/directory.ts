@@ -236,10 +236,10 @@ export class Directory {
     for (const { to, announced } of neighbours) {
       // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
       if (own.change > announced) this.sendProfiles(to, [own.record]);
-      const news = changed.filter(
+      const unannounced = changed.filter(
         ({ change, source, record }) => change > announced && source !== to && record.owner !== to,
       );
-      this.send(to, Kind.have, encodeReferences(news.map(({ record }) => record)));
+      this.send(to, Kind.have, encodeReferences(unannounced.map(({ record }) => record)));
       this.announced.set(to, this.changes);
     }
   }

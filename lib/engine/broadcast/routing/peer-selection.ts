@@ -88,7 +88,7 @@ export function chooseLazyPeers(
   choices: number,
   repairedRatio: number,
   random: RandomFill,
-): [link: StreamLink, wish: ForwardingMode][] {
+): [link: StreamLink, mode: ForwardingMode][] {
   pruned.sort((a, b) => repairCostMs(a) - repairCostMs(b));
   const isProbe = choices % PROBE_CHOICES === 1;
   const lazyCount = LAZY_PEERS + EXTRA_LAZY_PEER_THRESHOLDS.filter(ratio => repairedRatio >= ratio).length;

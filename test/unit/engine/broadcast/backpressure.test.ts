@@ -38,9 +38,9 @@ function fill(link: Peer, bytes: number): void {
 
 const isThere = (now = 0, isLarge = false) => room.canSend(own, isLarge, now);
 
-function wish(link: Peer, wish: ForwardingMode): void {
+function mode(link: Peer, mode: ForwardingMode): void {
   own.routing.hasModes = true;
-  own.link(link).sendMode = wish;
+  own.link(link).sendMode = mode;
 }
 
 describe('capacity for a local message', () => {
@@ -71,19 +71,19 @@ describe('capacity for a local message', () => {
 
   it('ignores pruned links', () => {
     fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    wish(links[0]!, ForwardingMode.lazy);
+    mode(links[0]!, ForwardingMode.lazy);
     expect(isThere()).toBe(true);
   });
 
   it('counts only grafted links for a large message', () => {
     fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
     expect(isThere(0, true)).toBe(true);
-    wish(links[0]!, ForwardingMode.eager);
+    mode(links[0]!, ForwardingMode.eager);
     expect(isThere(0, true)).toBe(false);
   });
 
   it('exists when all links have pruned the stream', () => {
-    for (const link of links) wish(link, ForwardingMode.silent);
+    for (const link of links) mode(link, ForwardingMode.silent);
     expect(isThere()).toBe(true);
   });
 });

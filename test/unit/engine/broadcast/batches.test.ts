@@ -118,7 +118,7 @@ describe("an IHAVE that is ahead of the origin's burst", () => {
     const lab = new BroadcastLab();
     const [origin, relay] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
     receive(lab, origin, 1, 50);
-    lab.digest(relay, 500, afterMs);
+    lab.ihave(relay, 500, afterMs);
     return lab.stream()!.window.hasGap;
   }
 
@@ -131,7 +131,7 @@ describe("an IHAVE that is ahead of the origin's burst", () => {
     const [origin, relay] = [link(lab, 0x77, 1), link(lab, 2)];
     const gaps = range(0, MAX_DIRECT_LAG_MS / 10).map(step => {
       receive(lab, origin, 50 * step + 1, 50 * step + 50, 10 * step);
-      lab.digest(relay, 10_000 + step, 10 * step);
+      lab.ihave(relay, 10_000 + step, 10 * step);
       return lab.stream()!.window.hasGap;
     });
     expect(gaps.indexOf(true)).toBe(MAX_DIRECT_LAG_MS / 10);

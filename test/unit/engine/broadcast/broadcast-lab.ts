@@ -79,15 +79,21 @@ export class BroadcastLab extends EngineLab {
     }
   }
 
-  digest(from: Peer, newest: number, now: number, { origin = ORIGIN, boot = BOOT, ageMs = 0 } = {}): void {
+  ihave(from: Peer, newest: number, now: number, { origin = ORIGIN, boot = BOOT, ageMs = 0 } = {}): void {
     const { reader, length } = frameReader([Frame.ihave, origin, boot, newest, ageMs * 1_000]);
     this.dissemination.onIhave(from, reader, length, now);
   }
 
-  wish(from: Peer, wish: number, fromSequence: number, now: number, { origin = ORIGIN, boot = BOOT } = {}): void {
+  requestMode(
+    from: Peer,
+    mode: number,
+    fromSequence: number,
+    now: number,
+    { origin = ORIGIN, boot = BOOT } = {},
+  ): void {
     this.dissemination.forwarding.onRequest(
       from,
-      frameReader([Frame.forwardingMode, origin, boot, wish, fromSequence]).reader,
+      frameReader([Frame.forwardingMode, origin, boot, mode, fromSequence]).reader,
       now,
     );
   }
@@ -124,11 +130,11 @@ export function takeFrom(peer: Peer) {
       .filter(([type]) => type === Frame.segment || type === Frame.continuation)
       .map(frame => frame[frame[0] === Frame.segment ? 4 : 3] as number),
     /** Newest sequences and their ages, ms. */
-    digests: of(Frame.ihave).map(frame => ({ newest: frame[3], ageMs: (frame[4] as number) / 1_000 })),
+    ihaves: of(Frame.ihave).map(frame => ({ newest: frame[3], ageMs: (frame[4] as number) / 1_000 })),
     /** As pairs of first and length. */
     requests: of(Frame.nack).map(frame => frame.slice(3) as number[]),
     /** As pairs of mode and first sequence. */
-    wishes: of(Frame.forwardingMode).map(frame => frame.slice(3) as [number, number]),
+    modes: of(Frame.forwardingMode).map(frame => frame.slice(3) as [number, number]),
     /** As pairs of first and count. */
     offers: of(Frame.offer).map(frame => frame.slice(3) as [number, number]),
   };

@@ -173,11 +173,11 @@ describe('a small message of a quiet stream', () => {
   it('goes to a feed that sent no copy, but only with the first IHAVEs', () => {
     const { lab, feed } = relayed();
     lab.advanceTo(100);
-    expect(takeFrom(feed)).toMatchObject({ segments: [1], digests: [{ newest: 1 }] });
+    expect(takeFrom(feed)).toMatchObject({ segments: [1], ihaves: [{ newest: 1 }] });
     lab.advanceTo(900);
     takeFrom(feed);
     lab.advanceTo(2_000);
-    expect(takeFrom(feed)).toMatchObject({ segments: [], digests: [{ newest: 1 }] });
+    expect(takeFrom(feed)).toMatchObject({ segments: [], ihaves: [{ newest: 1 }] });
   });
 
   it('goes to all links at its origin', () => {
@@ -206,7 +206,7 @@ describe('a small message of a quiet stream', () => {
     const { lab, from, feed } = relayed();
     lab.segment(feed, 1, 5);
     lab.advanceTo(60_000);
-    expect([from, feed].map(peer => takeFrom(peer).digests)).toMatchObject([[{ newest: 1 }], []]);
+    expect([from, feed].map(peer => takeFrom(peer).ihaves)).toMatchObject([[{ newest: 1 }], []]);
   });
 
   it('is not acknowledged to a feed, which expects no copy', () => {
@@ -214,7 +214,7 @@ describe('a small message of a quiet stream', () => {
     const feed = lab.feed(1);
     lab.segment(feed, 1, 1);
     lab.advanceTo(60_000);
-    expect(takeFrom(feed).digests).toEqual([]);
+    expect(takeFrom(feed).ihaves).toEqual([]);
   });
 
   it('is always acknowledged to its origin', () => {
@@ -223,7 +223,7 @@ describe('a small message of a quiet stream', () => {
       const [origin, other] = [lab.feed(0x77), lab.feed(2)];
       for (const [i, from] of (isFirst ? [origin, other] : [other, origin]).entries()) lab.segment(from, 1, i);
       lab.advanceTo(60_000);
-      expect(takeFrom(origin).digests).toMatchObject([{ newest: 1 }]);
+      expect(takeFrom(origin).ihaves).toMatchObject([{ newest: 1 }]);
     }
   });
 
@@ -232,38 +232,38 @@ describe('a small message of a quiet stream', () => {
     lab.segment(feed, 1, 5);
     lab.advanceTo(100);
     takeFrom(feed);
-    for (const now of [100, 250]) lab.digest(feed, 1, now);
+    for (const now of [100, 250]) lab.ihave(feed, 1, now);
     lab.advanceTo(251);
-    expect(takeFrom(feed).digests).toMatchObject([{ newest: 1 }]);
+    expect(takeFrom(feed).ihaves).toMatchObject([{ newest: 1 }]);
   });
 });
 
 describe('a link that prunes a stream', () => {
   it('has the queued segments of only that stream retracted', () => {
     const { lab, subscriber } = relay();
-    lab.wish(subscriber, ForwardingMode.silent, 0, 10);
+    lab.requestMode(subscriber, ForwardingMode.silent, 0, 10);
     expect(lab.context.counters.segmentsRetracted).toBe(5);
     lab.advanceTo(30);
-    expect(takeFrom(subscriber)).toMatchObject({ segments: [1], digests: [] });
+    expect(takeFrom(subscriber)).toMatchObject({ segments: [1], ihaves: [] });
   });
 
   it('gets an IHAVE if it is lazy', () => {
     const { lab, subscriber } = relay();
-    lab.wish(subscriber, ForwardingMode.lazy, 0, 10);
+    lab.requestMode(subscriber, ForwardingMode.lazy, 0, 10);
     lab.advanceTo(30);
-    expect(takeFrom(subscriber)).toMatchObject({ segments: [1], digests: [{ newest: 5 }] });
+    expect(takeFrom(subscriber)).toMatchObject({ segments: [1], ihaves: [{ newest: 5 }] });
   });
 
   it('still gets its retransmissions', () => {
     const { lab, subscriber } = relay();
-    lab.wish(subscriber, ForwardingMode.eager, 3, 10);
+    lab.requestMode(subscriber, ForwardingMode.eager, 3, 10);
     takeFrom(subscriber);
     lab.peers.send(
       subscriber,
       Priority.repair,
       segmentOf(new Uint8Array(9), { origin: BROADCAST_ORIGIN, sequence: 2 }),
     );
-    lab.wish(subscriber, ForwardingMode.silent, 0, 20);
+    lab.requestMode(subscriber, ForwardingMode.silent, 0, 20);
     expect(takeFrom(subscriber).segments).toEqual([2]);
   });
 });
@@ -272,8 +272,8 @@ it('losing the last eager link restores flooding and backpressure for local mess
   const lab = new BroadcastLab();
   const [taker, other] = [lab.link(1), lab.link(2)];
   const origin = nodeIdToBytes(lab.context.options.id);
-  lab.wish(taker, ForwardingMode.eager, 0, 0, { origin });
-  lab.wish(other, ForwardingMode.lazy, 0, 0, { origin });
+  lab.requestMode(taker, ForwardingMode.eager, 0, 0, { origin });
+  lab.requestMode(other, ForwardingMode.lazy, 0, 0, { origin });
   lab.peers.remove(taker);
   lab.dissemination.linkChanged(taker, 0);
   let accepted = 0;

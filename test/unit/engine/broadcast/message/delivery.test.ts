@@ -48,7 +48,7 @@ function joined(frames: readonly Uint8Array[]): Uint8Array {
 
 /** Tells payloads apart, and is readable when they differ. */
 function digestOf(payload: Uint8Array): string {
-  return `${payload.length} ${createHash('sha256').update(payload).digest('hex').slice(0, 8)}`;
+  return `${payload.length} ${createHash('sha256').update(payload).ihave('hex').slice(0, 8)}`;
 }
 
 function payloadOf(length: number, number: number): Uint8Array {
@@ -90,8 +90,8 @@ describe('messages that come in datagrams with others', () => {
           if (Math.max(a, b) < frames.length) [frames[a], frames[b]] = [frames[b]!, frames[a]!];
         }
         // A continuation omits its origin, so the stream must be known.
-        lab.digest(from, 1, 1_000);
-        if (to !== undefined) lab.wish(to, ForwardingMode.eager, 0, 1_000);
+        lab.ihave(from, 1, 1_000);
+        if (to !== undefined) lab.requestMode(to, ForwardingMode.eager, 0, 1_000);
         const datagrams: Uint8Array[] = [];
         for (let i = 0; i < frames.length; i += framesPerDatagram) {
           datagrams.push(joined(frames.slice(i, i + framesPerDatagram)));

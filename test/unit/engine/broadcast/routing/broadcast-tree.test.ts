@@ -102,7 +102,7 @@ function compare(link: StreamLink, shown: Partial<Comparison>): void {
   link.comparison = Object.assign(new Comparison(), shown);
 }
 
-const wishesTo = (link: StreamLink) => takeFrom(link.peer).wishes.map(([wish]) => wish);
+const wishesTo = (link: StreamLink) => takeFrom(link.peer).modes.map(([mode]) => mode);
 const ours = () => links.map(link => link.receiveMode);
 const pruned = () => links.filter(link => !link.isEager);
 const feeds = () => links.flatMap((link, i) => (link.isEager ? [i] : []));
@@ -411,7 +411,7 @@ describe('a stream', () => {
     paths.ihaveReceived(stream, links[2]!, newest + 1, late, late);
     expect(links[2]!.isEager).toBe(false);
     paths.ihaveReceived(stream, links[2]!, newest + 2, late, late);
-    expect(takeFrom(links[2]!.peer).wishes).toEqual([[ForwardingMode.eager, newest + 1]]);
+    expect(takeFrom(links[2]!.peer).modes).toEqual([[ForwardingMode.eager, newest + 1]]);
   });
 });
 
@@ -444,14 +444,14 @@ describe('a forwarding request that the peer ignores', () => {
 
   it('is repeated after a delay when a pruned link sends segments', () => {
     const [, link] = links;
-    const wish = link!.receiveMode;
+    const mode = link!.receiveMode;
     link!.modeSentAt = now;
     hear(IN_TURN, MODE_REPEAT_MS - 10);
     const patience = Math.max(MODE_REPEAT_MS, 2 * link!.peer.roundTrip.smoothedMs!);
     paths.duplicateReceived(stream, link!, stream.newest, link!.modeSentAt + patience - 1);
     expect(wishesTo(link!)).toEqual([]);
     paths.duplicateReceived(stream, link!, stream.newest, link!.modeSentAt + patience);
-    expect(wishesTo(link!)).toEqual([wish]);
+    expect(wishesTo(link!)).toEqual([mode]);
   });
 
   it('is not repeated for retransmissions', () => {

@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 
 /** A forwarding request as it comes from the peer. Returns whether it is malformed. */
-function wish(...elements: readonly unknown[]): boolean {
+function mode(...elements: readonly unknown[]): boolean {
   const { reader } = frameReader([Frame.forwardingMode, ...elements]);
   lab.dissemination.forwarding.onRequest(link.peer, reader, 1_000);
   return reader.failed;
@@ -24,7 +24,7 @@ function wish(...elements: readonly unknown[]): boolean {
 describe('a forwarding request of a peer', () => {
   it('is applied', () => {
     for (const value of Object.values(ForwardingMode)) {
-      wish(ORIGIN, BOOT, value, 0);
+      mode(ORIGIN, BOOT, value, 0);
       expect(link.sendMode).toBe(value);
     }
     expect(link.stream.routing.hasModes).toBe(true);
@@ -36,7 +36,7 @@ describe('a forwarding request of a peer', () => {
     ['for news alone brings nothing that is held', ForwardingMode.lazy, 2, []],
     ['taken back brings nothing that is held', ForwardingMode.unset, 2, []],
   ])('%s', (_, value, from, segments) => {
-    wish(ORIGIN, BOOT, value, from);
+    mode(ORIGIN, BOOT, value, from);
     expect(takeFrom(link.peer).segments).toEqual(segments);
   });
 
@@ -46,7 +46,7 @@ describe('a forwarding request of a peer', () => {
     ['for another life of the origin', [ORIGIN, BOOT + 1, ForwardingMode.eager, 1]],
     ['for a former life of the origin', [ORIGIN, BOOT - 1, ForwardingMode.eager, 1]],
   ])('%s is ignored', (_, elements) => {
-    expect(wish(...elements)).toBe(false);
+    expect(mode(...elements)).toBe(false);
     expect([link.sendMode, link.stream.routing.hasModes]).toEqual([ForwardingMode.unset, false]);
   });
 
@@ -54,10 +54,10 @@ describe('a forwarding request of a peer', () => {
     ['text for the origin', ['x', BOOT, 1, 0]],
     ['a short id', [new Uint8Array(15), BOOT, 1, 0]],
     ['text for the life', [ORIGIN, 'x', 1, 0]],
-    ['nothing for the wish', [ORIGIN, BOOT, null, 0]],
+    ['nothing for the mode', [ORIGIN, BOOT, null, 0]],
     ['a negative sequence', [ORIGIN, BOOT, 1, -1]],
   ])('is malformed with %s', (_, elements) => {
-    expect(wish(...elements)).toBe(true);
+    expect(mode(...elements)).toBe(true);
     expect(link.sendMode).toBe(ForwardingMode.unset);
   });
 });

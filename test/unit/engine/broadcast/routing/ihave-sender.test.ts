@@ -51,7 +51,7 @@ function arrive(sequence: number, now: number, from?: Peer, of = stream): void {
   announcements.arrived(of, now);
 }
 
-const newestTo = (to: Peer) => takeFrom(to).digests.map(({ newest }) => newest);
+const newestTo = (to: Peer) => takeFrom(to).ihaves.map(({ newest }) => newest);
 
 describe('an IHAVE on a pruned link', () => {
   it('leaves after about a round trip, between its bounds', () => {
@@ -74,7 +74,7 @@ describe('an IHAVE on a pruned link', () => {
     announcements.schedule(stream.link(peer), 101);
     const at = lab.context.timers.deadline();
     lab.advanceTo(200);
-    expect(takeFrom(peer).digests).toEqual([{ newest: 8, ageMs: expect.closeTo(at - 101, 2) }]);
+    expect(takeFrom(peer).ihaves).toEqual([{ newest: 8, ageMs: expect.closeTo(at - 101, 2) }]);
   });
 
   it('is suppressed when the peer proves to hold the segment', () => {
@@ -143,14 +143,14 @@ describe('an IHAVE on a pruned link', () => {
 describe('a stream that pauses', () => {
   it('is announced again and again, with its age, until it cannot be repaired any more', () => {
     arrive(1, 1_000);
-    const digests = PAUSE_DELAYS_MS.flatMap(delay => {
+    const ihaves = PAUSE_DELAYS_MS.flatMap(delay => {
       lab.advanceTo(1_000 + delay + SPREAD_MS);
-      return takeFrom(peer).digests;
+      return takeFrom(peer).ihaves;
     });
     lab.advanceTo(120_000);
     expect(newestTo(peer)).toEqual([]);
-    expect(digests.map(({ newest }) => newest)).toEqual(PAUSE_DELAYS_MS.map(() => 1));
-    for (const [i, { ageMs }] of digests.entries()) {
+    expect(ihaves.map(({ newest }) => newest)).toEqual(PAUSE_DELAYS_MS.map(() => 1));
+    for (const [i, { ageMs }] of ihaves.entries()) {
       expect(ageMs).toBeGreaterThanOrEqual(PAUSE_DELAYS_MS[i]!);
       expect(ageMs).toBeLessThanOrEqual(PAUSE_DELAYS_MS[i]! + SPREAD_MS);
     }
@@ -320,7 +320,7 @@ describe('a stream that pauses', () => {
     for (const delay of PAUSE_DELAYS_MS) {
       lab.peers.send(peer, Priority.bulk, Uint8Array.of(0x92, 99, 1));
       lab.advanceTo(delay + SPREAD_MS);
-      ages.push(...takeFrom(peer).digests.map(({ ageMs }) => ageMs));
+      ages.push(...takeFrom(peer).ihaves.map(({ ageMs }) => ageMs));
       toldIdle += newestTo(idle).length;
     }
     expect(ages).toHaveLength(1);
@@ -341,9 +341,9 @@ describe('a stream that pauses', () => {
       arrive(i + 1, 0, undefined, other);
     }
     lab.advanceTo(FIRST_PAUSE_MS + SPREAD_MS + IHAVE_PAUSE_MS);
-    const digests = framesTo(peer);
-    expect(digests.length).toBeLessThanOrEqual(8);
-    expect(digests.flatMap(frame => frame.filter(value => value instanceof Uint8Array)).length).toBe(100);
+    const ihaves = framesTo(peer);
+    expect(ihaves.length).toBeLessThanOrEqual(8);
+    expect(ihaves.flatMap(frame => frame.filter(value => value instanceof Uint8Array)).length).toBe(100);
     expect(lab.context.counters.drops.too_long).toBe(0);
   });
 

@@ -50,8 +50,8 @@ describe('a local message', () => {
 
   it('is sent to a link that wants it, from where it wants it', () => {
     lab.broadcast(bytesOf(COUNT), undefined, 100);
-    lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
-    lab.wish(b, ForwardingMode.eager, 11, 110, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 1, 110, OWN);
+    lab.requestMode(b, ForwardingMode.eager, 11, 110, OWN);
     const last = lab.dissemination.lastSequence;
     expect(takeFrom(a).segments).toEqual(Array.from({ length: last }, (_, i) => i + 1));
     expect(takeFrom(b).segments[0]).toBe(11);
@@ -60,7 +60,7 @@ describe('a local message', () => {
 
   it('is sent at once to a link that wanted the last one, and offered to the others', () => {
     lab.broadcast(bytesOf(COUNT), undefined, 100);
-    lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 1, 110, OWN);
     for (const link of [a, b, c]) takeFrom(link);
     const before = lab.dissemination.lastSequence;
     lab.broadcast(bytesOf(COUNT), undefined, 5_000);
@@ -70,9 +70,9 @@ describe('a local message', () => {
 
   it('is sent once despite rapidly repeated grafts', () => {
     lab.broadcast(bytesOf(COUNT), undefined, 100);
-    for (let i = 0; i < 10; i++) lab.wish(a, ForwardingMode.eager, 1, 110 + i, OWN);
+    for (let i = 0; i < 10; i++) lab.requestMode(a, ForwardingMode.eager, 1, 110 + i, OWN);
     expect(takeFrom(a).segments.length).toBe(lab.dissemination.lastSequence);
-    lab.wish(a, ForwardingMode.eager, 1, 120 + MIN_SERVICE_MS, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 1, 120 + MIN_SERVICE_MS, OWN);
     expect(takeFrom(a).segments.length).toBe(lab.dissemination.lastSequence);
   });
 
@@ -80,7 +80,7 @@ describe('a local message', () => {
   it('goes on to a link that waits for the last one, though small ones come between', () => {
     const large = bytesOf(FLOOD_SEGMENTS + 2);
     lab.broadcast(large, undefined, 100);
-    lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 1, 110, OWN);
     lab.broadcast(bytesOf(1), undefined, 150);
     expect(lab.broadcast(large, undefined, 200)).toBe('accepted');
     const { segments, offers } = takeFrom(a);
@@ -90,8 +90,8 @@ describe('a local message', () => {
 
   it('is not sent again while it waits', () => {
     lab.broadcast(bytesOf(COUNT), undefined, 100);
-    lab.wish(a, ForwardingMode.eager, 11, 110, OWN);
-    lab.wish(a, ForwardingMode.eager, 5, 120 + MIN_SERVICE_MS, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 11, 110, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 5, 120 + MIN_SERVICE_MS, OWN);
     const { segments } = takeFrom(a);
     expect(segments.toSorted((x, y) => x - y)).toEqual(
       Array.from({ length: lab.dissemination.lastSequence - 4 }, (_, i) => i + 5),
@@ -104,7 +104,7 @@ describe('a local message', () => {
     const accepted = results.filter(result => result === 'accepted').length;
     expect(accepted).toBe(Math.floor(OUTBOX_BYTES / 1_100_000));
     expect(results.at(-1)).toBe('queue_full');
-    lab.wish(a, ForwardingMode.eager, 1, 110, OWN);
+    lab.requestMode(a, ForwardingMode.eager, 1, 110, OWN);
     const more = [120, 121].map(now => lab.broadcast(message, undefined, now));
     expect(more.at(-1)).toBe('queue_full');
     expect(lab.context.counters.drops.outbox_full).toBe(0);
@@ -123,8 +123,8 @@ describe('a remote large message', () => {
   it('is requested from the first peer that offers it', () => {
     lab.offer(a, 1, COUNT, 100);
     lab.offer(b, 1, COUNT, 101);
-    expect(takeFrom(a).wishes).toEqual([[ForwardingMode.eager, 1]]);
-    expect(takeFrom(b).wishes).toEqual([]);
+    expect(takeFrom(a).modes).toEqual([[ForwardingMode.eager, 1]]);
+    expect(takeFrom(b).modes).toEqual([]);
   });
 
   it('is offered once at its first segment, except to its sender and known holders', () => {
@@ -145,7 +145,7 @@ describe('a remote large message', () => {
   it('goes on to those that want it segment by segment, as it comes', () => {
     lab.offer(a, 1, COUNT, 100);
     lab.segments(a, 1, COUNT, 110, 1, 10);
-    lab.wish(b, ForwardingMode.eager, 1, 120);
+    lab.requestMode(b, ForwardingMode.eager, 1, 120);
     expect(takeFrom(b).segments).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
     lab.segments(a, 1, COUNT, 130, 11, 12);
     expect(takeFrom(b).segments).toEqual([11, 12]);
@@ -157,10 +157,10 @@ describe('a remote large message', () => {
     lab.segments(a, 1, COUNT, 110);
     takeFrom(a);
     lab.offer(b, COUNT + 1, COUNT, 5_000);
-    expect(takeFrom(b).wishes).toEqual([]);
+    expect(takeFrom(b).modes).toEqual([]);
     lab.segments(a, COUNT + 1, COUNT, 5_010);
     expect(lab.delivered).toBe(2);
-    expect(takeFrom(a).wishes).toEqual([]);
+    expect(takeFrom(a).modes).toEqual([]);
   });
 
   it('is requested again when the previous eager peer only offers it', () => {
@@ -168,14 +168,14 @@ describe('a remote large message', () => {
     lab.segments(a, 1, COUNT, 110);
     takeFrom(a);
     lab.offer(a, COUNT + 1, COUNT, 5_000);
-    expect(takeFrom(a).wishes).toEqual([[ForwardingMode.eager, COUNT + 1]]);
+    expect(takeFrom(a).modes).toEqual([[ForwardingMode.eager, COUNT + 1]]);
   });
 
   it('ignores further offers once it has begun', () => {
     lab.segments(a, 1, COUNT, 100, 1, 5);
     takeFrom(b);
     lab.offer(b, 1, COUNT, 105);
-    expect(takeFrom(b).wishes).toEqual([]);
+    expect(takeFrom(b).modes).toEqual([]);
   });
 
   it('that is over is not begun again by a late offer', () => {
@@ -183,13 +183,13 @@ describe('a remote large message', () => {
     lab.segments(a, 1, COUNT, 110);
     lab.offer(b, 1, COUNT, 200);
     lab.advanceTo(10_000);
-    expect(takeFrom(b)).toMatchObject({ wishes: [], requests: [] });
+    expect(takeFrom(b)).toMatchObject({ modes: [], requests: [] });
   });
 
   it('keeps its eager peers when a small message intervenes', () => {
     lab.offer(a, 1, COUNT, 100);
     lab.segments(a, 1, COUNT, 110, 1, 10);
-    lab.wish(b, ForwardingMode.eager, 1, 120);
+    lab.requestMode(b, ForwardingMode.eager, 1, 120);
     lab.segment(a, COUNT + 1, 130);
     takeFrom(b);
     lab.segments(a, 1, COUNT, 140, 11);
@@ -212,8 +212,8 @@ describe('two eager peers of a large message', () => {
       lab.segments(a, 1, COUNT, 110, sequence, sequence);
       lab.segments(b, 1, COUNT, 111, sequence, sequence);
     }
-    expect(takeFrom(b).wishes).toEqual([[ForwardingMode.lazy, 0]]);
-    expect(takeFrom(a).wishes).toEqual([]);
+    expect(takeFrom(b).modes).toEqual([[ForwardingMode.lazy, 0]]);
+    expect(takeFrom(a).modes).toEqual([]);
   });
 
   // A small message resets the local modes, but not those of a peer still sending the large one.
@@ -221,7 +221,7 @@ describe('two eager peers of a large message', () => {
     lab.stream()!.link(b).receiveMode = ForwardingMode.unset;
     lab.segments(a, 1, COUNT, 110, 1, MAX_EXCESS_DUPLICATES);
     lab.segments(b, 1, COUNT, 111, 1, MAX_EXCESS_DUPLICATES);
-    expect(takeFrom(b).wishes).toEqual([[ForwardingMode.lazy, 0]]);
+    expect(takeFrom(b).modes).toEqual([[ForwardingMode.lazy, 0]]);
   });
 
   it('are kept while each brings what the other has not brought', () => {
@@ -229,14 +229,14 @@ describe('two eager peers of a large message', () => {
       lab.segments(a, 1, COUNT, 110, sequence, sequence);
       lab.segments(b, 1, COUNT, 111, sequence, sequence + 1);
     }
-    expect([...takeFrom(a).wishes, ...takeFrom(b).wishes]).toEqual([]);
+    expect([...takeFrom(a).modes, ...takeFrom(b).modes]).toEqual([]);
   });
 
   it('are not reduced to none', () => {
     lab.segments(a, 1, COUNT, 110);
     lab.stream()!.link(a).receiveMode = ForwardingMode.lazy;
     for (let i = 0; i < 5; i++) lab.segments(b, 1, COUNT, 111);
-    expect(takeFrom(b).wishes).toEqual([]);
+    expect(takeFrom(b).modes).toEqual([]);
   });
 });
 
@@ -287,9 +287,9 @@ describe('a large message that stalls', () => {
     for (const link of [a, b, c]) lab.offer(link, 1, COUNT, 100);
     takeFrom(a);
     lab.advanceTo(100 + STALLED_MS);
-    const wishes = [a, b, c].map(link => takeFrom(link).wishes);
-    expect(wishes.flat()).toEqual([[ForwardingMode.eager, 1]]);
-    expect(wishes[0]).toEqual([]);
+    const modes = [a, b, c].map(link => takeFrom(link).modes);
+    expect(modes.flat()).toEqual([[ForwardingMode.eager, 1]]);
+    expect(modes[0]).toEqual([]);
   });
 
   it('is asked for to its last segment, however many there are, and however quiet its origin was', () => {
@@ -330,7 +330,7 @@ describe('a large message that stalls', () => {
     const far = lab.link(9, 300);
     lab.offer(far, 1, COUNT, 100);
     lab.advanceTo(100 + 600);
-    expect(takeFrom(far)).toMatchObject({ wishes: [[ForwardingMode.eager, 1]], requests: [] });
+    expect(takeFrom(far)).toMatchObject({ modes: [[ForwardingMode.eager, 1]], requests: [] });
   });
 
   it('ends well when the offerers are gone', () => {
@@ -353,7 +353,7 @@ describe('an invalid offer', () => {
   ])('%s changes nothing', (_, first, count) => {
     lab.offer(a, first, count, 100);
     lab.advanceTo(60_000);
-    expect(takeFrom(a)).toMatchObject({ wishes: [], requests: [] });
+    expect(takeFrom(a)).toMatchObject({ modes: [], requests: [] });
     expect(lab.stream()?.large).toBeUndefined();
   });
 
@@ -366,6 +366,6 @@ describe('an invalid offer', () => {
   it('of an own message is ignored', () => {
     lab.broadcast(bytesOf(COUNT), undefined, 100);
     lab.offer(a, 1_000, COUNT, 110, OWN);
-    expect(takeFrom(a).wishes).toEqual([]);
+    expect(takeFrom(a).modes).toEqual([]);
   });
 });

@@ -14,12 +14,12 @@ beforeEach(() => {
 
 describe('a link of a stream', () => {
   it('is eager unless pruned', () => {
-    const are = Object.values(ForwardingMode).map(wish => Object.assign(link, { receiveMode: wish }).isEager);
+    const are = Object.values(ForwardingMode).map(mode => Object.assign(link, { receiveMode: mode }).isEager);
     expect(are).toEqual([true, true, false, false]);
   });
 
   it('is independent when the peer pruned us, and so hears the stream elsewhere', () => {
-    const are = Object.values(ForwardingMode).map(wish => Object.assign(link, { sendMode: wish }).isIndependent);
+    const are = Object.values(ForwardingMode).map(mode => Object.assign(link, { sendMode: mode }).isIndependent);
     expect(are).toEqual([false, false, true, true]);
   });
 

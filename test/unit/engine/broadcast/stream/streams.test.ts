@@ -29,7 +29,7 @@ describe('what a stream knows of links', () => {
 
   it('is kept as long as something is missing', () => {
     lab.segment(peer, 500, 100);
-    lab.digest(peer, 501, 50_000);
+    lab.ihave(peer, 501, 50_000);
     for (let now = 50_000; now <= 71_000; now += 1_000) lab.advanceTo(now);
     expect(lab.stream()!.links.size).toBe(1);
   });
@@ -43,13 +43,13 @@ describe('an unknown origin', () => {
   });
 
   it('by an IHAVE: its newest segment is expected and NACKed', () => {
-    lab.digest(peer, 8, 1_000, { ageMs: 100 });
+    lab.ihave(peer, 8, 1_000, { ageMs: 100 });
     lab.advanceTo(1_100);
     expect(takeFrom(peer).requests).toContainEqual([8, 1]);
   });
 
   it('by an IHAVE within a message: the whole message is expected', () => {
-    lab.digest(peer, 540, 1_000);
+    lab.ihave(peer, 540, 1_000);
     expect(lab.stream()!.window.missingRanges(1_000)).toEqual([540, 1]);
     lab.segment(peer, 530, 1_005, { index: 30, count: 60 });
     expect(lab.stream()!.window.missingRanges(1_000)).toEqual([500, 30, 531, 10]);
@@ -59,7 +59,7 @@ describe('an unknown origin', () => {
   });
 
   it('by an IHAVE: its message of 60 segments completes in any order', () => {
-    lab.digest(peer, 540, 1_000);
+    lab.ihave(peer, 540, 1_000);
     lab.segments(peer, 500, 60, 1_001, 530);
     lab.segments(peer, 500, 60, 1_002, 500, 529);
     expect(lab.delivered).toBe(1);
@@ -68,7 +68,7 @@ describe('an unknown origin', () => {
 
   it('by an offer: what is offered is wanted, and nothing before', () => {
     lab.offer(peer, 100_000, 60, 1_000);
-    expect(takeFrom(peer).wishes).toEqual([[1, 100_000]]);
+    expect(takeFrom(peer).modes).toEqual([[1, 100_000]]);
     lab.segments(peer, 100_000, 60, 1_010);
     lab.advanceTo(2_000);
     expect(lab.delivered).toBe(1);
@@ -78,20 +78,20 @@ describe('an unknown origin', () => {
   it('is ignored when its newest segment predates the first link', () => {
     lab.dissemination.linkAdded(5_000);
     const late = lab.meet(3, { now: 5_000, isSubscriber: true });
-    lab.digest(late, 8, 5_500, { ageMs: 600 });
+    lab.ihave(late, 8, 5_500, { ageMs: 600 });
     expect(lab.stream()).toBeUndefined();
-    lab.digest(late, 8, 5_500, { ageMs: 400 });
+    lab.ihave(late, 8, 5_500, { ageMs: 400 });
     expect(lab.stream()).toBeDefined();
   });
 
   it('is expected when its newest segment predates only the announcing link', () => {
     lab.dissemination.linkAdded(0);
-    lab.digest(lab.meet(3, { now: 5_000, isSubscriber: true }), 8, 5_500, { ageMs: 600 });
+    lab.ihave(lab.meet(3, { now: 5_000, isSubscriber: true }), 8, 5_500, { ageMs: 600 });
     expect(lab.stream()!.window.missingRanges(1_000)).toEqual([8, 1]);
   });
 
   it('is ignored when it has sent nothing', () => {
-    lab.digest(peer, 0, 1_000);
+    lab.ihave(peer, 0, 1_000);
     expect(lab.stream()).toBeUndefined();
   });
 });
@@ -109,7 +109,7 @@ describe('a restarted origin', () => {
   });
 
   it('is detected by an IHAVE', () => {
-    lab.digest(peer, 2, 200, { boot: BOOT + 1 });
+    lab.ihave(peer, 2, 200, { boot: BOOT + 1 });
     expect(lab.stream()!.boot).toBe(BOOT + 1);
     lab.advanceTo(300);
     expect(takeFrom(peer).requests).toContainEqual([2, 1]);
@@ -118,7 +118,7 @@ describe('a restarted origin', () => {
   it('is detected by an offer', () => {
     lab.offer(peer, 3, 60, 200, { boot: BOOT + 1 });
     expect(lab.stream()!.boot).toBe(BOOT + 1);
-    expect(takeFrom(peer).wishes).toEqual([[1, 3]]);
+    expect(takeFrom(peer).modes).toEqual([[1, 3]]);
   });
 
   it('causes no more NACKs or IHAVEs for the old boot', () => {
@@ -127,20 +127,20 @@ describe('a restarted origin', () => {
     takeFrom(peer);
     lab.advanceTo(60_000);
     expect(takeFrom(peer).requests).toEqual([]);
-    expect(new Set(takeFrom(other).digests.map(({ newest }) => newest))).toEqual(new Set([1]));
+    expect(new Set(takeFrom(other).ihaves.map(({ newest }) => newest))).toEqual(new Set([1]));
   });
 
   it('has segments, IHAVEs and offers of older boots ignored', () => {
     lab.segment(peer, 1, 200, { boot: BOOT - 1 });
-    lab.digest(peer, 99, 200, { boot: BOOT - 1 });
+    lab.ihave(peer, 99, 200, { boot: BOOT - 1 });
     lab.offer(peer, 99, 60, 200, { boot: BOOT - 1 });
     expect(lab.stream()).toMatchObject({ boot: BOOT, newest: 9, window: { highest: 9 } });
     expect(drops().stale_segment).toBe(1);
-    expect(takeFrom(peer).wishes).toEqual([]);
+    expect(takeFrom(peer).modes).toEqual([]);
   });
 
   it('is never the local node, whatever peers send', () => {
-    lab.digest(peer, 99, 200, { origin: OWN, boot: BOOT + 1 });
+    lab.ihave(peer, 99, 200, { origin: OWN, boot: BOOT + 1 });
     lab.offer(peer, 99, 60, 200, { origin: OWN, boot: BOOT + 1 });
     lab.segment(peer, 99, 200, { origin: OWN, boot: BOOT + 1 });
     expect(lab.stream(OWN)).toMatchObject({ boot: BOOT, newest: 0 });
@@ -166,7 +166,7 @@ describe('a continuation', () => {
   it('that came before its stream was known is asked for then', () => {
     lab.continuation(peer, tag, 2, 100);
     lab.segment(peer, 1, 101, { count: 2 });
-    lab.digest(peer, 2, 110);
+    lab.ihave(peer, 2, 110);
     lab.advanceTo(200);
     expect(takeFrom(peer).requests).toContainEqual([2, 1]);
   });
