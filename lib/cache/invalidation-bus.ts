@@ -31,6 +31,9 @@ export class InvalidationBus {
 
   static of(node: GwyhNode): InvalidationBus {
     if (typeof node?.channel !== 'function') throw new GwyhOptionsError('node', node, 'pass a GwyhNode.');
+    if (node.isObserver) {
+      throw new GwyhOptionsError('observer', true, 'a cache on an observer gets no invalidations. Remove the option.');
+    }
     const bus = buses.get(node) ?? new InvalidationBus(node);
     buses.set(node, bus);
     return bus;

@@ -144,6 +144,11 @@ export class GwyhNode {
     return this.settings.maxMessageBytes;
   }
 
+  /** Whether the node was created with `observer`, and so neither sends nor receives broadcasts. */
+  get isObserver(): boolean {
+    return this.settings.observer;
+  }
+
   /** Whether the node can exchange broadcasts with the cluster. Links to other new nodes may not be enough. */
   get isReady(): boolean {
     return this.state === 'running' && this.engine!.isReady;

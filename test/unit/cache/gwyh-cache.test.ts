@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
-import { GwyhClosedError, GwyhTimeoutError } from '../../../lib/runtime/index.js';
+import { GwyhClosedError, GwyhNode, GwyhTimeoutError } from '../../../lib/runtime/index.js';
 import { Instance } from '../../simulation/delivery/instance.js';
 import { startCaches, startLoad } from './cache-cluster.js';
 
@@ -11,6 +11,10 @@ async function start(options, nodeOptions) {
 const fill = (cache, key = 'k', options) => cache.wrap(key, () => 'old', options);
 
 afterEach(() => vi.useRealTimers());
+
+it('refuses an observer node, which would never receive an invalidation', () => {
+  expect(() => new GwyhCache(new GwyhNode({ observer: true }))).toThrow(/"observer".*gets no invalidations/);
+});
 
 describe('wrap()', () => {
   it('shares one load, and leaves the copies of other instances alone', async () => {
