@@ -1,7 +1,6 @@
 import { UsageError } from '../../support/processes/program.js';
 import { missingRequirements } from '../netns/bed/requirements.js';
 import { nameOf, SwitchedHosts } from '../netns/bed/switched-hosts.js';
-import { listOption } from './list-option.js';
 
 export type NetworkPath = 'veth' | 'loopback';
 
@@ -14,6 +13,8 @@ export interface Host {
 
 export interface Hosts {
   readonly path: NetworkPath;
+  /** Of the links, if it is not the usual 1,500. */
+  readonly mtu?: number;
   at(index: number): Host;
 }
 
@@ -22,6 +23,7 @@ export async function withHosts<T>(
   count: number,
   args: readonly string[],
   use: (hosts: Hosts) => Promise<T>,
+  mtu?: number,
 ): Promise<T> {
   if (args.includes('--loopback')) return use({ path: 'loopback', at: () => ({ address: '127.0.0.1', prefix: [] }) });
   const missing = missingRequirements(['ip', 'tc']);
@@ -30,10 +32,10 @@ export async function withHosts<T>(
   }
   const hosts = new SwitchedHosts(count);
   try {
-    const mtu = listOption(args, '--mtu')?.[0];
-    if (mtu !== undefined) hosts.setMtu(Number(mtu));
+    if (mtu !== undefined) hosts.setMtu(mtu);
     return await use({
       path: 'veth',
+      mtu,
       at: index => ({ address: hosts.addressOf(index), prefix: hosts.namespaces.prefixOf(nameOf(index)) }),
     });
   } finally {

@@ -4,7 +4,7 @@ import type { Bench } from './bench.js';
 import { cache } from './cache/cache.js';
 import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
-import { bare } from './bare/bare.js';
+import { bare, jumbo } from './bare/bare.js';
 import { dashboard } from './dashboard/dashboard.js';
 import { engine } from './engine/engine.js';
 import { guard } from './guard/guard.js';
@@ -18,6 +18,7 @@ import { zones } from './zones/zones.js';
 const BENCHES = {
   transports,
   bare,
+  jumbo,
   zones,
   requests,
   wire,
@@ -43,7 +44,6 @@ Options:
   --json                print JSON instead of a table; progress goes to stderr
   --quick               do a short run, too noisy to cite
   --loopback            transports, bare: use 127.0.0.1 instead of network namespaces, which need root
-  --mtu <bytes>         transports, bare: the links' MTU (default: 1500); also set GWYH_MAX_DATAGRAM_BYTES
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
   --nodes <n,...>       scale: cluster sizes (default: 10,100,1000); peers: one size (default: 20)

@@ -1,5 +1,5 @@
 import type { Section } from './section.js';
-import { bareSection } from './sections/bare.js';
+import { bareSection, jumboSection } from './sections/bare.js';
 import { engineSection } from './sections/engine.js';
 import { peersSection } from './sections/peers.js';
 import { scaleSection } from './sections/scale.js';
@@ -11,6 +11,7 @@ import { zonesSection } from './sections/zones.js';
 export const SECTIONS = [
   transportsSection,
   bareSection,
+  jumboSection,
   zonesSection,
   wireSection,
   engineSection,

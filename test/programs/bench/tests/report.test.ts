@@ -26,6 +26,11 @@ const GOOD: SavedRun = {
     listeners: 3,
     transports: { gwyh: transportFigures(800), nats: transportFigures(1_000), sealed: transportFigures(2_000) },
   }),
+  jumbo: saved({
+    path: 'veth',
+    listeners: 3,
+    transports: { gwyh: transportFigures(1_100), nats: transportFigures(1_000) },
+  }),
   zones: saved({
     strategies: [
       {

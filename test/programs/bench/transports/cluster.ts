@@ -13,6 +13,8 @@ const FORMING_MS = 60_000;
 /** A run is over when nothing came for this long, ms: longer than the longest wait between the first repair requests. */
 const SILENCE_MS = 1_500;
 
+const IP_AND_UDP_BYTES = 48;
+
 /** Of all events of a run, ms. */
 export interface Latency {
   readonly p50: number;
@@ -49,7 +51,11 @@ export class Cluster {
     const broker = isBroker(transport)
       ? await startBroker(transport, brokerHost.address, brokerHost.prefix)
       : undefined;
-    const env = { ...process.env, GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}` };
+    const env = {
+      ...process.env,
+      GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
+      ...(hosts.mtu !== undefined && { GWYH_MAX_DATAGRAM_BYTES: String(hosts.mtu - IP_AND_UDP_BYTES) }),
+    };
     const modules = {
       emitter: new URL('./emitter.js', import.meta.url),
       listener: new URL('./listener.js', import.meta.url),

@@ -1,5 +1,5 @@
 import { numberText } from '../../../../support/report/texts.js';
-import { bare, BARE_LISTENERS, type BareResult } from '../../bare/bare.js';
+import { bare, BARE_LISTENERS, type BareResult, jumbo, JUMBO_MTU } from '../../bare/bare.js';
 import { EVENT_BYTES } from '../../bare/event-bytes.js';
 import { pathText } from '../../hosts.js';
 import type { Section } from '../section.js';
@@ -34,4 +34,20 @@ without gossip or retransmission. It shows what Node.js sockets and the cipher a
       : [
           `Without Nest on either side, gwyh reaches ${numberText(toNats(result), 2)}x the throughput of unencrypted nats.js.`,
         ],
+};
+
+export const jumboSection: Section<BareResult> = {
+  name: 'jumbo',
+  title: 'Jumbo frames',
+  bench: jumbo,
+  targets: [],
+  body: result => [
+    `As [Without Nest](#without-nest), on links with an MTU of ${numberText(JUMBO_MTU)}, and with
+[\`maxDatagramBytes\`](options.md#datagram-size) raised to match.`,
+    figuresTable(result),
+  ],
+  readme: result =>
+    Number.isNaN(toNats(result))
+      ? []
+      : [`With jumbo frames and a matching \`maxDatagramBytes\`, it reaches ${numberText(toNats(result), 2)}x.`],
 };
