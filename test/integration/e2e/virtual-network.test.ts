@@ -69,7 +69,7 @@ it('three applications gossip in one process, on a lossy network, without socket
   expect(left).toEqual([third.node.id]);
 });
 
-it('homies with keys are hosts of their own, and meet at the first one, 10.0.0.1', async () => {
+it('nodes with keys are hosts of their own, and meet at the first one, 10.0.0.1', async () => {
   const network = new VirtualNetwork();
   const options = { network, keys: KEYS, peers: ['10.0.0.1:6969'] };
   const nodes = [new GwyhNode(options), new GwyhNode(options), new GwyhNode(options)];

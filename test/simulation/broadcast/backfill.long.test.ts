@@ -3,7 +3,7 @@ import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
 
 const LATENCY_MS = 5;
 
-/** So many homies that most are no links of each other. */
+/** So many nodes that most are no links of each other. */
 function startCluster(seed: number): VirtualCluster {
   const cluster = new VirtualCluster({ seed, conditions: { latencyMs: LATENCY_MS }, checkEvery: 100 });
   for (let i = 0; i < 24; i++) cluster.add();
@@ -18,7 +18,7 @@ function emit(origins: readonly TestNode[], events: number, bytes = 10): void {
   for (const origin of origins) for (let i = 0; i < events; i++) origin.broadcast(new Uint8Array(bytes));
 }
 
-/** Cuts some homies off from the rest for so long. What happens meanwhile does so at the beginning. */
+/** Cuts some nodes off from the rest for so long. What happens meanwhile does so at the beginning. */
 function outage(
   cluster: VirtualCluster,
   cutOff: readonly TestNode[],
@@ -37,7 +37,7 @@ function outage(
   cluster.advance(30_000);
 }
 
-describe('the first events of origins reach homies that were cut off', () => {
+describe('the first events of origins reach nodes that were cut off', () => {
   it.each([
     { nodes: 1, ms: 500, loss: 0 },
     { nodes: 1, ms: 500, loss: 0.2 },
@@ -68,7 +68,7 @@ describe('the first events of origins reach homies that were cut off', () => {
   });
 });
 
-/** One more homie joins a cluster in which all have emitted. */
+/** One more node joins a cluster in which all have emitted. */
 function joinLate(seed: number) {
   const cluster = startCluster(seed);
   const origins = [...cluster.nodes];

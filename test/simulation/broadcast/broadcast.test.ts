@@ -148,7 +148,7 @@ describe('a broadcast', () => {
     expect(receiver!.arrivals.map(({ payload }) => payload[0])).toEqual(sent);
   });
 
-  it('that waits for a homie that stood still is there soon after it goes on', () => {
+  it('that waits for a node that stalled is there soon after it goes on', () => {
     const cluster = startCluster(2, { conditions: { latencyMs: 0.2 } });
     const [origin, receiver] = cluster.nodes;
     // Its link has found a rate.

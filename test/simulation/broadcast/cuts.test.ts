@@ -12,7 +12,7 @@ function startCluster(nodes: number): VirtualCluster {
   return cluster;
 }
 
-/** Nothing passes between these homies and the others. */
+/** Nothing passes between these nodes and the others. */
 function cutOff({ network }: VirtualCluster, nodes: readonly VirtualNode[]): void {
   const addresses = new Set(nodes.map(({ endpoint }) => endpoint.address));
   const isCut = (from: string, to: string) => addresses.has(from) !== addresses.has(to);

@@ -46,7 +46,7 @@ describe('one sender at a bottleneck', () => {
 });
 
 describe('clocks that do not go alike', () => {
-  // One that is set by 0.5 ms a second, as ntpd does for hours; one that is set quickly, as by chrony; one that stood still with its host.
+  // One that is set by 0.5 ms a second, as ntpd does for hours; one that is set quickly, as by chrony; one that stalled with its host.
   it.each([
     ['slowly', (now: number) => now + 0.0005 * now],
     ['quickly', (now: number) => now + 0.083 * Math.min(6_000, Math.max(0, now - 10_000))],

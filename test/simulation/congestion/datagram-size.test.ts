@@ -52,7 +52,7 @@ function datagramsWith(most: number): number {
 
 const sizeTo = (origin: VirtualNode, other: VirtualNode) => origin.engine.peer(other.id)!.datagramSize.bytes;
 
-describe('a homie that may send larger datagrams', () => {
+describe('a node that may send larger datagrams', () => {
   it.each([
     [1_452, 1_472],
     [1_452, 1_300],
@@ -103,7 +103,7 @@ describe('a homie that may send larger datagrams', () => {
   });
 });
 
-describe('a homie with the defaults', () => {
+describe('a node with the defaults', () => {
   it('sends nothing larger than what gets through everywhere', () => {
     const { cluster, origin, other, paths } = pair(NETWORK_DATAGRAM_BYTES, 1_200);
     const messages = burstsFor(cluster, origin, 1_000);

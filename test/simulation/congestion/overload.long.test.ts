@@ -11,7 +11,7 @@ let cluster: VirtualCluster;
 let slow: VirtualNode;
 let others: VirtualNode[];
 
-/** Homies on one machine: the network holds nothing back, so that only the receivers set the pace. */
+/** Nodes on one machine: the network holds nothing back, so that only the receivers set the pace. */
 beforeEach(() => {
   cluster = new VirtualCluster({ checkEvery: 100, conditions: { latencyMs: 0.05 } });
   for (let i = 0; i < NODES; i++) cluster.add({ endpoint: { address: '127.0.0.1', port: 7_000 + i } });
@@ -39,7 +39,7 @@ function offerFor(ms: number): { accepted: number; answersMs: number[] } {
 
 const windowRatio = () => slow.engine.metrics().receiveWindowShare;
 
-describe('a homie whose handlers are slow', () => {
+describe('a node whose handlers are slow', () => {
   it('takes less from the others, so that heartbeats and other control do not wait behind data', () => {
     slow.handlingMs = HANDLING_MS;
     offerFor(1_000);

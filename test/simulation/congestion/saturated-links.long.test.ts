@@ -45,7 +45,7 @@ describe('no event is lost', () => {
     expect(other.arrivals.filter(({ payload }) => payload.length === 3_000).length).toBe(3);
   });
 
-  it('in a region that is 75 ms away, of many from a homie that was quiet and waits for room', () => {
+  it('in a region that is 75 ms away, of many from a node that was quiet and waits for room', () => {
     const heard = new Map<string, number>();
     const cluster = new VirtualCluster({
       paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),

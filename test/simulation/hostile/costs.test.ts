@@ -43,7 +43,7 @@ describe('a datagram of an insider', () => {
     expect(second.arrivals.at(-1)!.payload[0]).toBe(2);
   });
 
-  it('with wishes does not make a node search a full queue again and again', () => {
+  it('with forwarding requests does not make a node search a full queue again and again', () => {
     const { first, second, cluster } = startPair();
     const [full, other] = [origin(1), origin(2)];
     sendRaw(first, second, segment(other, 1));

@@ -13,7 +13,7 @@ import { clusterWithInsider, keyring } from './insider-cluster.js';
 
 const bytesOf = (id: string) => Uint8Array.from(Buffer.from(id, 'hex'));
 
-/** News that this homie is accused by so many, who do not exist, under the incarnation that it has now. */
+/** News that this node is accused by so many, who do not exist, under the incarnation that it has now. */
 function accusationOf(victim: VirtualNode, suspectedBy: number, incarnation = incarnationOf(victim)): Uint8Array {
   const writer = new MessagePackWriter(500);
   writer.array(2);
@@ -263,7 +263,7 @@ describe('a member that lies', () => {
   });
 });
 
-/** What all homies were told of the others, apart from `up`. */
+/** What all nodes were told of the others, apart from `up`. */
 const toldBy = (cluster: VirtualCluster, type: string) =>
   cluster.nodes.reduce((sum, { events }) => sum + events.filter(event => event.type === type).length, 0);
 
@@ -530,7 +530,7 @@ function secondsOf(work: () => void): number {
 describe('a member that says what it wants and offers what it likes', () => {
   const numbers = [0, 1, 2, 65_535, 65_536, 65_537, 2 ** 31, 2 ** 32, 2 ** 48, LARGEST - 65_536, LARGEST - 1, LARGEST];
 
-  it('cannot make a node throw or hang with wishes, offers, digests and backfills of any numbers', () => {
+  it('cannot make a node throw or hang with forwarding requests, offers, IHAVEs and backfills of any numbers', () => {
     const { cluster, insider, target } = clusterWithInsider(51);
     const honest = Uint8Array.from(Buffer.from(cluster.nodes[1]!.id, 'hex'));
     const own = Uint8Array.from(Buffer.from(target.id, 'hex'));
@@ -601,7 +601,7 @@ describe('a member that says what it wants and offers what it likes', () => {
     expect(target.engine.isReady).toBe(true);
   });
 
-  it('cannot make a node grow with wishes for origins that are unknown', () => {
+  it('cannot make a node grow with forwarding requests for origins that are unknown', () => {
     const { cluster, insider, target } = clusterWithInsider(54);
     const before = target.engine.metrics();
     for (let i = 0; i < 20_000; i += 400) {

@@ -32,7 +32,7 @@ function liveCluster(): VirtualCluster {
   return cluster;
 }
 
-/** Counts what the homie sends to anybody but its own kind. */
+/** Counts what the node sends to anybody but its own kind. */
 function countReplies(cluster: VirtualCluster): () => number {
   const known = new Set(cluster.nodes.map(node => node.endpoint.address));
   let replies = 0;
@@ -42,7 +42,7 @@ function countReplies(cluster: VirtualCluster): () => number {
   return () => replies;
 }
 
-describe('a stranger without the key', () => {
+describe('a sender without the key', () => {
   it('gets no reply to any bytes of any length, and leaves no trace but counters', () => {
     const cluster = liveCluster();
     const target = cluster.nodes[1]!;

@@ -18,7 +18,7 @@ describe.each([
 ])(
   '$nodes homies that start in two processes which take $datagramMs ms for a datagram and $byteMs ms for a byte',
   ({ nodes, datagramMs, byteMs, restMs }) => {
-    it.each([1, 2])('come to rest, and nobody doubts anybody (seed %i)', seed => {
+    it.each([1, 2])('come to rest, and nobody suspects anybody (seed %i)', seed => {
       const random = new SeededRandom(seed);
       const machine = new OneMachine(random.fork());
       const cluster = new VirtualCluster({ seed, paths: machine });

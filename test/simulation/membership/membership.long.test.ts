@@ -33,8 +33,8 @@ describe('members', () => {
   });
 });
 
-describe('a homie that is killed', () => {
-  it('together with both who watch it from beside it on the ring is in doubt soon after they are', () => {
+describe('a node that is killed', () => {
+  it('together with both who watch it from beside it on the ring is suspected soon after they are', () => {
     const cluster = startSettled(60);
     const ring = cluster.nodes.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     for (const [place, node] of ring.entries()) if (place % 6 < 3) node.kill();
@@ -65,7 +65,7 @@ describe('a homie that is killed', () => {
   });
 });
 
-describe('homies that are killed', () => {
+describe('nodes that are killed', () => {
   it('are down in the end also when most of the cluster dies at once and a dial ends before the detection time does', () => {
     const cluster = startSettled(30, { engine: { heartbeat: { intervalMs: 5_000, missed: 2 } } });
     const left = cluster.nodes.slice(24);
@@ -75,7 +75,7 @@ describe('homies that are killed', () => {
   });
 });
 
-describe('a homie that does not run for a while', () => {
+describe('a node that does not run for a while', () => {
   it.each(['datagrams', 'timers'] as const)(
     'twice, and runs for a moment in between in which it hears of no accusation yet, is never down: %s first',
     first => {
@@ -115,7 +115,7 @@ describe('a homie that does not run for a while', () => {
   });
 });
 
-describe('a homie that changes its address', () => {
+describe('a node that changes its address', () => {
   it('is known to all under the new one though datagrams are lost', () => {
     const elsewhere = { address: '10.77.0.1', port: 1234 };
     const behind: number[] = [];
@@ -136,7 +136,7 @@ describe('a homie that changes its address', () => {
   });
 });
 
-describe('a homie whose links all died at once', () => {
+describe('a node whose links all died at once', () => {
   it('does not take those for dead who live', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = new VirtualCluster({

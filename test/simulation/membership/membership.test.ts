@@ -104,7 +104,7 @@ function cut(cluster: VirtualCluster, a: VirtualNode, b: VirtualNode): void {
 
 const isolate = (cluster: VirtualCluster, { endpoint }: VirtualNode) => cluster.network.partition([endpoint.address]);
 
-describe('a homie that is killed', () => {
+describe('a node that is killed', () => {
   it.each([
     [2, 0, 4_000, 6_000],
     [3, 0, 4_000, 6_000],
@@ -201,7 +201,7 @@ describe('the only seed of all', () => {
   });
 });
 
-describe('two homies', () => {
+describe('two nodes', () => {
   it('do not take each other for dead when they are cut off for up to 4 s again and again', () => {
     const cluster = startSettled(2);
     for (let i = 0; i < 60; i++) {
@@ -214,7 +214,7 @@ describe('two homies', () => {
   });
 });
 
-describe('homies that are killed', () => {
+describe('nodes that are killed', () => {
   it('are down in the end also where every process is busy with callbacks of 400 ms, one after the other', () => {
     const cluster = startSettled(12);
     const { network } = cluster;
@@ -249,7 +249,7 @@ describe('a path that takes longer than the time between two heartbeats', () => 
   });
 });
 
-describe('a homie that does not run for a while', () => {
+describe('a node that does not run for a while', () => {
   it.each(['datagrams', 'timers'] as const)('of 4 s is never down, and takes nobody else for dead: %s first', first => {
     const cluster = startSettled(20);
     const sleeper = cluster.nodes[7]!;
@@ -291,7 +291,7 @@ describe('a homie that does not run for a while', () => {
   });
 });
 
-describe('a homie that cannot be reached', () => {
+describe('a node that cannot be reached', () => {
   it('by one of its links only is not accused: the two find other links', () => {
     const cluster = startSettled(15);
     const one = cluster.nodes[4]!;
@@ -363,7 +363,7 @@ describe('a partition', () => {
     },
   );
 
-  it('of every homie from every other one heals also when the seed of all has died before', () => {
+  it('of every node from every other one heals also when the seed of all has died before', () => {
     const cluster = startSettled(12);
     cluster.nodes[0]!.kill();
     cluster.advance(20_000);
@@ -393,8 +393,8 @@ describe('a seed that answers from another address of its host than the one it i
   });
 });
 
-describe('a homie that changes its address', () => {
-  it('is known to all under the new one soon, those included that have no link with it, and nobody doubts it', () => {
+describe('a node that changes its address', () => {
+  it('is known to all under the new one soon, those included that have no link with it, and nobody suspects it', () => {
     // By `nearest` all would have measured all by now, and so have a session with it.
     const cluster = startSettled(25, { engine: { strategy: 'uniform' } });
     const mover = cluster.nodes[4]!;

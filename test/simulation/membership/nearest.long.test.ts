@@ -14,7 +14,7 @@ const MINUTE = 60_000;
 const ownZones = (region: number) => `region-${region}`;
 const oneZone = () => 'default';
 
-/** How many homies have so many feeds (the last: or more) in their own region, the ring predecessor left out. */
+/** How many nodes have so many feeds (the last: or more) in their own region, the ring predecessor left out. */
 function nearFeeds(world: RegionWorld): { none: number; one: number; more: number } {
   const counts = { none: 0, one: 0, more: 0 };
   for (const node of world.cluster.nodes) {
@@ -29,7 +29,7 @@ const mostLinks = (nodes: readonly VirtualNode[]) => Math.max(...nodes.map(node 
 const sessionsPerNode = (world: RegionWorld) =>
   world.cluster.nodes.reduce((sum, node) => sum + node.engine.metrics().sessions!, 0) / NODES;
 
-describe('120 homies in eight regions that are zones', () => {
+describe('120 nodes in eight regions that are zones', () => {
   const world = new RegionWorld(NODES, ownZones);
   const { cluster } = world;
 
@@ -77,7 +77,7 @@ describe('120 homies in eight regions that are zones', () => {
   });
 });
 
-describe('120 homies in eight regions, all told to be in one zone', () => {
+describe('120 nodes in eight regions, all told to be in one zone', () => {
   const world = new RegionWorld(NODES, oneZone);
   const { cluster } = world;
 
@@ -112,7 +112,7 @@ describe('120 homies in eight regions, all told to be in one zone', () => {
   });
 });
 
-describe('a homie that everybody is near to, while all others are far from each other', () => {
+describe('a node that everybody is near to, while all others are far from each other', () => {
   let address = '';
   const cluster = new VirtualCluster({
     seed: 5,
@@ -163,7 +163,7 @@ describe('a homie that everybody is near to, while all others are far from each 
   });
 });
 
-describe('a seed through which 120 homies join at once', () => {
+describe('a seed through which 120 nodes join at once', () => {
   it('has no more links than four for each feed it wants, at any time, and they all find feeds', () => {
     const world = new RegionWorld(NODES, ownZones, {}, false);
     const { cluster } = world;

@@ -11,7 +11,7 @@ function start(nodes: number, seed: number, loss: number, strategy: 'nearest' | 
   return cluster;
 }
 
-/** How many know the sixth homie under its old address. */
+/** How many know the sixth node under its old address. */
 function behind({ nodes }: VirtualCluster): number {
   const mover = nodes[5]!;
   const known = nodes.flatMap(({ engine }) => engine.members.filter(({ id }) => id === mover.id));
@@ -19,7 +19,7 @@ function behind({ nodes }: VirtualCluster): number {
 }
 
 // Who was told of it by others took over the old address again, though it had a link with it at the new one, and told that to all.
-it('a homie that moves is known to all under its new address, with the default strategy and 5 % loss', () => {
+it('a node that moves is known to all under its new address, with the default strategy and 5 % loss', () => {
   const counts = [2, 8, 9, 16, 17, 34, 36, 40].map(seed => {
     const cluster = start(25, seed, 0.05, 'nearest');
     cluster.advance(20_000);

@@ -6,7 +6,7 @@ const NODES = 200;
 const ZONES = ['a', 'b', 'c', 'd'];
 const SUBSCRIPTIONS = 5;
 
-/** 200 homies in four zones of different sizes: 100, 50, 30 and 20. For `nearest` the own zone is the nearest. */
+/** 200 nodes in four zones of different sizes: 100, 50, 30 and 20. For `nearest` the own zone is the nearest. */
 function startCluster(strategy: Strategy): VirtualCluster {
   const zoneOf = new Map<string, string>();
   const cluster = new VirtualCluster({
@@ -30,7 +30,7 @@ function startCluster(strategy: Strategy): VirtualCluster {
   return cluster;
 }
 
-/** Share of local feeds that a strategy promises for these zones, and how many other zones each homie hears directly. */
+/** Share of local feeds that a strategy promises for these zones, and how many other zones each node hears directly. */
 const PROMISED: Record<Strategy, { local: number; tolerance: number; otherZones: number; hops: number }> = {
   // By chance a feed is local with the squares of the zones' shares: 0.25 + 0.0625 + 0.0225 + 0.01.
   uniform: { local: 0.345, tolerance: 0.04, otherZones: 0, hops: 6 },
@@ -44,9 +44,9 @@ const PROMISED: Record<Strategy, { local: number; tolerance: number; otherZones:
 };
 
 interface FeedShares {
-  /** Of the feeds that the strategy chose (not the ring's), the share in the homie's own zone. */
+  /** Of the feeds that the strategy chose (not the ring's), the share in the node's own zone. */
   readonly local: number;
-  /** Zones other than its own that a homie has chosen feeds in, the least of all homies. */
+  /** Zones other than its own that a node has chosen feeds in, the least of all nodes. */
   readonly fewestOtherZones: number;
 }
 
@@ -72,7 +72,7 @@ function segmentsReceived(cluster: VirtualCluster): number {
   return cluster.nodes.reduce((sum, node) => sum + node.engine.context.counters.segmentsReceived, 0);
 }
 
-describe.each(STRATEGIES)('200 homies with the strategy %s', strategy => {
+describe.each(STRATEGIES)('200 nodes with the strategy %s', strategy => {
   const cluster = startCluster(strategy);
 
   it('have all the feeds they want and at least one subscriber each', () => {

@@ -13,7 +13,7 @@ const inIpv6 = ({ address, port }: Endpoint) => ({ address: `fd00::${address.spl
 const behind = ({ address, port }: Endpoint) =>
   port === 7000 ? { address: address.replace('192.168.', '10.1.'), port: 6969 } : { address, port };
 
-/** Homies bound to `::` on hosts with two addresses, which answer from the one that was written to. */
+/** Nodes bound to `::` on hosts with two addresses, which answer from the one that was written to. */
 function startDualStack(options: VirtualClusterOptions): VirtualCluster {
   const cluster = new VirtualCluster({ checkEvery: 100, ...options });
   const { network } = cluster;
@@ -37,7 +37,7 @@ describe('nobody seems to move all the time', () => {
     const { sent } = cluster.network.counts;
     cluster.advance(10_000);
     expect(refutationsOf(cluster) - before).toBe(0);
-    // It was 1,100 a second for each homie.
+    // It was 1,100 a second for each node.
     expect((cluster.network.counts.sent - sent) / 10 / 10).toBeLessThan(10);
   });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
 
-it('a homie whose clock is set right a second after its start joins at once, and not with its next round of Hellos', () => {
+it('a node whose clock is set right a second after its start joins at once, and not with its next round of Hellos', () => {
   const cluster = new VirtualCluster();
   for (let i = 0; i < 5; i++) cluster.add();
   cluster.join();

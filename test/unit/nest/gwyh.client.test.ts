@@ -259,7 +259,7 @@ describe('GwyhClientProxy', () => {
     await expect(client.connect()).rejects.toBeInstanceOf(GwyhClosedError);
   });
 
-  it('passes on what happens to other homies, until told to stop', () => {
+  it('passes on what happens to other nodes, until told to stop', () => {
     const { client, node } = createClient();
     const left = vi.fn<(member: unknown) => void>();
     const stop = client.on('left', left);

@@ -25,7 +25,7 @@ describe('GwyhHealthIndicator', () => {
     expect(indicator.check()).toMatchObject({ status: 'down', ready: false });
   });
 
-  it('is up as the only homie, unless links are required', async () => {
+  it('is up as the only node, unless links are required', async () => {
     await listen();
     expect(indicator.check()).toMatchObject({ status: 'up', ready: false, address: '127.0.0.1:6969' });
     expect(indicator.check({ requireReady: true })).toMatchObject({

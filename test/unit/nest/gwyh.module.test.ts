@@ -137,7 +137,7 @@ const bootstraps: [name: string, start: (module: Type) => Promise<Running>][] = 
 ];
 
 describe.each(bootstraps)('in %s', (_, start) => {
-  it('each handler runs once per event, behind its guard, and the homie leaves once', async () => {
+  it('each handler runs once per event, behind its guard, and the node leaves once', async () => {
     const node = await startNode();
     const seen: string[] = [];
     node.on('left', () => seen.push('left'));
@@ -227,7 +227,7 @@ describe('the lifecycle', () => {
     ]);
   });
 
-  it('lets handlers finish, and emit, before the homie leaves', async () => {
+  it('lets handlers finish, and emit, before the node leaves', async () => {
     const node = new FakeNode();
     let finish!: () => void;
     @Controller()

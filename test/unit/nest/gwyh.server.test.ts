@@ -371,7 +371,7 @@ describe('GwyhServer', () => {
     expect(seen).toEqual(['listening', 'ready', 'listening', 'closed']);
   });
 
-  it('passes on what happens to other homies, also when asked before listen()', () => {
+  it('passes on what happens to other nodes, also when asked before listen()', () => {
     const node = new FakeNode();
     const server = new GwyhServer(node.asNode);
     const down = vi.fn<(member: unknown) => void>();

@@ -69,7 +69,7 @@ async function closeDuringRequest(options: GwyhModuleOptions = {}) {
 }
 
 describe('an application that closes while a request runs', () => {
-  it('lets it emit before the homie leaves', async () => {
+  it('lets it emit before the node leaves', async () => {
     const { node, answer, closed, finish } = await closeDuringRequest();
     finish();
     expect(await answer).toBe('changed');

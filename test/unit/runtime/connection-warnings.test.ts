@@ -47,7 +47,7 @@ describe('the operator is told', () => {
     expect(warned).toEqual([]);
   });
 
-  it('that no key fits of one stranger at a time, and of another one when that has been silent', () => {
+  it('that no key fits of one sender at a time, and of another one when that has been silent', () => {
     const warnings = start();
     const another = { ...STRANGER, port: 8 };
     warnings.noKeyFits(STRANGER);
@@ -103,7 +103,7 @@ describe('the operator is told', () => {
     expect(warned.length).toBe(1);
   });
 
-  it('once, that a homie with keys names no peers: the others may all wait for it to do so', () => {
+  it('once, that a node with keys names no peers: the others may all wait for it to do so', () => {
     start({ keys: [`hex:${'0f'.repeat(32)}`] });
     network.advance(600_000);
     expect(warned).toEqual([expect.stringContaining('no seeds configured. Set "peers" (GWYH_PEERS)')]);

@@ -55,7 +55,7 @@ it('seeds that were replaced while they ran are found by who comes later', async
   await network.until(Promise.all([third, ...heirs].map(node => node.close())));
 });
 
-it('a homie that takes over the port of the one before it loses nothing, hears all at once, and nobody suspects it', async () => {
+it('a node that takes over the port of the one before it loses nothing, hears all at once, and nobody suspects it', async () => {
   const seed = await start('10.1.0.1');
   const others: GwyhNode[] = [];
   for (let i = 2; i <= 8; i++) others.push(await start(`10.1.0.${i}`));
