@@ -66,6 +66,8 @@ const COMMANDS = {
   emit: (id, payload, zones) =>
     lastValueFrom(client.emit(PAYLOAD_PATTERN, new GwyhRecord(PAYLOADS[payload].data, { id }, zones))),
 
+  emitAtOnce: (ids, payload, zones) => Promise.all(ids.map(id => COMMANDS.emit(id, payload, zones))),
+
   metrics,
 
   serve(tags) {

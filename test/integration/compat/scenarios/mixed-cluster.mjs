@@ -3,7 +3,7 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import { PAYLOADS } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
 
-/** Every node emits every payload to all zones, and a small and a large one to each zone. */
+/** Every node emits every payload to all zones, and a small and a large one to each zone. The small ones go in bursts. */
 export async function mixedCluster(cluster) {
   const zones = ['east', 'West'];
   const nodes = await cluster.add(...zones.flatMap(zone => ['old', 'new'].map(version => ({ version, zone }))));
@@ -19,10 +19,14 @@ export async function mixedCluster(cluster) {
     for (const [name, zone] of [...scoped, ...unscoped]) {
       const { data, arrives = data, from = sender.version } = PAYLOADS[name];
       if (from !== sender.version) continue;
-      const id = `${sender.name}/${name}/${zone ?? 'all'}`;
-      await sender.call('emit', id, name, zone && [zone]);
+      const ids = Array.from(
+        { length: name === 'objects' ? 100 : 1 },
+        (_, i) => `${sender.name}/${name}/${zone ?? 'all'}/${i}`,
+      );
+      await sender.call('emitAtOnce', ids, name, zone && [zone]);
       for (const receiver of cluster.others(sender)) {
-        if (zone === undefined || zone === receiver.zone) expected.get(receiver).push({ id, arrives, sender });
+        if (zone === undefined || zone === receiver.zone)
+          expected.get(receiver).push(...ids.map(id => ({ id, arrives, sender })));
       }
     }
   }
