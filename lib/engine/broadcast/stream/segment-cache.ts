@@ -188,11 +188,17 @@ export class SegmentCache {
     const index = (stream.cached ??= new SegmentIndex());
     index.held++;
     for (;;) {
-      const other = index.numberOf(sequence);
-      const isTaken = this.holds(other, stream) && !this.entries.covers(other, sequence);
-      if (!isTaken || !index.mayGrow) return index.note(sequence, number);
+      if (!this.isSlotTaken(index, stream, sequence) || !index.mayGrow) return index.note(sequence, number);
       this.growIndex(index, stream);
     }
+  }
+
+  /** Whether another cached segment needs the sequence's slot. An unused slot holds 0, which may be an entry too. */
+  private isSlotTaken(index: SegmentIndex, stream: OriginStream, sequence: number): boolean {
+    const { entries } = this;
+    const other = index.numberOf(sequence);
+    if (!this.holds(other, stream) || entries.covers(other, sequence)) return false;
+    return index.nextInSlot(sequence, entries.sequenceOf(other)) <= entries.lastOf(other);
   }
 
   private growIndex(index: SegmentIndex, stream: OriginStream): void {

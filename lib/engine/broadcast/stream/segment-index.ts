@@ -29,6 +29,11 @@ export class SegmentIndex {
     this.slots[sequence & (this.slots.length - 1)] = number;
   }
 
+  /** The first sequence from `from` on that has the same slot as `sequence`. */
+  nextInSlot(sequence: number, from: number): number {
+    return from + ((sequence - from) & (this.slots.length - 1));
+  }
+
   get mayGrow(): boolean {
     return this.slots.length < Math.max(SLOTS_ANYWAY, SLOTS_PER_SEGMENT * this.held);
   }

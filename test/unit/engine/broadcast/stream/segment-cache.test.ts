@@ -273,3 +273,8 @@ describe('batches in the cache', () => {
     expect(sequences.filter(sequence => cache.arrivalOf(stream, sequence) !== 0)).toEqual([]);
   });
 });
+
+it('indexes consecutive segments without spare slots', () => {
+  for (let sequence = 1; sequence <= 1_000; sequence++) add(sequence, new Uint8Array(1));
+  expect(stream.cached['slots'].length).toBe(1_024);
+});
