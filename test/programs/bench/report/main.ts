@@ -19,7 +19,7 @@ const README = 'README.md';
 const NAMES = SECTIONS.map(({ name }) => name).join(',');
 
 const HELP = `Runs the benchmarks, saves the results in docs/${SAVED_RUN_FILE}, and regenerates the benchmark pages and the
-README's figures. scale and peers run only when --only names them.
+README's figures. wire, engine, scale and peers run only when --only names them.
 
   npm run bench:report
   npm run bench:report -- --only transports,wire

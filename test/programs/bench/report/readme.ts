@@ -20,6 +20,11 @@ export function readmeSection(sections: readonly Section[], run: SavedRun): stri
       readme === undefined || run[name] === undefined ? [] : `Measured on ${placeText(run[name].environment)}.`,
     ),
   );
-  const link = `[Benchmarks](docs/BENCHMARKS.md) has the method and all figures: ${summaryText(judgeAll(sections, run))}`;
+  const link = `[Benchmarks](docs/BENCHMARKS.md) has the method and all figures: ${summaryText(
+    judgeAll(
+      sections.filter(({ isLong }) => !isLong),
+      run,
+    ),
+  )}`;
   return `${[...headlines, ...places, link].join('\n\n')}\n`;
 }

@@ -1,4 +1,4 @@
-import { CLUSTERS_FILE, writeClustersDocument, writeDocument } from './document.js';
+import { LONG_FILE, writeLongDocument, writeDocument } from './document.js';
 import { readmeSection } from './readme.js';
 import { SAVED_RUN_FILE, type SavedRun } from './saved-run.js';
 import type { Section } from './section.js';
@@ -23,7 +23,7 @@ export function render(sections: readonly Section[], run: SavedRun): Rendered {
         sections.filter(({ isLong }) => !isLong),
         run,
       ),
-      [CLUSTERS_FILE]: writeClustersDocument(
+      [LONG_FILE]: writeLongDocument(
         sections.filter(({ isLong }) => isLong),
         run,
       ),

@@ -50,7 +50,7 @@ const UNFIT = /undefined|NaN|Infinity|null|\[object/;
 
 function documentOf(run: SavedRun): string {
   const { files } = render(SECTIONS, run);
-  return files['BENCHMARKS.md']! + files['benchmarks-clusters.md']!;
+  return files['BENCHMARKS.md']! + files['benchmarks-long.md']!;
 }
 
 function plotOf(run: SavedRun): string {
@@ -151,7 +151,7 @@ describe('the document of the benches', () => {
     ]) {
       expect(document).toContain(row);
     }
-    expect(document).toContain('15 of 15 targets are met');
+    expect(document).toMatch(/9 of 9 targets are met.+6 of 6 targets are met/s);
     expect(document).not.toMatch(UNFIT);
     expect(document).not.toContain('--quick`');
   });
@@ -200,7 +200,7 @@ describe('the section of the README', () => {
     expect(readme).toContain('Measured on 2030-01-02, a library 1.2.3, commit abc1234, Node.js v99,');
     expect(readme).toContain('| gwyh | 26,667 | 0 | 0.3 | 0.9 | 20 |');
     expect(readme).toContain('| tcp (1 listener) | 30,000 |');
-    expect(readme).toContain('15 of 15 targets are met');
+    expect(readme).toContain('9 of 9 targets are met');
     expect(readme).not.toMatch(UNFIT);
   });
 

@@ -85,6 +85,11 @@ export class Cluster {
     return new Cluster(transport, emitter, listeners, broker);
   }
 
+  /** How many listeners there are. */
+  get size(): number {
+    return this.listeners.length;
+  }
+
   /** @param perSecond as fast as it goes, if left out. */
   async emit(events: number, perSecond?: number): Promise<RunFigures> {
     const run = ++this.run;

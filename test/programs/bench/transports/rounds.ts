@@ -8,8 +8,8 @@ export const BURST_EVENTS = 5_000;
 /** Long enough for gwyh to discard its broadcast tree and restart congestion control. */
 export const IDLE_SECONDS = 11;
 
-/** Unmeasured, for every transport. The JIT compilers of all processes share the cores, and need seconds to finish. */
-export const JIT_SECONDS = 6;
+/** Unmeasured time for each listener, with every transport. The JIT compilers of all processes share the cores. */
+export const JIT_SECONDS = 2.5;
 const FIRST_EVENTS = 5_000;
 /** Unmeasured, at the start of each round. */
 const WARM_UP_SECONDS = 0.2;
@@ -38,7 +38,7 @@ export async function measureInRounds(
 ): Promise<Record<string, TransportFigures>> {
   const entries = clusters.map(cluster => ({ cluster, rate: 0, idleSince: 0, rounds: [] as TransportFigures[] }));
   for (const entry of entries) {
-    const until = performance.now() + (options.isQuick ? 1 : JIT_SECONDS) * 1_000;
+    const until = performance.now() + (options.isQuick ? 1 : JIT_SECONDS * entry.cluster.size) * 1_000;
     while (performance.now() < until) {
       entry.rate = (await entry.cluster.emit(Math.ceil(entry.rate / 2) || FIRST_EVENTS)).receivedPerSecond;
     }

@@ -11,6 +11,7 @@ export const engineSection: Section<EngineResult> = {
   name: 'engine',
   title: 'Engine',
   bench: engine,
+  isLong: true,
   targets: [timeTarget(EMIT, 5), garbageTarget(EMIT), timeTarget(RECEIVE, 4), garbageTarget(RECEIVE, HANDLE)],
   body,
 };

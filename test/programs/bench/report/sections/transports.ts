@@ -97,7 +97,7 @@ function body(result: TransportsResult): string[] {
 All use default options: gwyh is encrypted, and the others are not. Events are small objects with a cache key.
 
 Throughput is the median of ${countText(rounds, 'round')} of about ${numberText(flatOutSeconds)} s at full
-speed after a warm-up of ${JIT_SECONDS} s; "handled" is the rate at the slowest listener. Latency, from \`emit()\` to the handler, is measured unloaded
+speed after a warm-up of ${JIT_SECONDS} s per listener, in which the JIT compilers finish; "handled" is the rate at the slowest listener. Latency, from \`emit()\` to the handler, is measured unloaded
 and at half the full rate. Losses and duplicates are summed over all rounds and listeners. CPU is the total of all processes,
 including the broker, per emitted event. Nest's TCP client connects to a single server, so it always has one listener.`,
     `"Burst" is the time until every listener has ${numberText(BURST_EVENTS)} events sent after at least ${IDLE_SECONDS} s of silence, measured once.`,

@@ -9,6 +9,7 @@ export const wireSection: Section<WireResult> = {
   name: 'wire',
   title: 'Wire',
   bench: wire,
+  isLong: true,
   targets: [
     target(MIDDLE_BYTES, 'throughput / sealed pair', 0.7, bytesToSealed),
     target(LARGE_BYTES, 'throughput / sealed pair', 0.7, bytesToSealed),
