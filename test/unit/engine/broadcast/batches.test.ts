@@ -113,15 +113,15 @@ describe('a received batch', () => {
   });
 });
 
-describe("an IHAVE that is ahead of the origin's burst", () => {
-  function isExpected(roundTripMs: number, afterMs: number): boolean {
-    const lab = new BroadcastLab();
-    const [origin, relay] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
-    receive(lab, origin, 1, 50);
-    lab.ihave(relay, 500, afterMs);
-    return lab.stream()!.window.hasGap;
-  }
+function isExpected(roundTripMs: number, afterMs: number): boolean {
+  const lab = new BroadcastLab();
+  const [origin, relay] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
+  receive(lab, origin, 1, 50);
+  lab.ihave(relay, 500, afterMs);
+  return lab.stream()!.window.hasGap;
+}
 
+describe("an IHAVE that is ahead of the origin's burst", () => {
   it('opens no gap while a nearby origin is sending', () => expect(isExpected(1, 10)).toBe(false));
   it('opens one when the origin has stopped', () => expect(isExpected(1, DIRECT_BURST_GAP_MS)).toBe(true));
   it('opens one when the origin is far away', () => expect(isExpected(NEAR_ORIGIN_MS, 10)).toBe(true));

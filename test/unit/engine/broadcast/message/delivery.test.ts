@@ -48,7 +48,7 @@ function joined(frames: readonly Uint8Array[]): Uint8Array {
 
 /** Tells payloads apart, and is readable when they differ. */
 function digestOf(payload: Uint8Array): string {
-  return `${payload.length} ${createHash('sha256').update(payload).ihave('hex').slice(0, 8)}`;
+  return `${payload.length} ${createHash('sha256').update(payload).digest('hex').slice(0, 8)}`;
 }
 
 function payloadOf(length: number, number: number): Uint8Array {
