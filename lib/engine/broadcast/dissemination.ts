@@ -423,7 +423,8 @@ export class Dissemination {
         if (segment.span === 1 || takesBatch(peer, frame)) {
           if (peers.send(peer, priority, frame, stream.lane)) counters.segmentsSent += segment.span;
         } else {
-          for (const part of (parts ??= splitBatch(frame))) {
+          parts ??= splitBatch(frame);
+          for (const part of parts) {
             if (peers.send(peer, priority, part, stream.lane)) counters.segmentsSent++;
           }
         }

@@ -18,6 +18,7 @@ export function writeBatch(
   sequence: number,
   span: number,
   payloads: Uint8Array,
+  payloadBytes = payloads.length,
 ): void {
   writeHead(target, head, span > 1 ? Frame.batch : Frame.segment);
   target.uint(sequence);
@@ -26,7 +27,7 @@ export function writeBatch(
     target.uint(0);
     target.uint(1);
   }
-  target.raw(payloads);
+  target.raw(payloads, payloadBytes);
   writeZones(target, head.zones);
 }
 

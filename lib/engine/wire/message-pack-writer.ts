@@ -58,11 +58,6 @@ export class MessagePackWriter {
     return this.position - this.start;
   }
 
-  /** Like `take`, but the next frame overwrites this one. */
-  peek(): Uint8Array {
-    return new Uint8Array(this.memory, this.start, this.length);
-  }
-
   array(length: number): void {
     if (length < 16) this.byte(0x90 | length);
     else {
@@ -115,10 +110,10 @@ export class MessagePackWriter {
     this.position += 2 + written;
   }
 
-  /** Appends bytes that are already encoded. */
-  raw(encoded: Uint8Array): void {
+  /** Appends `length` bytes that are already encoded. All of `encoded` must fit: copying it is cheaper than a view. */
+  raw(encoded: Uint8Array, length = encoded.length): void {
     this.buffer.set(encoded, this.position);
-    this.position += encoded.length;
+    this.position += length;
   }
 
   nil(): void {

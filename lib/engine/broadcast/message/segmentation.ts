@@ -20,6 +20,9 @@ import { SegmentSlabs } from './segment-slabs.js';
 /** A message without zones up to this size always fits one segment, with the largest possible header. */
 const SURELY_ONE_BYTES = MAX_FRAME_BYTES - 100;
 
+/** Upper bound of the bytes before a frame's payloads. */
+const MAX_HEADER_BYTES = 48;
+
 /** Numbers local messages. Splits long ones into segments, and gathers short ones in batches. */
 export class Segmentation {
   /** The latest segment; reused. */
@@ -99,7 +102,7 @@ export class Segmentation {
     const { segment, payloads } = this;
     if (payloads.length === 0) return undefined;
     const writer = this.beginFrame();
-    writeBatch(writer, segment, segment.sequence, segment.span, payloads.peek());
+    writeBatch(writer, segment, segment.sequence, segment.span, payloads.slab, payloads.length);
     payloads.reset();
     return writer.take();
   }
@@ -148,7 +151,8 @@ export class Segmentation {
   }
 
   private beginFrame(): MessagePackWriter {
-    const writer = (this.writer ??= new MessagePackWriter(MAX_FRAME_BYTES, this.takeSlab));
+    // Room for a header and the whole of `payloads`.
+    const writer = (this.writer ??= new MessagePackWriter(MAX_FRAME_BYTES + MAX_HEADER_BYTES, this.takeSlab));
     writer.reset();
     return writer;
   }
