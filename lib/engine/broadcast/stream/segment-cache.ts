@@ -136,7 +136,8 @@ export class SegmentCache {
     while (delays.length > 0 && delays.at(-1)!.ms <= ms) delays.pop();
     delays.push({ ms, at: now });
     while (now - delays[0]!.at > this.limits.maxAgeMs) delays.shift();
-    this.extraAgeMs = delays[0]!.ms;
+    // A fraction would change the object's shape in V8, and deoptimize the whole receive path.
+    this.extraAgeMs = Math.ceil(delays[0]!.ms);
   }
 
   /** Evicts expired segments, and others until `moreBytes` fit. */
