@@ -11,8 +11,8 @@ export const IDLE_SECONDS = 11;
 /** Unmeasured time for each listener, with every transport. The JIT compilers of all processes share the cores. */
 export const JIT_SECONDS = 2.5;
 const FIRST_EVENTS = 5_000;
-/** Unmeasured, at the start of each round. */
-const WARM_UP_SECONDS = 0.2;
+/** Unmeasured, at the start of each round: the processes were idle during the other transports' turns. */
+export const WARM_UP_SECONDS = 1;
 const HALF_LOAD_SECONDS = 0.4;
 const UNLOADED_EVENTS = 400;
 const UNLOADED_PER_SECOND = 500;

@@ -1,7 +1,7 @@
 import type { Terms } from '../../../../support/report/terms.js';
 import { countText, markdownTable, numberText } from '../../../../support/report/texts.js';
 import { pathText } from '../../hosts.js';
-import { BURST_EVENTS, IDLE_SECONDS, JIT_SECONDS } from '../../transports/rounds.js';
+import { BURST_EVENTS, IDLE_SECONDS, JIT_SECONDS, WARM_UP_SECONDS } from '../../transports/rounds.js';
 import { BROKERS, mostListeners, type TransportName } from '../../transports/transport.js';
 import type { Latency } from '../../transports/cluster.js';
 import {
@@ -97,7 +97,8 @@ function body(result: TransportsResult): string[] {
 All use default options: gwyh is encrypted, and the others are not. Events are small objects with a cache key.
 
 Throughput is the median of ${countText(rounds, 'round')} of about ${numberText(flatOutSeconds)} s at full
-speed after a warm-up of ${JIT_SECONDS} s per listener, in which the JIT compilers finish; "handled" is the rate at the slowest listener. Latency, from \`emit()\` to the handler, is measured unloaded
+speed. The transports take turns. Each warms up for ${JIT_SECONDS} s per listener, so that the JIT compilers finish, and for
+${WARM_UP_SECONDS} s before each round: a new or idle process is several times slower. "Handled" is the rate at the slowest listener. Latency, from \`emit()\` to the handler, is measured unloaded
 and at half the full rate. Losses and duplicates are summed over all rounds and listeners. CPU is the total of all processes,
 including the broker, per emitted event. Nest's TCP client connects to a single server, so it always has one listener.`,
     `"Burst" is the time until every listener has ${numberText(BURST_EVENTS)} events sent after at least ${IDLE_SECONDS} s of silence, measured once.`,
