@@ -10,7 +10,7 @@ import { missingBroker, startBroker } from '../transports/broker.js';
 import { CONTENDERS, PACKAGE } from './contender.js';
 
 const KEYS = 100;
-const WARM_UP_KEYS = 3_000;
+const WARM_UP_KEYS = 6_000;
 const HEAL_MS = 15_000;
 const NAMES = Object.keys(CONTENDERS);
 
@@ -81,7 +81,8 @@ async function staleAfterOutage(pair: Pair, outageMs: number): Promise<number> {
 /** The contenders take turns, so that a change in machine load affects all of them. */
 async function measure(pairs: Pair[], rounds: number) {
   const samples = pairs.map(() => ({ hits: [], evictions: [] }));
-  for (const pair of pairs) await timeEvictions(pair, keysOf('warm-up', WARM_UP_KEYS), 0);
+  // With pauses, or gwyh would batch the keys and leave its per-datagram code unoptimized.
+  await Promise.all(pairs.map(pair => timeEvictions(pair, keysOf('warm-up', WARM_UP_KEYS), 1)));
   for (let round = 0; round < rounds; round++) {
     const keys = keysOf(`round-${round}`);
     for (const [i, pair] of pairs.entries()) {

@@ -48,7 +48,7 @@ export const dashboard: Bench<{ rounds: Record<Mode, number>[] }> = {
     const [plain, visited] = await Promise.all([startCluster(false), startCluster(true)]);
     for (const measure of [plain, visited]) await measure(true, WARM_UP_MS);
     const rounds: Record<Mode, number>[] = [];
-    for (let i = 0; i < (isQuick ? 2 : 9); i++) {
+    for (let i = 0; i < (isQuick ? 2 : 27); i++) {
       const round = {} as Record<Mode, number>;
       for (const k of MODES.keys()) {
         const mode = MODES[(i + k) % MODES.length];
