@@ -25,7 +25,8 @@ export const bareSection: Section<BareResult> = {
   body: result => [
     `\`GwyhNode\` and nats.js with events of ${EVENT_BYTES} bytes: one emitter and ${result.listeners} listeners, ${pathText(result.path)}.
 The method is that of [Transports](#transports). "Sealed" packs the events into encrypted 1,200-byte datagrams for each listener,
-without gossip or retransmission. It shows what Node.js sockets and the cipher allow.`,
+without gossip or retransmission. It shows what Node.js sockets and the cipher allow: one system call per datagram, where TCP
+moves many kilobytes in one.`,
     figuresTable(result),
   ],
   readme: result =>
