@@ -68,7 +68,7 @@ describe('a broadcast', () => {
     for (const node of cluster.nodes) {
       if (node === cluster.nodes[7]) continue;
       expect(node.arrivals.length).toBe(1);
-      expect(node.arrivals[0]!.payload).toEqual(payload);
+      expect(Buffer.compare(node.arrivals[0]!.payload, payload)).toBe(0);
     }
   });
 
