@@ -5,7 +5,8 @@ import {
   GwyhOptionsError,
   GwyhUnsupportedError,
 } from '../runtime/index.js';
-import { decode, encode, type Invalidation, type Topic } from './invalidation.js';
+import { decode, encode } from './invalidation-codec.js';
+import type { Invalidation, Topic } from './invalidation.js';
 import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 
 const NAMESPACE = 'gwyh.cache';
@@ -61,7 +62,7 @@ export class InvalidationBus {
   }
 
   /** Applies an invalidation to the caches of this node. */
-  deliver(topic: string, invalidation: Invalidation, except?: Subscriber): void {
+  deliver(topic: Topic, invalidation: Invalidation, except?: Subscriber): void {
     for (const each of this.subscribers) if (each.topic === topic && each !== except) each.apply(invalidation);
   }
 
@@ -96,7 +97,7 @@ export class InvalidationBus {
   private receive(payload: Uint8Array): void {
     const message = decode(payload);
     if (message === undefined) this.flush();
-    else this.deliver(...message);
+    else this.deliver(message.topic, message.invalidation);
   }
 
   private flush(): void {

@@ -13,9 +13,7 @@ export interface Invalidation {
 export const ALL: Invalidation = { kind: 'all', id: '' };
 
 /** Longer ids are hashed, so that an invalidation stays small whatever the key. */
-const MAX_ID_LENGTH = 256;
-
-const decoder = new TextDecoder();
+export const MAX_ID_LENGTH = 256;
 
 export function digestOf(text: string): string {
   // UTF-8 would map all lone surrogates to the same bytes.
@@ -39,20 +37,4 @@ export function namespaceTag(path: string): string {
 
 function shorten(id: string): string {
   return id.length <= MAX_ID_LENGTH ? id : `#${digestOf(id)}`;
-}
-
-export function encode(topic: Topic, { kind, id, digest }: Invalidation): Uint8Array {
-  return Buffer.from(JSON.stringify([topic, kind, id, digest]));
-}
-
-/** Returns undefined for a message that this version does not understand. Ignores trailing elements. */
-export function decode(payload: Uint8Array): [topic: string, invalidation: Invalidation] | undefined {
-  try {
-    const [topic, kind, id, digest] = JSON.parse(decoder.decode(payload)) as unknown[];
-    if (typeof topic !== 'string' || typeof id !== 'string') return undefined;
-    if (kind !== 'key' && kind !== 'tag' && kind !== 'all') return undefined;
-    return [topic, { kind, id, digest: typeof digest === 'string' ? digest : undefined }];
-  } catch {
-    return undefined;
-  }
 }

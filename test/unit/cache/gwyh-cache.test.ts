@@ -91,7 +91,7 @@ describe('an invalidation', () => {
   it('of an unknown kind flushes the cache', async () => {
     const { b, settle, instances } = await start();
     await fill(b);
-    await instances[0].node.channel('gwyh.cache').broadcast(Buffer.from('["cache","prefix","k"]'));
+    await instances[0].node.channel('gwyh.cache').broadcast(Uint8Array.of(0, 3, 0xff, 0xff));
     await settle();
     expect(b.stats()).toMatchObject({ entries: 0, flushes: 1 });
   });

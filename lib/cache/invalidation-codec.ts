@@ -1,0 +1,64 @@
+/**
+ * The message format of docs/cache.md. It avoids JSON and UTF-8 codecs, because calling them for a lone message adds
+ * about a tenth to the eviction time.
+ */
+import { type Invalidation, MAX_ID_LENGTH, type Topic } from './invalidation.js';
+
+/** The positions are the codes on the wire. */
+const TOPICS: readonly Topic[] = ['cache', 'keyv'];
+const KINDS: readonly Invalidation['kind'][] = ['key', 'tag', 'all'];
+
+/** Ends a string. */
+const END = 0xff;
+
+/** Precedes a UTF-16 code unit of this value or above, which takes two bytes. */
+const WIDE = 0xfe;
+
+export function encode(topic: Topic, { kind, id, digest = '' }: Invalidation): Uint8Array {
+  const bytes = Buffer.allocUnsafe(2 + sizeOf(id) + sizeOf(digest));
+  bytes[0] = TOPICS.indexOf(topic);
+  bytes[1] = KINDS.indexOf(kind);
+  write(bytes, write(bytes, 2, id), digest);
+  return bytes;
+}
+
+/** Returns undefined for a message that this version does not understand. Ignores trailing bytes. */
+export function decode(bytes: Uint8Array): { topic: Topic; invalidation: Invalidation } | undefined {
+  const topic = TOPICS[bytes[0]!];
+  const kind = KINDS[bytes[1]!];
+  const id = read(bytes, 2);
+  const digest = id && read(bytes, id.end);
+  if (topic === undefined || kind === undefined || id === undefined || digest === undefined) return undefined;
+  return { topic, invalidation: { kind, id: id.text, digest: digest.text || undefined } };
+}
+
+function sizeOf(text: string): number {
+  let size = text.length + 1;
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) >= WIDE) size += 2;
+  return size;
+}
+
+/** Returns the offset after the string. */
+function write(bytes: Uint8Array, offset: number, text: string): number {
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit >= WIDE) {
+      bytes[offset++] = WIDE;
+      bytes[offset++] = unit >> 8;
+    }
+    bytes[offset++] = unit & 0xff;
+  }
+  bytes[offset] = END;
+  return offset + 1;
+}
+
+/** Returns undefined if the string is truncated or too long. */
+function read(bytes: Uint8Array, offset: number): { text: string; end: number } | undefined {
+  const units: number[] = [];
+  while (offset < bytes.length && units.length <= MAX_ID_LENGTH) {
+    const byte = bytes[offset++]!;
+    if (byte === END) return { text: String.fromCharCode(...units), end: offset };
+    units.push(byte === WIDE ? (bytes[offset++]! << 8) | bytes[offset++]! : byte);
+  }
+  return undefined;
+}
