@@ -6,6 +6,8 @@
 export class MessagePackReader {
   private buffer: Uint8Array = EMPTY;
   private end = 0;
+  /** Zone names repeat, and comparing with the previous one is faster than decoding. */
+  private lastText = '';
   position = 0;
   failed = false;
 
@@ -97,8 +99,9 @@ export class MessagePackReader {
     }
     const start = this.position;
     this.position += length;
+    if (length === this.lastText.length && hasAsciiAt(this.buffer, start, this.lastText)) return this.lastText;
     try {
-      return decoder.decode(this.buffer.subarray(start, this.position));
+      return (this.lastText = decoder.decode(this.buffer.subarray(start, this.position)));
     } catch {
       this.fail();
       return '';
@@ -176,6 +179,14 @@ export class MessagePackReader {
   private advance(bytes: number): void {
     if (this.has(bytes)) this.position += bytes;
   }
+}
+
+function hasAsciiAt(bytes: Uint8Array, start: number, text: string): boolean {
+  for (let i = 0; i < text.length; i++) {
+    const byte = bytes[start + i]!;
+    if (byte >= 0x80 || byte !== text.charCodeAt(i)) return false;
+  }
+  return true;
 }
 
 const EMPTY = new Uint8Array(0);

@@ -104,10 +104,17 @@ export class MessagePackWriter {
 
   /** Text of at most 255 bytes of UTF-8 (zones and the like). */
   text(value: string): void {
-    const { written } = encoder.encodeInto(value, this.buffer.subarray(this.position + 2, this.position + 2 + 255));
-    this.buffer[this.position] = 0xd9;
-    this.buffer[this.position + 1] = written;
-    this.position += 2 + written;
+    const { buffer } = this;
+    const start = this.position + 2;
+    let length = 0;
+    // For short ASCII text, a loop is faster than a call into the encoder.
+    for (; length < Math.min(value.length, 255) && value.charCodeAt(length) < 0x80; length++) {
+      buffer[start + length] = value.charCodeAt(length);
+    }
+    if (length < value.length) length = encoder.encodeInto(value, buffer.subarray(start, start + 255)).written;
+    buffer[start - 2] = 0xd9;
+    buffer[start - 1] = length;
+    this.position = start + length;
   }
 
   /** Appends `length` bytes that are already encoded. All of `encoded` must fit: copying it is cheaper than a view. */

@@ -182,6 +182,14 @@ describe('reading invalid input', () => {
     expect(reader.failed).toBe(true);
   });
 
+  it('tells a text from the one before', () => {
+    const texts = ['eu-1', 'eu-1', 'eu-2', 'us-2', 'us', '', 'é', 'é', 'Ã©', 'é'];
+    const reader = read(Buffer.concat([...texts.map(encode), Uint8Array.of(0xa1, 0xe9)]));
+    expect(texts.map(() => reader.text(64))).toEqual(texts);
+    // The last byte equals the code unit of 'é', but is not UTF-8.
+    expect([reader.text(64), reader.failed]).toEqual(['', true]);
+  });
+
   it('returns empty values after a failure', () => {
     const reader = read(Uint8Array.of(...encode('text'), ...encode(5), ...encode('more')));
     expect(reader.uint()).toBe(0);

@@ -106,9 +106,13 @@ describe('the buffer of a writer', () => {
     expect(writer.take()).toEqual(Uint8Array.of(2));
   });
 
-  it('takes at most 255 bytes of a text, and cuts between characters', () => {
+  it.each([
+    ['', '€', 85],
+    ['', 'a', 255],
+    ['a', '€', 84],
+  ])('takes at most 255 bytes of a text, and cuts between characters: %j and %j', (prefix, character, count) => {
     const writer = new MessagePackWriter(600);
-    writer.text('€'.repeat(100));
-    expect([...decodeMulti(writer.take())]).toEqual(['€'.repeat(85)]);
+    writer.text(prefix + character.repeat(300));
+    expect([...decodeMulti(writer.take())]).toEqual([prefix + character.repeat(count)]);
   });
 });
