@@ -214,17 +214,9 @@ export class GwyhNode {
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
    */
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
-    const { queue } = this;
-    if (queue === undefined || this.state !== 'running') {
-      return Promise.reject(new GwyhClosedError('The node is not running: await start() first.'));
-    }
-    if (this.settings.observer) {
-      return Promise.reject(new GwyhOptionsError('observer', true, 'an observer cannot broadcast. Remove the option.'));
-    }
-    if (!isBytes(payload)) {
-      return Promise.reject(new GwyhOptionsError('payload', payload, 'use a Uint8Array or Buffer.'));
-    }
-    if (options?.zones === undefined) return queue.broadcast(payload, undefined);
+    const rejected = this.rejectIfUnsendable(payload);
+    if (rejected !== undefined) return rejected;
+    if (options?.zones === undefined) return this.queue!.broadcast(payload, undefined);
     let zones: readonly string[];
     try {
       zones = parseZones(options.zones);
@@ -232,15 +224,15 @@ export class GwyhNode {
       return Promise.reject(error as Error);
     }
     for (const zone of zones) this.zoneSpellings.note(zone);
-    return queue.broadcast(payload, zones);
+    return this.queue!.broadcast(payload, zones);
   }
 
   /** A broadcast channel for a library. Throws a GwyhOptionsError unless the name has 1 to 58 bytes. */
   channel(name: string): GwyhChannel {
     const zone = zoneOfChannel(name);
-    const options = { zones: [zone] };
+    const zones = [zone];
     return {
-      broadcast: payload => this.broadcast(payload, options),
+      broadcast: payload => this.rejectIfUnsendable(payload) ?? this.queue!.broadcast(payload, zones),
       onBroadcast: listener => this.listeners.onChannel(zone, listener),
     };
   }
@@ -601,6 +593,19 @@ export class GwyhNode {
         if (!this.listeners.hasMemberListeners(event.type)) return;
         this.listeners.emitMember(event.type, this.describe(event.member));
     }
+  }
+
+  private rejectIfUnsendable(payload: Uint8Array): Promise<never> | undefined {
+    if (this.state !== 'running') {
+      return Promise.reject(new GwyhClosedError('The node is not running: await start() first.'));
+    }
+    if (this.settings.observer) {
+      return Promise.reject(new GwyhOptionsError('observer', true, 'an observer cannot broadcast. Remove the option.'));
+    }
+    if (!isBytes(payload)) {
+      return Promise.reject(new GwyhOptionsError('payload', payload, 'use a Uint8Array or Buffer.'));
+    }
+    return undefined;
   }
 
   /** Hands a broadcast to the engine. */

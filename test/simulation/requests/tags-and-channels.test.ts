@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { GwyhClosedError } from '../../../lib/runtime/index.js';
 import { bytes, RequestCluster, text } from './request-cluster.js';
 
 const tagsOf = list => Object.fromEntries(list.map(({ id, tags }) => [id, tags]));
@@ -64,4 +65,15 @@ it('delivers a channel to its listeners alone, and reports its losses', async ()
   await cluster.converge();
   cluster.network.advance(15_000);
   expect(missed).toBeGreaterThan(0);
+});
+
+it('rejects a channel broadcast like any other, and does not take channel names for misspelled zones', async () => {
+  const cluster = new RequestCluster();
+  const node = cluster.create();
+  await expect(node.channel('jobs').broadcast(bytes())).rejects.toThrow(GwyhClosedError);
+  await node.start();
+  await expect(node.channel('jobs').broadcast('text')).rejects.toThrow(/"payload"/);
+  await node.channel('jobs').broadcast(bytes());
+  await node.channel('Jobs').broadcast(bytes());
+  expect(cluster.complaints).toEqual([]);
 });
