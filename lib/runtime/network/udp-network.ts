@@ -97,6 +97,7 @@ class UdpSocket implements DatagramSocket {
   readonly address: DatagramSocket['address'];
   sendErrors = 0;
   private sends = 0;
+  private completedSends = 0;
   private errorListener: SocketErrorListener | undefined;
   private isClosed = false;
 
@@ -128,7 +129,8 @@ class UdpSocket implements DatagramSocket {
   }
 
   get queuedBytes(): number {
-    return this.isClosed ? 0 : this.socket.getSendQueueSize();
+    // Spares a quiet node a native call before each send and each dispatch.
+    return this.isClosed || this.completedSends === this.sends ? 0 : this.socket.getSendQueueSize();
   }
 
   /** Node.js passes a datagram to the kernel or the send queue as soon as its lookup has completed. */
@@ -159,6 +161,7 @@ class UdpSocket implements DatagramSocket {
   }
 
   private readonly onSent = (error: Error | null): void => {
+    this.completedSends++;
     if (error !== null) this.fail(error);
   };
 

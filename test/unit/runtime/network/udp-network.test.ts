@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { Socket } from 'node:dgram';
 import { describe, expect, it, vi } from 'vitest';
 import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
 
@@ -17,6 +18,18 @@ it('a UDP socket has a copy of what it sent, unless that is queued', async () =>
   await vi.waitUntil(() => texts.length === 3);
   await Promise.all([listener.close(), sender.close()]);
   expect(texts).toEqual(['one', 'two', 'six']);
+});
+
+it('a UDP socket reports its send queue while a send is pending', async () => {
+  const queueSize = vi.spyOn(Socket.prototype, 'getSendQueueSize').mockReturnValue(3);
+  const socket = await udpNetwork.bind(LOCAL, () => {});
+  socket.send(socket.address, new Uint8Array(3));
+  const pending = socket.queuedBytes;
+  await new Promise(resolve => setImmediate(resolve));
+  const completed = socket.queuedBytes;
+  queueSize.mockRestore();
+  await socket.close();
+  expect([pending, completed]).toEqual([3, 0]);
 });
 
 it('a datagram from port 0 gets no answer and does not crash the process', async () => {
