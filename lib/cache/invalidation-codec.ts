@@ -12,7 +12,7 @@ const KINDS: readonly Invalidation['kind'][] = ['key', 'tag', 'all'];
 const END = 0xff;
 
 /** Precedes a UTF-16 code unit of this value or above, which takes two bytes. */
-const WIDE = 0xfe;
+const ESCAPE = 0xfe;
 
 export function encode(topic: Topic, { kind, id, digest = '' }: Invalidation): Uint8Array {
   const bytes = Buffer.allocUnsafe(2 + sizeOf(id) + sizeOf(digest));
@@ -34,7 +34,7 @@ export function decode(bytes: Uint8Array): { topic: Topic; invalidation: Invalid
 
 function sizeOf(text: string): number {
   let size = text.length + 1;
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) >= WIDE) size += 2;
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) >= ESCAPE) size += 2;
   return size;
 }
 
@@ -42,8 +42,8 @@ function sizeOf(text: string): number {
 function write(bytes: Uint8Array, offset: number, text: string): number {
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
-    if (unit >= WIDE) {
-      bytes[offset++] = WIDE;
+    if (unit >= ESCAPE) {
+      bytes[offset++] = ESCAPE;
       bytes[offset++] = unit >> 8;
     }
     bytes[offset++] = unit & 0xff;
@@ -58,7 +58,7 @@ function read(bytes: Uint8Array, offset: number): { text: string; end: number } 
   while (offset < bytes.length && units.length <= MAX_ID_LENGTH) {
     const byte = bytes[offset++]!;
     if (byte === END) return { text: String.fromCharCode(...units), end: offset };
-    units.push(byte === WIDE ? (bytes[offset++]! << 8) | bytes[offset++]! : byte);
+    units.push(byte === ESCAPE ? (bytes[offset++]! << 8) | bytes[offset++]! : byte);
   }
   return undefined;
 }

@@ -1,4 +1,5 @@
 /** The engine's interface. The rest of the library imports no other engine file. */
+export { isWrittenAs } from './base/ascii.js';
 export { type Endpoint, formatEndpoint, sameEndpoint } from './base/endpoint.js';
 export { Fifo } from './base/fifo.js';
 export { LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';

@@ -32,7 +32,7 @@ const MAX_OUTBOX_BYTES = 16_384;
 const MAX_BACKOFF_MS = 1_000;
 const DIAL_RETRY_MS = 250;
 
-/** Fewer timeouts than this may be due to a stall of this process. */
+/** Retransmission timeouts in a row before the peer is blamed. Fewer may only mean that this node was stalled. */
 const STALL_RETRIES = 3;
 
 /** A peer that has been silent for this long, despite retransmissions, may have dropped the session. */

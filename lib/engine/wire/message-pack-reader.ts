@@ -1,3 +1,5 @@
+import { isWrittenAs } from '../base/ascii.js';
+
 /**
  * Reads MessagePack values one after the other, in place. It never throws: a value of another type than asked for, or
  * one that ends beyond the buffer, sets `failed`, and everything read after that is empty. The caller checks once, at
@@ -99,7 +101,7 @@ export class MessagePackReader {
     }
     const start = this.position;
     this.position += length;
-    if (length === this.lastText.length && hasAsciiAt(this.buffer, start, this.lastText)) return this.lastText;
+    if (isWrittenAs(this.lastText, this.buffer, start, this.position)) return this.lastText;
     try {
       return (this.lastText = decoder.decode(this.buffer.subarray(start, this.position)));
     } catch {
@@ -179,14 +181,6 @@ export class MessagePackReader {
   private advance(bytes: number): void {
     if (this.has(bytes)) this.position += bytes;
   }
-}
-
-function hasAsciiAt(bytes: Uint8Array, start: number, text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const byte = bytes[start + i]!;
-    if (byte >= 0x80 || byte !== text.charCodeAt(i)) return false;
-  }
-  return true;
 }
 
 const EMPTY = new Uint8Array(0);

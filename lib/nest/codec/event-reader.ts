@@ -1,6 +1,7 @@
+import { isWrittenAs } from '../../engine/index.js';
 import { bigIntFromBytes, EventExtension, MAX_READ_DEPTH } from './event-extensions.js';
 import { decodeText } from './event-surrogates.js';
-import { isWrittenAs, RecurringTexts } from './recurring-texts.js';
+import { RecurringTexts } from './recurring-texts.js';
 
 /** Up to this length, building a string in JavaScript is faster than a native call. */
 const SHORT_STRING_BYTES = 24;

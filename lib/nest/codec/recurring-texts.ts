@@ -1,3 +1,5 @@
+import { isWrittenAs } from '../../engine/index.js';
+
 /** Cache size, a power of two. Applications use few distinct patterns and property names. */
 const SLOTS = 512;
 
@@ -24,14 +26,4 @@ export class RecurringTexts {
     this.texts[slot] = text;
     return text;
   }
-}
-
-/** Whether the bytes are ASCII and spell `text`. */
-export function isWrittenAs(text: string, bytes: Uint8Array, start: number, end: number): boolean {
-  if (text.length !== end - start) return false;
-  for (let i = 0; i < text.length; i++) {
-    const byte = bytes[start + i]!;
-    if (byte > 0x7f || text.charCodeAt(i) !== byte) return false;
-  }
-  return true;
 }
