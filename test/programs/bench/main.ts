@@ -7,6 +7,8 @@ import { runWithChildren } from './processes.js';
 import { bare, jumbo } from './bare/bare.js';
 import { dashboard } from './dashboard/dashboard.js';
 import { engine } from './engine/engine.js';
+import { faults } from './faults/faults.js';
+import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
 import { peers } from './peers/peers.js';
 import { requests } from './requests/requests.js';
@@ -21,6 +23,7 @@ const BENCHES = {
   jumbo,
   zones,
   requests,
+  faults,
   wire,
   engine,
   scale,
@@ -46,6 +49,10 @@ Options:
   --loopback            transports, bare: use 127.0.0.1 instead of network namespaces, which need root
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
+                        faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
+  --runs <n>            faults: give the median and range of this many runs (default: 1)
+  --markdown            faults: also print the table for the docs
+  --verbose             faults: print the applications' warnings
   --nodes <n,...>       scale: cluster sizes (default: 10,100,1000); peers: one size (default: 20)
   --install             peers, dashboard, cache: install the other library first
   --garbage             guard: check allocation only, for machines whose speed varies
@@ -77,6 +84,7 @@ async function main(): Promise<number> {
     process.stdout.write(`${JSON.stringify({ bench: name, environment: where, ...result })}\n`);
   else {
     process.stdout.write(`${Object.values(where).join(', ')}\n\n${bench.table(result)}`);
+    if (values['markdown'] === true && bench.markdown) process.stdout.write(`\n${bench.markdown(result, where)}`);
   }
   return bench.isFailed?.(result) === true ? 1 : 0;
 }

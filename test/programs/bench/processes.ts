@@ -32,6 +32,14 @@ export class Worker {
     return this.child.pid!;
   }
 
+  get hasExited(): boolean {
+    return hasExited(this.child);
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.child.kill(signal);
+  }
+
   /** Sends a question and waits for the answer. One at a time. */
   ask<Answer>(question: object): Promise<Answer> {
     const answer = answerOf<Answer>(this.child);
@@ -50,7 +58,7 @@ export function startProgram(command: string, args: readonly string[]): ChildPro
 }
 
 export async function end(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
+  if (hasExited(child)) return;
   const exit = once(child, 'exit');
   child.kill('SIGKILL');
   await exit;
@@ -122,6 +130,10 @@ export async function until(
     if (performance.now() > end) throw new Error(`Timed out after ${timeoutMs} ms waiting for ${what}`);
     await pause(20);
   }
+}
+
+function hasExited(child: ChildProcess): boolean {
+  return child.exitCode !== null || child.signalCode !== null;
 }
 
 function track(child: ChildProcess): ChildProcess {

@@ -1,0 +1,98 @@
+import { countText, markdownTable, MISSING, numberText } from '../../../support/report/texts.js';
+import type { Environment } from '../environment.js';
+import { median } from '../statistics.js';
+import { textTable } from '../text-table.js';
+import { type Contender, CONTENDER_TITLES, CONTENDERS } from './contenders.js';
+import { type FaultsResult, figuresOf, type RowResult } from './result.js';
+import { judgeRow } from './targets.js';
+import { REPLICAS, REQUESTS_PER_SECOND, TIMEOUT_MS, WORK_MS } from './workload.js';
+
+const HEAD = [
+  'Fault',
+  'Requests',
+  ...CONTENDERS.map(contender => `Failed: ${CONTENDER_TITLES[contender]}`),
+  ...CONTENDERS.map(contender => `p99, ms: ${CONTENDER_TITLES[contender]}`),
+];
+
+/** The figures, why requests failed, and the verdicts. */
+export function faultsTable(result: FaultsResult): string {
+  const { rows } = result;
+  return [
+    `${methodText(result)}\n`,
+    textTable(HEAD, rows.map(cellsOf)),
+    `${repeatsText(rows)}\n`,
+    `Errors, summed over the runs:\n${rows.flatMap(errorLines).join('') || '  none\n'}`,
+    verdictsText(rows),
+  ].join('\n');
+}
+
+/** The figures alone, for the docs. */
+export function faultsMarkdown(result: FaultsResult, { commit, node, processor }: Environment): string {
+  return [
+    `Measured on commit ${commit}, ${node}, ${processor}.\n${methodText(result)}\n`,
+    `${markdownTable(HEAD, result.rows.map(cellsOf))}\n`,
+    `${repeatsText(result.rows)}\n`,
+  ].join('\n');
+}
+
+function methodText({ rows, natsVersion }: FaultsResult): string {
+  const runs = rows[0]!.runs.length;
+  return [
+    `A gateway sends ${REQUESTS_PER_SECOND} requests a second to ${REPLICAS} replicas, with a timeout of ${TIMEOUT_MS / 1_000} s. Handlers take ${WORK_MS} ms.`,
+    `NATS is nats-server ${natsVersion} with a queue group and \`gracefulShutdown\`.`,
+    ...(rows.some(({ name }) => name === 'firewall')
+      ? ['The firewall cuts one replica off from the gateway or, on NATS, from the broker.']
+      : []),
+    `p99 is of the successful requests. Figures are ${runs === 1 ? 'of one run' : `the median and range of ${runs} runs`}.`,
+  ].join('\n');
+}
+
+function cellsOf(row: RowResult): string[] {
+  const p99s = (contender: Contender) => figuresOf(row, contender, 'p99Ms').filter(ms => ms > 0);
+  return [
+    row.timeoutMs === undefined ? row.title : `${row.title}, timeout ${row.timeoutMs / 1_000} s`,
+    spreadText(figuresOf(row, 'nats', 'total')),
+    ...CONTENDERS.map(contender => spreadText(figuresOf(row, contender, 'failed'))),
+    ...CONTENDERS.map(contender => spreadText(p99s(contender))),
+  ];
+}
+
+/** `12 (9 to 30)`, or `12` if all runs agree. */
+function spreadText(values: readonly number[]): string {
+  if (values.length === 0) return MISSING;
+  const [middle, min, max] = [median(values), Math.min(...values), Math.max(...values)].map(n => numberText(n, 0));
+  return min === max ? middle! : `${middle} (${min} to ${max})`;
+}
+
+function repeatsText(rows: readonly RowResult[]): string {
+  const lines = CONTENDERS.map(contender => {
+    const repeats = rows
+      .filter(row => figuresOf(row, contender, 'ranTwice').some(count => count > 0))
+      .map(row => `${row.name} ${spreadText(figuresOf(row, contender, 'ranTwice'))}`);
+    return `- ${CONTENDER_TITLES[contender]}: ${repeats.join(', ') || 'none'}`;
+  });
+  return `Requests that ran twice:\n\n${lines.join('\n')}`;
+}
+
+function errorLines({ name, runs }: RowResult): string[] {
+  return CONTENDERS.flatMap(contender => {
+    const sums = new Map<string, number>();
+    for (const [error, count] of runs.flatMap(run => Object.entries(run[contender].errors))) {
+      sums.set(error, (sums.get(error) ?? 0) + count);
+    }
+    const text = [...sums].map(([error, count]) => `${numberText(count)} ${error}`).join(', ');
+    return text === '' ? [] : [`  ${name}, ${CONTENDER_TITLES[contender]}: ${text}\n`];
+  });
+}
+
+function verdictsText(rows: readonly RowResult[]): string {
+  const verdicts = rows.flatMap(judgeRow);
+  const cells = verdicts.map(({ row, target, measured, limit, isMet }) => [
+    `${row}, ${target}`,
+    numberText(measured),
+    numberText(limit),
+    isMet ? 'met' : 'MISSED',
+  ]);
+  const met = verdicts.filter(({ isMet }) => isMet).length;
+  return `${textTable(['Target', 'Measured', 'Limit', ''], cells)}\nMet: ${met} of ${countText(verdicts.length, 'target')}.\n`;
+}
