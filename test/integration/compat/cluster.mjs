@@ -32,12 +32,13 @@ export async function eventually(check) {
 
 /** One process that runs app/instance.mjs. */
 class Instance {
-  /** Handled events by id, with `data`, `headers`, `origin` and `receivedFrom`. */
+  /** Handled events and requests by id, with `data`, `headers`, `origin` and `receivedFrom`. */
   received = new Map();
   duplicates = [];
   /** Ids of the background events that emit() has accepted. */
   sent = [];
   warnings = [];
+  isStopping = false;
   #calls = [];
 
   constructor(version, name) {
@@ -79,7 +80,7 @@ class Instance {
   }
 }
 
-/** Nest applications of both versions, one process each, on free loopback ports. */
+/** Nest applications of any version, one process each, on free loopback ports. */
 export class Cluster {
   all = [];
   running = [];
@@ -94,7 +95,7 @@ export class Cluster {
 
   /** Starts an instance for each `{ version, ...moduleOptions }`, and waits until all nodes know each other. */
   async add(...specs) {
-    const added = specs.map(({ version }, i) => new Instance(version, `${version}-${this.all.length + i}`));
+    const added = specs.map(({ version }, i) => new Instance(version, `${version}#${this.all.length + i}`));
     this.all.push(...added);
     // Load all first: a node that stays alone for long logs a warning.
     await Promise.all(added.map(instance => instance.call('loaded')));
@@ -127,10 +128,11 @@ export class Cluster {
   /** Shuts an instance down gracefully, and checks that it understood everything it received. */
   async stop(instance) {
     this.running = this.others(instance);
+    instance.isStopping = true;
     const metrics = await instance.call('stop');
     instance.child.disconnect();
     for (const name of ERROR_METRICS) assert.equal(metrics[name], 0, `${name} is ${metrics[name]} on ${instance.name}`);
-    assert.deepEqual(instance.duplicates, [], `${instance.name} handled events twice: ${instance.duplicates}`);
+    assert.deepEqual(instance.duplicates, [], `${instance.name} handled messages twice: ${instance.duplicates}`);
     assert.deepEqual(instance.warnings, [], `${instance.name} logged warnings`);
   }
 

@@ -1,63 +1,112 @@
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import ts from 'typescript';
 
-export const RELEASE = 'f4497850ab79caf45bbdd8ac83b551b155c0e0ed';
+/** The commit of each release, oldest first. */
+export const RELEASES = {
+  '0.1.0': 'f4497850ab79caf45bbdd8ac83b551b155c0e0ed',
+  '0.2.0': '9846bd2824fd750b3d53fdc6004e83db2d68caac',
+};
+
+/** The version name of the working tree. */
+export const CURRENT = 'current';
+export const VERSIONS = [...Object.keys(RELEASES), CURRENT];
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** Inside the checkout, so that both versions find Nest and sodium-native in its node_modules. */
+/** Inside the checkout, so that all versions find Nest and sodium-native in its node_modules. */
 const WORK = join(ROOT, 'dist/compat');
 
-/** The application directory of a version: 'old' is the release, 'new' the working tree. */
-export const appDirectory = version => join(WORK, version);
-export const packageDirectory = version => join(WORK, version, 'node_modules/nestjs-gwyh');
+export const appDirectory = version => join(WORK, 'apps', version);
+export const packageDirectory = version => join(appDirectory(version), 'node_modules/nestjs-gwyh');
+export const readManifest = version => JSON.parse(readFileSync(join(packageDirectory(version), 'package.json')));
 
 /** Without the caller's GWYH_* variables, which could point the nodes at a real cluster. */
 export const ENVIRONMENT = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !name.startsWith('GWYH_')),
 );
 
-export function run(command, parameters, cwd = ROOT) {
-  const { status, error, stdout, stderr } = spawnSync(command, parameters, {
-    cwd,
-    env: ENVIRONMENT,
-    encoding: 'utf8',
-    timeout: 300_000,
-  });
-  if (status !== 0) throw new Error(`${command} ${parameters.join(' ')} failed:\n${error ?? ''}${stdout}${stderr}`);
+/** The import specifiers of a version's entry points. */
+export function entryPoints(version) {
+  return Object.keys(readManifest(version).exports)
+    .filter(path => !path.endsWith('.json'))
+    .map(path => `nestjs-gwyh${path.slice(1)}`);
+}
+
+/** The declaration file that an application on this version gets for an entry point, if there is one. */
+export function resolveDeclarations(version, specifier) {
+  const importer = join(appDirectory(version), 'instance.mjs');
+  const options = { module: ts.ModuleKind.NodeNext };
+  return ts.resolveModuleName(specifier, importer, options, ts.sys, undefined, undefined, ts.ModuleKind.ESNext)
+    .resolvedModule?.resolvedFileName;
+}
+
+/** Resolves with the standard output. */
+export async function run(command, parameters, { cwd = ROOT, variables } = {}) {
+  try {
+    const options = { cwd, env: { ...ENVIRONMENT, ...variables }, timeout: 300_000 };
+    return (await promisify(execFile)(command, parameters, options)).stdout;
+  } catch (error) {
+    throw new Error(`${error.message}${error.stdout ?? ''}`, { cause: error });
+  }
+}
+
+/** Runs a version's `nestjs-gwyh` command. */
+export function runCommand(version, parameters, variables) {
+  const program = join(packageDirectory(version), readManifest(version).bin['nestjs-gwyh']);
+  return run(process.execPath, [program, ...parameters], { variables });
 }
 
 export function compile(project, ...flags) {
-  run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', project, ...flags]);
+  return run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', project, ...flags]);
 }
 
-/** Extracts paths of the release from git history. */
-export function extractRelease(directory, paths) {
-  if (spawnSync('git', ['cat-file', '-e', RELEASE], { cwd: ROOT }).status !== 0) {
-    throw new Error(`Commit ${RELEASE} is not in the git history. Use a full clone, or run "git fetch --unshallow".`);
-  }
-  const archive = join(WORK, 'release.tar');
-  run('git', ['archive', '-o', archive, RELEASE, ...paths]);
-  run('tar', ['-xf', archive], directory);
+/** Extracts paths of a release from git history into an empty directory. */
+export async function extractRelease(release, directory, paths) {
+  const commit = RELEASES[release];
+  await run('git', ['cat-file', '-e', commit]).catch(() => {
+    throw new Error(`Commit ${commit} is not in the git history. Use a full clone, or run "git fetch --unshallow".`);
+  });
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  await run('git', ['archive', '-o', join(directory, 'release.tar'), commit, ...paths]);
+  await run('tar', ['-xf', 'release.tar'], { cwd: directory });
 }
 
-/** Sets up the same application twice, once with each version as its `nestjs-gwyh`. */
-export function installVersions() {
-  rmSync(WORK, { recursive: true, force: true });
-  for (const version of ['old', 'new']) {
-    mkdirSync(packageDirectory(version), { recursive: true });
-    cpSync(join(import.meta.dirname, 'app'), appDirectory(version), { recursive: true });
-    // Without its own manifest, the application would resolve `nestjs-gwyh` to the checkout by self-reference.
-    writeFileSync(join(appDirectory(version), 'package.json'), JSON.stringify({ type: 'module' }));
-  }
-  const release = join(WORK, 'release');
-  mkdirSync(release);
-  extractRelease(release, ['lib', 'package.json', 'tsconfig.json']);
-  compile(join(release, 'lib'), '--noCheck');
-  for (const [version, source] of Object.entries({ old: release, new: ROOT })) {
-    for (const path of ['package.json', 'dist/lib']) {
-      cpSync(join(source, path), join(packageDirectory(version), path), { recursive: true });
-    }
-  }
+/** Sets up the same application once for each version, with that version as its `nestjs-gwyh`. */
+export async function installVersions(versions) {
+  rmSync(join(WORK, 'apps'), { recursive: true, force: true });
+  await Promise.all(
+    versions.map(async version => {
+      const source = await (version === CURRENT ? buildWorkingTree() : buildRelease(version));
+      cpSync(join(import.meta.dirname, 'app'), appDirectory(version), { recursive: true });
+      // Without its own manifest, the application would resolve `nestjs-gwyh` to the checkout by self-reference.
+      writeFileSync(join(appDirectory(version), 'package.json'), JSON.stringify({ type: 'module' }));
+      for (const path of ['package.json', 'dist/lib']) {
+        cpSync(join(source, path), join(packageDirectory(version), path), { recursive: true });
+      }
+    }),
+  );
+}
+
+/** Builds into an empty directory, because the output of a deleted source file would hide its removal. */
+async function buildWorkingTree() {
+  const directory = join(WORK, 'builds', CURRENT);
+  rmSync(directory, { recursive: true, force: true });
+  await compile('lib', '--noCheck', '--outDir', join(directory, 'dist/lib'));
+  cpSync(join(ROOT, 'package.json'), join(directory, 'package.json'));
+  return directory;
+}
+
+/** A release never changes, so later runs reuse its build. */
+async function buildRelease(release) {
+  const directory = join(WORK, 'builds', `${RELEASES[release]}-typescript-${ts.version}`);
+  if (existsSync(directory)) return directory;
+  const partial = `${directory}.partial`;
+  await extractRelease(release, partial, ['lib', 'package.json', 'tsconfig.json']);
+  await compile(join(partial, 'lib'), '--noCheck');
+  renameSync(partial, directory);
+  return directory;
 }

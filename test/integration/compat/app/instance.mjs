@@ -1,5 +1,6 @@
-// A Nest application that runs with either version, controlled over IPC. It uses the public API only.
+// A Nest application that runs with every version, controlled over IPC. It uses the public API only.
 import 'reflect-metadata';
+import { createRequire } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -10,7 +11,7 @@ import { PAYLOADS, trafficData } from './payloads.mjs';
 
 const TRAFFIC_INTERVAL_MS = 20;
 
-/** An object, so that both versions must normalise patterns alike. */
+/** An object, so that all versions must normalise patterns alike. */
 const PAYLOAD_PATTERN = { topic: 'payload', revision: 1 };
 
 class EventsController {
@@ -26,9 +27,10 @@ Ctx()(prototype, 'handle', 1);
 EventPattern(['traffic', PAYLOAD_PATTERN])(prototype, 'handle', Object.getOwnPropertyDescriptor(prototype, 'handle'));
 Controller()(EventsController);
 
+const hasEntryPoint = name => `./${name}` in createRequire(import.meta.url)('nestjs-gwyh/package.json').exports;
 const warn = message => process.send({ warning: String(message) });
 const stopping = new AbortController();
-let app, node, client, server, traffic;
+let app, node, client, server, cache, traffic;
 
 const metrics = () => ({ ...node.metrics(), ...client.metrics(), ...server.metrics() });
 
@@ -46,11 +48,19 @@ const COMMANDS = {
   loaded() {},
 
   async start(options) {
+    const requests = options.requests ? await import('./requests.mjs') : undefined;
+    const controllers = [EventsController, ...(requests ? [requests.createController(() => node)] : [])];
     class AppModule {}
-    Module({ imports: [GwyhModule.forRoot(options)], controllers: [EventsController] })(AppModule);
+    Module({ imports: [GwyhModule.forRoot(options)], controllers })(AppModule);
     app = await NestFactory.create(AppModule, { logger: { log() {}, warn, error: warn }, abortOnError: false });
-    await app.init();
     [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));
+    Object.assign(COMMANDS, requests?.createCommands(client));
+    if (hasEntryPoint('cache')) {
+      const caches = (await import('./cache.mjs')).createCaches(node);
+      cache = caches.cache;
+      Object.assign(COMMANDS, caches.commands);
+    }
+    await app.init();
     return { id: node.id, zone: node.zone, address: `127.0.0.1:${node.address.port}` };
   },
 
@@ -60,6 +70,14 @@ const COMMANDS = {
     Object.entries({ node, client, server }).flatMap(([owner, source]) =>
       Object.keys(source.metrics()).map(name => `${owner} metric ${name}`),
     ),
+
+  /** Each series as `name{labels}`, and the type of each metric. */
+  async prometheusNames() {
+    if (!hasEntryPoint('prometheus')) return [];
+    const { register } = await import('prom-client');
+    (await import('nestjs-gwyh/prometheus')).registerGwyhMetrics({ node, client, server, cache });
+    return (await register.metrics()).match(/^(?:# TYPE .*|gwyh\S+)/gm).map(name => `Prometheus ${name}`);
+  },
 
   exportNames: async specifier => Object.keys(await import(specifier)).map(name => `${specifier} value ${name}`),
 

@@ -6,7 +6,7 @@ class Tags extends Set {
   }
 }
 
-/** `arrives` defaults to `data`. `from` names the only version that can emit the payload. */
+/** `arrives` defaults to `data`. `since` names the first release that can emit the payload. */
 export const PAYLOADS = {
   absent: { data: undefined },
   null: { data: null },
@@ -29,15 +29,18 @@ export const PAYLOADS = {
   fewSegments: { data: list(1_000, i => i) },
   large: { data: Buffer.alloc(900_000, 'a pattern of 23 letters') },
   error: {
-    from: 'new',
+    since: '0.2.0',
     data: Object.assign(new TypeError('failed'), { stack: 'trace', code: 7 }),
     arrives: { name: 'TypeError', message: 'failed', stack: 'trace', code: 7 },
   },
-  regExp: { from: 'new', data: /^a+/i, arrives: '/^a+/i' },
-  boxed: { from: 'new', data: Object(5), arrives: 5 },
-  subclass: { from: 'new', data: new Tags(['a', 'b']), arrives: 'a,b' },
-  undefinedInSet: { from: 'new', data: new Set([undefined, null]) },
+  regExp: { since: '0.2.0', data: /^a+/i, arrives: '/^a+/i' },
+  boxed: { since: '0.2.0', data: Object(5), arrives: 5 },
+  subclass: { since: '0.2.0', data: new Tags(['a', 'b']), arrives: 'a,b' },
+  undefinedInSet: { since: '0.2.0', data: new Set([undefined, null]) },
 };
+
+/** The value at an index of a stream of replies. */
+export const replyBody = (index, bytes) => `${index}`.padEnd(bytes, `-${index}`);
 
 /** Background traffic: mostly one segment, with some events of a few and of many segments. */
 export function trafficData(id) {

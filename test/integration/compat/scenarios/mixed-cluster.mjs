@@ -2,12 +2,17 @@ import assert from 'node:assert/strict';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { PAYLOADS } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
+import { CURRENT, VERSIONS } from '../installations.mjs';
 
 /** Every node emits every payload to all zones, and a small and a large one to each zone. The small ones go in bursts. */
-export async function mixedCluster(cluster) {
+export async function mixedCluster(cluster, releases) {
   const zones = ['east', 'West'];
-  const nodes = await cluster.add(...zones.flatMap(zone => ['old', 'new'].map(version => ({ version, zone }))));
+  const versions = [...releases, CURRENT];
   const isRing = cluster.options.subscriptions === 1;
+  // Only a ring, where nodes relay for other zones, needs each version in each zone.
+  const nodes = await cluster.add(
+    ...versions.flatMap((version, i) => (isRing ? zones : [zones[i % 2]]).map(zone => ({ version, zone }))),
+  );
   if (isRing) {
     for (const node of nodes) await eventually(async () => assert.equal((await node.call('status')).feedCount, 1));
   }
@@ -17,8 +22,8 @@ export async function mixedCluster(cluster) {
     const scoped = zones.flatMap(zone => ['objects', 'large'].map(name => [name, zone]));
     const unscoped = Object.keys(PAYLOADS).map(name => [name]);
     for (const [name, zone] of [...scoped, ...unscoped]) {
-      const { data, arrives = data, from = sender.version } = PAYLOADS[name];
-      if (from !== sender.version) continue;
+      const { data, arrives = data, since = VERSIONS[0] } = PAYLOADS[name];
+      if (VERSIONS.indexOf(sender.version) < VERSIONS.indexOf(since)) continue;
       const ids = Array.from(
         { length: name === 'objects' ? 100 : 1 },
         (_, i) => `${sender.name}/${name}/${zone ?? 'all'}/${i}`,
@@ -45,6 +50,6 @@ export async function mixedCluster(cluster) {
       if (version !== sender.version) relays.add(version);
     }
   }
-  if (isRing) assert.equal(relays.size, 2, "each version must relay the other's events");
+  if (isRing) assert.equal(relays.size, versions.length, "each version must relay the others' events");
   return `${[...expected.values()].flat().length} deliveries`;
 }

@@ -1,33 +1,37 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import ts from 'typescript';
-import { appDirectory, packageDirectory } from '../installations.mjs';
+import { CURRENT, entryPoints, readManifest, resolveDeclarations } from '../installations.mjs';
 
-/** Every released export, public member of an exported class or type, and metric still exists. */
-export async function publicNames(cluster) {
-  const { exports } = JSON.parse(readFileSync(join(packageDirectory('old'), 'package.json'), 'utf8'));
-  const specifiers = Object.keys(exports)
-    .filter(path => !path.endsWith('.json'))
-    .map(path => `nestjs-gwyh${path.slice(1)}`);
-  const names = { old: declaredNames('old', specifiers), new: declaredNames('new', specifiers) };
-  for (const node of await cluster.add({ version: 'new' }, { version: 'old' })) {
-    names[node.version].push(...(await node.call('metricNames')));
-    for (const specifier of specifiers) names[node.version].push(...(await node.call('exportNames', specifier)));
+/** Every released entry point, export, public member of an exported class or type, and metric still exists. */
+export async function publicNames(cluster, releases) {
+  const names = {};
+  for (const node of await cluster.add(...[CURRENT, ...releases].map(version => ({ version })))) {
+    const found = [...(await node.call('metricNames')), ...(await node.call('prometheusNames'))];
+    for (const specifier of entryPoints(node.version)) found.push(...(await node.call('exportNames', specifier)));
+    names[node.version] = [...found, ...manifestNames(node.version), ...declaredNames(node.version)];
   }
-  assert.ok(names.old.includes('nestjs-gwyh type GwyhNodeOptions.keys'), 'the released declarations were not read');
-  const missing = names.old.filter(name => !names.new.includes(name));
-  assert.ok(missing.length === 0, `Released names are missing:\n${missing.join('\n')}`);
-  return `${names.old.length} names`;
+  for (const release of releases) {
+    assert.ok(
+      names[release].includes('nestjs-gwyh type GwyhNodeOptions.keys'),
+      `the types of ${release} were not read`,
+    );
+    const missing = names[release].filter(name => !names[CURRENT].includes(name));
+    assert.ok(missing.length === 0, `Names of ${release} are missing:\n${missing.join('\n')}`);
+  }
+  return releases.map(release => `${names[release].length} names`).join(', ');
 }
 
-function declaredNames(version, specifiers) {
-  const options = { module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: [] };
-  const importer = join(appDirectory(version), 'instance.mjs');
-  const files = specifiers.map(
-    specifier => ts.resolveModuleName(specifier, importer, options, ts.sys).resolvedModule.resolvedFileName,
+/** The conditions of each entry point, such as `require`. */
+function manifestNames(version) {
+  return Object.entries(readManifest(version).exports).flatMap(([path, target]) =>
+    (typeof target === 'string' ? ['default'] : Object.keys(target)).map(name => `entry point ${path} for ${name}`),
   );
-  const program = ts.createProgram(files, options);
+}
+
+function declaredNames(version) {
+  const specifiers = entryPoints(version);
+  const files = specifiers.map(specifier => resolveDeclarations(version, specifier));
+  const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: [] });
   const checker = program.getTypeChecker();
   return files.flatMap((file, i) =>
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).flatMap(exported => {

@@ -1,34 +1,82 @@
 import assert from 'node:assert/strict';
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { PAYLOADS, replyBody } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
+import { CURRENT } from '../installations.mjs';
 
-/** Requests, tags and channels work across released nodes, which neither handle nor warn of any of it. */
-export async function requests(cluster) {
-  const old = await cluster.add(...Array.from({ length: 4 }, () => ({ version: 'old' })));
-  const current = [];
-  // Ids are random, so add nodes until released ones separate the new ones on the ring.
-  while (countRunsOfNewNodes(cluster) < 2) {
-    const [node] = await cluster.add({ version: 'new' });
-    await node.call('serve', { name: node.name });
-    current.push(node);
-  }
-  for (const node of current) {
-    await eventually(async () => {
-      const { members } = await node.call('status');
-      const names = members.flatMap(({ tags }) => tags.name ?? []);
-      assert.deepEqual(new Set([node.name, ...names]), new Set(current.map(({ name }) => name)));
-    });
-    const replies = current.map(({ id }) => [id, id]);
-    const refusals = old.map(({ id }) => [id, 'GwyhUnsupportedError']);
-    assert.deepEqual(await node.call('requestAll', {}), new Map(replies));
-    assert.deepEqual(await node.call('requestAll', { advertised: false }), new Map([...replies, ...refusals]));
-    await node.call('broadcastOnChannel');
-    for (const other of current) if (other !== node) await other.receives([node.id]);
-  }
-  for (const node of old) assert.equal((await node.call('metrics')).broadcastsDelivered, 0);
-  return `${current.length} new nodes among ${old.length} released ones`;
+/** Requests that succeed, each with the `data` of its replies. */
+export const echo = payload => {
+  const { data, arrives = data } = PAYLOADS[payload];
+  return { request: { kind: 'echo', payload }, replies: [arrives] };
+};
+export const stream = (count, bytes, kind = 'stream') => ({
+  request: { kind, count, bytes },
+  replies: Array.from({ length: count }, (_, i) => replyBody(i, bytes)),
+});
+
+let requestCount = 0;
+const nextId = caller => `${caller.name}/request/${requestCount++}`;
+
+/** Sends a request, checks its replies, and returns the instance that served it. */
+export async function checkSend(cluster, caller, { request, replies }, options) {
+  const id = nextId(caller);
+  const { values, error } = await caller.call('send', id, request, options);
+  const title = `${id} ${inspect(request)}`;
+  assert.ok(error === undefined, `${title} failed: ${inspect(error)}`);
+  const data = values.map(value => value.data);
+  assert.ok(isDeepStrictEqual(data, replies), `${title} was answered with ${inspect(data).slice(0, 300)}`);
+  const server = cluster.all.find(node => node.id === values[0].server);
+  await server.receives([id]);
+  assert.equal(server.received.get(id).origin, caller.id);
+  return server;
 }
 
-function countRunsOfNewNodes({ running }) {
-  const ring = running.toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  return ring.filter(({ version }, i) => version === 'new' && ring.at(i - 1).version === 'old').length;
+/** Asks all members. Each of `servers` must answer, unless it has begun to shut down. */
+export async function checkSendAll(caller, servers, { request, replies }) {
+  const id = nextId(caller);
+  const results = await caller.call('sendAll', id, request);
+  for (const server of servers) {
+    const result = results.get(server.id);
+    if (server.isStopping && result?.value === undefined) continue;
+    assert.ok(
+      isDeepStrictEqual([result?.value?.server, result?.value?.data], [server.id, replies.at(-1)]),
+      `${server.name} answered ${id} ${inspect(request)} with ${inspect(result).slice(0, 300)}`,
+    );
+  }
+}
+
+/** Each version calls the other with every payload, and for streams, large replies, failures and cancellations. */
+export async function requests(cluster, [release]) {
+  const nodes = await cluster.add(
+    ...[release, CURRENT].map(version => ({ version, zone: version, tags: { version } })),
+  );
+  const countBefore = requestCount;
+  for (const [caller, server] of [nodes, nodes.toReversed()]) {
+    const member = server.id;
+    const send = (kind, options, id = nextId(caller)) => caller.call('send', id, { kind }, { member, ...options });
+    const check = async (exchange, options = { member }) =>
+      assert.equal((await checkSend(cluster, caller, exchange, options)).name, server.name);
+
+    await eventually(() => checkSendAll(caller, nodes, echo('null')));
+    await check(echo('null'), { tags: { version: server.version } });
+    await check(echo('null'), { zones: [server.zone] });
+    for (const payload of Object.keys(PAYLOADS)) await check(echo(payload));
+
+    // All at once, so that small and large replies share the path.
+    const mixture = [stream(2_000, 10), stream(10, 900_000), stream(5, 10, 'slowStream'), echo('large')];
+    await Promise.all([...mixture, ...Array(100).fill(echo('objects'))].map(exchange => check(exchange)));
+    for (const exchange of mixture) await checkSendAll(caller, nodes, exchange);
+
+    const error = { code: 7, message: 'out of stock' };
+    assert.deepEqual(await send('nothing'), { values: [] });
+    assert.deepEqual(await send('failure'), { error });
+    const failures = await caller.call('sendAll', nextId(caller), { kind: 'failure' }, { includeSelf: false });
+    assert.deepEqual(failures, new Map([[member, { error }]]));
+
+    const [unsubscribed, timedOut] = [nextId(caller), nextId(caller)];
+    assert.deepEqual(await send('endless', { limit: 1 }, unsubscribed), { values: [{ server: member }] });
+    assert.equal((await send('silent', { timeoutMs: 1_000 }, timedOut)).error?.name, 'GwyhTimeoutError');
+    await server.receives([unsubscribed, timedOut].map(id => `${id}/cancelled`));
+  }
+  return `${requestCount - countBefore} requests`;
 }

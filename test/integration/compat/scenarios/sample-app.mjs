@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { appDirectory, compile, extractRelease, run } from '../installations.mjs';
+import { appDirectory, compile, CURRENT, extractRelease, run } from '../installations.mjs';
 
-/** The released sample app type-checks against the new package, and its demo, which verifies every delivery, passes. */
-export function sampleApp() {
-  const directory = appDirectory('new');
-  extractRelease(directory, ['sample-app', 'tsconfig.json']);
-  compile(join(directory, 'sample-app'));
-  run(process.execPath, ['dist/sample-app/demo/main.js', '--once'], directory);
+/** The released sample app type-checks against the current package, and its demo, which verifies every delivery, passes. */
+export async function sampleApp(_cluster, [release]) {
+  const directory = join(appDirectory(CURRENT), `sample-${release}`);
+  await extractRelease(release, directory, ['sample-app', 'tsconfig.json']);
+  await compile(join(directory, 'sample-app'));
+  await run(process.execPath, ['dist/sample-app/demo/main.js', '--once'], { cwd: directory });
   return 'compiled and ran';
 }

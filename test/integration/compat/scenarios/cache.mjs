@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { eventually } from '../cluster.mjs';
+import { CURRENT } from '../installations.mjs';
+
+/** The `kind` names an entry of app/cache.mjs. */
+export const INVALIDATIONS = [
+  ...['key', 'hashedKey', 'tag', 'namespace', 'everything'].flatMap(kind => [{ kind }, { kind, confirm: true }]),
+  { kind: 'keyvDelete' },
+  { kind: 'keyvSet' },
+];
+
+let entryCount = 0;
+
+/** Caches an entry on the readers, and checks that the writer's invalidation drops that entry and no other. */
+export async function checkInvalidation(cluster, writer, readers, { kind, confirm }) {
+  const [id, bystander] = [`entry/${entryCount++}`, `entry/${entryCount++}`];
+  const expectAll = async (entry, expected, problem) => {
+    for (const reader of readers) {
+      const message = `${reader.name} ${problem} (${kind}${confirm ? ', confirmed' : ''}, written by ${writer.name})`;
+      assert.equal(await reader.call('has', kind, entry), expected, message);
+    }
+  };
+  for (const reader of readers) for (const entry of [id, bystander]) await reader.call('fill', kind, entry);
+  await expectAll(id, true, 'did not cache the entry');
+  // Keyv's set() is broadcast, and its digest must leave equal values in place.
+  if (kind.startsWith('keyv')) await writer.call('fill', kind, bystander);
+
+  const unconfirmed = await writer.call('invalidate', kind, id, { confirm });
+  const silent = cluster.all.filter(node => unconfirmed.includes(node.id) && !node.isStopping);
+  assert.deepEqual(
+    silent.map(({ name }) => name),
+    [],
+    `members did not confirm to ${writer.name}`,
+  );
+  const expectDropped = () => expectAll(id, false, 'kept the entry');
+  await (confirm ? expectDropped() : eventually(expectDropped));
+  // A cache flushes when it cannot read a message, which would otherwise pass for the invalidation.
+  if (kind !== 'everything') await expectAll(bystander, true, 'dropped another entry');
+  else {
+    // The broadcast may follow the confirmation and clear the next check's entries, so wait for an event behind it.
+    await writer.call('emit', id, 'null');
+    for (const reader of readers) await reader.receives([id]);
+  }
+}
+
+/** Each version drops what the other invalidates. */
+export async function cache(cluster, [release]) {
+  const nodes = await cluster.add({ version: release }, { version: CURRENT });
+  for (const [writer, reader] of [nodes, nodes.toReversed()]) {
+    for (const invalidation of INVALIDATIONS) await checkInvalidation(cluster, writer, [reader], invalidation);
+  }
+  return `${2 * INVALIDATIONS.length} invalidations`;
+}
