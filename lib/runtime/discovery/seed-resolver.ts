@@ -4,7 +4,7 @@ import { formatHostPort, type HostPort, isWildcardHost } from '../network/host-p
 import type { GwyhLogger } from '../logger.js';
 import { formatSeed, isProvider, type Seed, type SeedProvider } from './seed-provider.js';
 
-/** How often names are resolved before and after joining, ms. */
+/** How often names are resolved before and after joining, ms. One without an address keeps the first interval. */
 const RESOLVE_MS = 5_000;
 const RESOLVE_JOINED_MS = 60_000;
 
@@ -37,6 +37,7 @@ export class SeedResolver {
   private isLate = false;
   private cancelLate: () => void = () => undefined;
   private cancelNext: () => void = () => undefined;
+  private resolveAllAt = 0;
   private isStopped = false;
 
   constructor(
@@ -63,14 +64,29 @@ export class SeedResolver {
       this.isLate = true;
       if (this.unanswered.size > 0) this.handOver();
     });
-    const delay = this.isJoined() ? RESOLVE_JOINED_MS : RESOLVE_MS;
-    this.cancelNext = network.schedule(now + delay, () => this.start());
+    this.resolveAllAt = now + (this.isJoined() ? RESOLVE_JOINED_MS : RESOLVE_MS);
+    this.scheduleNext(now);
   }
 
   stop(): void {
     this.isStopped = true;
     for (const lookup of this.unanswered.values()) lookup.abort();
     this.stopTimers();
+  }
+
+  private scheduleNext(now: number): void {
+    const at = Math.min(this.resolveAllAt, now + RESOLVE_MS);
+    this.cancelNext = this.network.schedule(at, () => {
+      if (at >= this.resolveAllAt) return this.start();
+      // A service that is scaled to zero has no address, and its first instance may know no seed but itself.
+      for (const seed of this.seeds) if (!this.hasAddress(seed)) void this.follow(seed);
+      this.scheduleNext(this.network.now());
+    });
+  }
+
+  private hasAddress(seed: Seed): boolean {
+    if (isProvider(seed)) return this.listed.get(seed)?.some(listed => this.hasAddress(listed)) ?? false;
+    return (this.resolved.get(formatHostPort(seed))?.length ?? 0) > 0;
   }
 
   private stopTimers(): void {
