@@ -81,7 +81,7 @@ export class Coordinator
 
     this.dissemination = new Dissemination(context, peers, members, incarnation, clock.now);
     this.reconciliation = new Reconciliation(context, peers, members, this.dissemination);
-    this.unicast = new Unicast(context, peers, members, handshakes);
+    this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes);
     this.frames = new FrameDispatch(context, this);
   }
 
@@ -130,6 +130,7 @@ export class Coordinator
       advertised: this.context.options.advertised,
       capabilities:
         Capability.unicast |
+        Capability.fragments |
         (this.context.options.isObserver ? Capability.observer : Capability.positions | Capability.batches),
     };
   }
@@ -241,6 +242,10 @@ export class Coordinator
 
   memberReachable(id: NodeId, now: number): void {
     this.feeds.reached(id, now);
+  }
+
+  memberProbed(id: NodeId, isReached: boolean): void {
+    this.unicast.probedIndirectly(id, isReached, this.clock.now);
   }
 
   // ReadinessListener

@@ -9,7 +9,8 @@ import type { Keyring } from './crypto/keyring.js';
 import { challengePath } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
 import type { Transmit } from './peers/transmits.js';
-import type { Unicast } from './unicast/unicast.js';
+import type { QueuedMessage } from './unicast/message-queue.js';
+import type { Unicast, UnicastMessage } from './unicast/unicast.js';
 
 /**
  * The gossip protocol, without I/O. Inputs are datagrams, timeouts and commands, each with the monotonic time in ms.
@@ -87,15 +88,27 @@ export class GwyhEngine {
     return this.coordinator.dissemination.broadcast(payload, zones, now);
   }
 
-  /**
-   * Sends a copy of a message to one member, reliably and in order. Returns its offset in the stream to that member.
-   */
-  send(now: number, to: string, kind: number, id: number, body: Uint8Array): number {
+  /** Sends a message to one member, reliably. Returns it if it has to wait. */
+  send(now: number, to: string, message: UnicastMessage): QueuedMessage | undefined {
     this.now = now;
-    return this.coordinator.unicast.send(to, kind, id, body, now);
+    return this.coordinator.unicast.send(to, message, now);
   }
 
-  get unicast(): Readonly<Pick<Unicast, 'queuedBytes' | 'progressOf' | 'isStalled' | 'abandon'>> {
+  /** Makes a member acknowledge something, so that its silence shows. */
+  probe(now: number, id: string): void {
+    this.now = now;
+    this.coordinator.unicast.probe(id, now);
+  }
+
+  /** Discards the messages that are queued for a member. */
+  abandon(now: number, id: string): void {
+    this.now = now;
+    this.coordinator.unicast.abandon(id, now);
+  }
+
+  get unicast(): Readonly<
+    Pick<Unicast, 'queuedBytes' | 'queuedFor' | 'queuedInLane' | 'busySince' | 'withdraw' | 'withdrawLane'>
+  > {
     return this.coordinator.unicast;
   }
 

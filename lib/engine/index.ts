@@ -18,6 +18,7 @@ export {
   type MemberEvent,
   type MissedInfo,
   type MissedReason,
+  type PathState,
   type UnicastEvent,
 } from './context/engine-event.js';
 export {
@@ -34,7 +35,8 @@ export { SEGMENTED_RATIO } from './peers/outbox.js';
 export type { Peer } from './peers/peer.js';
 export type { Transmit } from './peers/transmits.js';
 export { UNICAST_KEPT_BYTES } from './unicast/message-framing.js';
-export { UNICAST_EXTRA_BYTES } from './unicast/unicast.js';
+export type { QueuedMessage } from './unicast/message-queue.js';
+export { UNICAST_EXTRA_BYTES, UNREACHABLE_MS } from './unicast/unicast.js';
 export { decodeEndpoint, encodeEndpoint } from './wire/endpoint-codec.js';
 export { Capability } from './wire/hello-payload.js';
 export { MAX_ZONE_BYTES } from './wire/member-codec.js';

@@ -84,6 +84,11 @@ export function decodeEvent(payload: Uint8Array): GossipEvent {
   return metadata === undefined ? { pattern, data } : { pattern, data, metadata };
 }
 
+/** Estimated memory of the event that was decoded last, bytes. */
+export function decodedBytes(payload: Uint8Array): number {
+  return payload.length + reader.structureBytes;
+}
+
 function isMetadata(value: unknown): value is EventMetadata {
   return tagOf(value) === '[object Object]' && hasOnlyStrings(value as object);
 }

@@ -27,7 +27,7 @@ import {
   SEND_ALL_OPTIONS,
   SEND_OPTIONS,
 } from './request-calls.js';
-import { NAMESPACE } from './request-codec.js';
+import { isErrorReply, NAMESPACE } from './request-codec.js';
 import { deferNode, type GwyhTransportOptions, isNode, resolveStandalone } from './standalone.js';
 import { ThrottledWarning } from './throttled-warning.js';
 import { inspect } from 'node:util';
@@ -41,6 +41,9 @@ export interface GwyhClientOptions {
   /** Default: Nest's logger, context `Gwyh`. */
   logger?: GwyhLogger;
 }
+
+/** Estimated memory of the subscription that waits for a reply, with an operator or two. */
+const CALL_OVERHEAD_BYTES = 2_048;
 
 /** Shared result of every emit that is accepted synchronously. */
 const ACCEPTED_EMIT: Observable<void> = of(undefined);
@@ -292,7 +295,13 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     const record = packet.data instanceof GwyhRecord ? packet.data : undefined;
     const data: unknown = record === undefined ? packet.data : record.data;
     const metadata = mergeMetadata(packet.metadata, record?.headers);
-    const options = { ...packet.options, namespace: NAMESPACE, zones: packet.options?.zones ?? record?.zones };
+    const options = {
+      ...packet.options,
+      namespace: NAMESPACE,
+      zones: packet.options?.zones ?? record?.zones,
+      isFailure: isErrorReply,
+      overheadBytes: CALL_OVERHEAD_BYTES,
+    };
     if (this.isConnected && serializerOption === undefined) {
       return { node, name, options, payload: this.encode(name, data, metadata, 'send') };
     }

@@ -2,6 +2,7 @@ import type { WritePacket } from '@nestjs/microservices';
 import { Observable } from 'rxjs';
 import type { GwyhNode, MemberInfo, MemberResult, RequestOptions } from '../runtime/index.js';
 import { isPromise } from '../runtime/is-promise.js';
+import type { CallOptions } from '../runtime/requests/query.js';
 import { decodeReply } from './request-codec.js';
 
 /**
@@ -9,7 +10,7 @@ import { decodeReply } from './request-codec.js';
  *
  * @publicApi
  */
-export type GwyhSendOptions = Pick<RequestOptions, 'timeoutMs' | 'zones' | 'tags' | 'member'>;
+export type GwyhSendOptions = Pick<RequestOptions, 'timeoutMs' | 'zones' | 'tags' | 'member' | 'idempotent'>;
 
 /** @publicApi */
 export interface GwyhSendAllOptions extends GwyhSendOptions {
@@ -17,7 +18,7 @@ export interface GwyhSendAllOptions extends GwyhSendOptions {
   readonly includeSelf?: boolean;
 }
 
-export const SEND_OPTIONS = ['timeoutMs', 'zones', 'tags', 'member'];
+export const SEND_OPTIONS = ['timeoutMs', 'zones', 'tags', 'member', 'idempotent'];
 export const SEND_ALL_OPTIONS = [...SEND_OPTIONS, 'includeSelf'];
 
 /**
@@ -33,7 +34,7 @@ export interface EncodedRequest {
   readonly name: string;
   /** May be the encoder's shared buffer, unless it comes from a promise. */
   readonly payload: Uint8Array;
-  readonly options: RequestOptions;
+  readonly options: CallOptions;
 }
 
 type Cancel = () => void;

@@ -20,3 +20,12 @@ export function decodeReply(payload: Uint8Array): unknown {
   if (pattern !== VALUE) throw data || new Error(`The handler failed with ${String(data)}.`);
   return data;
 }
+
+const ERROR_PREFIX = encodeEvent(ERROR, null).slice(0, -1);
+
+/** Whether `decodeReply()` would throw the handler's error. */
+export function isErrorReply(payload: Uint8Array): boolean {
+  // The first byte is the envelope's length.
+  for (let i = 1; i < ERROR_PREFIX.length; i++) if (payload[i] !== ERROR_PREFIX[i]) return false;
+  return true;
+}

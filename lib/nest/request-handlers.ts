@@ -1,11 +1,25 @@
 import type { ConsumerDeserializer, MessageHandler } from '@nestjs/microservices';
 import { finalize, isObservable, type Observable, Subject, takeUntil } from 'rxjs';
 import type { GwyhLogger, GwyhNode, IncomingRequest } from '../runtime/index.js';
-import { decodeEvent, type GossipEvent } from './event-codec.js';
+import type { ServedRequest } from '../runtime/requests/served-request.js';
+import { decodedBytes, decodeEvent, type GossipEvent } from './event-codec.js';
 import { GwyhRequestContext } from './gwyh.request-context.js';
 import { describeHandlerError } from './handler-errors.js';
 import { InFlight } from './in-flight.js';
 import { encodeReply, NAMESPACE } from './request-codec.js';
+
+/** Estimated memory of Nest's pipeline for a running handler, with an interceptor or two. */
+const HANDLER_OVERHEAD_BYTES = 4_096;
+
+/** At shutdown, a stream that has begun may go on for this long at least, ms. */
+const MIN_STREAM_GRACE_MS = 1_000;
+
+interface Stream {
+  readonly fail: (error: Error) => void;
+  /** When it sent its first value, on the node's clock. */
+  beganAt: number | undefined;
+  cancelEnd: (() => void) | undefined;
+}
 
 /** What the handlers need from their server. */
 export interface RequestHandlersHost {
@@ -19,8 +33,9 @@ export interface RequestHandlersHost {
 export class RequestHandlers {
   private readonly handlers = new Map<string, { handler: MessageHandler; wildcards: boolean; stop?: () => void }>();
   private readonly inFlight = new InFlight();
-  /** For each open reply stream, a function that fails it. */
-  private readonly streams = new Set<(error: Error) => void>();
+  private readonly streams = new Set<Stream>();
+  /** Set during a drain: the age at which a stream is taken for endless. */
+  private endlessAfterMs: number | undefined;
   private isServing = false;
   private draining: Promise<void> | undefined;
 
@@ -63,11 +78,21 @@ export class RequestHandlers {
   private async finish(timeoutMs: number): Promise<void> {
     // Not awaited: the node has a timeout of its own, and stops counting a handler once it is cancelled.
     void this.node.drain();
+    this.endlessAfterMs = timeoutMs / 2;
+    for (const stream of this.streams) this.endIfEndless(stream);
     if (await this.inFlight.settled(timeoutMs)) return;
     this.host.logger.warn(
       `${this.inFlight.size} request handlers are still running after ${timeoutMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
     );
-    for (const fail of this.streams) fail(new Error('The instance shut down before the stream ended.'));
+    for (const { fail } of this.streams) fail(shutdownError());
+  }
+
+  /** A stream that never completes would use up the grace period, and nothing tells it from a long one but its age. */
+  private endIfEndless(stream: Stream): void {
+    if (this.endlessAfterMs === undefined || stream.beganAt === undefined) return;
+    const { clock } = this.node;
+    const at = Math.max(clock.now() + MIN_STREAM_GRACE_MS, stream.beganAt + this.endlessAfterMs);
+    stream.cancelEnd = clock.schedule(at, () => stream.fail(shutdownError()));
   }
 
   private async receive(handler: MessageHandler, request: IncomingRequest): Promise<void> {
@@ -75,6 +100,7 @@ export class RequestHandlers {
     this.inFlight.begin();
     try {
       const sent = decodeEvent(request.payload);
+      (request as ServedRequest).retain(HANDLER_OVERHEAD_BYTES + decodedBytes(request.payload));
       const { data, metadata = sent.metadata }: GossipEvent =
         host.deserializer === undefined ? sent : await host.deserializer.deserialize(sent, { channel: request.name });
       const context = new GwyhRequestContext(request, request.from.id === this.node.id ? 0 : 1, metadata ?? {});
@@ -125,11 +151,16 @@ export class RequestHandlers {
       if (holdsUndefined) send(undefined, false);
       holdsUndefined = false;
     };
-    this.streams.add(fail);
+    const stream: Stream = { fail, beganAt: undefined, cancelEnd: undefined };
+    this.streams.add(stream);
     request.onCancel(() => stop.next());
     return new Promise<void>(resolve => {
       values.pipe(takeUntil(stop), finalize(resolve)).subscribe({
         next: value => {
+          if (stream.beganAt === undefined) {
+            stream.beganAt = this.node.clock.now();
+            this.endIfEndless(stream);
+          }
           flush();
           holdsUndefined = value === undefined;
           if (holdsUndefined) void Promise.resolve().then(flush);
@@ -141,11 +172,18 @@ export class RequestHandlers {
         },
         complete: () => request.end(),
       });
-    }).finally(() => this.streams.delete(fail));
+    }).finally(() => {
+      stream.cancelEnd?.();
+      this.streams.delete(stream);
+    });
   }
 
   private fail(request: IncomingRequest, error: unknown): void {
     request.fail(error);
     this.host.logger.error(`Request ${JSON.stringify(request.name)} failed: ${describeHandlerError(error)}`);
   }
+}
+
+function shutdownError(): Error {
+  return new Error('The instance shut down before the stream ended.');
 }

@@ -5,8 +5,8 @@ import type { NodeSettings } from './config/node-settings.js';
 /** Minimum interval between warnings of one kind. */
 const WARN_MS = 60_000;
 
-/** Time without peers before the first warning. */
-const SILENCE_MS = 15_000;
+/** Time without peers before the first warning. From then on, requests do not wait for the join. */
+export const SILENCE_MS = 15_000;
 
 /**
  * How long one sender must keep failing authentication before a warning. After a restart, peers briefly continue to use
@@ -23,6 +23,8 @@ export class ConnectionWarnings {
   /** The tracked unauthenticated sender, with the times of its first and latest datagram. */
   private unknownSender: { endpoint: Endpoint; since: number; at: number } | undefined;
   private clockWarnedAt = -Infinity;
+  /** The last warning about keys or clocks. */
+  private finding: string | undefined;
   private hasWarnedOfNoPeers = false;
   private cancelNext: () => void = () => undefined;
 
@@ -45,7 +47,7 @@ export class ConnectionWarnings {
     else return;
     if (now - this.unknownSender!.since < RESTART_GRACE_MS || now - this.keyWarnedAt < WARN_MS) return;
     this.keyWarnedAt = now;
-    this.settings.logger.warn(
+    this.warn(
       `Cannot authenticate datagrams from ${formatEndpoint(endpoint)} with any configured key. ` +
         'Check that "keys" and "cluster" are the same everywhere.',
     );
@@ -56,14 +58,26 @@ export class ConnectionWarnings {
     const now = this.settings.network.now();
     if (now - this.clockWarnedAt < WARN_MS) return;
     this.clockWarnedAt = now;
-    this.settings.logger.warn(
+    this.warn(
       `The clock of ${formatEndpoint(endpoint)} differs from ours by ${Math.round(skewMs / 1_000)} s, more than ` +
         `"timeLockMs" (${this.settings.timeLockMs} ms) allows. Synchronize the clocks, or raise the limit.`,
     );
   }
 
+  /** The likely reason why the node has no peers, and the remedy. */
+  explainIsolation(): string {
+    const seeds = this.settings.peers.map(formatSeed).join(', ');
+    const checks = 'Check that they are running and reachable over UDP, and that keys, cluster name and clocks match.';
+    return `No response from the seeds (${seeds}). ${this.finding ?? checks}`;
+  }
+
   stop(): void {
     this.cancelNext();
+  }
+
+  private warn(finding: string): void {
+    this.finding = finding;
+    this.settings.logger.warn(finding);
   }
 
   private listenForSilence(delay: number): void {
@@ -75,7 +89,7 @@ export class ConnectionWarnings {
   }
 
   private silence(): void {
-    const { peers, logger, bind, keys, isBindFlexible, isPeersDefault } = this.settings;
+    const { logger, bind, keys, isBindFlexible, isPeersDefault } = this.settings;
     const isDisplaced = isBindFlexible && this.port() !== bind.port;
     // The first node on a machine is its own default seed, so no reply is expected.
     if (isPeersDefault && !isDisplaced) {
@@ -89,9 +103,6 @@ export class ConnectionWarnings {
     const fix =
       ` Another cluster or program on this machine has port ${bind.port}. Choose a port for each cluster: all its nodes ` +
       'name it in "peers", one has it in "bind", and the others bind port 0.';
-    logger.warn(
-      `No response from the seeds (${peers.map(formatSeed).join(', ')}). Check that they are running and ` +
-        `reachable over UDP, and that keys, cluster name and clocks match. Still trying.${isDisplaced ? fix : ''}`,
-    );
+    logger.warn(`${this.explainIsolation()} Still trying.${isDisplaced ? fix : ''}`);
   }
 }

@@ -45,7 +45,7 @@ import { ConnectionWarnings } from './connection-warnings.js';
 import { deferCall } from './requests/deferred-call.js';
 import { isBytes, NO_BYTES } from './requests/messages.js';
 import { QueryParser } from './requests/query.js';
-import type { CallMode } from './requests/request-client.js';
+import type { CallMode } from './requests/call.js';
 import type {
   MemberResult,
   Reply,
@@ -247,7 +247,7 @@ export class GwyhNode {
 
   /**
    * Asks one member that serves the name, possibly this node, and resolves with its first reply. The handler runs at
-   * most once. The payload is copied before the call returns. A node that is still joining waits, within the timeout.
+   * most once, unless the request is `idempotent`. The payload is copied before the call returns. A node that is still joining waits, within the timeout.
    *
    * Rejects with a GwyhRequestError, a GwyhMessageTooLargeError, a GwyhQueueFullError, a GwyhClosedError or a
    * GwyhOptionsError.
@@ -492,6 +492,7 @@ export class GwyhNode {
       const requests: Requests = new Requests(self, settings, engine, pump, this.services, {
         describe: id => this.describe(engine.member(id) ?? { ...self, endpoint: socket.address, state: 'up' }),
         tagsChanged: id => this.listeners.emitMember('tags', this.describe(engine.member(id)!)),
+        explainIsolation: () => this.connectionWarnings!.explainIsolation(),
         onListenerError: error => this.listeners.failed(error),
       });
       this.core = new Secret({ engine, pump, requests });
@@ -557,6 +558,8 @@ export class GwyhNode {
         return this.listeners.emitBroadcast(event);
       case 'unicast':
         return this.requests!.receive(event);
+      case 'unicast_path':
+        return this.requests!.pathChanged(event.id, event.state);
       case 'unicast_failed':
         return this.requests!.abandon(event.id, event.reason === 'unsupported');
       case 'channel':

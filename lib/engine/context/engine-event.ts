@@ -7,6 +7,7 @@ export type EngineEvent =
   | BroadcastEvent
   | ChannelEvent
   | UnicastEvent
+  | UnicastPathEvent
   | UnicastFailedEvent
   | MessageLostEvent
   | MissedEvent
@@ -227,9 +228,21 @@ export interface UnicastEvent {
   readonly length: number;
 }
 
-/** Messages to a member cannot be delivered. Repeated until the host abandons them. */
+/**
+ * - `silent`: the member has acknowledged nothing for a few round trips. It is probed until it does.
+ * - `cut`: it has stayed silent, although other members reach it.
+ */
+export type PathState = 'responsive' | 'silent' | 'cut';
+
+export interface UnicastPathEvent {
+  readonly type: 'unicast_path';
+  readonly id: NodeId;
+  readonly state: PathState;
+}
+
+/** Messages to a member cannot be delivered, and the host must abandon them. `replaced`: another node has its address. */
 export interface UnicastFailedEvent {
   readonly type: 'unicast_failed';
   readonly id: NodeId;
-  readonly reason: 'unsupported' | 'unreachable';
+  readonly reason: 'unsupported' | 'unreachable' | 'replaced';
 }

@@ -19,6 +19,8 @@ export interface LivenessListener {
   memberUnreachable(id: NodeId, now: number): void;
   /** The member may be a feed again. */
   memberReachable(id: NodeId, now: number): void;
+  /** Another node reports the result of an indirect probe. */
+  memberProbed(id: NodeId, isReached: boolean): void;
 }
 
 /** Connects heartbeats, the failure detector and indirect probes to the membership. */
@@ -50,7 +52,10 @@ export class Liveness {
       ping: (peer, now) => heartbeats.ping(peer, now),
       dial: (id, now) => this.dial(id, now),
       isAnswering: (id, since) => this.isAnswering(id, since),
-      probeAnswered: (helper, id, isReached) => this.detector.probeAnswered(helper, id, isReached),
+      probeAnswered: (helper, id, isReached) => {
+        this.detector.probeAnswered(helper, id, isReached);
+        listener.memberProbed(id, isReached);
+      },
     });
   }
 

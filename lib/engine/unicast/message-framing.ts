@@ -4,6 +4,20 @@ export const HEADER_BYTES = 11;
 /** An incomplete body up to this size is kept when its sender departs, so that it is never skipped. */
 export const UNICAST_KEPT_BYTES = 4_096;
 
+/** Kinds that the engine uses itself. A probe is empty, and only draws an ack. */
+export const PROBE_KIND = 0;
+export const FRAGMENT_KIND = 255;
+
+/** A larger body is sent in fragments. Each must survive its sender's departure, or its class would lose its place. */
+export const FRAGMENT_BYTES = UNICAST_KEPT_BYTES;
+
+export const SIZE_CLASSES = 3;
+
+/** Messages of different classes are interleaved. Class 0 is never fragmented. */
+export function sizeClassOf(bodyBytes: number): number {
+  return bodyBytes <= FRAGMENT_BYTES ? 0 : bodyBytes <= 32 * FRAGMENT_BYTES ? 1 : 2;
+}
+
 /** Called for each message. `body` is undefined if its `length` exceeds the limit. */
 export type MessageListener = (kind: number, id: number, body: Uint8Array | undefined, length: number) => void;
 
@@ -68,5 +82,34 @@ export class MessageParser {
     if (this.received < length) return;
     if (!this.isSkipping) this.onMessage(this.kind, this.id, this.body, length);
     this.reset();
+  }
+}
+
+/** Like `MessageParser`, but joins fragments: those of one size class form a nested stream of messages. */
+export class InterleavedParser {
+  private readonly outer: MessageParser;
+  /** By size class. */
+  private nested: (MessageParser | undefined)[] = [];
+
+  constructor(maxBodyBytes: number, onMessage: MessageListener) {
+    this.outer = new MessageParser(maxBodyBytes, (kind, id, body, length) => {
+      if (kind === PROBE_KIND) return;
+      if (kind !== FRAGMENT_KIND) return onMessage(kind, id, body, length);
+      if (body === undefined || id >= SIZE_CLASSES) return;
+      (this.nested[id] ??= new MessageParser(maxBodyBytes, onMessage)).push(body, 0);
+    });
+  }
+
+  push(bytes: Uint8Array, start: number): void {
+    this.outer.push(bytes, start);
+  }
+
+  discardBody(): void {
+    for (const parser of [this.outer, ...this.nested]) parser?.discardBody();
+  }
+
+  reset(): void {
+    this.outer.reset();
+    this.nested = [];
   }
 }

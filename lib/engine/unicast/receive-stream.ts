@@ -15,7 +15,7 @@ export class ReceiveStream {
   /** Chunks behind a gap, by offset. */
   private readonly held: Pick<UnicastData, 'offset' | 'bytes'>[] = [];
 
-  constructor(private readonly parser: MessageParser) {}
+  constructor(private readonly parser: Pick<MessageParser, 'push' | 'discardBody' | 'reset'>) {}
 
   get hasGap(): boolean {
     return this.held.length > 0;

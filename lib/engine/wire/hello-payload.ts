@@ -12,6 +12,8 @@ export const Capability = {
   batches: 16,
   /** The node takes no part in broadcasts. */
   observer: 32,
+  /** Large unicast messages may arrive in interleaved fragments. */
+  fragments: 64,
 } as const;
 
 /** A node's description of itself, sent encrypted in OkBoss and GoTeam. */

@@ -24,11 +24,18 @@ const MAX_SLOTS_PER_KEY = 8;
 /** An object that has ever had this key keeps its integer keys in a hash table. */
 const HASH_TABLE_INDEX = 2 ** 29;
 
+/** Estimated memory of an array or object, of one element, and of a built-in object such as a Date or a Buffer. */
+const CONTAINER_BYTES = 56;
+const ELEMENT_BYTES = 32;
+const BUILT_IN_BYTES = 192;
+
 /**
  * Reads MessagePack from another process. Does not trust announced lengths, limits the depth, keeps a byte order mark,
  * and copies binaries, because the transport reuses its buffers.
  */
 export class EventReader {
+  /** Estimated memory of the containers read since the last reset, bytes. Their texts and binaries come on top. */
+  structureBytes = 0;
   private position = 0;
   private end: number;
   private isLarge = false;
@@ -43,6 +50,7 @@ export class EventReader {
     this.bytes = bytes;
     this.position = start;
     this.end = end;
+    this.structureBytes = 0;
     this.isLarge = end - start > LARGE_EVENT_BYTES;
     this.skipsUnknownTypes = false;
   }
@@ -155,6 +163,7 @@ export class EventReader {
 
   private array(length: number, depth: number): unknown[] {
     limitDepth(depth);
+    this.structureBytes += CONTAINER_BYTES + length * ELEMENT_BYTES;
     // oxlint-disable-next-line unicorn/no-new-array -- allocates the exact capacity
     const array = new Array<unknown>(Math.min(length, MAX_PREALLOCATED));
     for (let i = 0; i < length; i++) array[i] = this.value(depth + 1);
@@ -163,6 +172,7 @@ export class EventReader {
 
   private object(size: number, depth: number): Record<string, unknown> {
     limitDepth(depth);
+    this.structureBytes += CONTAINER_BYTES + size * ELEMENT_BYTES;
     let object: Record<string, unknown> = {};
     let isSparse = false;
     for (let i = 0; i < size; i++) {
@@ -214,11 +224,13 @@ export class EventReader {
   }
 
   private binary(length: number): Uint8Array {
+    this.structureBytes += BUILT_IN_BYTES;
     const start = this.advance(length);
     return new Uint8Array(this.bytes.subarray(start, this.position));
   }
 
   private extension(length: number, depth: number): unknown {
+    this.structureBytes += BUILT_IN_BYTES;
     const type = this.copied(1).getInt8(0);
     if (type === EventExtension.Map || type === EventExtension.Set) return this.collection(type, length, depth);
     const body = this.bytes.subarray(this.advance(length), this.position);

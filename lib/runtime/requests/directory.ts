@@ -35,6 +35,9 @@ const MAX_WANTED = 20_000;
 /** Owners that one retry asks directly. Each may cost a handshake. */
 const MAX_OWNERS_ASKED = 16;
 
+/** Profiles are not sent to a member for which this much gossip is queued. It asks again. */
+const MAX_QUEUED_BYTES = 4_194_304;
+
 interface Entry {
   readonly record: ProfileRecord;
   /** The value of `changes` when the entry last had to be announced. */
@@ -213,7 +216,7 @@ export class Directory {
 
   private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {
     this.updateOwnEntry();
-    if (this.messenger.isFull(to)) return;
+    if (this.messenger.queuedInLane(to, 0) >= MAX_QUEUED_BYTES) return;
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
     this.send(to, Kind.profiles, encodeProfiles(records));
   }

@@ -1,18 +1,22 @@
-import type { GwyhEngine, NodeId, UnicastEvent } from '../../engine/index.js';
+import type { GwyhEngine, NodeId, QueuedMessage, UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { EnginePump } from '../engine-pump.js';
-import { NO_BYTES } from './messages.js';
+import { Kind, NO_BYTES } from './messages.js';
 import type { MemberIdentity } from './request-types.js';
 
 /** Estimated memory of a queued message to this node besides its body. */
 const LOCAL_OVERHEAD_BYTES = 128;
 
-/** Sends unicast messages to any member, this node included. */
+/**
+ * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
+ * order: its id at the caller, and the negative id at the server. All others use lane 0.
+ */
 export class Messenger {
-  /** Limit of `queuedBytes`. */
+  /** The limit that senders keep `queuedBytes` to. */
   readonly maxBytes: number;
   private local: UnicastEvent[] = [];
   private localBytes = 0;
+  private readonly localLanes = new Map<number, number>();
 
   constructor(
     readonly self: MemberIdentity,
@@ -29,45 +33,77 @@ export class Messenger {
   }
 
   queuedFor(id: NodeId): number {
-    return id === this.self.id ? this.localBytes : (this.engine.unicast.progressOf(id)?.queuedBytes ?? 0);
+    return id === this.self.id ? this.localBytes : this.engine.unicast.queuedFor(id);
   }
 
-  /** Whether a reply to the member no longer fits. One member gets half of the queue, so that it cannot block others. */
-  isFull(id: NodeId): boolean {
-    return this.exceeds(id, this.maxBytes / 2, this.maxBytes);
+  queuedInLane(id: NodeId, lane: number): number {
+    return id === this.self.id ? (this.localLanes.get(lane) ?? 0) : this.engine.unicast.queuedInLane(id, lane);
   }
 
-  /** Whether messages that can wait should. The rest of the queue is kept for replies that cannot. */
-  isCrowded(id: NodeId): boolean {
-    return this.exceeds(id, this.maxBytes / 4, (3 * this.maxBytes) / 4);
+  /** Whether large messages to the member should wait. It gets half of the queue, so that it cannot block others. */
+  isCrowded(id: NodeId, moreForMember = 0, moreInTotal = 0): boolean {
+    const total = this.queuedBytes + moreInTotal;
+    if (total < this.maxBytes / 2) return false;
+    const bytes = this.queuedFor(id) + moreForMember;
+    return bytes >= this.maxBytes / 2 || (total >= this.maxBytes && bytes >= this.settings.maxMessageBytes);
   }
 
   identify(id: NodeId): MemberIdentity {
     return id === this.self.id ? this.self : { id, zone: (this.engine.member(id) ?? this.engine.peer(id))?.zone ?? '' };
   }
 
-  /** Copies the body. Returns the message's offset in the stream to the member. */
-  send(to: NodeId, kind: number, id: number, body = NO_BYTES): number {
+  /** Copies the body. */
+  send(to: NodeId, kind: number, id: number, body = NO_BYTES, lane = id): void {
+    this.enqueue(to, lane, kind, id, body, false);
+  }
+
+  /** Keeps the body. Returns the message if it has to wait. */
+  sendRequest(to: NodeId, id: number, body: Uint8Array): QueuedMessage | undefined {
+    return this.enqueue(to, id, Kind.request, id, body, true);
+  }
+
+  /** Returns whether the message was taken back, which is possible until its first byte is transmitted. */
+  withdraw(to: NodeId, message: QueuedMessage): boolean {
+    return this.engine.unicast.withdraw(to, message);
+  }
+
+  probe(id: NodeId): void {
+    this.engine.probe(this.settings.network.now(), id);
+    this.pump.drainSoon();
+  }
+
+  /** Discards everything that is queued for the member. */
+  abandon(id: NodeId): void {
+    this.engine.abandon(this.settings.network.now(), id);
+    this.pump.drainSoon();
+  }
+
+  private enqueue(
+    to: NodeId,
+    lane: number,
+    kind: number,
+    id: number,
+    body: Uint8Array,
+    isStable: boolean,
+  ): QueuedMessage | undefined {
     if (to === this.self.id) {
       if (this.local.length === 0) this.settings.network.endOfTurn(this.deliverLocal);
       this.local.push({ type: 'unicast', from: to, kind, id, body: new Uint8Array(body), length: body.length });
-      this.localBytes += LOCAL_OVERHEAD_BYTES + body.length;
-      return 0;
+      const bytes = LOCAL_OVERHEAD_BYTES + body.length;
+      this.localBytes += bytes;
+      if (kind === Kind.reply) this.localLanes.set(lane, this.queuedInLane(to, lane) + bytes);
+      return undefined;
     }
-    const offset = this.engine.send(this.pump.timeOfMessage(), to, kind, id, body);
+    const queued = this.engine.send(this.pump.timeOfMessage(), to, { lane, kind, id, body, isStable });
     this.pump.drainAfterReactions();
-    return offset;
-  }
-
-  private exceeds(id: NodeId, memberBytes: number, totalBytes: number): boolean {
-    const { queuedBytes } = this;
-    return queuedBytes >= memberBytes && (queuedBytes >= totalBytes || this.queuedFor(id) >= memberBytes);
+    return queued;
   }
 
   private readonly deliverLocal = (): void => {
     const messages = this.local;
     this.local = [];
     this.localBytes = 0;
+    if (this.localLanes.size > 0) this.localLanes.clear();
     for (const message of messages) this.receiver.receive(message);
     this.receiver.resumeWriters();
   };

@@ -4,10 +4,19 @@ import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhOptionsError } from '../errors.js';
+import type { Account } from './memory-budget.js';
 import { encodeRequest, isBytes, type ServiceName, serviceName } from './messages.js';
 import type { RequestOptions } from './request-types.js';
 
 const MAX_CACHED_NAMES = 1_024;
+
+/** What a layer above the node knows of its requests. */
+export interface CallOptions extends RequestOptions {
+  /** Whether a reply reports an error, for layers that encode their own. The balancer avoids members that keep failing. */
+  readonly isFailure?: (reply: Uint8Array) => boolean;
+  /** Memory that the layer holds for an open request. */
+  readonly overheadBytes?: number;
+}
 
 /** The validated arguments of a request. */
 export interface Query {
@@ -19,19 +28,23 @@ export interface Query {
   readonly tags: readonly (readonly [string, string])[] | undefined;
   readonly member: NodeId | undefined;
   readonly mustAdvertise: boolean;
+  readonly isIdempotent: boolean;
+  readonly isFailure: CallOptions['isFailure'];
+  readonly overheadBytes: number;
+  readonly account: Account;
   /** Equal for queries with the same candidates. */
   readonly routeKey: string;
 }
 
 export class QueryParser {
-  private readonly names = new Map<string, ServiceName>();
+  private readonly names = new Map<string, ServiceName & Account>();
 
   constructor(private readonly settings: NodeSettings) {}
 
   /** Copies the payload. Throws a GwyhOptionsError, a GwyhMessageTooLargeError, or the reason of an aborted signal. */
-  parse(name: string, payload: Uint8Array, options: RequestOptions): Query {
+  parse(name: string, payload: Uint8Array, options: CallOptions): Query {
     const { maxMessageBytes, requestTimeoutMs, network } = this.settings;
-    const { namespace = '', member, signal, advertised = true } = options;
+    const { namespace = '', member, signal, advertised = true, idempotent = false } = options;
     const service = this.serviceOf(namespace, name);
     if (!isBytes(payload)) throw new GwyhOptionsError('payload', payload, 'use a Uint8Array or Buffer.');
     if (payload.length > maxMessageBytes) throw new GwyhMessageTooLargeError(payload.length, maxMessageBytes);
@@ -41,6 +54,7 @@ export class QueryParser {
     if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
       throw new GwyhOptionsError('signal', signal, 'use an AbortSignal.');
     }
+    if (typeof idempotent !== 'boolean') throw new GwyhOptionsError('idempotent', idempotent, 'use true or false.');
     signal?.throwIfAborted();
     const zones = options.zones === undefined ? undefined : [...parseZones(options.zones)];
     const tags = options.tags === undefined ? undefined : Object.entries(parseTags(options.tags, 'tags'));
@@ -54,14 +68,18 @@ export class QueryParser {
       tags,
       member,
       mustAdvertise: advertised && member === undefined,
+      isIdempotent: idempotent,
+      isFailure: options.isFailure,
+      overheadBytes: options.overheadBytes ?? 0,
+      account: service,
       routeKey: isPlain ? service.key : JSON.stringify([service.key, advertised, zones, tags]),
     };
   }
 
-  private serviceOf(namespace: string, name: string): ServiceName {
+  private serviceOf(namespace: string, name: string): ServiceName & Account {
     let service = this.names.get(name);
     if (service?.namespace === namespace) return service;
-    service = serviceName(namespace, name);
+    service = { ...serviceName(namespace, name), bytes: 0 };
     if (this.names.size >= MAX_CACHED_NAMES) this.names.clear();
     this.names.set(name, service);
     return service;

@@ -1,5 +1,6 @@
 import { Capability, type GwyhEngine, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
 import { isPromise } from '../is-promise.js';
+import { MemoryBudget } from './memory-budget.js';
 import {
   decodeServiceName,
   encodeSizes,
@@ -9,13 +10,11 @@ import {
   type ServiceName,
 } from './messages.js';
 import type { Messenger } from './messenger.js';
-import type { MemberIdentity, RequestHandler } from './request-types.js';
+import { ReplyQueue } from './reply-queue.js';
+import type { MemberIdentity } from './request-types.js';
 import type { Scheduler } from './scheduler.js';
 import { type ReplySink, ServedRequest } from './served-request.js';
 import type { Services } from './services.js';
-
-/** `write()` returns false when this much is queued for the caller. */
-const HIGH_WATER_BYTES = 262_144;
 
 /** A request that its caller has not confirmed for this many keep-alive intervals is cancelled. */
 const MAX_SILENT_INTERVALS = 24;
@@ -30,8 +29,8 @@ const BYSTANDER_NOTICE_MS = 20;
 interface Caller {
   readonly identity: MemberIdentity;
   readonly requests: Map<number, ServedRequest>;
-  /** Stream offset of the end of the last reply. */
-  repliedUntil: number;
+  /** When the last reply was queued, on the engine's clock. */
+  repliedAt: number;
   /** `routing`: it sends requests for advertised names. `notified`: it has yet to acknowledge the drain. */
   state: 'idle' | 'routing' | 'notified';
   /** When the drain stops waiting for its acknowledgement. */
@@ -43,9 +42,9 @@ export class RequestServer implements ReplySink {
   readonly counters = { requestsServed: 0, requestsRefused: 0 };
   /** Number of open requests. */
   size = 0;
-  private bytes = 0;
+  readonly replies: ReplyQueue;
+  private readonly budget: MemoryBudget;
   private readonly callers = new Map<NodeId, Caller>();
-  private readonly writers = new Map<ServedRequest, (() => void)[]>();
   private lastName: ServiceName | undefined;
   private isClosed = false;
   private readonly expiryTimer = new Timer(() => this.expire());
@@ -57,11 +56,14 @@ export class RequestServer implements ReplySink {
     private readonly scheduler: Scheduler,
     private readonly services: Services,
     readonly onListenerError: (error: unknown) => void,
-  ) {}
+  ) {
+    this.replies = new ReplyQueue(messenger, request => this.run(request));
+    this.budget = new MemoryBudget(messenger.maxBytes);
+  }
 
   get hasUnackedReplies(): boolean {
     const { unicast } = this.engine;
-    return [...this.callers].some(([id, caller]) => (unicast.progressOf(id)?.acked ?? Infinity) < caller.repliedUntil);
+    return [...this.callers].some(([id, caller]) => unicast.busySince(id) <= caller.repliedAt);
   }
 
   /** Whether requests may be in flight from a caller that does not know of the drain. */
@@ -75,10 +77,12 @@ export class RequestServer implements ReplySink {
     const caller = this.callers.get(from);
     if (kind === Kind.request) return this.accept(caller ?? this.addCaller(from), message);
     const request = caller?.requests.get(id);
-    if (kind === Kind.cancel) request?.cancel();
-    else if (kind === Kind.drainingAck) {
+    if (kind === Kind.cancel) {
+      this.engine.unicast.withdrawLane(from, -id);
+      request?.cancel();
+    } else if (kind === Kind.drainingAck) {
       if (caller !== undefined) caller.state = 'idle';
-    } else if (request === undefined) this.messenger.send(from, Kind.unknownRequest, id);
+    } else if (request === undefined) this.messenger.send(from, Kind.unknownRequest, id, undefined, -id);
     else request.silentIntervals = 0;
   }
 
@@ -111,47 +115,35 @@ export class RequestServer implements ReplySink {
     for (const request of this.openRequests()) request.cancel(Kind.unknownRequest);
   }
 
-  send({ from, id }: ServedRequest, kind: number, body: Uint8Array): void {
-    const caller = this.callers.get(from.id);
-    if (caller !== undefined) this.reply(caller, kind, id, body);
+  /** Whether this node's own request is taken during a drain: a handler that is still running may have made it. */
+  servesOwnCall(name: ServiceName): boolean {
+    return this.services.isDraining && this.size > 0 && this.services.find(name)?.isAdvertised === true;
   }
 
-  isQueueFull({ from }: ServedRequest): boolean {
-    return this.messenger.isFull(from.id);
+  send(request: ServedRequest, kind: number, body: Uint8Array): void {
+    if (!request.hasReplied && (kind === Kind.reply || kind === Kind.lastReply)) {
+      request.hasReplied = true;
+      this.replies.firstReplied(request, body.length);
+    }
+    const caller = this.callers.get(request.from.id);
+    if (caller !== undefined) this.reply(caller, kind, request.id, body);
   }
 
-  isWritable({ from }: ServedRequest): boolean {
-    const { messenger } = this;
-    return messenger.queuedFor(from.id) < HIGH_WATER_BYTES && !messenger.isCrowded(from.id);
-  }
-
-  whenWritable(request: ServedRequest): Promise<void> {
-    if (request.isOver || this.isWritable(request)) return Promise.resolve();
-    const waiting = this.writers.get(request) ?? [];
-    this.writers.set(request, waiting);
-    return new Promise(resolve => void waiting.push(resolve));
-  }
-
-  resumeWriters(): void {
-    if (this.writers.size === 0) return;
-    for (const request of this.writers.keys()) if (this.isWritable(request)) this.resume(request);
+  charge(request: ServedRequest, bytes: number): void {
+    request.heldBytes += bytes;
+    this.budget.charge(request.service, bytes);
   }
 
   remove(request: ServedRequest): void {
     this.callers.get(request.from.id)?.requests.delete(request.id);
     this.size--;
-    if (!request.isAwaited) this.release(request);
-    if (this.writers.size > 0) this.resume(request);
-  }
-
-  private resume(request: ServedRequest): void {
-    for (const resolve of this.writers.get(request) ?? []) resolve();
-    this.writers.delete(request);
+    if (!request.isAwaited) this.charge(request, -request.heldBytes);
+    this.replies.remove(request);
   }
 
   private addCaller(id: NodeId): Caller {
     const identity = Object.freeze(this.messenger.identify(id));
-    const caller: Caller = { identity, requests: new Map(), repliedUntil: 0, state: 'idle', awaitedUntil: 0 };
+    const caller: Caller = { identity, requests: new Map(), repliedAt: -Infinity, state: 'idle', awaitedUntil: 0 };
     this.callers.set(id, caller);
     return caller;
   }
@@ -166,26 +158,23 @@ export class RequestServer implements ReplySink {
     const service = name && this.services.find(name);
     if (name === undefined || service === undefined) return this.refuse(caller, Kind.noHandler, id);
     if (service.isAdvertised && caller.state === 'idle') caller.state = 'routing';
-    const isDraining = service.isAdvertised && this.services.isDraining;
+    const isOwn = caller.identity.id === this.messenger.self.id;
+    const isDraining = service.isAdvertised && this.services.isDraining && !(isOwn && this.servesOwnCall(name));
     if (isDraining && caller.state === 'routing') this.notify(caller, DRAIN_NOTICE_MS);
-    if (
-      isDraining ||
-      this.isClosed ||
-      this.messenger.isFull(caller.identity.id) ||
-      this.bytes >= this.messenger.maxBytes
-    ) {
+    if (isDraining || this.isClosed || this.replies.isOverdrawn || !this.budget.admits(service, 1)) {
       return this.refuse(caller, Kind.busy, id);
     }
-    const request = new ServedRequest(this, id, caller.identity, name.name, body.subarray(name.prefix.length));
+    const request = new ServedRequest(this, service, id, caller.identity, name.name, body.subarray(name.prefix.length));
     caller.requests.set(id, request);
     this.size++;
-    this.bytes += bytes + REQUEST_OVERHEAD_BYTES;
+    this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
     this.counters.requestsServed++;
     this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
-    this.run(service.handler, request);
+    this.replies.start(request);
   }
 
-  private run(handler: RequestHandler, request: ServedRequest): void {
+  private run(request: ServedRequest): void {
+    const { handler } = request.service;
     try {
       const result = handler(request);
       if (!isPromise(result)) return endWith(request, result);
@@ -207,12 +196,8 @@ export class RequestServer implements ReplySink {
   }
 
   private handlerEnded(request: ServedRequest): void {
-    if (request.isAwaited && request.isOver) this.release(request);
+    if (request.isAwaited && request.isOver) this.charge(request, -request.heldBytes);
     request.isAwaited = false;
-  }
-
-  private release({ payload }: ServedRequest): void {
-    this.bytes -= payload.length + REQUEST_OVERHEAD_BYTES;
   }
 
   private notify(caller: Caller, waitMs: number): void {
@@ -227,8 +212,8 @@ export class RequestServer implements ReplySink {
   }
 
   private reply(caller: Caller, kind: number, id: number, body?: Uint8Array): void {
-    this.messenger.send(caller.identity.id, kind, id, body);
-    caller.repliedUntil = this.engine.unicast.progressOf(caller.identity.id)?.end ?? 0;
+    this.messenger.send(caller.identity.id, kind, id, body, -id);
+    caller.repliedAt = this.engine.now;
   }
 
   /** Ends requests that a caller gave up while it took this node for down. */

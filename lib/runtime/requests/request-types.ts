@@ -69,6 +69,11 @@ export interface RequestOptions {
   readonly member?: NodeId;
   /** If false, every member is assumed to serve the name. Default: true. */
   readonly advertised?: boolean;
+  /**
+   * Lets a second member run the handler too if the first falls silent before it replies, so that a crash does not fail the
+   * request. The first reply wins. No effect with `member`, or on `requestAll()`. Default: false.
+   */
+  readonly idempotent?: boolean;
   /** Cancels the request, which then fails with the signal's reason. */
   readonly signal?: AbortSignal;
 }

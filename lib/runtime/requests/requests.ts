@@ -1,21 +1,25 @@
-import type { GwyhEngine, MemberEvent, NodeId, UnicastEvent } from '../../engine/index.js';
+import type { GwyhEngine, MemberEvent, NodeId, PathState, UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import type { EnginePump } from '../engine-pump.js';
 import { GwyhClosedError } from '../errors.js';
 import type { MemberInfo } from '../member-info.js';
-import { isVisitor } from '../status/visitor.js';
+import { AllCaller } from './call-all.js';
+import type { CallMode } from './call.js';
 import { Directory } from './directory.js';
+import { JoinProgress } from './join-progress.js';
 import { Kind, NO_BYTES } from './messages.js';
 import { Messenger } from './messenger.js';
 import type { Query } from './query.js';
-import { type Call, type CallMode, joinTimeout, RequestClient, ROUTE_RETRY_MS } from './request-client.js';
-import { GwyhBusyError, GwyhNoHandlerError } from './request-errors.js';
+import { Reachability } from './reachability.js';
+import { type ClientParts, RequestClient } from './request-client.js';
+import { GwyhTimeoutError } from './request-errors.js';
 import { RequestServer } from './request-server.js';
 import type { MemberIdentity, MemberResult, ReplyObserver, RequestAllOptions } from './request-types.js';
 import { Router } from './router.js';
 import { Scheduler } from './scheduler.js';
 import type { Services } from './services.js';
+import { WaitList } from './wait-list.js';
 
 const DRAIN_POLL_MS = 5;
 
@@ -24,6 +28,8 @@ export interface RequestsHost {
   /** Describes a live member, or the node itself. */
   describe(id: NodeId): MemberInfo;
   tagsChanged(id: NodeId): void;
+  /** Why the node may have found no cluster, and what to check. */
+  explainIsolation(): string;
   readonly onListenerError: (error: unknown) => void;
 }
 
@@ -32,28 +38,53 @@ export class Requests {
   private readonly scheduler: Scheduler;
   private readonly messenger: Messenger;
   private readonly directory: Directory;
+  private readonly reachability: Reachability;
+  private readonly join: JoinProgress;
   private readonly router: Router;
+  private readonly waitList: WaitList;
+  private readonly allCaller: AllCaller;
   private readonly client: RequestClient;
   private readonly server: RequestServer;
   private draining: Promise<void> | undefined;
   private isClosed = false;
 
   constructor(
-    private readonly self: MemberIdentity,
+    self: MemberIdentity,
     private readonly settings: NodeSettings,
     private readonly engine: GwyhEngine,
     pump: EnginePump,
     services: Services,
-    private readonly host: RequestsHost,
+    host: RequestsHost,
   ) {
     const scheduler = (this.scheduler = new Scheduler(settings.network));
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
     this.directory = new Directory(engine, messenger, scheduler, services, (id, haveTagsChanged) => {
-      this.router.invalidate();
+      this.routesChanged();
       if (haveTagsChanged) host.tagsChanged(id);
     });
-    this.router = new Router(self, engine, this.directory, scheduler.now());
-    this.client = new RequestClient(settings, messenger, scheduler, this.router, host.onListenerError);
+    const reachability = (this.reachability = new Reachability(settings, engine, scheduler, id =>
+      this.abandon(id, false),
+    ));
+    const join = (this.join = new JoinProgress(engine, scheduler.now()));
+    this.router = new Router(self, engine, this.directory, reachability, join, query =>
+      this.server.servesOwnCall(query.service),
+    );
+    this.waitList = new WaitList(scheduler, now => Number(join.isJoining(now)) + 2 * Number(join.knowsAllMembers(now)));
+    const parts: ClientParts = {
+      messenger,
+      scheduler,
+      reachability,
+      router: this.router,
+      waitList: this.waitList,
+      joinError: ({ service }) =>
+        new GwyhTimeoutError(service.name, undefined, `this node has not joined a cluster. ${host.explainIsolation()}`),
+      onListenerError: host.onListenerError,
+    };
+    this.client = new RequestClient(settings, parts);
+    this.allCaller = new AllCaller(engine, this.client, parts, join, {
+      describe: id => host.describe(id),
+      tagsOf: id => this.tagsOf(id),
+    });
     this.server = new RequestServer(
       settings.maxMessageBytes,
       engine,
@@ -82,20 +113,8 @@ export class Requests {
 
   /** Asks every matching member, as soon as the member list is complete. */
   async callAll(query: Query, options: RequestAllOptions): Promise<MemberResult[]> {
-    const calls = this.engine.members.length + 1;
-    this.client.reserve(query, calls);
-    try {
-      for (;;) {
-        this.assertOpen();
-        options.signal?.throwIfAborted();
-        const now = this.scheduler.now();
-        if (this.router.knowsAllMembers(now)) return await this.gather(query, options, now);
-        if (now - query.startedAt >= query.timeoutMs) throw joinTimeout(query);
-        await this.pause(ROUTE_RETRY_MS);
-      }
-    } finally {
-      this.client.release(query, calls);
-    }
+    this.assertOpen();
+    return this.allCaller.call(query, options);
   }
 
   receive(message: UnicastEvent): void {
@@ -107,8 +126,10 @@ export class Requests {
       case Kind.drainingAck:
         return this.server.receive(message);
       case Kind.draining:
-        this.router.markDraining(from);
-        return void this.messenger.send(from, Kind.drainingAck, 0);
+        this.reachability.markDraining(from);
+        this.routesChanged();
+        this.client.avoid(from);
+        return this.messenger.send(from, Kind.drainingAck, 0, NO_BYTES, this.client.lastLaneTo(from));
       case Kind.have:
       case Kind.want:
       case Kind.profiles:
@@ -120,32 +141,41 @@ export class Requests {
   }
 
   resumeWriters(): void {
-    this.server.resumeWriters();
+    this.server.replies.resume();
   }
 
   servicesChanged(): void {
-    this.router.invalidate();
+    this.routesChanged();
     this.directory.announceSoon();
   }
 
   ready(): void {
-    this.router.ready(this.scheduler.now());
+    this.join.ready(this.scheduler.now());
   }
 
-  memberChanged({ type, member: { id } }: MemberEvent): void {
-    this.router.memberChanged(id, this.scheduler.now());
-    this.directory.memberChanged(id);
-    if (type === 'down' || type === 'left') this.abandon(id, false);
+  memberChanged(event: MemberEvent): void {
+    this.join.memberChanged(this.scheduler.now());
+    this.routesChanged();
+    this.directory.memberChanged(event.member.id);
+    this.reachability.memberChanged(event);
+  }
+
+  pathChanged(id: NodeId, state: PathState): void {
+    this.reachability.pathChanged(id, state);
+    if (state === 'responsive') this.waitList.wake();
+    else if (state === 'silent') this.client.avoid(id);
+    else this.client.cut(id);
   }
 
   /** Discards the stream to a member, together with all requests that depend on it. */
   abandon(id: NodeId, isUnsupported: boolean): void {
-    const sent = this.engine.unicast.progressOf(id)?.sent ?? Infinity;
-    this.engine.unicast.abandon(id);
+    this.messenger.abandon(id);
+    this.reachability.abandoned(id, isUnsupported);
+    this.routesChanged();
     this.directory.abandoned(id, isUnsupported);
     // Before any listener runs: it could complete a reply stream that now has a hole.
     const served = this.server.detach(id);
-    this.client.abandoned(id, sent, isUnsupported);
+    this.client.abandoned(id, isUnsupported);
     for (const request of served) request.cancel();
   }
 
@@ -160,6 +190,7 @@ export class Requests {
     await this.drain();
     await this.waitWhile(() => this.client.isAwaitingReply || this.server.hasUnackedReplies, deadline);
     this.isClosed = true;
+    this.allCaller.close();
     this.client.close();
     this.server.close();
   }
@@ -177,50 +208,9 @@ export class Requests {
     );
   }
 
-  private gather(query: Query, options: RequestAllOptions, now: number): Promise<MemberResult[]> {
-    const { signal, onResult, includeSelf = true } = options;
-    const members = [...(includeSelf ? [this.self] : []), ...this.engine.members]
-      .filter(({ id }) => (query.member ?? id) === id && this.router.check(query, id, now) !== 'none')
-      .map(({ id }) => this.host.describe(id))
-      // A tool may leave or stall at any time, which must not delay or fail the application's calls.
-      .filter(member => query.member !== undefined || !isVisitor(member));
-    if (members.length === 0) return Promise.resolve([]);
-    const calls: Call[] = [];
-    const results: MemberResult[] = [];
-    let remaining = members.length;
-    return new Promise((resolve, reject) => {
-      const abort = (): void => {
-        for (const call of calls) this.client.cancel(call);
-        reject(signal!.reason as Error);
-      };
-      const settle = (result: MemberResult): void => {
-        if (--remaining === 0) {
-          signal?.removeEventListener('abort', abort);
-          resolve(results);
-        }
-        if (this.isMismatch(query, result)) return;
-        // The tags of a new member may have arrived in the meantime.
-        results.push({ ...result, member: { ...result.member, tags: this.tagsOf(result.member.id) } });
-        onResult?.(results.at(-1)!);
-      };
-      signal?.addEventListener('abort', abort, { once: true });
-      for (const member of members) {
-        let payload = NO_BYTES;
-        const observer: ReplyObserver = {
-          next: reply => void (payload = reply),
-          complete: () => settle({ member, payload }),
-          error: error => settle({ member, error }),
-        };
-        calls.push(this.client.start({ ...query, member: member.id }, 'each', observer));
-      }
-    });
-  }
-
-  /** Whether the member turned out not to match the query, so that its refusal is not a result. */
-  private isMismatch(query: Query, { member, error }: MemberResult): boolean {
-    if (error instanceof GwyhNoHandlerError && query.mustAdvertise) return true;
-    const isRefusal = error instanceof GwyhNoHandlerError || error instanceof GwyhBusyError;
-    return isRefusal && this.router.check(query, member.id, this.scheduler.now()) === 'none';
+  private routesChanged(): void {
+    this.router.invalidate();
+    this.waitList.wake();
   }
 
   private assertOpen(): void {

@@ -1,6 +1,7 @@
 import { format } from 'node:util';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from './messages.js';
 import type { IncomingRequest, MemberIdentity } from './request-types.js';
+import type { Service } from './services.js';
 
 /** Fits the smallest `maxMessageBytes`. */
 const MAX_ERROR_BYTES = 1_024;
@@ -8,10 +9,13 @@ const MAX_ERROR_BYTES = 1_024;
 /** What a request needs from its server. */
 export interface ReplySink {
   readonly maxMessageBytes: number;
-  isQueueFull(request: ServedRequest): boolean;
+  readonly replies: {
+    admits(request: ServedRequest, bytes: number): boolean;
+    isWritable(request: ServedRequest): boolean;
+    whenWritable(request: ServedRequest): Promise<void>;
+  };
   send(request: ServedRequest, kind: number, body: Uint8Array): void;
-  isWritable(request: ServedRequest): boolean;
-  whenWritable(request: ServedRequest): Promise<void>;
+  charge(request: ServedRequest, bytes: number): void;
   remove(request: ServedRequest): void;
   onListenerError(error: unknown): void;
 }
@@ -23,6 +27,10 @@ export class ServedRequest implements IncomingRequest {
   isAwaited = false;
   /** Keep-alive intervals since the caller last confirmed the request. */
   silentIntervals = 0;
+  hasReplied = false;
+  /** What it counts against the memory limit, and the room that is set aside for its reply. */
+  heldBytes = 0;
+  reservedBytes = 0;
   // Private at run time too: handlers may log a request, and the sink leads to the session keys.
   readonly #sink: ReplySink;
   #listeners: (() => void)[] | undefined;
@@ -30,6 +38,7 @@ export class ServedRequest implements IncomingRequest {
 
   constructor(
     sink: ReplySink,
+    readonly service: Service,
     readonly id: number,
     readonly from: MemberIdentity,
     readonly name: string,
@@ -49,14 +58,19 @@ export class ServedRequest implements IncomingRequest {
     else (this.#listeners ??= []).push(listener);
   }
 
+  /** Counts what the handler keeps in memory besides the payload, until the handler ends. */
+  retain(bytes: number): void {
+    if (!this.isOver) this.#sink.charge(this, bytes);
+  }
+
   write(payload: Uint8Array): boolean {
     if (!this.admit(payload)) return false;
     this.#sink.send(this, Kind.reply, payload);
-    return this.#sink.isWritable(this);
+    return this.#sink.replies.isWritable(this);
   }
 
   drained(): Promise<void> {
-    return this.#sink.whenWritable(this);
+    return this.#sink.replies.whenWritable(this);
   }
 
   end(payload?: Uint8Array): void {
@@ -83,7 +97,7 @@ export class ServedRequest implements IncomingRequest {
     const { maxMessageBytes } = this.#sink;
     if (!isBytes(payload)) this.cancel(Kind.failed, Buffer.from('A reply must be a Uint8Array or Buffer.'));
     else if (payload.length > maxMessageBytes) this.cancel(Kind.tooLarge, encodeSizes(payload.length, maxMessageBytes));
-    else if (this.#sink.isQueueFull(this)) {
+    else if (!this.#sink.replies.admits(this, payload.length)) {
       this.cancel(Kind.failed, Buffer.from('The reply queue is full. Reply more slowly, or raise maxSendQueueBytes.'));
     }
     return !this.isOver;

@@ -1,6 +1,7 @@
 import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import { GwyhOptionsError } from '../errors.js';
+import type { Account } from './memory-budget.js';
 import { type ServiceName, serviceName } from './messages.js';
 import { Catalog, compileKey, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from './request-types.js';
@@ -9,10 +10,12 @@ import { hasWildcards } from './wildcards.js';
 /** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */
 const MAX_ADVERTISED_BYTES = UNICAST_EXTRA_BYTES - 8_192;
 
-interface Service {
+export interface Service extends Account {
   readonly handler: RequestHandler;
   readonly isAdvertised: boolean;
   readonly matches: ((service: ServiceName) => boolean) | undefined;
+  /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
+  replyBytes: number;
 }
 
 /** This node's handlers and tags. They can be set before the node starts. */
@@ -62,7 +65,7 @@ export class Services {
       throw new GwyhOptionsError('name', name, fix);
     }
     const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
-    const service = { handler, isAdvertised: advertise, matches };
+    const service = { handler, isAdvertised: advertise, matches, bytes: 0, replyBytes: 0 };
     this.byKey.set(key, service);
     this.advertisedBytes += bytes;
     this.changed();

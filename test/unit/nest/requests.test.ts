@@ -71,7 +71,7 @@ describe('send()', () => {
     await cluster.settle();
     expect(signals.map(signal => signal.aborted)).toEqual([true, false]);
     cluster.partition([apps[1]]);
-    await cluster.settle();
+    await cluster.network.run(25_000);
     expect(await lost).toBeInstanceOf(GwyhMemberLostError);
   });
 

@@ -1,0 +1,83 @@
+import type { PathState } from '../context/engine-event.js';
+
+/** Retransmission timeouts in a row after which a member is silent. One may only mean that this node was stalled. */
+const SILENT_RETRIES = 2;
+
+/** A silent member is probed through other members at this interval, ms. */
+const INDIRECT_PROBE_MS = 1_000;
+
+/**
+ * Silence after which a path is cut if others reach the member, ms. Random loss of 30 % explains it once in 10,000 times.
+ * Without a session there are fewer tries, because Hellos are a second apart.
+ */
+const CUT_MS = 3_000;
+const CUT_WITHOUT_SESSION_MS = 7_000;
+
+/** A member that others have only just reached again, after a stall or a partition, gets this long to answer, ms. */
+const VOUCHED_MS = 1_500;
+
+/** Judges the direct path to a member by its acks. Times are monotonic ms. */
+export class PathMonitor {
+  state: PathState = 'responsive';
+  /** Retransmission timeouts since the last progress. */
+  retries = 0;
+  /** When the member last acknowledged something new, or the stream last became busy. */
+  progressAt = 0;
+  private cutAfterMs = CUT_MS;
+  private askedAt = -Infinity;
+  /** Since when all indirect probes of this silence have reached the member. */
+  private vouchedSince = Infinity;
+
+  constructor(private readonly onChange: (state: PathState) => void) {}
+
+  /** The stream has something to deliver again. */
+  restart(now: number): void {
+    this.progressAt = now;
+    this.retries = 0;
+  }
+
+  reconnected(): void {
+    this.retries = 0;
+  }
+
+  acknowledged(now: number): void {
+    this.restart(now);
+    this.change('responsive');
+  }
+
+  /** @param hasSession without one, the timeout is that of a handshake, which is long enough by itself. */
+  timedOut(hasSession: boolean): void {
+    if (++this.retries >= SILENT_RETRIES || !hasSession) this.fallSilent(hasSession);
+  }
+
+  fallSilent(hasSession: boolean): void {
+    if (this.state !== 'responsive') return;
+    this.cutAfterMs = hasSession ? CUT_MS : CUT_WITHOUT_SESSION_MS;
+    this.vouchedSince = Infinity;
+    this.change('silent');
+  }
+
+  /** Whether to ask other members to probe this one now. */
+  takeIndirectProbe(now: number): boolean {
+    if (this.state !== 'silent' || now - Math.max(this.progressAt, this.askedAt) < INDIRECT_PROBE_MS) return false;
+    this.askedAt = now;
+    return true;
+  }
+
+  probedIndirectly(isReached: boolean, now: number): void {
+    if (this.state !== 'silent') return;
+    this.vouchedSince = isReached ? Math.min(this.vouchedSince, now) : Infinity;
+    if (now - this.vouchedSince >= VOUCHED_MS && now - this.progressAt >= this.cutAfterMs) this.change('cut');
+  }
+
+  /** Ends the monitoring of a member that has departed. */
+  reset(): void {
+    this.state = 'responsive';
+  }
+
+  private change(state: PathState): void {
+    if (state === this.state) return;
+    this.state = state;
+    this.onChange(state);
+  }
+}

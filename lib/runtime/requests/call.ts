@@ -1,0 +1,89 @@
+import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
+import type { Assignment, Balancer } from './balancer.js';
+import type { Query } from './query.js';
+import {
+  GwyhBusyError,
+  GwyhMemberLostError,
+  GwyhNoHandlerError,
+  GwyhTimeoutError,
+  GwyhUnsupportedError,
+} from './request-errors.js';
+import type { MemberIdentity, ReplyObserver } from './request-types.js';
+import type { Waiter } from './wait-list.js';
+
+const FAILURES = {
+  none: [GwyhNoHandlerError, 'no matching member serves this name. Check the name, and any zones or tags.'],
+  absent: [GwyhMemberLostError, 'the node is not a live member of the cluster. The handler did not run.'],
+  lost: [GwyhMemberLostError, 'the node died, left or became unreachable. The handler may have run.'],
+  unreachable: [
+    GwyhMemberLostError,
+    'no matching member answers this node. The handler did not run. Check that it is running, and that UDP passes between the two.',
+  ],
+  silent: [GwyhTimeoutError, 'no matching member answered this node in time. The handler did not run.'],
+  busy: [GwyhBusyError, 'the node is draining or has too many open requests. The handler did not run; try again.'],
+  unsupported: [GwyhUnsupportedError, 'the node runs a version without requests. Upgrade it.'],
+} as const;
+
+export type Failure = keyof typeof FAILURES;
+
+/** `first` ends with the first reply. `each` is one member's part of a `requestAll()`. */
+export type CallMode = 'first' | 'stream' | 'each';
+
+/** A request that was handed to one member's stream. Its id is also its lane there. */
+export interface Attempt {
+  readonly call: Call;
+  readonly id: number;
+  readonly member: MemberIdentity;
+  /** Undefined if the request entered the stream at once. */
+  readonly queued: QueuedMessage | undefined;
+  readonly balancer: Balancer | undefined;
+  /** Until the balancer has been told the outcome. */
+  assignment: Assignment | undefined;
+}
+
+export interface CallHost {
+  route(call: Call, now: number): number | undefined;
+  timeOut(call: Call, now: number): void;
+}
+
+/** An open request of this node. */
+export class Call implements Waiter {
+  readonly timer: Timer;
+  attempt: Attempt | undefined;
+  /** The second attempt of an idempotent request. The first one to be answered wins. */
+  hedge: Attempt | undefined;
+  /** Members that must not be asked again, and what happened with the last one. */
+  excluded: NodeId[] | undefined;
+  refusal: Failure = 'none';
+  /** Attempts that have ended, and whose handler may have run. */
+  lostAttempts = 0;
+  /** Set while the call is on the wait list. */
+  waitKey: string | undefined;
+  hasReply = false;
+  isOver = false;
+
+  constructor(
+    private readonly host: CallHost,
+    readonly query: Query,
+    readonly mode: CallMode,
+    readonly observer: ReplyObserver,
+  ) {
+    this.timer = new Timer(now => host.timeOut(this, now));
+  }
+
+  /** Whether another member may run the handler too. Only one more may, since the request itself could be what kills them. */
+  get mayRepeat(): boolean {
+    const { query } = this;
+    return query.isIdempotent && query.member === undefined && !this.hasReply && this.lostAttempts === 0;
+  }
+
+  retry(now: number): number | undefined {
+    return this.host.route(this, now);
+  }
+
+  errorOf(failure: Failure, member = this.query.member ?? this.excluded?.at(-1)): Error {
+    // The other failures promise that no handler ran.
+    const [ErrorClass, problem] = FAILURES[this.lostAttempts > 0 ? 'lost' : failure];
+    return new ErrorClass(this.query.service.name, member, problem);
+  }
+}

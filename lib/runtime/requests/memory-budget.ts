@@ -1,0 +1,36 @@
+import { getHeapStatistics } from 'node:v8';
+
+/** Open requests in each direction may take this part of the heap. */
+const HEAP_SHARE = 1 / 4;
+
+/** Beyond the limit, this part of it is kept for names that hold no more than `SMALL_SHARE` of it. */
+const RESERVE_SHARE = 1 / 4;
+const SMALL_SHARE = 1 / 16;
+
+/** What the open requests of one name hold. */
+export interface Account {
+  bytes: number;
+}
+
+/** Limits the memory of open requests. A flood of one name does not get the others refused. */
+export class MemoryBudget {
+  private bytes = 0;
+  private readonly limit: number;
+
+  constructor(maxBytes: number) {
+    this.limit = Math.min(maxBytes, HEAP_SHARE * getHeapStatistics().heap_size_limit);
+  }
+
+  /** Whether there is room for this many more bytes. An empty budget has room for anything. */
+  admits(account: Account, bytes: number): boolean {
+    const { limit } = this;
+    if (this.bytes === 0 || this.bytes + bytes <= limit) return true;
+    return account.bytes + bytes <= SMALL_SHARE * limit && this.bytes + bytes <= (1 + RESERVE_SHARE) * limit;
+  }
+
+  /** Negative to release. */
+  charge(account: Account, bytes: number): void {
+    this.bytes += bytes;
+    account.bytes += bytes;
+  }
+}
