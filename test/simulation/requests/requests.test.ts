@@ -129,7 +129,8 @@ describe('a reply stream', () => {
     const log = record(caller, 'job');
     await network.runUntil(() => log.ends.length > 0, 60_000);
     expect(log.replies.map(Number)).toEqual(Array.from({ length: 2_000 }, (_, i) => i));
-    expect(maxQueued).toBeLessThan(270_000);
+    // The high-water mark, and the window of unacknowledged data.
+    expect(maxQueued).toBeLessThan(270_000 + 2 ** 20);
   });
 
   it('outlives its timeout and its session, until it is cancelled', async () => {
