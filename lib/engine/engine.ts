@@ -9,8 +9,9 @@ import type { Keyring } from './crypto/keyring.js';
 import { challengePath } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
 import type { Transmit } from './peers/transmits.js';
+import type { UnicastMessage } from './unicast/connection.js';
 import type { QueuedMessage } from './unicast/message-queue.js';
-import type { Unicast, UnicastMessage } from './unicast/unicast.js';
+import type { Unicast } from './unicast/unicast.js';
 
 /**
  * The gossip protocol, without I/O. Inputs are datagrams, timeouts and commands, each with the monotonic time in ms.

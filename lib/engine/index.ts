@@ -36,7 +36,7 @@ export type { Peer } from './peers/peer.js';
 export type { Transmit } from './peers/transmits.js';
 export { UNICAST_KEPT_BYTES } from './unicast/message-framing.js';
 export type { QueuedMessage } from './unicast/message-queue.js';
-export { UNICAST_EXTRA_BYTES, UNREACHABLE_MS } from './unicast/unicast.js';
+export { UNICAST_EXTRA_BYTES, UNREACHABLE_MS } from './unicast/connection.js';
 export { decodeEndpoint, encodeEndpoint } from './wire/endpoint-codec.js';
 export { Capability } from './wire/hello-payload.js';
 export { MAX_ZONE_BYTES } from './wire/member-codec.js';

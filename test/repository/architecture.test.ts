@@ -45,7 +45,7 @@ const OWNERS: Record<string, RegExp> = {
   heartbeats: /^peer\.heartbeat\./,
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,
-  unicast: /^peer\.unicastAt$/,
+  connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil)/,
   'segment-cache': /^stream\.cached$/,

@@ -70,9 +70,9 @@ export class PathMonitor {
     if (now - this.vouchedSince >= VOUCHED_MS && now - this.progressAt >= this.cutAfterMs) this.change('cut');
   }
 
-  /** Ends the monitoring of a member that has departed. */
+  /** Ends the monitoring of a member that has departed, or has no unicast. */
   reset(): void {
-    this.state = 'responsive';
+    this.change('responsive');
   }
 
   private change(state: PathState): void {

@@ -41,6 +41,11 @@ export interface Attempt {
   assignment: Assignment | undefined;
 }
 
+/** Whether the member can have received the whole request. */
+export function isWritten({ queued }: Attempt): boolean {
+  return queued === undefined || queued.state === 'written';
+}
+
 export interface CallHost {
   route(call: Call, now: number): number | undefined;
   timeOut(call: Call, now: number): void;

@@ -20,8 +20,9 @@ const MIN_SUCCESS_RATE = 0.001;
  * - `replied`: its first reply arrived.
  * - `failed`: an error or a refusal arrived. A quick one says nothing about the member's speed.
  * - `unanswered`: it was cancelled, timed out or lost. Its latency is at least the time that has passed.
+ * - `withdrawn`: it was never transmitted.
  */
-export type Outcome = 'replied' | 'failed' | 'unanswered';
+export type Outcome = 'replied' | 'failed' | 'unanswered' | 'withdrawn';
 
 /** A member that serves a name, with what this node's requests for that name have measured. Times are monotonic ms. */
 export class Candidate {
@@ -70,6 +71,7 @@ export class Candidate {
   end(outcome: Outcome, sentAt: number, now: number): void {
     this.open--;
     this.health.open--;
+    if (outcome === 'withdrawn') return;
     const ms = now - sentAt + SLACK_MS;
     if (outcome !== 'unanswered') {
       this.progressAt = now;

@@ -1,22 +1,19 @@
-import { type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
+import type { NodeId, UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../errors.js';
-import { type Attempt, Call, type CallHost, type CallMode, type Failure } from './call.js';
-import type { Outcome } from './candidate.js';
+import { Attempts } from './attempts.js';
+import { type Attempt, Call, type CallHost, type CallMode, type Failure, isWritten } from './call.js';
 import { PROPAGATION_MS } from './join-progress.js';
 import { MemoryBudget } from './memory-budget.js';
-import { decodeSizes, KEEP_ALIVE_MS, Kind, REQUEST_OVERHEAD_BYTES } from './messages.js';
+import { decodeSizes, Kind, REQUEST_OVERHEAD_BYTES } from './messages.js';
 import type { Messenger } from './messenger.js';
 import type { Query } from './query.js';
 import type { Reachability } from './reachability.js';
 import { GwyhRemoteError, GwyhTimeoutError } from './request-errors.js';
 import type { MemberIdentity, ReplyObserver } from './request-types.js';
-import type { Router, Target } from './router.js';
+import type { Router } from './router.js';
 import type { Scheduler } from './scheduler.js';
 import type { WaitList } from './wait-list.js';
-
-/** Interval at which a member with open idempotent requests is probed, so that its crash shows without other traffic. */
-const PROBE_MS = 200;
 
 export interface ClientParts {
   readonly messenger: Messenger;
@@ -32,30 +29,33 @@ export interface ClientParts {
 /** Sends this node's requests and matches their replies. Only an idempotent request can run twice. */
 export class RequestClient implements CallHost {
   readonly counters = { requestsSent: 0, requestsFailed: 0, requestsTimedOut: 0, requestsRerouted: 0 };
-  private readonly inFlight = new Map<number, Attempt>();
+  private readonly attempts: Attempts;
   private readonly waiting = new Set<Call>();
-  /** The attempts that may be repeated, by member. */
-  private readonly repeatable = new Map<NodeId, Set<Attempt>>();
   private readonly budget: MemoryBudget;
-  private lastId = 0;
   /** Number of open calls. */
   size = 0;
-  private readonly keepAliveTimer = new Timer(now => this.keepAlive(now));
-  private readonly probeTimer = new Timer(now => this.probe(now));
 
   constructor(
     private readonly settings: NodeSettings,
     private readonly parts: ClientParts,
   ) {
     this.budget = new MemoryBudget(settings.maxSendQueueBytes);
+    this.attempts = new Attempts(parts.messenger, parts.scheduler, parts.reachability, (id, now) =>
+      this.hedge(id, now),
+    );
   }
 
-  /** Whether a request was sent, or waits for a member that is known, and its timeout is still running. */
+  /** Whether a request whose timeout is still running was sent to a live member, or is about to find one. */
   get isAwaitingReply(): boolean {
-    for (const { call } of this.inFlight.values()) if (call.timer.isSet) return true;
-    const now = this.parts.scheduler.now();
-    for (const call of this.waiting)
-      if (this.parts.router.choose(call.query, call.excluded, now) !== 'joining') return true;
+    const { reachability, router, scheduler } = this.parts;
+    for (const { call, member } of this.attempts.all()) {
+      if (call.timer.isSet && !reachability.isLingering(member.id)) return true;
+    }
+    const now = scheduler.now();
+    for (const { query, excluded } of this.waiting) {
+      const choice = router.choose(query, excluded, now);
+      if (choice !== 'joining' && choice !== 'down') return true;
+    }
     return false;
   }
 
@@ -86,13 +86,13 @@ export class RequestClient implements CallHost {
   /** Ends the call and its handler. The observer is notified only if there is an error. */
   cancel(call: Call, error?: Error): void {
     if (call.isOver) return;
-    if (call.hedge !== undefined) this.revoke(call.hedge);
-    if (call.attempt !== undefined) this.revoke(call.attempt);
+    if (call.hedge !== undefined) this.attempts.revoke(call.hedge);
+    if (call.attempt !== undefined) this.attempts.revoke(call.attempt);
     this.finish(call, error);
   }
 
   receive({ from, kind, id, body, length }: UnicastEvent): void {
-    const attempt = this.inFlight.get(id);
+    const attempt = this.attempts.get(id);
     if (attempt?.member.id !== from) return;
     const { call, member } = attempt;
     const { maxMessageBytes } = this.settings;
@@ -101,24 +101,24 @@ export class RequestClient implements CallHost {
     }
     switch (kind) {
       case Kind.reply:
-        this.answered(attempt, body);
+        this.attempts.recordReply(attempt, body);
         if (call.mode === 'first') this.cancel(call);
         else if (call.mode === 'stream') this.parts.scheduler.cancel(call.timer);
         return this.notify(call, member, body, call.mode === 'first');
       case Kind.lastReply:
       case Kind.complete:
-        this.answered(attempt, body);
-        this.end(attempt, 'replied');
+        this.attempts.recordReply(attempt, body);
+        this.attempts.end(attempt, 'replied');
         this.finish(call);
         return this.notify(call, member, kind === Kind.lastReply ? body : undefined, true);
       case Kind.failed:
-        this.end(attempt, 'failed');
+        this.attempts.end(attempt, 'failed');
         return this.cancel(
           call,
           new GwyhRemoteError(call.query.service.name, from, describeValue(Buffer.from(body).toString())),
         );
       case Kind.tooLarge:
-        this.end(attempt, 'failed');
+        this.attempts.end(attempt, 'failed');
         return this.cancel(call, new GwyhMessageTooLargeError(...decodeSizes(body)));
       case Kind.noHandler:
         return this.refused(attempt, 'none');
@@ -131,27 +131,22 @@ export class RequestClient implements CallHost {
 
   /** The member is silent or drains. Moves the requests that it cannot have seen, and repeats the idempotent ones. */
   avoid(id: NodeId): void {
-    const { messenger, scheduler } = this.parts;
-    const now = scheduler.now();
-    for (const attempt of this.attemptsTo(id)) {
-      const { call, queued } = attempt;
-      if (call.query.member !== undefined || queued === undefined || !messenger.withdraw(id, queued)) continue;
-      this.end(attempt, 'unanswered', attempt.assignment?.sentAt);
-      this.reroute(call);
+    for (const attempt of this.attempts.to(id)) {
+      if (attempt.call.query.member === undefined && this.attempts.withdraw(attempt)) this.reroute(attempt.call);
     }
-    this.repeat(id, now);
+    if (this.parts.reachability.pathOf(id) !== 'responsive') this.hedge(id, this.parts.scheduler.now());
   }
 
   /** The path to a live member is cut. A call to all members must not wait for it. */
   cut(id: NodeId): void {
-    for (const { call, queued } of this.attemptsTo(id)) {
+    for (const { call, queued } of this.attempts.to(id)) {
       if (call.mode === 'each') this.cancel(call, call.errorOf(queued?.state === 'waiting' ? 'unreachable' : 'lost'));
     }
   }
 
   /** The stream to a member was discarded. */
   abandoned(id: NodeId, isUnsupported: boolean): void {
-    for (const attempt of this.attemptsTo(id)) {
+    for (const attempt of this.attempts.to(id)) {
       if (isWritten(attempt)) this.lost(attempt);
       else this.refused(attempt, isUnsupported ? 'unsupported' : 'unreachable');
     }
@@ -159,11 +154,11 @@ export class RequestClient implements CallHost {
 
   /** A lane in which a message to the member follows the requests that are still being written. */
   lastLaneTo(id: NodeId): number {
-    return [...this.attemptsTo(id)].findLast(attempt => !isWritten(attempt))?.id ?? 0;
+    return [...this.attempts.to(id)].findLast(attempt => !isWritten(attempt))?.id ?? 0;
   }
 
   close(): void {
-    for (const call of [...this.waiting, ...[...this.inFlight.values()].map(attempt => attempt.call)]) {
+    for (const call of [...this.waiting, ...[...this.attempts.all()].map(attempt => attempt.call)]) {
       this.cancel(call, new GwyhClosedError('The node was closed before the request completed.'));
     }
   }
@@ -181,6 +176,7 @@ export class RequestClient implements CallHost {
         );
       case 'joining':
       case 'silent':
+      case 'down':
         return this.wait(call, Infinity);
       case 'unjoined':
         return void this.finish(call, this.parts.joinError(query));
@@ -194,7 +190,7 @@ export class RequestClient implements CallHost {
     if (call.waitKey === undefined && this.waiting.size > 0 && waitList.has(waitKeyOf(call)))
       return this.wait(call, now);
     this.stopWaiting(call);
-    call.attempt = this.transmit(call, choice, now);
+    this.attempts.begin(call, choice, now);
     return undefined;
   }
 
@@ -204,7 +200,7 @@ export class RequestClient implements CallHost {
     if (attempt === undefined) {
       const choice = this.parts.router.choose(query, call.excluded, now);
       if (choice === 'joining') return this.finish(call, this.parts.joinError(query));
-      if (choice === 'silent') return this.finish(call, call.errorOf('silent'));
+      if (choice === 'silent' || choice === 'down') return this.finish(call, call.errorOf('silent'));
       if (
         choice === 'unknown' &&
         call.mode !== 'each' &&
@@ -231,33 +227,9 @@ export class RequestClient implements CallHost {
     call.waitKey = undefined;
   }
 
-  private transmit(call: Call, target: Target, now: number): Attempt {
-    const { messenger, scheduler } = this.parts;
-    const { member, balancer } = target;
-    const id = ++this.lastId;
-    const queued = messenger.sendRequest(member.id, id, call.query.body);
-    const attempt = { call, id, member, queued, balancer, assignment: target.balancer?.assign(target.candidate, now) };
-    this.inFlight.set(id, attempt);
-    scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
-    if (call.mayRepeat && member.id !== messenger.self.id) {
-      this.repeatable.set(member.id, (this.repeatable.get(member.id) ?? new Set<Attempt>()).add(attempt));
-      scheduler.after(this.probeTimer, PROBE_MS);
-    }
-    return attempt;
-  }
-
-  /** Makes the attempt the only one of its call. */
-  private answered(attempt: Attempt, reply: Uint8Array): void {
-    const { call } = attempt;
-    if (call.hasReply) return;
-    call.hasReply = true;
-    this.settle(attempt, call.query.isFailure?.(reply) ? 'failed' : 'replied');
-    if (call.hedge !== undefined) this.revoke(call.hedge === attempt ? call.attempt! : call.hedge);
-  }
-
   private refused(attempt: Attempt, refusal: Failure): void {
     const { call, member } = attempt;
-    this.end(attempt, 'failed');
+    this.attempts.end(attempt, 'failed');
     if (call.query.member !== undefined) return this.finish(call, call.errorOf(refusal));
     (call.excluded ??= []).push(member.id);
     call.refusal = refusal;
@@ -267,7 +239,7 @@ export class RequestClient implements CallHost {
   private lost(attempt: Attempt): void {
     const { call, member } = attempt;
     const { mayRepeat } = call;
-    this.end(attempt, 'unanswered');
+    this.attempts.end(attempt, 'unanswered');
     call.lostAttempts++;
     (call.excluded ??= []).push(member.id);
     if (mayRepeat) this.reroute(call);
@@ -281,68 +253,17 @@ export class RequestClient implements CallHost {
   }
 
   /** Sends the idempotent requests of a silent member to a second one. */
-  private repeat(id: NodeId, now: number): void {
-    const { router, reachability } = this.parts;
-    if (reachability.pathOf(id) === 'responsive') return;
-    for (const { call } of this.repeatable.get(id) ?? []) {
-      if (call.hedge !== undefined || !call.mayRepeat) continue;
-      const choice = router.choose(call.query, call.excluded, now);
-      if (typeof choice === 'string') continue;
-      this.counters.requestsRerouted++;
-      call.hedge = this.transmit(call, choice, now);
+  private hedge(id: NodeId, now: number): void {
+    let hopeless: string | undefined;
+    for (const { call } of this.attempts.repeatableAt(id)) {
+      const { query, excluded } = call;
+      if (call.hedge !== undefined || !call.mayRepeat || query.routeKey === hopeless) continue;
+      const choice = this.parts.router.choose(query, excluded, now);
+      if (typeof choice !== 'string') {
+        this.counters.requestsRerouted++;
+        this.attempts.begin(call, choice, now);
+      } else if (excluded === undefined) hopeless = query.routeKey;
     }
-  }
-
-  private probe(now: number): void {
-    for (const [id, attempts] of this.repeatable) {
-      if (attempts.size === 0) this.repeatable.delete(id);
-      else this.parts.messenger.probe(id);
-      this.repeat(id, now);
-    }
-    if (this.repeatable.size > 0) this.parts.scheduler.after(this.probeTimer, PROBE_MS);
-  }
-
-  /** Finds requests that a member has given up, or that went to a member that has since ended. */
-  private keepAlive(now: number): void {
-    const { messenger, reachability, scheduler } = this.parts;
-    for (const attempt of this.inFlight.values()) {
-      const { member, id, call } = attempt;
-      const isDue = now - call.query.startedAt >= KEEP_ALIVE_MS && isWritten(attempt);
-      if (isDue && reachability.pathOf(member.id) === 'responsive') messenger.send(member.id, Kind.keepAlive, id);
-    }
-    if (this.inFlight.size > 0) scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
-  }
-
-  /** Skips attempts that a listener ends in the meantime. */
-  private *attemptsTo(id: NodeId): Iterable<Attempt> {
-    for (const attempt of [...this.inFlight.values()].filter(({ member }) => member.id === id)) {
-      if (this.inFlight.has(attempt.id)) yield attempt;
-    }
-  }
-
-  /** Ends an attempt whose handler may be running. */
-  private revoke(attempt: Attempt): void {
-    const { messenger } = this.parts;
-    const { member, id, queued } = attempt;
-    if (queued === undefined || !messenger.withdraw(member.id, queued)) messenger.send(member.id, Kind.cancel, id);
-    this.end(attempt, 'unanswered');
-  }
-
-  private end(attempt: Attempt, outcome: Outcome, now?: number): void {
-    const { call } = attempt;
-    this.settle(attempt, outcome, now);
-    this.inFlight.delete(attempt.id);
-    if (call.attempt === attempt) call.attempt = call.hedge;
-    call.hedge = undefined;
-  }
-
-  /** The attempt no longer awaits its first reply. */
-  private settle(attempt: Attempt, outcome: Outcome, now?: number): void {
-    const { assignment, call, member } = attempt;
-    if (call.query.isIdempotent) this.repeatable.get(member.id)?.delete(attempt);
-    if (assignment === undefined) return;
-    attempt.assignment = undefined;
-    attempt.balancer!.record(assignment, outcome, now ?? this.parts.scheduler.now());
   }
 
   private notify(call: Call, member: MemberIdentity, payload: Uint8Array | undefined, isLast: boolean): void {
@@ -374,11 +295,6 @@ function bytesOf({ body, overheadBytes }: Query, calls: number): number {
   return body.length + overheadBytes + calls * REQUEST_OVERHEAD_BYTES;
 }
 
-/** Whether the member can have received the whole request. */
-function isWritten({ queued }: Attempt): boolean {
-  return queued === undefined || queued.state === 'written';
-}
-
 function waitKeyOf({ query, excluded }: Call): string {
-  return `${query.routeKey}\0${query.member ?? excluded?.join() ?? ''}`;
+  return `${query.routeKey}\0${query.member ?? ''}\0${excluded?.join() ?? ''}`;
 }

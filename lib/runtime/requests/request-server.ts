@@ -61,9 +61,12 @@ export class RequestServer implements ReplySink {
     this.budget = new MemoryBudget(messenger.maxBytes);
   }
 
+  /** Ignores callers that are reported down. */
   get hasUnackedReplies(): boolean {
-    const { unicast } = this.engine;
-    return [...this.callers].some(([id, caller]) => unicast.busySince(id) <= caller.repliedAt);
+    const { engine } = this;
+    return [...this.callers].some(
+      ([id, { repliedAt }]) => engine.unicast.busySince(id) <= repliedAt && engine.member(id)?.state !== 'down',
+    );
   }
 
   /** Whether requests may be in flight from a caller that does not know of the drain. */

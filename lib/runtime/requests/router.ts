@@ -23,8 +23,9 @@ export type Target =
  * - `unknown`: a member or a profile may be on its way, and nothing reports that it is not.
  * - `joining`: the member list is incomplete.
  * - `silent`: the matching members do not answer, but may only be busy.
+ * - `down`: the same, and they are reported down.
  */
-export type Delay = 'unknown' | 'joining' | 'silent';
+export type Delay = 'unknown' | 'joining' | 'silent' | 'down';
 
 /** Why there is no target at all. `absent`: the requested member is not in the cluster. */
 export type NoTarget = 'none' | 'absent' | 'unreachable' | 'unjoined';
@@ -68,7 +69,8 @@ export class Router {
     }
     if (isJoining) return this.join.hasFailed(query.startedAt) ? 'unjoined' : 'joining';
     const others = balancer.candidates.filter(({ member }) => !excluded?.includes(member.id));
-    if (others.some(({ health }) => health.path !== 'lost') || this.hasLingering(query, excluded)) return 'silent';
+    if (others.some(({ health }) => health.path !== 'lost')) return 'silent';
+    if (this.hasLingering(query, excluded)) return 'down';
     if (isRecent || this.fetchProfiles(query, now)) return 'unknown';
     return others.length > 0 ? 'unreachable' : 'none';
   }
@@ -83,7 +85,7 @@ export class Router {
   }
 
   private chooseNamed(query: Query, id: NodeId, now: number): Target | Delay | NoTarget {
-    if (this.reachability.isLingering(id)) return 'silent';
+    if (this.reachability.isLingering(id)) return 'down';
     if (id !== this.self.id && this.engine.member(id) === undefined) {
       if (this.join.isJoining(now)) return this.join.hasFailed(query.startedAt) ? 'unjoined' : 'joining';
       if (now - query.startedAt < PROPAGATION_MS) return 'unknown';

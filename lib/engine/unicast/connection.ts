@@ -1,0 +1,308 @@
+import type { NodeId } from '../base/node-id.js';
+import { Timer } from '../base/timer-heap.js';
+import type { EngineContext } from '../context/engine-context.js';
+import { Priority } from '../peers/outbox.js';
+import type { Peer } from '../peers/peer.js';
+import type { PeerTable } from '../peers/peer-table.js';
+import { Capability } from '../wire/hello-payload.js';
+import {
+  UNICAST_OVERHEAD,
+  type UnicastAck,
+  type UnicastData,
+  writeUnicastAck,
+  writeUnicastData,
+} from '../wire/unicast-frames.js';
+import { FRAGMENT_BYTES, InterleavedParser, PROBE_KIND } from './message-framing.js';
+import { MessageQueue, type QueuedMessage } from './message-queue.js';
+import { PathMonitor } from './path-monitor.js';
+import { ReceiveStream } from './receive-stream.js';
+import { SendStream } from './send-stream.js';
+
+/** A body may exceed `maxMessageBytes` by this much, for names and for the runtime's own messages. */
+export const UNICAST_EXTRA_BYTES = 131_072;
+
+/** A member that acknowledges nothing for this long is reported as unreachable. */
+export const UNREACHABLE_MS = 20_000;
+
+/** An ack waits this long, or for this many bytes, for data to share its datagram. */
+const ACK_DELAY_MS = 10;
+const ACK_BYTES = 32_768;
+
+/** Unicast bytes in a peer's outbox. The rest waits in the stream, where it does not hold back broadcasts. */
+const MAX_OUTBOX_BYTES = 16_384;
+
+/** Untransmitted bytes in the stream. The rest waits in the queue, where it can be overtaken or withdrawn. */
+const MAX_UNSENT_BYTES = 16_384;
+
+/** Retransmissions back off to the first interval while a silence is new, and then to the second, ms. */
+const EARLY_BACKOFF_MS = 250;
+const MAX_BACKOFF_MS = 1_000;
+const EARLY_SILENCE_MS = 4_000;
+
+const DIAL_RETRY_MS = 250;
+
+/** Retransmission timeouts in a row before the peer is blamed. Fewer may only mean that this node was stalled. */
+const STALL_RETRIES = 3;
+
+/** A peer that has been silent for this long, despite retransmissions, may have dropped the session. */
+const REDIAL_MS = 1_000;
+
+const NO_BYTES = new Uint8Array(0);
+
+export interface UnicastMessage {
+  /** Messages of one lane arrive in order. */
+  readonly lane: number;
+  /** 1 to 254. */
+  readonly kind: number;
+  readonly id: number;
+  readonly body: Uint8Array;
+  /** Whether the body never changes, so that it need not be copied. */
+  readonly isStable: boolean;
+}
+
+/** What a connection needs from the table of all connections. */
+export interface ConnectionHost {
+  /** The sum over all connections. */
+  queuedBytes: number;
+  /** Has `transmit()` called before the next datagram is packed. */
+  activate(connection: Connection): void;
+  dial(id: NodeId, now: number): void;
+  /** Asks other members to probe this one. Another `round` asks different ones. */
+  probeIndirectly(id: NodeId, round: number): void;
+}
+
+/** Both streams between this node and a member. It outlives sessions. */
+export class Connection {
+  /** Queued and unacknowledged bytes. */
+  queuedBytes = 0;
+  /** When `queuedBytes` was last 0. */
+  busySince = 0;
+  readonly path: PathMonitor;
+  private readonly incoming: ReceiveStream;
+  private outgoing: SendStream | undefined;
+  /** Created when a message first has to wait. */
+  private queue: MessageQueue | undefined;
+  /** Never cancelled or postponed, so that a request does not re-arm the system timer. */
+  private readonly timer = new Timer(now => this.timeout(now));
+  private ackAt = Infinity;
+  private retryAt = Infinity;
+
+  constructor(
+    readonly id: NodeId,
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly host: ConnectionHost,
+    /** Shared by all connections. Exceeds every offset used so far, so that a new stream never overlaps an abandoned one. */
+    private readonly bases: { next: number },
+  ) {
+    const { events, options } = context;
+    const parser = new InterleavedParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
+      events.push({ type: 'unicast', from: id, kind, id: message, body, length }),
+    );
+    this.incoming = new ReceiveStream(parser);
+    this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
+  }
+
+  /** Whether anything was sent since the stream was last abandoned. */
+  get hasStream(): boolean {
+    return this.outgoing !== undefined;
+  }
+
+  queuedInLane(lane: number): number {
+    return this.queue?.bytesIn(lane) ?? 0;
+  }
+
+  /** Returns the message if it has to wait. */
+  send({ lane, kind, id, body, isStable }: UnicastMessage, now: number): QueuedMessage | undefined {
+    const stream = this.openStream(now);
+    const isDirect =
+      body.length <= FRAGMENT_BYTES &&
+      this.queue?.isEmpty !== false &&
+      this.takesMore(stream) &&
+      this.peers.get(this.id)?.supports(Capability.unicast) === true;
+    let queued: QueuedMessage | undefined;
+    if (isDirect) stream.write(kind, id, body);
+    else queued = (this.queue ??= new MessageQueue()).push(lane, kind, id, isStable ? body : new Uint8Array(body));
+    this.recount();
+    return queued;
+  }
+
+  /** Makes sure that the member has something to acknowledge. */
+  probe(now: number): void {
+    if (this.queuedBytes === 0) this.writeProbe(this.openStream(now));
+  }
+
+  withdraw(message: QueuedMessage): boolean {
+    const isWithdrawn = this.queue?.withdraw(message) ?? false;
+    this.recount();
+    return isWithdrawn;
+  }
+
+  withdrawLane(lane: number): void {
+    this.queue?.withdrawLane(lane);
+    this.recount();
+  }
+
+  /** Discards what is queued. A later message starts a new stream. */
+  abandon(): void {
+    this.bases.next = Math.max(this.bases.next, this.outgoing?.end ?? 0);
+    this.outgoing = this.queue = undefined;
+    this.recount();
+  }
+
+  /** Frees what was received of a member that has departed. */
+  release(): void {
+    this.incoming.release();
+  }
+
+  /** A new session is established. */
+  resume(): void {
+    if (this.outgoing === undefined) return;
+    this.outgoing.probe();
+    this.path.reconnected();
+    this.retryAt = Infinity;
+    this.host.activate(this);
+  }
+
+  receiveData(peer: Peer, data: UnicastData, now: number): void {
+    const result = this.incoming.receive(data);
+    if (result === 'refused') return this.context.counters.drop('unicast_window');
+    peer.unicastAt = now;
+    if (result === 'out_of_order' || this.incoming.unackedBytes >= ACK_BYTES) {
+      this.ackAt = now;
+      this.host.activate(this);
+    } else if (this.ackAt === Infinity) {
+      this.ackAt = now + ACK_DELAY_MS;
+      this.wakeAt(this.ackAt);
+    }
+  }
+
+  receiveAck(peer: Peer, ack: UnicastAck, now: number): void {
+    const stream = this.outgoing;
+    if (stream === undefined) return;
+    peer.unicastAt = now;
+    if (stream.onAck(ack, now)) {
+      this.path.acknowledged(now);
+      this.retryAt = Infinity;
+    }
+    this.recount();
+    if (this.queuedBytes === 0) return;
+    this.wakeAt(stream.detectLoss(now));
+    this.host.activate(this);
+  }
+
+  /** Tops up the peer's outbox. Returns false if data still waits for space there. */
+  transmit(now: number): boolean {
+    const { id, outgoing } = this;
+    const peer = this.peers.get(id);
+    let isDone = true;
+    if (outgoing !== undefined && this.queuedBytes > 0) {
+      if (peer?.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
+      else if (peer !== undefined) this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
+      if (this.retryAt === Infinity) {
+        if (peer === undefined) this.host.dial(id, now);
+        this.retryAt = now + (peer === undefined ? DIAL_RETRY_MS : this.retryMs(outgoing, peer, now));
+      }
+      this.wakeAt(this.retryAt);
+    }
+    if (this.ackAt <= now) {
+      const { writer } = this.context;
+      writer.reset();
+      this.writeAck();
+      if (peer !== undefined) this.peers.send(peer, Priority.control, writer.take());
+    }
+    this.wakeAt(this.ackAt);
+    return isDone;
+  }
+
+  /** Prepares for another message. */
+  private openStream(now: number): SendStream {
+    if (this.queuedBytes === 0) {
+      this.path.restart(now);
+      this.busySince = now;
+      this.retryAt = Infinity;
+    }
+    this.host.activate(this);
+    return (this.outgoing ??= new SendStream(++this.bases.next));
+  }
+
+  private sendData(stream: SendStream, peer: Peer, now: number): boolean {
+    const { writer, counters } = this.context;
+    for (this.fill(stream, peer); stream.canSend; this.fill(stream, peer)) {
+      if (peer.outbox.unicastBytes >= MAX_OUTBOX_BYTES) return false;
+      writer.reset();
+      if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
+      if (stream.hasLost) counters.unicastRetransmissions++;
+      writeUnicastData(writer, stream.next(peer.datagramSize.frameBytes - UNICAST_OVERHEAD, now));
+      if (!this.peers.send(peer, Priority.unicast, writer.take())) break;
+    }
+    return true;
+  }
+
+  /** Moves queued messages into the stream. */
+  private fill(stream: SendStream, peer: Peer): void {
+    const { queue } = this;
+    if (queue === undefined || queue.isEmpty) return;
+    while (!queue.isEmpty && this.takesMore(stream)) queue.writeNext(stream, peer.supports(Capability.fragments));
+    this.recount();
+  }
+
+  private takesMore(stream: SendStream): boolean {
+    return this.path.state === 'responsive' && stream.end - stream.sent < MAX_UNSENT_BYTES;
+  }
+
+  private writeProbe(stream: SendStream): void {
+    stream.write(PROBE_KIND, 0, NO_BYTES);
+    this.recount();
+  }
+
+  private writeAck(): void {
+    writeUnicastAck(this.context.writer, this.incoming.takeAck());
+    this.ackAt = Infinity;
+  }
+
+  private timeout(now: number): void {
+    const { id, outgoing, path, host } = this;
+    host.activate(this);
+    if (outgoing === undefined) return;
+    if (this.queuedBytes === 0) return outgoing.release();
+    this.wakeAt(outgoing.detectLoss(now));
+    if (now < this.retryAt) return;
+    this.retryAt = Infinity;
+    const peer = this.peers.get(id);
+    // What congestion control still holds back is not lost.
+    if (peer?.outbox.unicastBytes === 0) outgoing.probe();
+    path.timedOut(peer !== undefined);
+    if (path.state === 'responsive') return;
+    // Queued messages stay out of the stream of a silent member, so something else must draw its ack.
+    if (outgoing.queuedBytes === 0) this.writeProbe(outgoing);
+    if (path.takeIndirectProbe(now)) host.probeIndirectly(id, path.retries);
+    if (path.retries < STALL_RETRIES) return;
+    if (now - path.progressAt >= UNREACHABLE_MS) {
+      this.context.events.push({ type: 'unicast_failed', id, reason: 'unreachable' });
+    } else if (peer !== undefined) {
+      if (now - Math.max(peer.lastReceivedAt, path.progressAt) >= REDIAL_MS) host.dial(id, now);
+      // The path may drop full datagrams only.
+      peer.datagramSize.pathLimit.suspect(1, now);
+    }
+  }
+
+  /** The retransmission timeout, with exponential backoff. */
+  private retryMs({ roundTripMs, deviationMs }: SendStream, peer: Peer, now: number): number {
+    const { progressAt, retries } = this.path;
+    const expectedMs = roundTripMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
+    const timeoutMs = expectedMs + 4 * deviationMs + 2 * ACK_DELAY_MS;
+    const maxMs = now - progressAt < EARLY_SILENCE_MS ? EARLY_BACKOFF_MS : MAX_BACKOFF_MS;
+    return Math.max(timeoutMs, Math.min(maxMs, timeoutMs * 2 ** retries));
+  }
+
+  private recount(): void {
+    const bytes = (this.outgoing?.queuedBytes ?? 0) + (this.queue?.bytes ?? 0);
+    this.host.queuedBytes += bytes - this.queuedBytes;
+    this.queuedBytes = bytes;
+  }
+
+  private wakeAt(at: number): void {
+    if (at < this.timer.at) this.context.timers.set(this.timer, at);
+  }
+}
