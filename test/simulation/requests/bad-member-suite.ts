@@ -6,17 +6,15 @@ export function testBadMember(seeds: number[]) {
     const { calls, rounds, violations, nodes } = await runRandomFaults(seed);
     expect(calls.length).toBeGreaterThan(1_000);
     expect(violations).toEqual([]);
-    for (const { fault, loss, throughput, failed } of rounds) {
-      const context = `${fault} at a loss of ${loss}`;
-      expect(throughput, context).toBeGreaterThanOrEqual(0.7);
-      if (['block', 'deploy', 'slow'].includes(fault)) expect(failed, context).toEqual([]);
-      if (['kill', 'restart', 'firewall'].includes(fault)) {
-        expect(
-          failed.filter(({ idempotent }) => idempotent),
-          context,
-        ).toEqual([]);
-      }
-    }
+    expect(rounds.filter(({ throughput }) => throughput < 0.7)).toEqual([]);
+    const avoidable = rounds.flatMap(({ fault, failed }) =>
+      failed.filter(call => !mayFail(fault, call)).map(call => ({ fault, ...call })),
+    );
+    expect(avoidable).toEqual([]);
     for (const node of nodes) expect(node.metrics()).toMatchObject({ requestsPending: 0, requestsRunning: 0 });
   });
+}
+
+function mayFail(fault, { idempotent }) {
+  return ['stuck', 'failing'].includes(fault) || (!idempotent && ['kill', 'restart', 'firewall'].includes(fault));
 }
