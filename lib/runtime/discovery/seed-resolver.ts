@@ -79,14 +79,15 @@ export class SeedResolver {
     this.cancelNext = this.network.schedule(at, () => {
       if (at >= this.resolveAllAt) return this.start();
       // A service that is scaled to zero has no address, and its first instance may know no seed but itself.
-      for (const seed of this.seeds) if (!this.hasAddress(seed)) void this.follow(seed);
+      for (const seed of this.seeds) if (this.lacksAddress(seed)) void this.follow(seed);
       this.scheduleNext(this.network.now());
     });
   }
 
-  private hasAddress(seed: Seed): boolean {
-    if (isProvider(seed)) return this.listed.get(seed)?.some(listed => this.hasAddress(listed)) ?? false;
-    return (this.resolved.get(formatHostPort(seed))?.length ?? 0) > 0;
+  private lacksAddress(seed: Seed): boolean {
+    if (!isProvider(seed)) return (this.resolved.get(formatHostPort(seed))?.length ?? 0) === 0;
+    const listed = this.listed.get(seed) ?? [];
+    return listed.length === 0 || listed.some(each => this.lacksAddress(each));
   }
 
   private stopTimers(): void {
