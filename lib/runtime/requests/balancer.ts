@@ -82,7 +82,7 @@ export class Balancer {
   }
 
   record({ candidate, sentAt, depth }: Assignment, outcome: Outcome, now: number): void {
-    candidate.end(outcome, sentAt, now);
+    candidate.end(outcome, sentAt, depth, now);
     if (outcome !== 'replied' || this.remote.candidates.length === 0) return;
     const ms = now - sentAt + SLACK_MS;
     if (!candidate.isLocal) return void (this.remoteMs = blend(this.remoteMs, ms, REMOTE_GAIN));
@@ -96,7 +96,7 @@ export class Balancer {
     const local = pick(this.local, excluded, maySuspect, now);
     if (this.remote.candidates.length === 0) return local;
     if (local === undefined) return pick(this.remote, excluded, maySuspect, now);
-    const localMs = local.expectedMs(Math.min(this.localMs, remoteMs), now);
+    const localMs = local.hopedMs(Math.min(this.localMs, remoteMs), now);
     // A burst is over before its latency shows.
     const isFull = local.open >= this.capacity;
     if (localMs <= TOLERANCE * remoteMs && !isFull) return local;
@@ -130,7 +130,8 @@ function pick(
   if (quickestMs === Infinity) quickestMs = INITIAL_LATENCY_MS;
   let best = sample[0]!;
   let lowestCost = Infinity;
-  for (let i = 0; size > 1 && i < size; i++) {
+  const compared = size > 1 ? size : 0;
+  for (let i = 0; i < compared; i++) {
     const candidate = candidates[sample[i]!]!;
     const weight = Math.max(1, candidate.expectedMs(quickestMs, now) / (TOLERANCE * quickestMs));
     // Quick errors keep a member's open requests low, which must not attract more.

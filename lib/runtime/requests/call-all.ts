@@ -108,6 +108,8 @@ export class AllCaller {
       };
       signal?.addEventListener('abort', abort, { once: true });
       for (const member of members) {
+        // A result that is known at once may have made `onResult` abort.
+        if (signal?.aborted) break;
         let payload = NO_BYTES;
         const observer: ReplyObserver = {
           next: reply => void (payload = reply),

@@ -31,6 +31,8 @@ export class Candidate {
   /** Geometric moving average, which a rare slow request moves little. Includes the slack; 0 until it is measured. */
   private latencyMs = 0;
   private measuredAt = 0;
+  /** The same average of the open requests under which the latency was measured. 0 until a reply has arrived. */
+  private depth = 0;
   private failureRate = 0;
   private ratedAt = 0;
   /** The last reply, or the first request after a pause. */
@@ -42,9 +44,9 @@ export class Candidate {
     readonly isLocal: boolean,
   ) {}
 
-  /** The latency as it was last measured. Infinity if it is unknown, or mostly that of errors. */
+  /** The latency as it was last measured. Infinity if the member has not replied, or mostly with errors. */
   get measuredMs(): number {
-    return this.latencyMs === 0 || this.failureRate > 0.5 ? Infinity : this.latencyMs;
+    return this.depth === 0 || this.failureRate > 0.5 ? Infinity : this.latencyMs;
   }
 
   successRate(now: number): number {
@@ -55,12 +57,17 @@ export class Candidate {
    * The time per successful request that is to be expected now, at least `floorMs` per try. The latency decays only while
    * no request is open, so a member that was slow is tried with one request at a time.
    */
-  expectedMs(floorMs: number, now: number): number {
-    let ms = this.latencyMs;
+  expectedMs(floorMs: number, now: number, scale = 1): number {
+    let ms = scale * this.latencyMs;
     if (this.open === 0 && ms > floorMs) ms *= this.decay(now);
     // One overdue request is common. Several without any reply show a stuck member long before they time out.
     else if (this.open > 1) ms = Math.max(ms, now - this.progressAt);
     return Math.max(ms, floorMs) / this.successRate(now);
+  }
+
+  /** Like `expectedMs`, but assumes that requests queue at the member, so that its latency has fallen with its backlog. */
+  hopedMs(floorMs: number, now: number): number {
+    return this.expectedMs(floorMs, now, Math.min(1, (this.open + 1) / this.depth));
   }
 
   begin(now: number): void {
@@ -68,7 +75,7 @@ export class Candidate {
     this.health.open++;
   }
 
-  end(outcome: Outcome, sentAt: number, now: number): void {
+  end(outcome: Outcome, sentAt: number, depth: number, now: number): void {
     this.open--;
     this.health.open--;
     if (outcome === 'withdrawn') return;
@@ -81,8 +88,15 @@ export class Candidate {
       this.ratedAt = now;
     }
     if (outcome !== 'replied' && ms <= this.latencyMs) return;
-    const isFresh = outcome === 'unanswered' || this.latencyMs === 0;
-    this.latencyMs = isFresh ? ms : blend(this.latencyMs, ms, Math.max(LATENCY_GAIN, 1 - this.decay(sentAt)));
+    if (outcome === 'unanswered' || this.depth === 0) {
+      this.latencyMs = ms;
+      // A request that is never answered may have had no queue before it.
+      this.depth = outcome === 'replied' ? depth : Math.min(this.depth, 1);
+    } else {
+      const gain = Math.max(LATENCY_GAIN, 1 - this.decay(sentAt));
+      this.latencyMs = blend(this.latencyMs, ms, gain);
+      this.depth = blend(this.depth, depth, gain);
+    }
     this.measuredAt = now;
   }
 

@@ -20,7 +20,8 @@ export class WaitList {
   private phase: unknown;
   private readonly phaseTimer = new Timer(now => this.pollPhase(now));
   private readonly wakeTimer = new Timer(now => {
-    for (const queue of [...this.queues.values()]) this.retry(queue, now);
+    // A listener may add queues, which must not keep this loop going.
+    for (const queue of Array.from(this.queues.values())) this.retry(queue, now);
   });
 
   /** @param readPhase reads state that changes without an event. A change wakes the list. */
