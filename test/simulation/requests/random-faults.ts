@@ -1,4 +1,5 @@
 import { randomUnit } from '../../../lib/engine/base/random.js';
+import { freezable } from './request-lab.js';
 import { bytes, RequestCluster, text } from './request-cluster.js';
 
 const FAULTS = ['kill', 'restart', 'stuck', 'slow', 'failing', 'block', 'firewall', 'deploy'] as const;
@@ -10,26 +11,6 @@ const FAULT_MS = 8_000;
 
 /** Longer than a timeout, and than a member takes to be tried again after one. */
 const RECOVERY_MS = 60_000;
-
-/** The datagrams of a host whose event loop is blocked wait in its socket, and its timers do not fire. */
-function freezable(network) {
-  let until = 0;
-  const later = callback => (network.now() < until ? void network.schedule(until, () => later(callback)) : callback());
-  const overrides = {
-    bind: (local, listener) => network.bind(local, (from, datagram) => later(() => listener(from, datagram))),
-    endOfTurn: callback => network.endOfTurn(() => later(callback)),
-    schedule(at, callback) {
-      let isCancelled = false;
-      const cancel = network.schedule(at, () => later(() => isCancelled || callback()));
-      return () => ((isCancelled = true), cancel());
-    },
-  };
-  const read = name => (typeof network[name] === 'function' ? network[name].bind(network) : network[name]);
-  return {
-    network: new Proxy(network, { get: (_, name) => overrides[name] ?? read(name) }),
-    freeze: ms => void (until = network.now() + ms),
-  };
-}
 
 /** Twelve workers of one caller keep four servers busy, while one server after another has a random fault. */
 export async function runRandomFaults(seed: number) {
