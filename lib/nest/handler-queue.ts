@@ -1,5 +1,5 @@
 import { Fifo } from '../engine/index.js';
-import { captureAsyncContext } from '../runtime/async-context.js';
+import { runInCleanContext } from '../runtime/async-context.js';
 import type { BroadcastMeta } from '../runtime/gwyh-node.js';
 
 /** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */
@@ -34,8 +34,6 @@ export class HandlerQueue {
   private limit: number;
   private running = 0;
   private isDraining = false;
-  /** Keeps the AsyncLocalStorage context of a finishing handler from reaching the next one. */
-  private scope: ReturnType<typeof captureAsyncContext> | undefined;
   private finished = 0;
   private finishedInLastPeriod = 0;
   private periodStart = 0;
@@ -92,7 +90,6 @@ export class HandlerQueue {
 
   push(event: WaitingEvent, now: number): void {
     if (this.length === 0) this.progressAt = now;
-    this.scope ??= captureAsyncContext();
     this.waiting.push(event);
     this.bytes += event.bytes;
     this.unreportedSince = Math.min(this.unreportedSince, event.since);
@@ -129,7 +126,7 @@ export class HandlerQueue {
     if (this.isDraining) return;
     this.isDraining = true;
     try {
-      while (this.length > 0 && this.running < limit) this.scope!(this.start, this.shift());
+      while (this.length > 0 && this.running < limit) runInCleanContext(this.start, this.shift());
     } finally {
       this.isDraining = false;
     }

@@ -1,5 +1,6 @@
 import type { ModulesContainer } from '@nestjs/core';
 import { STATIC_CONTEXT } from '@nestjs/core/injector/constants.js';
+import { runInCleanContext } from '../runtime/async-context.js';
 import type { GwyhLogger, GwyhNode, MissedInfo } from '../runtime/index.js';
 import { mergeMissed } from '../runtime/missed-notifier.js';
 import { describeHandlerError } from './handler-errors.js';
@@ -64,7 +65,7 @@ export class MissedHooks {
 
   private async call(instance: Instance, method: string | symbol, info: MissedInfo): Promise<void> {
     try {
-      await instance[method]!(info);
+      await runInCleanContext(() => instance[method]!(info));
     } catch (error) {
       const name = `${instance.constructor.name}.${String(method)}()`;
       this.logger.error(`@OnGwyhMissed() method ${name} failed: ${describeHandlerError(error)}`);

@@ -1,5 +1,6 @@
 import { format, types } from 'node:util';
 import type { BroadcastEvent, BroadcastMeta, LostMessage, MissedInfo } from '../engine/index.js';
+import { runInCleanContext } from './async-context.js';
 import { isPromise } from './is-promise.js';
 import type { GwyhLogger } from './logger.js';
 import type { MemberInfo } from './member-info.js';
@@ -42,7 +43,7 @@ class ListenerList<Listener> {
   }
 }
 
-/** A node's event listeners. A listener that throws affects neither the node nor other listeners. */
+/** A node's event listeners. Neither a listener's error nor its async context affects the node or other listeners. */
 export class NodeListeners {
   /** How many times a listener threw. */
   errors = 0;
@@ -143,7 +144,7 @@ export class NodeListeners {
       const listener = listeners[i]!;
       if (list.all !== listeners && !list.all.includes(listener)) continue;
       try {
-        this.follow(listener(told, more!));
+        this.follow(runInCleanContext(listener, told, more!));
       } catch (error) {
         this.failed(error);
       }

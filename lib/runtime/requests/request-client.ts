@@ -1,4 +1,5 @@
 import type { NodeId, UnicastEvent } from '../../engine/index.js';
+import { runInCleanContext } from '../async-context.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../errors.js';
 import { Attempts } from './attempts.js';
@@ -268,8 +269,10 @@ export class RequestClient implements CallHost {
 
   private notify(call: Call, member: MemberIdentity, payload: Uint8Array | undefined, isLast: boolean): void {
     try {
-      if (payload !== undefined) call.observer.next(payload, member);
-      if (isLast) call.observer.complete(member);
+      runInCleanContext(() => {
+        if (payload !== undefined) call.observer.next(payload, member);
+        if (isLast) call.observer.complete(member);
+      });
     } catch (error) {
       this.parts.onListenerError(error);
     }
@@ -284,7 +287,7 @@ export class RequestClient implements CallHost {
     if (error === undefined) return;
     this.counters.requestsFailed++;
     try {
-      call.observer.error(error);
+      runInCleanContext(() => call.observer.error(error));
     } catch (thrown) {
       this.parts.onListenerError(thrown);
     }

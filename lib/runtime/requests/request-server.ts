@@ -1,4 +1,5 @@
 import { Capability, type GwyhEngine, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
+import { runInCleanContext } from '../async-context.js';
 import { isPromise } from '../is-promise.js';
 import { MemoryBudget } from './memory-budget.js';
 import {
@@ -179,7 +180,7 @@ export class RequestServer implements ReplySink {
   private run(request: ServedRequest): void {
     const { handler } = request.service;
     try {
-      const result = handler(request);
+      const result = runInCleanContext(handler, request);
       if (!isPromise(result)) return endWith(request, result);
       // A handler may ignore a cancellation. It counts until it ends, or callers that time out would pile handlers up.
       request.isAwaited = !request.isOver;

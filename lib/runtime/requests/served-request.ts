@@ -1,4 +1,5 @@
 import { format } from 'node:util';
+import { runInCleanContext } from '../async-context.js';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from './messages.js';
 import type { IncomingRequest, MemberIdentity } from './request-types.js';
 import type { Service } from './services.js';
@@ -88,7 +89,7 @@ export class ServedRequest implements IncomingRequest {
     if (this.isOver) return;
     this.isCancelled = true;
     this.finish(kind, body);
-    this.#controller?.abort();
+    if (this.#controller !== undefined) runInCleanContext(abort, this.#controller);
     for (const listener of this.#listeners ?? []) this.callListener(listener);
   }
 
@@ -112,9 +113,13 @@ export class ServedRequest implements IncomingRequest {
 
   private callListener(listener: () => void): void {
     try {
-      listener();
+      runInCleanContext(listener);
     } catch (error) {
       this.#sink.onListenerError(error);
     }
   }
+}
+
+function abort(controller: AbortController): void {
+  controller.abort();
 }
