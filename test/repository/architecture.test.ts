@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   engine: { parts: [], packages: /^$/ },
   runtime: { parts: ['engine'], packages: /^node:/ },
-  cache: { parts: ['runtime'], packages: /^(lru-cache|node:(crypto|events))$/ },
+  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(crypto|events))$/ },
   metrics: {
     parts: ['index.ts', 'runtime', 'cache'],
     packages: /^(prom-client|@opentelemetry\/api|@nestjs\/microservices|rxjs)$/,
