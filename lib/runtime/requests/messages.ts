@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { GwyhOptionsError } from '../errors.js';
 
-/** Kinds of unicast messages. Unknown kinds are ignored. See docs/protocol/unicast.md. */
+/** Kinds of unicast messages. Unknown kinds are ignored. See unicast.md and queue-groups.md in docs/protocol. */
 export const Kind = {
   request: 1,
   cancel: 2,
@@ -19,6 +19,15 @@ export const Kind = {
   have: 14,
   want: 15,
   profiles: 16,
+  groupEvent: 32,
+  groupCheck: 33,
+  groupRelease: 34,
+  groupDone: 35,
+  groupRefused: 36,
+  groupDropped: 37,
+  groupUnknown: 38,
+  groupLeaving: 39,
+  groupLeavingAck: 40,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

@@ -9,7 +9,7 @@ const LOCAL_OVERHEAD_BYTES = 128;
 
 /**
  * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
- * order: its id at the caller, and the negative id at the server. All others use lane 0.
+ * order: its id at the caller, and the negative id at the server. Queue groups have two lanes. All others use lane 0.
  */
 export class Messenger {
   /** The limit that senders keep `queuedBytes` to. */
@@ -60,6 +60,11 @@ export class Messenger {
   /** Keeps the body. Returns the message if it has to wait. */
   sendRequest(to: NodeId, id: number, body: Uint8Array): QueuedMessage | undefined {
     return this.enqueue(to, id, Kind.request, id, body, true);
+  }
+
+  /** The same for an event of a queue group. */
+  sendGroupEvent(to: NodeId, id: number, body: Uint8Array, lane: number): QueuedMessage | undefined {
+    return this.enqueue(to, lane, Kind.groupEvent, id, body, true);
   }
 
   /** Returns whether the message was taken back, which is possible until its first byte is transmitted. */

@@ -20,15 +20,22 @@ export class Catalog {
   /** @param json The encoded form. A relay passes it on unchanged, with any fields of a later version. */
   constructor(
     names: readonly string[],
-    patterns: readonly string[],
-    readonly json = JSON.stringify({ names, patterns }),
+    private readonly patternKeys: readonly string[],
+    readonly json = JSON.stringify({ names, patterns: patternKeys }),
   ) {
     this.names = new Set(names);
-    this.patterns = patterns.map(compileKey);
+    this.patterns = patternKeys.map(compileKey);
   }
 
   serves(service: ServiceName): boolean {
     return this.names.has(service.key) || this.patterns.some(matches => matches(service));
+  }
+
+  /** The keys whose namespace starts with the prefix. */
+  keysIn(prefix: string): { key: string; isPattern: boolean }[] {
+    const find = (keys: readonly string[], isPattern: boolean) =>
+      keys.filter(key => key.startsWith(prefix) && key.includes('\0')).map(key => ({ key, isPattern }));
+    return [...find([...this.names], false), ...find(this.patternKeys, true)];
   }
 }
 

@@ -7,6 +7,7 @@ import type { MemberInfo } from '../member-info.js';
 import { AllCaller } from './call-all.js';
 import type { CallMode } from './call.js';
 import { Directory } from './directory.js';
+import { QueueGroups } from './groups/queue-groups.js';
 import { JoinProgress } from './join-progress.js';
 import { Kind, NO_BYTES } from './messages.js';
 import { Messenger } from './messenger.js';
@@ -33,8 +34,9 @@ export interface RequestsHost {
   readonly onListenerError: (error: unknown) => void;
 }
 
-/** Connects the parts that implement requests and tags on a running node. */
+/** Connects the parts that implement requests, queue groups and tags on a running node. */
 export class Requests {
+  readonly groups: QueueGroups;
   private readonly scheduler: Scheduler;
   private readonly messenger: Messenger;
   private readonly directory: Directory;
@@ -60,6 +62,7 @@ export class Requests {
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
     this.directory = new Directory(engine, messenger, scheduler, services, (id, haveTagsChanged) => {
       this.routesChanged();
+      this.groups.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     });
     const reachability = (this.reachability = new Reachability(settings, engine, scheduler, id =>
@@ -93,6 +96,7 @@ export class Requests {
       services,
       host.onListenerError,
     );
+    this.groups = new QueueGroups(settings, { ...parts, engine, join, directory: this.directory }, services.groups);
   }
 
   get metrics(): Record<string, number> {
@@ -136,7 +140,7 @@ export class Requests {
         if (!this.directory.receive(from, kind, body ?? NO_BYTES)) this.engine.context.counters.drop('malformed');
         return;
       default:
-        return this.client.receive(message);
+        if (!this.groups.receive(message)) this.client.receive(message);
     }
   }
 
@@ -151,6 +155,7 @@ export class Requests {
 
   ready(): void {
     this.join.ready(this.scheduler.now());
+    this.groups.emitter.ready(this.scheduler.now());
   }
 
   memberChanged(event: MemberEvent): void {
@@ -158,10 +163,12 @@ export class Requests {
     this.routesChanged();
     this.directory.memberChanged(event.member.id);
     this.reachability.memberChanged(event);
+    this.groups.memberChanged(event);
   }
 
   pathChanged(id: NodeId, state: PathState): void {
     this.reachability.pathChanged(id, state);
+    this.groups.pathChanged(id, state);
     if (state === 'responsive') this.waitList.wake();
     else if (state === 'silent') this.client.avoid(id);
     else this.client.cut(id);
@@ -173,6 +180,7 @@ export class Requests {
     this.reachability.abandoned(id, isUnsupported);
     this.routesChanged();
     this.directory.abandoned(id, isUnsupported);
+    this.groups.abandoned(id);
     // Before any listener runs: it could complete a reply stream that now has a hole.
     const served = this.server.detach(id);
     this.client.abandoned(id, isUnsupported);
@@ -193,17 +201,20 @@ export class Requests {
     this.allCaller.close();
     this.client.close();
     this.server.close();
+    this.groups.beginHandover();
   }
 
   stop(): void {
+    this.groups.stop();
     this.scheduler.stop();
   }
 
   private async awaitHandlers(): Promise<void> {
     const { server, scheduler } = this;
     server.notifyCallers();
+    this.groups.beginDrain();
     await this.waitWhile(
-      () => server.size > 0 || server.isAwaitingCallers,
+      () => server.size > 0 || server.isAwaitingCallers || this.groups.isDraining,
       scheduler.now() + this.settings.closeTimeoutMs,
     );
   }

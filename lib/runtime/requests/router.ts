@@ -12,6 +12,12 @@ const MAX_FETCHES = 16;
 
 const MAX_ROUTES = 1_024;
 
+/** What decides the members that may be chosen. */
+export type RouteQuery = Pick<
+  Query,
+  'service' | 'startedAt' | 'zones' | 'tags' | 'member' | 'mustAdvertise' | 'routeKey'
+>;
+
 /** A member to ask. A balancer that chose it must be told the outcome. */
 export type Target =
   | { readonly member: MemberIdentity; readonly balancer?: undefined }
@@ -43,7 +49,7 @@ export class Router {
     private readonly directory: Directory,
     private readonly reachability: Reachability,
     private readonly join: JoinProgress,
-    private readonly servesOwnCall: (query: Query) => boolean,
+    private readonly servesOwnCall: (query: RouteQuery) => boolean,
   ) {
     this.rotation = parseInt(self.id.slice(-4), 16);
   }
@@ -54,7 +60,7 @@ export class Router {
   }
 
   /** Chooses one member, other than the excluded ones. */
-  choose(query: Query, excluded: readonly NodeId[] | undefined, now: number): Target | Delay | NoTarget {
+  choose(query: RouteQuery, excluded: readonly NodeId[] | undefined, now: number): Target | Delay | NoTarget {
     if (query.member !== undefined) return this.chooseNamed(query, query.member, now);
     const balancer = this.balancerOf(query);
     const candidate = balancer.choose(excluded, now);
@@ -76,7 +82,7 @@ export class Router {
   }
 
   /** Decides whether the query applies to one member. */
-  check(query: Query, id: NodeId, now: number): MemberIdentity | 'unknown' | 'none' | 'absent' {
+  check(query: RouteQuery, id: NodeId, now: number): MemberIdentity | 'unknown' | 'none' | 'absent' {
     const known = this.engine.member(id);
     const member = known !== undefined && isLive(known.state) ? known : id === this.self.id ? this.self : undefined;
     if (member === undefined) return 'absent';
@@ -84,7 +90,7 @@ export class Router {
     return isInZones(query, member) && this.directory.fetchIfUnknown(id, now) ? 'unknown' : 'none';
   }
 
-  private chooseNamed(query: Query, id: NodeId, now: number): Target | Delay | NoTarget {
+  private chooseNamed(query: RouteQuery, id: NodeId, now: number): Target | Delay | NoTarget {
     if (this.reachability.isLingering(id)) return 'down';
     if (id !== this.self.id && this.engine.member(id) === undefined) {
       if (this.join.isJoining(now)) return this.join.hasFailed(query.startedAt) ? 'unjoined' : 'joining';
@@ -96,7 +102,7 @@ export class Router {
     return path === 'cut' || path === 'lost' ? 'unreachable' : { member };
   }
 
-  private balancerOf(query: Query): Balancer {
+  private balancerOf(query: RouteQuery): Balancer {
     const { routes, self } = this;
     let route = routes.get(query.routeKey);
     if (route === undefined) {
@@ -112,7 +118,7 @@ export class Router {
     return route.balancer;
   }
 
-  private hasLingering(query: Query, excluded: readonly NodeId[] | undefined): boolean {
+  private hasLingering(query: RouteQuery, excluded: readonly NodeId[] | undefined): boolean {
     for (const id of this.reachability.lingering) {
       const member = this.engine.member(id);
       if (member !== undefined && !excluded?.includes(id) && this.matches(query, member)) return true;
@@ -121,7 +127,7 @@ export class Router {
   }
 
   /** Returns whether a profile that may match is still on its way. */
-  private fetchProfiles(query: Query, now: number): boolean {
+  private fetchProfiles(query: RouteQuery, now: number): boolean {
     let fetches = 0;
     for (const { id } of this.engine.members) {
       if (this.check(query, id, now) === 'unknown' && ++fetches === MAX_FETCHES) break;
@@ -129,19 +135,19 @@ export class Router {
     return fetches > 0;
   }
 
-  private matches(query: Query, member: MemberIdentity): boolean {
+  private matches(query: RouteQuery, member: MemberIdentity): boolean {
     const { id } = member;
     if (!this.isInScope(query, member)) return false;
     if (!query.mustAdvertise) return true;
     return this.directory.profileOf(id).catalog.serves(query.service) && !this.reachability.isDraining(id);
   }
 
-  private isInScope(query: Query, member: MemberIdentity): boolean {
+  private isInScope(query: RouteQuery, member: MemberIdentity): boolean {
     const { tags } = this.directory.profileOf(member.id);
     return isInZones(query, member) && (query.tags?.every(([name, value]) => tags[name] === value) ?? true);
   }
 }
 
-function isInZones({ zones }: Query, { zone }: MemberIdentity): boolean {
+function isInZones({ zones }: RouteQuery, { zone }: MemberIdentity): boolean {
   return zones === undefined || zones.includes(zone);
 }

@@ -1,6 +1,7 @@
 import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import { GwyhOptionsError } from '../errors.js';
+import { OwnGroups } from './groups/own-groups.js';
 import type { Account } from './memory-budget.js';
 import { type ServiceName, serviceName } from './messages.js';
 import { Catalog, compileKey, type Profile } from './profile.js';
@@ -21,6 +22,7 @@ export interface Service extends Account {
 /** This node's handlers and tags. They can be set before the node starts. */
 export class Services {
   isDraining = false;
+  readonly groups = new OwnGroups(this);
   private readonly byKey = new Map<string, Service>();
   private advertisedBytes = 0;
   private cachedProfile: Profile | undefined;
