@@ -33,6 +33,11 @@ export class ReplyQueue {
     return this.messenger.queuedBytes >= this.messenger.maxBytes + OVERDRAFT_BYTES;
   }
 
+  /** The requests whose handlers wait for room. */
+  get waiting(): ServedRequest[] {
+    return [...this.deferred.values()].flatMap(requests => [...requests]);
+  }
+
   /** Runs the handler now, or when there is room for its reply. */
   start(request: ServedRequest): void {
     const { id } = request.from;

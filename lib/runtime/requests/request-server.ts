@@ -90,6 +90,15 @@ export class RequestServer implements ReplySink {
     else request.silentIntervals = 0;
   }
 
+  /** Refuses the requests whose handlers have not started. They could otherwise start after the application has ended. */
+  refuseWaiting(): void {
+    for (const request of this.replies.waiting) {
+      if (!request.service.isAdvertised || request.from.id === this.messenger.self.id) continue;
+      this.counters.requestsRefused++;
+      request.cancel(Kind.busy);
+    }
+  }
+
   /** Tells connected members that this node drains. The others learn it by gossip, or when they are refused. */
   notifyCallers(): void {
     for (const [id, caller] of this.callers) {
@@ -172,13 +181,13 @@ export class RequestServer implements ReplySink {
     caller.requests.set(id, request);
     this.size++;
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
-    this.counters.requestsServed++;
     this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
     this.replies.start(request);
   }
 
   private run(request: ServedRequest): void {
     const { handler } = request.service;
+    this.counters.requestsServed++;
     try {
       const result = runInCleanContext(handler, request);
       if (!isPromise(result)) return endWith(request, result);

@@ -213,6 +213,7 @@ export class Requests {
     const { server, scheduler } = this;
     server.notifyCallers();
     this.groups.beginDrain();
+    server.refuseWaiting();
     await this.waitWhile(
       () => server.size > 0 || server.isAwaitingCallers || this.groups.isDraining,
       scheduler.now() + this.settings.closeTimeoutMs,

@@ -56,6 +56,16 @@ describe('large messages', () => {
     network.advanceUntil(() => calls.every(({ end }) => end), 30_000);
     expect(tally(calls)).toEqual({ ok: 8 });
   });
+
+  it('do not start their handlers after a drain has begun', async () => {
+    const { network, server, send } = await crowded();
+    const calls = Array.from({ length: 8 }, () => send());
+    network.advance(25);
+    const started = server.runs - 1;
+    void server.node.drain();
+    network.advanceUntil(() => calls.every(({ end }) => end), 30_000);
+    expect(tally(calls)).toEqual({ ok: started, GwyhBusyError: 8 - started });
+  });
 });
 
 it.each([
