@@ -8,8 +8,8 @@ export const UNICAST_KEPT_BYTES = 4_096;
 export const PROBE_KIND = 0;
 export const FRAGMENT_KIND = 255;
 
-/** A larger body is sent in fragments. Each must survive its sender's departure, or its class would lose its place. */
-export const FRAGMENT_BYTES = UNICAST_KEPT_BYTES;
+/** A larger body is sent in fragments of this size. */
+export const FRAGMENT_BYTES = 4_096;
 
 export const SIZE_CLASSES = 3;
 
@@ -37,9 +37,11 @@ export class MessageParser {
   private body: Uint8Array | undefined;
   private isSkipping = false;
 
+  /** @param divert is offered each part of a body. If it takes them, the message is neither buffered nor reported. */
   constructor(
     private readonly maxBodyBytes: number,
     private readonly onMessage: MessageListener,
+    private readonly divert?: (kind: number, id: number, part: Uint8Array) => boolean,
   ) {}
 
   push(bytes: Uint8Array, start: number): void {
@@ -74,13 +76,14 @@ export class MessageParser {
 
   private append(part: Uint8Array): void {
     const { length } = this;
-    if (length <= this.maxBodyBytes && !this.isSkipping) {
+    const isSkipped = this.isSkipping || this.divert?.(this.kind, this.id, part) === true;
+    if (length <= this.maxBodyBytes && !isSkipped) {
       if (part.length === length) this.body = part;
       else (this.body ??= new Uint8Array(length)).set(part, this.received);
     }
     this.received += part.length;
     if (this.received < length) return;
-    if (!this.isSkipping) this.onMessage(this.kind, this.id, this.body, length);
+    if (!isSkipped) this.onMessage(this.kind, this.id, this.body, length);
     this.reset();
   }
 }
@@ -92,11 +95,10 @@ export class InterleavedParser {
   private nested: (MessageParser | undefined)[] = [];
 
   constructor(maxBodyBytes: number, onMessage: MessageListener) {
-    this.outer = new MessageParser(maxBodyBytes, (kind, id, body, length) => {
-      if (kind === PROBE_KIND) return;
-      if (kind !== FRAGMENT_KIND) return onMessage(kind, id, body, length);
-      if (body === undefined || id >= SIZE_CLASSES) return;
-      (this.nested[id] ??= new MessageParser(maxBodyBytes, onMessage)).push(body, 0);
+    this.outer = new MessageParser(maxBodyBytes, onMessage, (kind, id, part) => {
+      if (kind !== FRAGMENT_KIND) return kind === PROBE_KIND;
+      if (id < SIZE_CLASSES) (this.nested[id] ??= new MessageParser(maxBodyBytes, onMessage)).push(part, 0);
+      return true;
     });
   }
 
