@@ -28,6 +28,8 @@ export const Kind = {
   groupUnknown: 38,
   groupLeaving: 39,
   groupLeavingAck: 40,
+  groupRegister: 41,
+  groupRegistered: 42,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

@@ -1,15 +1,11 @@
-import { Capability, type GwyhEngine, type NodeId, type UnicastEvent } from '../../../engine/index.js';
+import type { GwyhEngine, NodeId, UnicastEvent } from '../../../engine/index.js';
 import { Kind, NO_BYTES } from '../messages.js';
 import type { Messenger } from '../messenger.js';
 import type { MemberIdentity } from '../request-types.js';
-import type { Scheduler } from '../scheduler.js';
 import { ANSWER_LANE, decodeGroupMessage } from './group-messages.js';
 import type { IncomingGroupEvent, OwnGroups } from './own-groups.js';
 
-/** How long a draining node waits for a peer that has sent it no event, ms. Release 0.2.0 never answers. */
-const BYSTANDER_NOTICE_MS = 1_000;
-
-/** A member that has sent events. */
+/** A member that has registered or sent events. */
 interface Emitter {
   readonly identity: MemberIdentity;
   /** The open events, and whether the emitter still follows each. */
@@ -26,22 +22,20 @@ export class GroupReceiver {
   /** Number of open events. */
   size = 0;
   private readonly emitters = new Map<NodeId, Emitter>();
-  /** Set during a drain: until when each notified member is awaited. */
-  private notices: Map<NodeId, number> | undefined;
+  /** Set during a drain: whether each notified emitter has confirmed it. */
+  private notices: Map<NodeId, boolean> | undefined;
   private isClosed = false;
 
   constructor(
     private readonly engine: GwyhEngine,
     private readonly messenger: Messenger,
-    private readonly scheduler: Scheduler,
     private readonly groups: OwnGroups,
     private readonly maxMessageBytes: number,
   ) {}
 
   /** Whether events may be in flight from a member that does not know of the drain. */
   get isAwaitingEmitters(): boolean {
-    const now = this.scheduler.now();
-    return [...(this.notices?.values() ?? [])].some(until => now < until);
+    return [...(this.notices?.values() ?? [])].includes(false);
   }
 
   /** The number of emitters that may not have all answers. */
@@ -52,8 +46,10 @@ export class GroupReceiver {
   }
 
   receive({ from, kind, id, body }: UnicastEvent): void {
-    if (kind === Kind.groupLeavingAck) return void this.notices?.set(from, 0);
+    if (kind === Kind.groupLeavingAck) return void this.notices?.set(from, true);
     const emitter = this.emitterOf(from);
+    this.notify(from);
+    if (kind === Kind.groupRegister) return this.answer(emitter, Kind.groupRegistered, id);
     if (kind === Kind.groupEvent) return this.accept(emitter, id, body);
     if (!emitter.events.has(id)) this.answer(emitter, Kind.groupUnknown, id);
     else if (kind === Kind.groupRelease) {
@@ -64,13 +60,10 @@ export class GroupReceiver {
 
   /** Tells emitters to choose other members. Their events are still taken, so that none is moved and loses its order. */
   beginDrain(): void {
-    if (this.groups.isEmpty) return;
     this.notices = new Map();
-    const { self } = this.messenger;
-    const peers = this.engine.members.filter(({ id }) => this.engine.peer(id)?.supports(Capability.unicast));
-    for (const { id } of [self, ...peers]) {
-      this.notify(id, this.emitters.get(id)?.isGone === false ? Infinity : BYSTANDER_NOTICE_MS);
-    }
+    if (this.groups.isEmpty) return;
+    this.notify(this.messenger.self.id);
+    for (const [id, { isGone }] of this.emitters) if (!isGone) this.notify(id);
   }
 
   /** The stream to the member was discarded. Its events still run. */
@@ -104,10 +97,8 @@ export class GroupReceiver {
       this.engine.context.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
       return this.answer(emitter, Kind.groupDropped, id);
     }
-    const from = emitter.identity;
-    if (this.notices?.has(from.id) === false) this.notify(from.id, Infinity);
     const event: IncomingGroupEvent = {
-      from,
+      from: emitter.identity,
       end: () => this.end(emitter, id, Kind.groupDone),
       drop: () => this.end(emitter, id, Kind.groupDropped),
       handBack: () => this.handBack(emitter, id),
@@ -139,8 +130,10 @@ export class GroupReceiver {
     emitter.answeredAt = this.engine.now;
   }
 
-  private notify(id: NodeId, waitMs: number): void {
-    this.notices!.set(id, this.scheduler.now() + waitMs);
+  /** During a drain, tells the member of it once. */
+  private notify(id: NodeId): void {
+    if (this.notices?.has(id) !== false) return;
+    this.notices.set(id, false);
     this.messenger.send(id, Kind.groupLeaving, 0, NO_BYTES, ANSWER_LANE);
   }
 }

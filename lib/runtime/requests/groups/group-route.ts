@@ -66,6 +66,11 @@ export class GroupRoute implements Account {
     return this.queue.length - this.head;
   }
 
+  /** Whether a window's worth of events has no member. */
+  get isBacklogged(): boolean {
+    return this.waiting >= WINDOW_EVENTS || this.bytes >= WINDOW_BYTES;
+  }
+
   get isSlowing(): boolean {
     return this.pressure !== undefined;
   }

@@ -12,6 +12,7 @@ import { encodeGroupMessage, EVENT_LANE } from './group-messages.js';
 import { GroupRoute, type OutgoingEvent } from './group-route.js';
 import type { Destination } from './known-groups.js';
 import type { LossReason, LostEvents } from './lost-events.js';
+import { Registrations } from './registrations.js';
 
 /** Estimated memory of an unfinished event besides its body. */
 const EVENT_OVERHEAD_BYTES = 512;
@@ -55,10 +56,11 @@ export class GroupSender {
   private readonly blocked = new Set<GroupRoute>();
   private readonly deliveries = new Map<number, Delivery>();
   private readonly budget: MemoryBudget;
+  private readonly registrations: Registrations;
   private lastId = 0;
   private isClosing = false;
   private readonly reviewTimer = new Timer(now => this.review(now));
-  private readonly flushTimer = new Timer(now => this.flush(now));
+  private readonly flushTimer = new Timer(now => void this.flush(now));
   private readonly checkTimer = new Timer(now => this.check(now));
 
   /** @param timeoutMs how long events wait for a member, and an emitter for a group that finishes nothing. */
@@ -68,6 +70,7 @@ export class GroupSender {
     private readonly timeoutMs: number,
   ) {
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
+    this.registrations = new Registrations(parts.messenger);
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
@@ -81,14 +84,19 @@ export class GroupSender {
     this.budget.charge(route, bytesOf(event));
     this.size++;
     // Older events of other patterns go first.
-    if (route.waiting === 0 && this.blocked.size > 0) this.flush(now, group);
-    const target = route.waiting === 0 ? this.choose(event, now) : undefined;
+    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, group));
+    const choice = isNext ? this.choose(event, now) : undefined;
+    const target = choice === 'registering' ? undefined : choice;
     if (target === undefined) this.enqueue(event);
     else this.transmit(event, target, now);
     return this.mustSlow(route, target?.member.id, now) ? route.slow() : undefined;
   }
 
   receive({ from, kind, id }: UnicastEvent): void {
+    if (kind === Kind.groupRegistered) {
+      this.registrations.confirm(from);
+      return this.wake();
+    }
     const delivery = this.deliveries.get(id);
     if (delivery?.member !== from) return;
     const { event } = delivery;
@@ -116,6 +124,7 @@ export class GroupSender {
 
   /** The stream to the member was discarded. */
   abandoned(member: NodeId): void {
+    this.registrations.remove(member);
     const now = this.parts.scheduler.now();
     for (const delivery of this.deliveries.values()) {
       if (delivery.member !== member) continue;
@@ -150,12 +159,18 @@ export class GroupSender {
     return route;
   }
 
-  private choose({ route, since }: Pick<OutgoingEvent, 'route' | 'since'>, now: number): Target | undefined {
+  private choose(
+    { route, since }: Pick<OutgoingEvent, 'route' | 'since'>,
+    now: number,
+  ): Target | 'registering' | undefined {
     const { router, join } = this.parts;
     // For an old query the router would search all members for missing profiles. Their arrival wakes this sender anyway.
     route.query.startedAt = join.isJoining(now) ? since : now;
-    const choice = router.choose(route.query, route.fullMembers, now);
-    return typeof choice === 'string' ? undefined : choice;
+    const choice = router.choose(route.query, this.registrations.addOverdue(route.fullMembers, now), now);
+    if (typeof choice === 'string') return undefined;
+    if (this.registrations.has(choice.member.id)) return choice;
+    this.registrations.request(choice, now);
+    return 'registering';
   }
 
   private transmit(event: OutgoingEvent, target: Target, now: number): void {
@@ -171,15 +186,22 @@ export class GroupSender {
     if (this.isClosing) this.tell(delivery, Kind.groupRelease);
   }
 
-  /** Sends waiting events in the order in which they were emitted. */
-  private flush(now: number, group?: string): void {
-    const routes = [...this.blocked].filter(route => group === undefined || route.group === group);
+  /** Sends waiting events in the order in which they were emitted. Returns false if later ones must wait behind them. */
+  private flush(now: number, group?: string): boolean {
+    let routes = [...this.blocked].filter(route => group === undefined || route.group === group);
+    let isOpen = true;
     while (routes.length > 0) {
       const route = routes.reduce((a, b) => (b.peek()!.sequence < a.peek()!.sequence ? b : a));
       const target = this.choose(route.peek()!, now);
+      if (target === 'registering') {
+        routes = routes.filter(other => other.group !== route.group);
+        isOpen = false;
+        continue;
+      }
       if (target !== undefined) this.transmit(this.dequeue(route), target, now);
       if (target === undefined || route.waiting === 0) routes.splice(routes.indexOf(route), 1);
     }
+    return isOpen;
   }
 
   /** @param member the one that the next event would probably go to. */
@@ -189,7 +211,8 @@ export class GroupSender {
     const { maxBytes } = this.parts.messenger;
     const isMemoryShort = route.bytes > SLOWING_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
     if (member !== undefined) return !route.hasRoomAt(member, isMemoryShort);
-    return isMemoryShort || (route.open > 0 && route.fullMembers !== undefined);
+    // Events wait without limit only for a group that has no member.
+    return isMemoryShort || (route.isBacklogged && (route.open > 0 || this.registrations.isPending));
   }
 
   private review(now: number): void {
@@ -206,7 +229,7 @@ export class GroupSender {
     for (const route of this.routes.values()) {
       if (!route.isSlowing) continue;
       const target = route.waiting > 0 ? undefined : this.choose({ route, since: now }, now);
-      if (!this.mustSlow(route, target?.member.id, now)) route.release();
+      if (target !== 'registering' && !this.mustSlow(route, target?.member.id, now)) route.release();
     }
     if (this.routes.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }

@@ -24,7 +24,7 @@ export class QueueGroups {
     this.lost = new LostEvents(settings.logger, scheduler);
     this.sender = new GroupSender(parts, this.lost, settings.requestTimeoutMs);
     this.emitter = new GroupEmitter(settings, parts, this.sender, this.lost);
-    this.receiver = new GroupReceiver(engine, messenger, scheduler, own, settings.maxMessageBytes);
+    this.receiver = new GroupReceiver(engine, messenger, own, settings.maxMessageBytes);
     own.onChange = () => this.profileChanged(messenger.self.id);
     own.onChange();
   }
@@ -42,12 +42,14 @@ export class QueueGroups {
   /** Returns false if the message is not about queue groups. */
   receive(message: UnicastEvent): boolean {
     switch (message.kind) {
+      case Kind.groupRegister:
       case Kind.groupEvent:
       case Kind.groupCheck:
       case Kind.groupRelease:
       case Kind.groupLeavingAck:
         this.receiver.receive(message);
         return true;
+      case Kind.groupRegistered:
       case Kind.groupDone:
       case Kind.groupRefused:
       case Kind.groupDropped:
