@@ -1,5 +1,5 @@
 import {
-  type GwyhChannel,
+  type GwyhNodeChannel,
   GwyhNoHandlerError,
   type GwyhNode,
   GwyhOptionsError,
@@ -27,7 +27,7 @@ const buses = new WeakMap<GwyhNode, InvalidationBus>();
 /** Carries invalidations for all caches of a node. They share it, because a request name has one handler. */
 export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
-  private readonly channel: GwyhChannel;
+  private readonly channel: GwyhNodeChannel;
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
@@ -41,7 +41,7 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.channel = node.channel(NAMESPACE);
+    this.channel = node.channel(NAMESPACE, { ordered: false });
     this.channel.onBroadcast(payload => this.receive(payload));
     node.serve(
       REQUEST,
@@ -51,7 +51,7 @@ export class InvalidationBus {
       },
       { namespace: NAMESPACE, advertise: false },
     );
-    node.on('missed', () => this.flush());
+    this.channel.onMissed(() => this.flush());
     // Losses from before the node joined do not raise `missed`.
     let hasJoined = node.isReady;
     node.on('ready', () => {

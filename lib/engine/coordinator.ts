@@ -5,6 +5,7 @@ import { Dissemination } from './broadcast/dissemination.js';
 import type { EngineContext } from './context/engine-context.js';
 import { SessionTable } from './crypto/session-table.js';
 import type { Session } from './crypto/session.js';
+import { FlowControl } from './flow/flow-control.js';
 import { FrameDispatch } from './frame-dispatch.js';
 import { Liveness, type LivenessListener } from './membership/liveness.js';
 import { LocalHealth } from './membership/local-health.js';
@@ -51,6 +52,7 @@ export class Coordinator
   readonly feeds: Feeds;
   readonly dissemination: Dissemination;
   readonly reconciliation: Reconciliation;
+  readonly flow: FlowControl;
   readonly unicast: Unicast;
   readonly frames: FrameDispatch;
 
@@ -81,6 +83,7 @@ export class Coordinator
 
     this.dissemination = new Dissemination(context, peers, members, incarnation, clock.now);
     this.reconciliation = new Reconciliation(context, peers, members, this.dissemination);
+    this.flow = new FlowControl(context, peers, members, this.dissemination, clock.now);
     this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes);
     this.frames = new FrameDispatch(context, this);
   }
@@ -131,7 +134,9 @@ export class Coordinator
       capabilities:
         Capability.unicast |
         Capability.fragments |
-        (this.context.options.isObserver ? Capability.observer : Capability.positions | Capability.batches),
+        (this.context.options.isObserver
+          ? Capability.observer
+          : Capability.positions | Capability.batches | Capability.flow),
     };
   }
 

@@ -78,15 +78,36 @@ export class GwyhEngine {
     this.context.overload.waited(ms, now);
   }
 
-  /** Makes peers send slowly until this time, because the application cannot keep up. */
-  slowSenders(until: number): void {
-    this.context.overload.throttledUntil = until;
+  /** Tells an origin to slow down, as `EngineOptions.handlerLoad` describes from now on. */
+  handlersBehind(now: number, origin: string): void {
+    this.now = now;
+    this.coordinator.flow.reporter.handlersBehind(origin, now);
   }
 
-  /** Sends a copy of the payload to the cluster, or to the nodes in the given zones. */
-  broadcast(now: number, payload: Uint8Array, zones?: readonly string[]): BroadcastResult {
+  /** Stops waiting for the listeners' handlers, because the node is about to close. */
+  ignoreHandlers(): void {
+    this.coordinator.flow.window.ignoresHandlers = true;
+  }
+
+  /**
+   * Sends a copy of the payload to the cluster, or to the nodes in the given zones.
+   * @param isEvent whether it is the application's, and so waits for the listeners' handlers.
+   * @param isForced whether it is owed its share of the links, and so does not wait for them.
+   */
+  broadcast(
+    now: number,
+    payload: Uint8Array,
+    zones?: readonly string[],
+    isEvent = true,
+    isForced = false,
+  ): BroadcastResult {
+    const { dissemination, flow } = this.coordinator;
     this.now = now;
-    return this.coordinator.dissemination.broadcast(payload, zones, now);
+    if (payload.length > this.context.options.maxMessageBytes) return 'too_large';
+    if (!flow.window.admits(isEvent, isForced, now)) return 'queue_full';
+    const result = dissemination.broadcast(payload, zones, now, isForced);
+    if (result === 'accepted') flow.window.sent(payload.length, now);
+    return result;
   }
 
   /** Sends a message to one member, reliably. Returns it if it has to wait. */
@@ -141,6 +162,7 @@ export class GwyhEngine {
   leave(now: number): void {
     this.now = now;
     this.hasLeft = true;
+    this.coordinator.reconciliation.leave(now);
     this.coordinator.membership.leave(now);
   }
 
@@ -155,7 +177,8 @@ export class GwyhEngine {
    * @param haveLeft whether all earlier datagrams have been sent, so that their memory can be reused.
    */
   nextTransmit(haveLeft = false): Transmit | undefined {
-    const { membership, dissemination, unicast, transmits } = this.coordinator;
+    const { membership, dissemination, flow, unicast, transmits } = this.coordinator;
+    flow.window.flush(this.now);
     membership.updates.flush(this.now);
     dissemination.sendEarly(this.now);
     dissemination.flush(this.now);

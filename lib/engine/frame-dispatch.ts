@@ -2,6 +2,7 @@ import type { Endpoint } from './base/endpoint.js';
 import type { Dissemination } from './broadcast/dissemination.js';
 import type { EngineContext } from './context/engine-context.js';
 import type { Session } from './crypto/session.js';
+import type { FlowControl } from './flow/flow-control.js';
 import type { Liveness } from './membership/liveness.js';
 import type { Membership } from './membership/membership.js';
 import type { Heartbeats } from './peers/heartbeats.js';
@@ -20,6 +21,7 @@ export interface FrameHandlers {
   readonly liveness: Liveness;
   readonly dissemination: Dissemination;
   readonly reconciliation: Reconciliation;
+  readonly flow: FlowControl;
   readonly unicast: Unicast;
   readonly offPath: OffPathPackets;
   readonly reports: ReceiverReports;
@@ -37,7 +39,7 @@ export class FrameDispatch {
   /** @param counter the packet's number in its session. */
   read(peer: Peer, from: Endpoint, plaintext: Uint8Array, session: Session, counter: number, now: number): void {
     const { reader } = this;
-    const { heartbeats, membership, liveness, dissemination, reconciliation, unicast, offPath, reports } =
+    const { heartbeats, membership, liveness, dissemination, reconciliation, flow, unicast, offPath, reports } =
       this.handlers;
     // Answer one challenge per datagram, to prevent amplification toward a spoofed source.
     let isChallenged = false;
@@ -96,11 +98,17 @@ export class FrameDispatch {
         case Frame.positionsAck:
           reconciliation.onAck(peer, reader, now);
           break;
+        case Frame.poll:
+          flow.onPoll(peer, reader, now);
+          break;
+        case Frame.progress:
+          flow.onProgress(reader, now);
+          break;
         case Frame.backfillRequest:
           dissemination.backfill.onRequest(peer, reader, now);
           break;
         case Frame.backfillReply:
-          dissemination.backfill.onReply(reader, now);
+          dissemination.onBackfillReply(reader, now);
           break;
         case Frame.forwardingMode:
           dissemination.forwarding.onRequest(peer, reader, now);

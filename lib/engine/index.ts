@@ -14,8 +14,10 @@ export {
   BroadcastEvent,
   type BroadcastMeta,
   type EngineEvent,
+  type LeftBehindReason,
   type LostMessage,
   type MemberEvent,
+  type MissedEvent,
   type MissedInfo,
   type MissedReason,
   type PathState,
@@ -24,6 +26,7 @@ export {
 export {
   ENGINE_DEFAULTS,
   type EngineOptions,
+  type HandlerLoad,
   type HeartbeatOptions,
   STRATEGIES,
   type Strategy,

@@ -1,14 +1,18 @@
 import type { GwyhCacheStats } from '../cache/index.js';
-import type { GwyhClientMetricName, GwyhNodeMetricName, GwyhServerMetricName } from '../index.js';
+import type { GwyhClientMetricName, GwyhServerMetricName } from '../index.js';
+import type { AnyNodeMetricName } from '../runtime/node-metrics.js';
 
 /** A name that ends in `_total` is a counter. `aggregator` combines the values of cluster workers; default: sum. */
 export type Definition = readonly [name: string, help: string, aggregator?: 'min' | 'max'];
 
-export const NODE: Record<Exclude<GwyhNodeMetricName, `drop.${string}`> | 'ready', Definition> = {
+export const NODE: Record<Exclude<AnyNodeMetricName, `drop.${string}`> | 'ready', Definition> = {
   ready: ['gwyh_ready', '1 while the node can exchange broadcasts with the cluster.', 'min'],
   broadcastsSent: ['gwyh_broadcasts_sent_total', 'Own broadcasts sent.'],
   broadcastsDelivered: ['gwyh_broadcasts_delivered_total', 'Broadcasts of other nodes delivered.'],
   missed: ['gwyh_missed_total', 'Notifications that this node missed events.'],
+  eventsTooLate: ['gwyh_events_too_late_total', 'Events dropped because a later one was already delivered.'],
+  eventsHeldBytes: ['gwyh_events_held_bytes', 'Events that wait for an earlier one.'],
+  listenersLeftBehind: ['gwyh_listeners_left_behind_total', 'Times that this node stopped waiting for a listener.'],
   broadcastsUndelivered: ['gwyh_broadcasts_undelivered_total', 'Own broadcasts that no peer confirmed.'],
   broadcastsUnheard: ['gwyh_broadcasts_unheard_total', 'Broadcasts made without a link.'],
   broadcastsRefused: ['gwyh_broadcasts_refused_total', 'Broadcasts rejected by the full send queue.'],

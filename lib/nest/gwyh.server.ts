@@ -51,7 +51,8 @@ export interface GwyhServerOptions {
    */
   gracePeriodMs?: number;
   /**
-   * How many events of each pattern are handled at a time, 1 to 1,000,000,000. The others wait in the backlog.
+   * How many events of each pattern are handled at a time, 1 to 1,000,000,000. The others wait in the backlog, in order,
+   * where events of other patterns can overtake them.
    * Default: 10,000, exceeded gradually while none of them finishes.
    */
   concurrency?: number;
@@ -149,6 +150,11 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.undecodable = new ThrottledWarning(this.logger);
     // A test may replace the node with a mock.
     this.ignoreEvents = (node as Partial<GwyhNode>).onBroadcastEvent?.(event => this.receive(event));
+    (node as Partial<GwyhNode>).setHandlerLoad?.(origin => ({
+      ...this.backlog.loadOf(origin),
+      handled: this.counters.eventsHandled,
+      ignored: this.counters.eventsWithoutHandler,
+    }));
     nodeScope.getStore()?.watch?.(this);
   }
 

@@ -1,7 +1,9 @@
+import type { HandlerLoad, NodeId } from '../engine/index.js';
 import type { BroadcastMeta, GwyhNode } from '../runtime/gwyh-node.js';
 import type { GwyhLogger } from '../runtime/logger.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
 import { InFlight } from './in-flight.js';
+import { BacklogShares, STUCK_MS } from './server/backlog-shares.js';
 import { ThrottledWarning } from './throttled-warning.js';
 
 /** Memory of a waiting event besides its payload: the entry, its closure, the metadata and the byte array. */
@@ -16,6 +18,8 @@ export class HandlerBacklog {
   dropped = 0;
   /** The queues that have held events since the last check. */
   private readonly active = new Set<HandlerQueue>();
+  private readonly queues = new Set<HandlerQueue>();
+  private readonly shares: BacklogShares;
   private readonly overflow: ThrottledWarning;
   private readonly overdue: ThrottledWarning;
   private cancelCheck: (() => void) | undefined;
@@ -27,25 +31,37 @@ export class HandlerBacklog {
     private readonly maxBytes: number,
     logger: Pick<GwyhLogger, 'warn'>,
   ) {
+    this.shares = new BacklogShares(maxBytes);
     this.overflow = new ThrottledWarning(logger);
     this.overdue = new ThrottledWarning(logger);
   }
 
   /** @param name What its events wait for, as shown in the log. */
   createQueue(name: string, concurrency: number | undefined, maxWaitMs?: number): HandlerQueue {
-    return new HandlerQueue(name, this.start, concurrency, maxWaitMs);
+    const queue: HandlerQueue = new HandlerQueue(name, event => this.start(queue, event), concurrency, maxWaitMs);
+    this.queues.add(queue);
+    return queue;
+  }
+
+  loadOf(origin: NodeId): Omit<HandlerLoad, 'handled' | 'ignored'> {
+    const now = this.node.clock.now();
+    let utilization = 0;
+    for (const queue of this.queues)
+      if (!queue.isStuck(now, STUCK_MS)) utilization = Math.max(utilization, queue.utilization);
+    return { utilization, ...this.shares.loadOf(origin, this.bytes, now) };
   }
 
   /** Calls `run` when the queue has capacity, unless the event is dropped first. */
   add(queue: HandlerQueue, { origin }: BroadcastMeta, payloadBytes: number, run: () => void): void {
     const now = this.node.clock.now();
     const bytes = payloadBytes + ENTRY_BYTES;
-    queue.push({ origin, bytes, since: this.startingSince ?? now, run }, now);
+    const event = { origin, bytes, since: this.startingSince ?? now, run };
+    queue.push(event, now);
     this.active.add(queue);
     this.waiting.begin();
     this.bytes += bytes;
+    if (this.shares.add(queue, event, this.bytes, now)) this.node.handlersBehind(origin.id);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
-    this.applyBackpressure(queue, now);
     this.cancelCheck ??= this.node.clock.schedule(now + CHECK_MS, this.check);
   }
 
@@ -53,19 +69,21 @@ export class HandlerBacklog {
   clear(): void {
     for (const queue of this.active) while (queue.length > 0) this.drop(queue);
     this.active.clear();
+    this.shares.clear();
     this.cancelCheck?.();
     this.cancelCheck = undefined;
     this.overflow.flush();
     this.overdue.flush();
   }
 
-  private readonly start = (event: WaitingEvent): void => {
+  private start(queue: HandlerQueue, event: WaitingEvent): void {
+    this.shares.remove(queue, event);
     this.bytes -= event.bytes;
     this.waiting.end();
     this.startingSince = event.since;
     event.run();
     this.startingSince = undefined;
-  };
+  }
 
   private readonly check = (): void => {
     if (this.node.isClosed) return this.clear();
@@ -73,18 +91,14 @@ export class HandlerBacklog {
     for (const queue of this.active) {
       queue.check(now);
       if (queue.length === 0) this.active.delete(queue);
-      else this.applyBackpressure(queue, now);
       if (!queue.takeOverdue(now)) continue;
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
       this.node.reportMissed({ reason: 'delayed', count: queue.length });
     }
-    this.cancelCheck = this.active.size > 0 ? this.node.clock.schedule(now + CHECK_MS, this.check) : undefined;
+    this.shares.check(now);
+    this.cancelCheck =
+      this.active.size > 0 || !this.shares.isEmpty ? this.node.clock.schedule(now + CHECK_MS, this.check) : undefined;
   };
-
-  private applyBackpressure(queue: HandlerQueue, now: number): void {
-    if (queue.isStuck(now)) return;
-    if (queue.isCongested || queue.bytes > this.maxBytes / 4) this.node.slowSenders(1.5 * CHECK_MS);
-  }
 
   /** Takes from the largest queue, so that one pattern cannot crowd out the others. */
   private evict(): void {
@@ -97,7 +111,9 @@ export class HandlerBacklog {
   }
 
   private drop(queue: HandlerQueue): void {
-    const { bytes, origin } = queue.shift();
+    const event = queue.shift();
+    const { bytes, origin } = event;
+    this.shares.remove(queue, event);
     this.bytes -= bytes;
     this.waiting.end();
     this.dropped++;

@@ -5,14 +5,12 @@ import type { BroadcastMeta } from '../runtime/gwyh-node.js';
 /** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */
 export const DEFAULT_CONCURRENCY = 10_000;
 
-/** A queue whose handlers finish nothing for this many ms is stuck. Slowing senders would only hurt other patterns. */
+/** A queue whose handlers finish nothing for this many ms is stuck. */
 const STUCK_MS = 1_000;
 
 /** Events that a stuck queue starts beyond the default limit per check: its handlers may be waiting for them. */
 const STUCK_STARTS = 10;
 
-/** A queue is congested when it holds this many events more than its handlers finish in a period. */
-const BURST_EVENTS = 256;
 const PERIOD_MS = 1_000;
 
 /** The wait that raises `missed`, ms. Of the promised 15 s, the network may take 10 and the notification 1. */
@@ -61,13 +59,18 @@ export class HandlerQueue {
     return this.running >= this.limit;
   }
 
-  /** Whether events arrive faster than they are handled. */
-  get isCongested(): boolean {
-    return this.length > BURST_EVENTS + Math.max(this.finished, this.finishedInLastPeriod);
+  /** How much of its limit is in use, 0 to 1. */
+  get utilization(): number {
+    return Math.min(1, this.running / Math.max(1, this.limit));
   }
 
-  isStuck(now: number): boolean {
-    return this.limit === 0 || now - this.progressAt >= STUCK_MS;
+  /** How many events its handlers finish in a second while others wait, at least. */
+  get finishedPerSecond(): number {
+    return Math.max(this.finished, this.finishedInLastPeriod);
+  }
+
+  isStuck(now: number, afterMs = STUCK_MS): boolean {
+    return this.limit === 0 || (this.length > 0 && now - this.progressAt >= afterMs);
   }
 
   begin(): void {

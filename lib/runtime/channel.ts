@@ -1,9 +1,10 @@
-import { MAX_ZONE_BYTES } from '../engine/index.js';
+import { MAX_ZONE_BYTES, type MissedInfo } from '../engine/index.js';
 import { GwyhOptionsError } from './errors.js';
-import type { BroadcastListener } from './node-listeners.js';
+import type { MissedNotifier } from './missed-notifier.js';
+import type { BroadcastListener, NodeListeners } from './node-listeners.js';
 
 /**
- * Broadcasts of a library, separate from the application's. A loss raises the node's `missed` event.
+ * Broadcasts of a library, separate from the application's. A loss also raises the node's `missed` event.
  *
  * @publicApi
  */
@@ -14,11 +15,61 @@ export interface GwyhChannel {
   onBroadcast(listener: BroadcastListener): () => void;
 }
 
-const PREFIX = '\0gwyh:';
+/**
+ * The result of `GwyhNode.channel()`.
+ *
+ * @publicApi
+ */
+export interface GwyhNodeChannel extends GwyhChannel {
+  /**
+   * Adds a listener for losses that may include messages of this channel. Unlike the node's `missed`, it is not called for
+   * the application's slow handlers or undecodable events. Returns a function that removes it.
+   */
+  onMissed(listener: (info: MissedInfo) => void): () => void;
+}
+
+/** @publicApi */
+export interface GwyhChannelOptions {
+  /** Whether this node receives each sender's messages in order. Default: the node's `ordered` option. */
+  readonly ordered?: boolean;
+}
 
 /** A channel is a zone that no node is in, so versions without channels relay its messages and do not deliver them. */
-export function zoneOfChannel(name: string): string {
-  const maxBytes = MAX_ZONE_BYTES - PREFIX.length;
-  if (typeof name === 'string' && name !== '' && Buffer.byteLength(name) <= maxBytes) return PREFIX + name;
-  throw new GwyhOptionsError('name', name, `use a string of 1 to ${maxBytes} bytes of UTF-8.`);
+const PREFIX = '\0gwyh:';
+
+/** The channel that a broadcast to these zones belongs to, if any. */
+export function channelOf(zones: readonly string[] | undefined): string | undefined {
+  return zones?.length === 1 && zones[0]!.startsWith(PREFIX) ? zones[0] : undefined;
+}
+
+/** The channels of a node, by their zones. */
+export class Channels {
+  /** One handle that asks for order gets it for all handles of the channel. */
+  private readonly ordered = new Set<string>();
+
+  constructor(
+    private readonly isOrderedByDefault: boolean,
+    private readonly listeners: NodeListeners,
+    private readonly missed: MissedNotifier,
+    private readonly broadcast: (payload: Uint8Array, zones: readonly string[]) => Promise<void>,
+  ) {}
+
+  readonly isOrdered = (zone: string): boolean => this.ordered.has(zone);
+
+  /** Throws a GwyhOptionsError for an invalid name or option. */
+  open(name: string, { ordered = this.isOrderedByDefault }: GwyhChannelOptions): GwyhNodeChannel {
+    const maxBytes = MAX_ZONE_BYTES - PREFIX.length;
+    if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > maxBytes) {
+      throw new GwyhOptionsError('name', name, `use a string of 1 to ${maxBytes} bytes of UTF-8.`);
+    }
+    if (typeof ordered !== 'boolean') throw new GwyhOptionsError('ordered', ordered, 'use true or false.');
+    const zone = PREFIX + name;
+    const zones = [zone];
+    if (ordered) this.ordered.add(zone);
+    return {
+      broadcast: payload => this.broadcast(payload, zones),
+      onBroadcast: listener => this.listeners.onChannel(zone, listener),
+      onMissed: listener => this.listeners.onMissed(info => (this.missed.affects(zone) ? listener(info) : undefined)),
+    };
+  }
 }

@@ -5,13 +5,14 @@ import {
   type EngineEvent,
   formatEndpoint,
   type GwyhEngine,
+  type HandlerLoad,
   type MissedInfo,
   type NodeId,
   randomNodeId,
 } from '../engine/index.js';
 import { bindSocket } from './network/bind-socket.js';
 import { BroadcastQueue } from './broadcast-queue.js';
-import { type GwyhChannel, zoneOfChannel } from './channel.js';
+import { Channels, type GwyhChannelOptions, type GwyhNodeChannel } from './channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
 import { EnginePump } from './engine-pump.js';
 import { describeValue, GwyhClosedError, GwyhOptionsError } from './errors.js';
@@ -27,6 +28,7 @@ import { isUnset } from './config/spelling.js';
 import { parseTags, type Tags } from './config/tags.js';
 import { parseZones, ZoneSpellings } from './config/zones.js';
 import { KeyFileWatcher } from './key-file-watcher.js';
+import { LeftBehindWarnings } from './left-behind-warnings.js';
 import { describeLink, type LinkInfo } from './link-info.js';
 import { describeMember } from './member-info.js';
 import { MissedNotifier } from './missed-notifier.js';
@@ -103,6 +105,9 @@ export class GwyhNode {
   private readonly queries: QueryParser;
   private readonly missed: MissedNotifier;
   private readonly undelivered: UndeliveredWarnings;
+  private readonly leftBehind: LeftBehindWarnings;
+  private readonly channels: Channels;
+  private handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
   private readonly zoneSpellings: ZoneSpellings;
 
   /** Throws a GwyhOptionsError that names the option, its value and the fix. */
@@ -113,6 +118,13 @@ export class GwyhNode {
       this.listeners.emitMissed(info),
     );
     this.undelivered = new UndeliveredWarnings(this.settings.logger);
+    this.leftBehind = new LeftBehindWarnings(this.settings.network, this.settings.logger);
+    this.channels = new Channels(
+      this.settings.ordered,
+      this.listeners,
+      this.missed,
+      (payload, zones) => this.rejectIfUnsendable(payload) ?? this.queue!.broadcast(payload, zones),
+    );
     this.services = new Services(this.settings.tags, () => this.requests?.servicesChanged());
     this.queries = new QueryParser(this.settings);
     this.zone = this.settings.zone;
@@ -207,8 +219,8 @@ export class GwyhNode {
   }
 
   /**
-   * Sends a message to all nodes, or to those in `options.zones`. Resolves when the link queues accept it, so awaiting
-   * each call provides backpressure. Delivery is not acknowledged. The payload is copied before the call returns.
+   * Sends a message to all nodes, or to those in `options.zones`. Resolves, in call order, when the listeners have room
+   * for it, so awaiting each call provides backpressure. Delivery is not acknowledged. The payload is copied before the call returns.
    *
    * Rejects with a GwyhMessageTooLargeError, a GwyhClosedError, a GwyhOptionsError for invalid arguments, or a
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
@@ -228,13 +240,8 @@ export class GwyhNode {
   }
 
   /** A broadcast channel for a library. Throws a GwyhOptionsError unless the name has 1 to 58 bytes. */
-  channel(name: string): GwyhChannel {
-    const zone = zoneOfChannel(name);
-    const zones = [zone];
-    return {
-      broadcast: payload => this.rejectIfUnsendable(payload) ?? this.queue!.broadcast(payload, zones),
-      onBroadcast: listener => this.listeners.onChannel(zone, listener),
-    };
+  channel(name: string, options: GwyhChannelOptions = {}): GwyhNodeChannel {
+    return this.channels.open(name, options);
   }
 
   /**
@@ -302,16 +309,27 @@ export class GwyhNode {
    * @internal
    */
   reportMissed(info: MissedInfo): void {
-    if (this.state === 'running') this.missed.add(info);
+    if (this.state === 'running') this.missed.add(info, null);
   }
 
   /**
-   * Makes peers send slowly for the next `durationMs`, because a layer above the node cannot keep up.
+   * Lets the node follow the backlog of a layer above it.
    *
    * @internal
    */
-  slowSenders(durationMs: number): void {
-    this.engine?.slowSenders(this.clock.now() + durationMs);
+  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void {
+    this.handlerLoad = read;
+  }
+
+  /**
+   * Tells an origin to slow down, because its events wait in that backlog.
+   *
+   * @internal
+   */
+  handlersBehind(origin: NodeId): void {
+    if (this.state !== 'running' || origin === this.id) return;
+    this.engine!.handlersBehind(this.clock.now(), origin);
+    this.pump!.drainAfterReactions();
   }
 
   /** @internal */
@@ -469,9 +487,13 @@ export class GwyhNode {
       );
       this.socket = socket;
       if (this.isClosed) return await socket.close();
-      const engine = makeEngine(this.id, settings, keyring, socket, this.listeners.isChannelOpen);
+      const engine = makeEngine(this.id, settings, keyring, socket, {
+        isChannelOpen: this.listeners.isChannelOpen,
+        isChannelOrdered: this.channels.isOrdered,
+        handlerLoad: origin => this.handlerLoad?.(origin),
+      });
       const queue = new BroadcastQueue(
-        (payload, zones) => this.send(payload, zones),
+        (payload, zones, isEvent, isForced) => this.send(payload, zones, isEvent, isForced),
         settings.maxSendQueueBytes,
         // On a virtual clock, a send loop that yields would wait forever.
         callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
@@ -536,6 +558,7 @@ export class GwyhNode {
     await undefined;
     // A pending start aborts when it sees the state.
     if (!wasRunning && starting !== undefined) await starting.catch(() => undefined);
+    this.engine?.ignoreHandlers();
     this.services.drain();
     await this.requests?.close();
     if (wasRunning) await leaveGracefully(this.settings, this.engine!, this.queue!, this.pump!, this.socket!);
@@ -567,7 +590,13 @@ export class GwyhNode {
       case 'message_lost':
         return this.listeners.emitMessageLost(event.message);
       case 'missed':
-        return this.reportMissed(event);
+        return this.state === 'running' ? this.missed.add(event, event.channel) : undefined;
+      case 'gap_skipped':
+        return this.missed.raise();
+      case 'listener_left_behind':
+        return this.leftBehind.listenerLeftBehind(event.listener, event.reason);
+      case 'left_behind':
+        return this.leftBehind.leftBehind(event.origin);
       case 'undelivered':
         return this.undelivered.add(event.count);
       case 'seed_vacant':
@@ -612,11 +641,16 @@ export class GwyhNode {
   }
 
   /** Hands a broadcast to the engine. */
-  private send(payload: Uint8Array, zones: readonly string[] | undefined): BroadcastResult {
+  private send(
+    payload: Uint8Array,
+    zones: readonly string[] | undefined,
+    isEvent: boolean,
+    isForced: boolean,
+  ): BroadcastResult {
     const { settings } = this;
     const engine = this.engine!;
     const sequence = engine.lastSequence + 1;
-    const result = engine.broadcast(this.pump!.timeOfMessage(), payload, zones);
+    const result = engine.broadcast(this.pump!.timeOfMessage(), payload, zones, isEvent, isForced);
     if (result !== 'accepted') return result;
     this.pump!.drainAfterMessage(payload.length);
     if (settings.deliverToSelf && (zones === undefined || zones.includes(this.zone))) {

@@ -1,4 +1,4 @@
-import type { MissedInfo, MissedReason } from '../engine/index.js';
+import type { MissedEvent, MissedInfo, MissedReason } from '../engine/index.js';
 import type { DatagramNetwork } from './network/datagram-network.js';
 import type { GwyhLogger } from './logger.js';
 
@@ -69,24 +69,40 @@ export class MissedNotifier {
   /** Notifications so far. */
   raised = 0;
   private readonly notifications: Coalescer;
+  /** The channels that the pending notification concerns, and the one being raised. Undefined stands for all. */
+  private pendingChannels = new Set<MissedEvent['channel']>();
+  private raisedChannels = new Set<MissedEvent['channel']>();
   private readonly logs: Partial<Record<MissedReason, Coalescer>> = {};
 
   constructor(clock: Clock, logger: GwyhLogger, notify: (info: MissedInfo) => void) {
     const log = (info: MissedInfo): void => logger.warn(describeMissed(info));
     this.notifications = new Coalescer(clock, COLLECT_MS, MIN_INTERVAL_MS, info => {
       this.raised++;
+      this.raisedChannels = this.pendingChannels;
+      this.pendingChannels = new Set();
       (this.logs[info.reason] ??= new Coalescer(clock, 0, LOG_INTERVAL_MS, log)).add(info);
       notify(info);
     });
   }
 
-  add(info: MissedInfo): void {
+  add(info: MissedInfo, channel: MissedEvent['channel']): void {
+    this.pendingChannels.add(channel);
     this.notifications.add(info);
+  }
+
+  /** Whether the notification that is being raised may concern the channel. */
+  affects(channel: string): boolean {
+    return this.raisedChannels.has(undefined) || this.raisedChannels.has(channel);
+  }
+
+  /** Raises what is pending now. */
+  raise(): void {
+    this.notifications.flush();
   }
 
   /** Raises and logs what is pending now. */
   flush(): void {
-    this.notifications.flush();
+    this.raise();
     for (const log of Object.values(this.logs)) log.flush();
   }
 }

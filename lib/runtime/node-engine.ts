@@ -1,4 +1,4 @@
-import { ENGINE_DEFAULTS, GwyhEngine, type Keyring, type NodeId } from '../engine/index.js';
+import { ENGINE_DEFAULTS, type EngineOptions, GwyhEngine, type Keyring, type NodeId } from '../engine/index.js';
 import type { DatagramSocket } from './network/datagram-network.js';
 import { isWildcardHost } from './network/host-port.js';
 import type { NodeSettings } from './config/node-settings.js';
@@ -9,7 +9,7 @@ export function makeEngine(
   settings: NodeSettings,
   keyring: Keyring,
   socket: DatagramSocket,
-  isChannelOpen: (zone: string) => boolean,
+  host: Required<Pick<EngineOptions, 'isChannelOpen' | 'isChannelOrdered' | 'handlerLoad'>>,
 ): GwyhEngine {
   const { network } = settings;
   return new GwyhEngine(
@@ -29,7 +29,8 @@ export function makeEngine(
       repairCache: settings.repairCache,
       timeLockMs: settings.timeLockMs,
       receiveBufferBytes: socket.receiveBufferBytes ?? ENGINE_DEFAULTS.receiveBufferBytes,
-      isChannelOpen,
+      isOrdered: settings.ordered,
+      ...host,
       random: network.random,
       wallClock: () => network.wallClock(),
     },

@@ -76,6 +76,11 @@ const NAMES = [
   ...HANDSHAKE_DROPS.map(reason => `drop.handshake.${reason}` as const),
 ] as const;
 
+/** Kept out of `GwyhNodeMetricName`, so that tables that users have keyed by it still compile. */
+const LATER_NAMES = ['eventsTooLate', 'eventsHeldBytes', 'listenersLeftBehind'] as const;
+
+export type AnyNodeMetricName = GwyhNodeMetricName | (typeof LATER_NAMES)[number];
+
 /**
  * The metrics of a node, described in docs/metrics.md.
  *
@@ -91,4 +96,4 @@ export type GwyhNodeMetricName = (typeof NAMES)[number];
 export type GwyhMetrics<Name extends string = GwyhNodeMetricName> = Record<Name, number> & Record<string, number>;
 
 /** The values of a node that has not started. */
-export const ZERO_METRICS = Object.fromEntries(NAMES.map(name => [name, 0])) as GwyhMetrics;
+export const ZERO_METRICS = Object.fromEntries([...NAMES, ...LATER_NAMES].map(name => [name, 0])) as GwyhMetrics;

@@ -35,6 +35,7 @@ const ENGINE_LAYERS = [
   'broadcast/routing',
   'broadcast',
   'reconciliation',
+  'flow',
   'unicast',
   '.',
 ].map(folder => posix.join('engine', folder));
@@ -48,12 +49,14 @@ const OWNERS: Record<string, RegExp> = {
   connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil)/,
+  backfill: /^stream\.isBackfilling$/,
+  ordering: /^stream\.order\./,
   'segment-cache': /^stream\.cached$/,
   retransmission: /^stream\.(gap|lastRequest)$/,
   'broadcast-tree': /^stream\.routing\./,
   'ihave-sender': /^stream\.pause/,
   'large-messages': /^stream\.large$/,
-  dissemination: /^stream\.(isOwn|isBulk|beganUnreconciled)$/,
+  dissemination: /^stream\.(isOwn|isBulk|beganUnreconciled|upstream)$/,
 };
 
 /** What would make the engine depend on when and where it runs. */

@@ -82,7 +82,7 @@ export class Dissemination {
     const { table } = this.streams;
     this.cache = new SegmentCache(context.options.repairCache);
     this.segmentation = new Segmentation(context, own, peers, this.cache);
-    this.delivery = new Delivery(context, members, this.cache);
+    this.delivery = new Delivery(context, peers, members, this.cache);
     this.retransmission = new Retransmission(context, peers, table, this.cache);
     this.backfill = new Backfill(context, peers, this.streams, this.cache, this.retransmission);
     this.ihaves = new IhaveSender(context, peers, this.cache, (stream, at) => this.tree.paused(stream, at));
@@ -97,17 +97,17 @@ export class Dissemination {
   /**
    * Sends an own message to all links, if they have room for it. A short one waits in a batch until `flush`. Before the
    * node has joined, the message is held.
+   * @param isForced whether to ignore backpressure, within the capacity of the outboxes.
    */
-  broadcast(payload: Uint8Array, zones: readonly string[] | undefined, now: number): BroadcastResult {
-    const { counters, options } = this.context;
+  broadcast(payload: Uint8Array, zones: readonly string[] | undefined, now: number, isForced = false): BroadcastResult {
+    const { counters } = this.context;
     const { segmentation, early } = this;
     this.sendEarly(now);
-    if (payload.length > options.maxMessageBytes) return 'too_large';
     if (!segmentation.append(payload, zones)) {
       this.flush(now);
       if (!segmentation.begin(payload.length, zones)) return 'too_large';
       if (!this.hasJoined) early.push(payload, zones, segmentation.segment.count, now);
-      else if (early.length > 0 || !this.send(payload, now)) return 'queue_full';
+      else if (early.length > 0 || !this.send(payload, now, isForced)) return 'queue_full';
     }
     counters.broadcastsSent++;
     if (this.peers.broadcastLinks.length === 0) counters.broadcastsUnheard++;
@@ -159,13 +159,13 @@ export class Dissemination {
   }
 
   /** Sends the message that the segmentation has begun. False when the links have no room. */
-  private send(payload: Uint8Array, now: number): boolean {
+  private send(payload: Uint8Array, now: number, isForced = false): boolean {
     const { segmentation } = this;
     const { segment } = segmentation;
     const stream = this.streams.own;
     const hasLinks = this.peers.broadcastLinks.length > 0;
     const isLarge = segment.count > FLOOD_SEGMENTS;
-    if (hasLinks && !this.backpressure.canSend(stream, isLarge, now)) return false;
+    if (hasLinks && !isForced && !this.backpressure.canSend(stream, isLarge, now)) return false;
     if (hasLinks && isLarge && !this.large.hasCapacityFor(stream, payload.length, now)) return false;
     if (segment.count === 1) {
       segmentation.open(payload);
@@ -226,6 +226,12 @@ export class Dissemination {
     if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
   }
 
+  /** `[19, origin, boot, before, count]` */
+  onBackfillReply(reader: MessagePackReader, now: number): void {
+    const stream = this.backfill.onReply(reader, now);
+    if (stream !== undefined) this.delivery.ordering.touch(stream);
+  }
+
   /** Call after the last frame of a datagram. */
   datagramRead(peer: Peer, now: number): void {
     this.delivery.datagramRead(peer, now);
@@ -270,6 +276,7 @@ export class Dissemination {
       return;
     }
     if (window.lost > lost) counters.drop('segment_lost', window.lost - lost);
+    if (!wasKnown) stream.upstream = peer;
     if (segment.hops < MAX_HOPS) plaintext[start + HOPS_OFFSET] = segment.hops + 1;
     // The sender gets no copy back. If it is the origin or normally gets one, acknowledge by IHAVE instead.
     if (link.isOrigin || this.isFlooded(stream, peer, peer)) link.brought(last);
@@ -356,7 +363,10 @@ export class Dissemination {
       this.ihaves.peerGone(peer);
       this.streamStarts.peerGone(peer);
     }
-    for (const stream of this.streams.table) this.tree.linkEnded(stream, peer, isGone, now);
+    for (const stream of this.streams.table) {
+      if (isGone && stream.upstream === peer) stream.upstream = undefined;
+      this.tree.linkEnded(stream, peer, isGone, now);
+    }
   }
 
   get metrics(): Record<string, number> {
@@ -369,6 +379,7 @@ export class Dissemination {
       cachedBytes: this.cache.bytes,
       incompleteMessages: this.delivery.reassembly.pending,
       incompleteBytes: this.delivery.reassembly.bytes,
+      eventsHeldBytes: this.delivery.ordering.bytes,
       streamsWithGaps: this.retransmission.pending,
     };
   }
@@ -387,6 +398,7 @@ export class Dissemination {
   }
 
   private forget(stream: OriginStream): void {
+    this.delivery.ordering.forget(stream);
     this.retransmission.forget(stream);
     this.backfill.forget(stream);
     this.ihaves.forget(stream);

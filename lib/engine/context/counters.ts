@@ -81,6 +81,10 @@ export class Counters {
   broadcastsDelivered = 0;
   /** Messages of others meant for other zones. */
   broadcastsElsewhere = 0;
+  /** Messages that arrived after a later one of their origin was delivered. */
+  eventsTooLate = 0;
+  /** How often this node stopped waiting for a listener. */
+  listenersLeftBehind = 0;
   segmentsReceived = 0;
   segmentsDuplicate = 0;
   /** Copies handed to links, own segments included. */

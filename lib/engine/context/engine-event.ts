@@ -11,7 +11,10 @@ export type EngineEvent =
   | UnicastFailedEvent
   | MessageLostEvent
   | MissedEvent
+  | GapSkippedEvent
   | UndeliveredEvent
+  | ListenerLeftBehindEvent
+  | LeftBehindEvent
   | MemberEvent
   | ReadinessEvent
   | SeedVacantEvent
@@ -158,12 +161,39 @@ export interface MissedInfo {
 
 export interface MissedEvent extends MissedInfo {
   readonly type: 'missed';
+  /** The only channel that lost events, or null for the application. Undefined if it is unknown. */
+  readonly channel?: string | null | undefined;
+}
+
+/** The events that follow have overtaken a gap that was only just reported. */
+export interface GapSkippedEvent {
+  readonly type: 'gap_skipped';
 }
 
 /** Own messages were discarded before any peer had confirmed them. */
 export interface UndeliveredEvent {
   readonly type: 'undelivered';
   readonly count: number;
+}
+
+/**
+ * - `slow`: it keeps up less than a quarter of the median rate.
+ * - `silent`: it has stopped reporting.
+ * - `stalled`: it waits for segments that do not arrive.
+ */
+export type LeftBehindReason = 'slow' | 'silent' | 'stalled';
+
+/** This node has stopped waiting for a listener. */
+export interface ListenerLeftBehindEvent {
+  readonly type: 'listener_left_behind';
+  readonly listener: NodeId;
+  readonly reason: LeftBehindReason;
+}
+
+/** An origin has stopped waiting for this node. Repeated while that lasts. */
+export interface LeftBehindEvent {
+  readonly type: 'left_behind';
+  readonly origin: NodeId;
 }
 
 /** The node that made a broadcast. Its zone is undefined as long as it is not known. */

@@ -22,6 +22,20 @@ export interface SegmentCacheLimits {
   readonly maxAgeMs: number;
 }
 
+/** The state of the application's handlers. Amounts of one origin's events are in segments. */
+export interface HandlerLoad {
+  /** How much of their capacity the busiest handlers use, 0 to 1. */
+  readonly utilization: number;
+  /** The origin's events that wait for a handler, and all that have had to. */
+  readonly waiting: number;
+  readonly queued: number;
+  /** How many more of them may wait. Infinity unless the origin should slow down. */
+  readonly room: number;
+  /** Events of any origin so far that had a handler, and that had none. */
+  readonly handled: number;
+  readonly ignored: number;
+}
+
 /** Engine configuration, already validated by the runtime. */
 export interface EngineOptions {
   readonly id: NodeId;
@@ -48,6 +62,11 @@ export interface EngineOptions {
   readonly receiveBufferBytes: number;
   /** Whether the host listens to this reserved zone. Default: to none. */
   readonly isChannelOpen?: (zone: string) => boolean;
+  /** Whether each origin's messages are delivered in order, for the application and for a channel. Default: true. */
+  readonly isOrdered?: boolean;
+  readonly isChannelOrdered?: (zone: string) => boolean;
+  /** Sampled while an origin sends heavily, or its events wait for handlers. Default: the host keeps no backlog. */
+  readonly handlerLoad?: (origin: NodeId) => HandlerLoad | undefined;
   readonly random: RandomFill;
   /** Unix time, ms. Used for the clock skew limit and the initial incarnation. */
   readonly wallClock: () => number;

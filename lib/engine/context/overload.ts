@@ -20,8 +20,6 @@ export const WINDOW_DOUBLING_MS = 500;
 export class Overload {
   /** How often the window was cut. */
   cuts = 0;
-  /** Until this time the application's handlers are behind, and receiver reports throttle the senders. */
-  throttledUntil = -Infinity;
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;

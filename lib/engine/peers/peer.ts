@@ -13,6 +13,9 @@ import { PeerAddress } from './peer-address.js';
 import { Timeliness } from './timeliness.js';
 import { WaitAllowance } from './wait-allowance.js';
 
+/** A link that was heard within this many ms is reachable. */
+export const RESPONSIVE_MS = 2_500;
+
 /**
  * A node with which this node has a session. It is a link if it is a feed or a subscriber.
  * Only `PeerTable` writes the fields, except where another owner is named. Times are monotonic ms.

@@ -1,4 +1,3 @@
-import { NO_REPORT_MS } from '../congestion/congestion-controller.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Session } from '../crypto/session.js';
 import { Frame } from '../wire/frame.js';
@@ -16,23 +15,11 @@ export const ACTIVE_SENDER_MS = 1_000;
 /** Interval for recounting active senders and rate-limited links, ms. */
 const COUNT_MS = 50;
 
-/**
- * While handlers are behind, reports to a sender are this many ms apart for each datagram that it sent, within these
- * bounds. A small window alone would reopen with every round trip. The maximum makes a fast sender halve its rate.
- */
-const THROTTLE_MS_PER_DATAGRAM = 5;
-const MIN_THROTTLE_MS = 100;
-const MAX_THROTTLE_MS = 1.25 * NO_REPORT_MS;
-
-/** Also keeps loopback datagrams short. Senders on other hosts round it up to their minimum. */
-const THROTTLED_WINDOW_BYTES = 12_288;
-
 /** Sends and applies receiver reports. They are sent only on request, so quiet links carry none. */
 export class ReceiverReports {
   private senders = 1;
   private limited = 1;
   private countedAt = -Infinity;
-  private readonly throttledReports = new WeakMap<Session, { at: number; received: number }>();
 
   constructor(
     private readonly context: EngineContext,
@@ -45,9 +32,6 @@ export class ReceiverReports {
     peer.reportRequestedAt = now;
     this.count(isNew ? -Infinity : this.countedAt, now);
     const { writer, options, overload } = this.context;
-    const isThrottled = now < overload.throttledUntil;
-    // The sender repeats an unanswered request.
-    if (isThrottled && !this.takeThrottledReport(session, now)) return;
     writer.reset();
     writer.array(6);
     writer.uint(Frame.report);
@@ -56,7 +40,7 @@ export class ReceiverReports {
     writer.uint(session.receivedCount);
     writer.uint(Math.max(0, Math.round(now * 1_000)));
     const capacity = options.receiveBufferBytes * overload.windowRatio(now);
-    writer.uint(Math.min(Math.floor(capacity / this.senders), isThrottled ? THROTTLED_WINDOW_BYTES : Infinity));
+    writer.uint(Math.floor(capacity / this.senders));
     this.peers.send(peer, Priority.control, writer.take());
   }
 
@@ -76,16 +60,6 @@ export class ReceiverReports {
     // The report may have opened the window or raised the rate, so the timer is outdated.
     this.context.timers.cancel(peer.paced);
     this.peers.enqueue(peer);
-  }
-
-  private takeThrottledReport(session: Session, now: number): boolean {
-    const last = this.throttledReports.get(session);
-    if (last !== undefined) {
-      const intervalMs = THROTTLE_MS_PER_DATAGRAM * (session.receivedCount - last.received);
-      if (now - last.at < Math.min(MAX_THROTTLE_MS, Math.max(MIN_THROTTLE_MS, intervalMs))) return false;
-    }
-    this.throttledReports.set(session, { at: now, received: session.receivedCount });
-    return true;
   }
 
   private count(countedAt: number, now: number): void {

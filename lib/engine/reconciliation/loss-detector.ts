@@ -5,7 +5,7 @@ import type { EngineContext } from '../context/engine-context.js';
 import type { MissedReason } from '../context/engine-event.js';
 import type { MemberTable } from '../membership/member-table.js';
 import type { PeerTable } from '../peers/peer-table.js';
-import type { Peer } from '../peers/peer.js';
+import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
 
 /** The detector counts ticks of this many ms instead of reading the clock, so that a stalled process loses no time. */
 export const RECONCILE_TICK_MS = 250;
@@ -18,9 +18,6 @@ const EXPIRED_TICKS = 2_500 / RECONCILE_TICK_MS;
 
 /** How long a segment may be missing while a source is reachable. The rest of the promised 15 s is for learning of it. */
 const DELAYED_TICKS = 9_000 / RECONCILE_TICK_MS;
-
-/** A link that was heard within this many ms is reachable. */
-const RESPONSIVE_MS = 2_500;
 
 /** A stream of which expected segments are missing. */
 class Watch {

@@ -23,6 +23,9 @@ const BATCH_MS = 50;
 /** A confirmed message of this age in ms has had time to spread. */
 const RECENT_MS = 5_000;
 
+/** Page ids start at 1. */
+const NO_PAGE = 0;
+
 /** Wall clock and monotonic clock may drift apart by this many ms before the machine counts as suspended. */
 const SUSPEND_MS = 2_000;
 
@@ -97,15 +100,12 @@ export class Reconciliation implements PositionSource {
       const record = readPositionRecord(reader);
       if (record !== undefined && record.id !== this.context.options.id) this.merge(peer, record, now);
     }
-    if (reader.failed) return;
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(4);
-    writer.uint(Frame.positionsAck);
-    writer.uint(pageId);
-    writer.uint(this.memberForMs(now));
-    writer.uint(this.receivedFrom(peer));
-    this.peers.send(peer, Priority.control, writer.take());
+    if (!reader.failed) this.acknowledge(peer, pageId, now);
+  }
+
+  /** Tells each link what has arrived of its stream, which it would otherwise ask only seconds later. */
+  leave(now: number): void {
+    for (const peer of this.senders.keys()) if (this.receivedFrom(peer) > 0) this.acknowledge(peer, NO_PAGE, now);
   }
 
   /** `[21, page, memberFor, received]` */
@@ -154,6 +154,17 @@ export class Reconciliation implements PositionSource {
       else high = middle - 1;
     }
     return found;
+  }
+
+  private acknowledge(peer: Peer, pageId: number, now: number): void {
+    const { writer } = this.context;
+    writer.reset();
+    writer.array(4);
+    writer.uint(Frame.positionsAck);
+    writer.uint(pageId);
+    writer.uint(this.memberForMs(now));
+    writer.uint(this.receivedFrom(peer));
+    this.peers.send(peer, Priority.control, writer.take());
   }
 
   private merge(peer: Peer, record: PositionRecord, now: number): void {
@@ -231,8 +242,10 @@ export class Reconciliation implements PositionSource {
   private receivedFrom(peer: Peer): number {
     const { streams } = this.dissemination;
     const position = streams.positions.get(peer.id);
-    if (position?.baseline === undefined) return 0;
-    return Math.min(this.detector.settledOf(position), streams.ofPosition(position)?.window.settled ?? Infinity);
+    const window = position && streams.ofPosition(position)?.window;
+    // Without a baseline, earlier sequences may still turn out to be wanted.
+    if (position === undefined || (position.baseline === undefined && window?.expectedFrom !== 1)) return 0;
+    return Math.min(this.detector.settledOf(position), window?.settled ?? Infinity);
   }
 
   /** A peer without reconciliation shows only the highest sequence that it holds. */

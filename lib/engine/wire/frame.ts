@@ -51,6 +51,10 @@ export const Frame = {
   unicastData: 22,
   /** `[23, number, offset, [gap, length, ...]]`: what has arrived of that stream. */
   unicastAck: 23,
+  /** `[24, origin, round, sequence, [leftBehind...]]`: a busy origin's position, passed on to all nodes. */
+  poll: 24,
+  /** `[25, hops, origin, listener, settled, limit, eventLimit, busy, done, flags]`: passed on towards the origin. */
+  progress: 25,
   /** `[40, hops, origin, boot, sequence, payloads, zones]`: consecutive single-segment messages with one header. */
   batch: 40,
 } as const;
@@ -86,6 +90,8 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.positionsAck]: 4,
   [Frame.unicastData]: 5,
   [Frame.unicastAck]: 4,
+  [Frame.poll]: 5,
+  [Frame.progress]: 10,
 };
 
 export const KNOWN_FRAMES: ReadonlySet<number> = new Set(Object.values(Frame));
@@ -103,6 +109,8 @@ export const BROADCAST_FRAMES: ReadonlySet<number> = new Set([
   Frame.backfillReply,
   Frame.positions,
   Frame.positionsAck,
+  Frame.poll,
+  Frame.progress,
 ]);
 
 /** What the receiving side of a link wants of a stream. */

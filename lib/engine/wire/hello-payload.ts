@@ -14,6 +14,8 @@ export const Capability = {
   observer: 32,
   /** Large unicast messages may arrive in interleaved fragments. */
   fragments: 64,
+  /** The node passes on polls and progress reports. */
+  flow: 128,
 } as const;
 
 /** A node's description of itself, sent encrypted in OkBoss and GoTeam. */

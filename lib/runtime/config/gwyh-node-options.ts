@@ -76,6 +76,11 @@ export interface GwyhNodeOptions {
   requestTimeoutMs?: number;
   /** Labels that other members see and can select by, up to 4,096 bytes. As text: `role=api,tier=1`. Default: none. */
   tags?: Tags | string;
+  /**
+   * Whether this node receives each sender's events in the order in which they were sent. If false, a lost packet delays only
+   * its own events. Default: true.
+   */
+  ordered?: boolean;
   /** Whether the node's own broadcasts also reach its own handlers. Default: false. */
   deliverToSelf?: boolean;
   /** For monitoring tools: the node sees members and makes requests, but sends and receives no events. Default: false. */

@@ -22,6 +22,7 @@ export const NODE_OPTIONS = {
   maxSendQueueBytes: { parse: integer(65_536, 2 ** 32, BYTES), default: 128 * 2 ** 20 },
   requestTimeoutMs: { parse: integer(1, 86_400_000, MILLISECONDS), default: 30_000 },
   tags: { parse: parseTags, default: NO_TAGS },
+  ordered: { parse: boolean, default: true },
   deliverToSelf: { parse: boolean, default: false },
 };
 

@@ -32,6 +32,8 @@ describe.each(['127.0.0.1', '10.0.0.1'])('a path to %s', address => {
     const { deliver, warnings } = startPair(address, maxBytes);
     expect(deliver(500, 60)).toBe(500);
     expect(deliver(1, 200_000)).toBe(0);
+    // These wait until the loss of the large one is reported.
+    expect(deliver(500, 60, 15_000)).toBe(500);
     expect(deliver(500, 60, 1_000)).toBe(500);
     expect(warnings()).toEqual([maxBytes]);
   });

@@ -8,6 +8,8 @@ export class Instance {
   /** When each event was handled, by its number. */
   handledAt = new Map<number, number>();
   duplicates = 0;
+  /** The numbers of the events in the order in which they were handled, and how often `missed` was raised before each. */
+  handled: { number: number; origin: string; missed: number }[] = [];
   missed = [];
   warnings: string[] = [];
   /** Ids of the nodes that it lists as members. */
@@ -51,8 +53,9 @@ export class Instance {
       },
       ...options,
     });
-    this.node.onBroadcast(payload => {
+    this.node.onBroadcast((payload, { origin }) => {
       const number = new DataView(payload.buffer, payload.byteOffset).getUint32(0);
+      this.handled.push({ number, origin: origin.id, missed: this.missed.length });
       if (this.handledAt.has(number)) this.duplicates++;
       else this.handledAt.set(number, network.now());
     });

@@ -21,6 +21,7 @@ export class Oracle {
   violations() {
     return this.deployment.instances.flatMap(instance => [
       ...(instance.duplicates > 0 ? [`${instance.host} handled ${instance.duplicates} events twice`] : []),
+      ...this.outOfOrder(instance),
       ...this.unreportedByReceiver(instance),
       ...this.unreportedBySender(instance),
     ]);
@@ -58,6 +59,30 @@ export class Oracle {
       info => info.at >= emittedAt && (info.origin?.id ?? origin.node.id) === origin.node.id,
     );
     return Math.min(instance.handledAt.get(number) ?? Infinity, told?.at ?? Infinity);
+  }
+
+  /** Each event follows the earlier ones of its origin, or else a `missed` that was raised after they were emitted. */
+  private outOfOrder(instance: Instance) {
+    const expected = new Map<string, object[]>();
+    for (const event of this.deployment.eventsFor(instance).toReversed()) {
+      if (!expected.has(event.origin.node.id)) expected.set(event.origin.node.id, []);
+      expected.get(event.origin.node.id).push(event);
+    }
+    const latest = new Map<string, number>();
+    for (const { number, origin, missed } of instance.handled) {
+      if (number < latest.get(origin)) return [`${instance.host} handled event ${number} after ${latest.get(origin)}`];
+      latest.set(origin, number);
+      for (const events = expected.get(origin) ?? []; events.at(-1)?.number <= number;) {
+        const event = events.pop();
+        const isReported = instance.missed
+          .slice(0, missed)
+          .some(info => info.at >= event.emittedAt && (info.origin?.id ?? origin) === origin);
+        if (event.number < number && !isReported) {
+          return [`${instance.host} handled event ${number} before it reported the loss of ${event.number}`];
+        }
+      }
+    }
+    return [];
   }
 
   private unreportedByReceiver(instance: Instance) {

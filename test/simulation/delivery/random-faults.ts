@@ -29,6 +29,9 @@ export async function runRandomFaults(seed: number) {
     emitMany: () => some().forEach(instance => deployment.emit(instance, 1 + random.below(3))),
     emitScoped: instance => deployment.emit(instance, 1, 40, [pick(['default', 'other'])]),
     emitLarge: instance => deployment.emit(instance, 1, logUniform(1_500, 100_000)),
+    emitMixed(instance) {
+      for (let i = 2 + random.below(20); i > 0; i--) deployment.emit(instance, 1, logUniform(10, 20_000));
+    },
     burst: instance => deployment.emit(instance, logUniform(10, 3_000)),
     join: async () => deployment.emit(await deployment.add({ zone: pick(['default', 'other']) }), random.below(3)),
     crash: instance => awake().length > 2 && instance.crash(),

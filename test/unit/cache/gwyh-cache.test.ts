@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
+import { encode } from '../../../lib/cache/invalidation-codec.js';
 import { GwyhClosedError, GwyhNode, GwyhTimeoutError } from '../../../lib/runtime/index.js';
 import { Instance } from '../../simulation/delivery/instance.js';
 import { startCaches, startLoad } from './cache-cluster.js';
@@ -147,7 +148,10 @@ describe('an invalidation', () => {
     const { a, b, deployment, network, instances } = await start({ logger }, { maxSendQueueBytes: 65_536 });
     await fill(b);
     vi.useFakeTimers({ toFake: ['setTimeout'] });
-    while (instances[0].node.metrics().broadcastsRefused === 0) deployment.emit(instances[0], 100, 1_000);
+    const { node } = instances[0];
+    const channel = node.channel('gwyh.cache', { ordered: false });
+    const filler = encode('keyv', { kind: 'key', id: 'x'.repeat(250) });
+    while (node.metrics().broadcastsRefused === 0) channel.broadcast(filler).catch(() => {});
     const sent = Promise.all(['x', 'y', 'k'].map(key => a.invalidate(key)));
     await vi.advanceTimersByTimeAsync(350);
     network.advance(3_000);

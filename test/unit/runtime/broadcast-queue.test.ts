@@ -133,14 +133,33 @@ describe('the bounds of what waits', () => {
 
 describe('a loop that awaits each broadcast', () => {
   it('lets the rest of the process run now and then', () => {
-    const outcomes = Array.from({ length: 2 * TURN_BROADCASTS }, () => queue.broadcast(payload(1), undefined));
-    expect(outcomes.filter(outcome => outcome !== ACCEPTED)).toHaveLength(2);
-    expect(turnEnds).toHaveLength(2);
+    for (let turn = 1; turn <= 2; turn++) {
+      const outcomes = Array.from({ length: TURN_BROADCASTS }, () => queue.broadcast(payload(1), undefined));
+      expect(outcomes.findIndex(outcome => outcome !== ACCEPTED)).toBe(TURN_BROADCASTS - 1);
+      expect(turnEnds).toHaveLength(turn);
+      turnEnds.at(-1)();
+    }
   });
 
   it('does so sooner when the messages are large', () => {
     expect(queue.broadcast(payload(1, TURN_BYTES), undefined)).not.toBe(ACCEPTED);
+    turnEnds[0]();
     expect(queue.broadcast(payload(1), undefined)).toBe(ACCEPTED);
+  });
+});
+
+describe('the promises of broadcasts', () => {
+  it('resolve in call order, whether they were accepted, yielded or waited', async () => {
+    const resolved = [];
+    const call = (number, bytes = 1) => queue.broadcast(payload(1, bytes), undefined).then(() => resolved.push(number));
+    const calls = [call(0), call(1, TURN_BYTES), call(2)];
+    answer = 'queue_full';
+    calls.push(call(3));
+    answer = 'accepted';
+    queue.retry();
+    calls.push(call(4));
+    await Promise.all(calls);
+    expect(resolved).toEqual([0, 1, 2, 3, 4]);
   });
 });
 

@@ -1,17 +1,20 @@
 import type { EngineContext } from '../../context/engine-context.js';
 import { BroadcastEvent, type BroadcastOrigin, type MissedReason } from '../../context/engine-event.js';
 import type { MemberTable } from '../../membership/member-table.js';
-import type { Peer } from '../../peers/peer.js';
+import { type Peer, RESPONSIVE_MS } from '../../peers/peer.js';
+import type { PeerTable } from '../../peers/peer-table.js';
 import { MessagePackReader } from '../../wire/message-pack-reader.js';
 import type { Segment } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import { MessageRun } from './message-run.js';
+import { Ordering } from './ordering.js';
 import { type IncompleteMessage, Reassembly } from './reassembly.js';
 
 /** Raises events for complete and lost messages that are addressed to this node. */
 export class Delivery {
   readonly reassembly: Reassembly;
+  readonly ordering: Ordering;
   private readonly run = new MessageRun();
   private readonly reader = new MessagePackReader();
   /** Whether an outbox references the datagram being read. */
@@ -19,6 +22,7 @@ export class Delivery {
 
   constructor(
     private readonly context: EngineContext,
+    peers: PeerTable,
     private readonly members: MemberTable,
     private readonly cache: SegmentCache,
   ) {
@@ -29,6 +33,11 @@ export class Delivery {
       message => this.lost(message),
       (stream, zones) => this.missed('too_large', stream, zones),
     );
+    this.ordering = new Ordering(context, {
+      hasResponsiveLink: now => peers.broadcastLinks.some(peer => now - peer.lastReceivedAt < RESPONSIVE_MS),
+      missed: (reason, stream, count, channel) =>
+        context.events.push({ type: 'missed', reason, origin: this.originOf(stream), count, channel }),
+    });
   }
 
   /** Adds a new segment or batch, whose frame spans `start` to `end`, and delivers the complete messages. */
@@ -41,15 +50,16 @@ export class Delivery {
     end: number,
     now: number,
   ): void {
+    const { run } = this;
+    const isNext = run.stream !== undefined && run.isNext(stream, segment, datagram, start);
+    // First, because the run may complete an earlier message.
+    if (!isNext) this.interrupt(peer, now);
+    this.ordering.arrived(stream, segment.sequence, segment.last);
     if (segment.span > 1) return this.deliverBatch(stream, segment, peer, datagram);
     if (segment.count === 1) {
       return this.deliver(stream, segment, peer, datagram, segment.payloadStart, segment.payloadEnd);
     }
-    const { run } = this;
-    if (!run.isNext(stream, segment, datagram, start)) {
-      this.interrupt(peer, now);
-      if (!run.begin(stream, segment, datagram)) return this.collect(stream, segment, peer, datagram, now);
-    }
+    if (!isNext && !run.begin(stream, segment, datagram)) return this.collect(stream, segment, peer, datagram, now);
     if (!run.add(segment, end)) return;
     this.cache.settle();
     const payload = run.join(!this.isForwarded);
@@ -59,6 +69,7 @@ export class Delivery {
   /** Call after the last frame of a datagram. Listeners own its bytes from then on. */
   datagramRead(peer: Peer, now: number): void {
     this.interrupt(peer, now);
+    this.ordering.datagramRead(now);
     this.cache.settle();
     this.isForwarded = false;
   }
@@ -109,10 +120,14 @@ export class Delivery {
       counters.broadcastsElsewhere++;
       return;
     }
-    counters.broadcastsDelivered++;
     const broadcast = new BroadcastEvent(origin, sequence + offset, hops, peer.id, bytes, start, end);
-    if (zones === undefined || zones.includes(options.zone)) events.push(broadcast);
-    else events.push({ type: 'channel', zone: zones[0]!, broadcast });
+    const zone = zones === undefined || zones.includes(options.zone) ? undefined : zones[0]!;
+    const event = zone === undefined ? broadcast : ({ type: 'channel', zone, broadcast } as const);
+    if (zone === undefined ? options.isOrdered !== false : options.isChannelOrdered?.(zone) !== false) {
+      return this.ordering.add(stream, event, broadcast);
+    }
+    counters.broadcastsDelivered++;
+    events.push(event);
   }
 
   private originOf(stream: OriginStream): BroadcastOrigin {
@@ -135,6 +150,8 @@ export class Delivery {
   private missed(reason: MissedReason, stream: OriginStream, zones: readonly string[] | undefined): void {
     const { events } = this.context;
     if (!this.isAddressed(zones)) return;
-    events.push({ type: 'missed', reason, origin: this.originOf(stream), count: 1 });
+    // Without zones, the first segment may not have arrived.
+    const channel = zones?.includes(this.context.options.zone) ? null : zones?.[0];
+    events.push({ type: 'missed', reason, origin: this.originOf(stream), count: 1, channel });
   }
 }

@@ -49,6 +49,7 @@ export class Backfill {
     if (stream.window.expectedFrom <= 1) return;
     const timer = new Timer(at => this.sendRequest(stream, at));
     this.queries.set(stream, { timer, attempts: 0 });
+    stream.isBackfilling = true;
     this.context.timers.set(timer, now + BACKFILL_DELAY_MS);
   }
 
@@ -57,6 +58,7 @@ export class Backfill {
     if (query === undefined) return;
     this.context.timers.cancel(query.timer);
     this.queries.delete(stream);
+    stream.isBackfilling = false;
   }
 
   /** `[18, origin, boot, before, age]`. A node that cannot answer stays silent, and the requester tries another. */
@@ -71,20 +73,21 @@ export class Backfill {
     }
   }
 
-  /** `[19, origin, boot, before, count]` */
-  onReply(reader: MessagePackReader, now: number): void {
+  /** `[19, origin, boot, before, count]`. Returns the stream if its start is now known. */
+  onReply(reader: MessagePackReader, now: number): OriginStream | undefined {
     const stream = this.readStream(reader);
     const before = reader.uint();
     const count = reader.uint();
     if (count >= before) reader.fail();
-    if (reader.failed || stream === undefined) return;
+    if (reader.failed || stream === undefined) return undefined;
     const query = this.queries.get(stream);
-    if (query === undefined) return;
+    if (query === undefined) return undefined;
     const { expectedFrom } = stream.window;
     this.retransmission.expectFrom(stream, before - count, now);
     // The peer may have gaps itself, so repeat until a reply adds nothing.
     if (stream.window.expectedFrom < expectedFrom) query.attempts = 0;
     else if (before === expectedFrom) this.forget(stream);
+    return stream.isBackfilling ? undefined : stream;
   }
 
   private sendRequest(stream: OriginStream, now: number): void {

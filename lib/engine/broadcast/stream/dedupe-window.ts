@@ -136,6 +136,11 @@ export class DedupeWindow {
     if (upTo > this.excused) this.excused = upTo;
   }
 
+  /** The end of the run of arrived sequences that follows this one. None is known to have arrived behind the window. */
+  arrivedAfter(sequence: number): number {
+    return sequence < this.floor ? sequence : Math.max(sequence, this.nextMissing(sequence) - 1);
+  }
+
   /** The lowest missing sequence that is not excused; above `highest` if there is none. */
   get firstUnexcused(): number {
     return Math.max(this.excused + 1, this.nextMissing(Math.max(this.settled, this.excused)));

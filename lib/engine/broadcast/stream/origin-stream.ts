@@ -26,6 +26,15 @@ export const ORIGIN_IDLE_MS = 10 * 60_000;
  */
 export const LARGE_TREE_IDLE_MS = 60_000;
 
+/** How far a stream was delivered in order. Only `Ordering` writes it. */
+export class StreamOrder {
+  /** Every sequence up to here has arrived or was skipped. -1 until the stream's start is fixed. */
+  passed = -1;
+  /** The sequence of the last message that was delivered in order. */
+  delivered = 0;
+  isHolding = false;
+}
+
 /** The state of one boot of one origin: received and expected segments, and per-link routing. */
 export class OriginStream {
   readonly id: NodeId;
@@ -49,10 +58,15 @@ export class OriginStream {
   cached: SegmentIndex | undefined;
   /** Whether it began while some link did not exchange stream positions. */
   beganUnreconciled = false;
+  /** Whether links are still being asked where it starts. */
+  isBackfilling = false;
+  order = new StreamOrder();
   /** Whether this node is the origin. */
   isOwn = false;
   /** Its newest segment belongs to a large message, and so waits for the pacers of the links. */
   isBulk = false;
+  /** The peer that brought the newest segment first, and so the way towards the origin. */
+  upstream: Peer | undefined = undefined;
   readonly links = new Map<Peer, StreamLink>();
   routing = new RoutingState();
   readonly reordering = new ReorderingWindow();
@@ -97,6 +111,7 @@ export class OriginStream {
     this.window = new DedupeWindow(expectedFrom, now);
     this.newest = expectedFrom - 1;
     this.newestAt = now;
+    this.order = new StreamOrder();
     this.links.clear();
     this.routing = new RoutingState();
     this.lastRequest = undefined;

@@ -36,6 +36,10 @@ export class Streams {
     own.position.isTracked = true;
   }
 
+  ofOrigin(id: NodeId): OriginStream | undefined {
+    return this.byId.get(id);
+  }
+
   ofPosition({ id }: StreamPosition): OriginStream | undefined {
     return this.byId.get(id);
   }

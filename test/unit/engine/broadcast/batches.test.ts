@@ -87,15 +87,14 @@ describe('a received batch', () => {
     );
   });
 
-  it('delivers and forwards only the messages that are new', () => {
+  it('delivers each message once, and forwards only those that are new', () => {
     const lab = new BroadcastLab();
     const [from, to] = [link(lab, 1), link(lab, 2)];
     receive(lab, from, 3, 4);
-    delivered(lab);
     framesTo(to);
     receive(lab, from, 1, 6);
     receive(lab, from, 2, 5);
-    expect(delivered(lab)).toEqual([1, 2, 5, 6].map(sequence => [sequence, sequence]));
+    expect(delivered(lab)).toEqual([1, 2, 3, 4, 5, 6].map(sequence => [sequence, sequence]));
     expect(takeFrom(to).segments).toEqual([1, 2, 5, 6]);
     expect(lab.context.counters.segmentsDuplicate).toBe(6);
   });

@@ -46,6 +46,7 @@ describe('without options', () => {
       timeLockMs: 60_000,
       closeTimeoutMs: 4_000,
       deliverToSelf: false,
+      ordered: true,
       logger: consoleLogger,
       network: udpNetwork,
     });

@@ -1,0 +1,173 @@
+import type { NodeId } from '../base/node-id.js';
+import { Timer } from '../base/timer-heap.js';
+import type { Streams } from '../broadcast/stream/streams.js';
+import type { EngineContext } from '../context/engine-context.js';
+import type { MemberTable } from '../membership/member-table.js';
+import { Priority } from '../peers/outbox.js';
+import type { PeerTable } from '../peers/peer-table.js';
+import type { Peer } from '../peers/peer.js';
+import { type Poll, type Progress, writePoll, writeProgress } from '../wire/flow-frames.js';
+import { Capability } from '../wire/hello-payload.js';
+import { StreamProgress } from './stream-progress.js';
+
+/** Sampling interval, ms. Not a divisor of the report interval, or samples would always see the same phase of a burst. */
+const SAMPLE_MS = 23;
+
+/** A listener that is behind reports at this interval, ms, which grows with each `MEMBERS_PER_INTERVAL` members. */
+const REPORT_MS = 100;
+const MEMBERS_PER_INTERVAL = 200;
+
+/** Progress that is reported at the next sample, because a fast origin may be waiting for it. */
+const PROMPT_SEQUENCES = 1_024;
+
+/** About this many members answer every poll. */
+const SAMPLE_SIZE = 32;
+
+/** A stream is sampled for this long after its last poll or backlog, and remembered for longer than its origin remembers this node, ms. */
+const SAMPLING_MS = 1_500;
+const WATCH_MS = 10_000;
+
+const MAX_WATCHES = 1_024;
+const MAX_HOPS = 16;
+
+interface Watch {
+  round: number;
+  /** The link that brought the last poll first. */
+  parent: Peer | undefined;
+  progress: StreamProgress | undefined;
+  polledAt: number;
+  activeAt: number;
+  /** -Infinity until the origin has heard of this node, from when on it expects answers. */
+  reportedAt: number;
+  reportedSettled: number;
+}
+
+/** Passes other origins' polls on, and tells each origin when this node falls behind it. */
+export class ProgressReporter {
+  private readonly watches = new Map<NodeId, Watch>();
+  private readonly timer = new Timer(now => this.tick(now));
+
+  constructor(
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly members: MemberTable,
+    private readonly streams: Streams,
+  ) {}
+
+  /** Other origins that are sending heavily. */
+  countBusyOrigins(now: number): number {
+    let count = 0;
+    for (const { polledAt } of this.watches.values()) if (now - polledAt < SAMPLING_MS) count++;
+    return count;
+  }
+
+  onPoll(peer: Peer, poll: Poll, now: number): void {
+    const { origin } = poll;
+    const watch = this.watch(origin, now);
+    if (watch === undefined || poll.round <= watch.round) return;
+    watch.round = poll.round;
+    watch.parent = peer;
+    watch.polledAt = now;
+    let frame: Uint8Array | undefined;
+    for (const link of this.peers.broadcastLinks) {
+      if (link === peer || link.id === origin || !link.roles.isSubscriber || !link.supports(Capability.flow)) continue;
+      this.peers.send(link, Priority.control, (frame ??= writePoll(this.context.writer, poll)));
+    }
+    if (poll.leftBehind.includes(this.context.options.id)) this.context.events.push({ type: 'left_behind', origin });
+    const progress = this.sample(origin, watch, now);
+    progress?.polled(poll.sequence);
+    const isAwaited = watch.reportedAt > -Infinity && now - watch.reportedAt >= this.reportMs;
+    if (progress !== undefined && (isAwaited || this.isSampled(origin))) this.report(origin, watch, progress, now);
+  }
+
+  /** The origin's events have begun to wait for handlers. */
+  handlersBehind(origin: NodeId, now: number): void {
+    const watch = this.watch(origin, now);
+    const progress = watch && this.sample(origin, watch, now);
+    if (progress !== undefined) this.report(origin, watch!, progress, now);
+  }
+
+  /** Sends a report one hop towards its origin. */
+  forward(progress: Progress): void {
+    if (progress.hops >= MAX_HOPS) return this.context.counters.drop('hop_limit');
+    const { origin } = progress;
+    const direct = this.peers.get(origin);
+    const ways = [direct?.isLink && !direct.isUnresponsive ? direct : undefined, this.watches.get(origin)?.parent];
+    const peer = [...ways, this.streams.ofOrigin(origin)?.upstream].find(
+      way => way !== undefined && this.peers.get(way.id) === way && way.supports(Capability.flow),
+    );
+    if (peer === undefined) return;
+    this.peers.send(
+      peer,
+      Priority.control,
+      writeProgress(this.context.writer, { ...progress, hops: progress.hops + 1 }),
+    );
+  }
+
+  private get reportMs(): number {
+    return REPORT_MS * Math.max(1, this.members.live.length / MEMBERS_PER_INTERVAL);
+  }
+
+  private isSampled(origin: NodeId): boolean {
+    const draw = parseInt(origin.slice(-4), 16) ^ parseInt(this.context.options.id.slice(-4), 16);
+    return draw * this.members.live.length < SAMPLE_SIZE * 0x1_0000;
+  }
+
+  private watch(origin: NodeId, now: number): Watch | undefined {
+    let watch = this.watches.get(origin);
+    if (watch === undefined) {
+      if (this.watches.size >= MAX_WATCHES) return void this.context.counters.drop('origins_full');
+      watch = {
+        round: 0,
+        parent: undefined,
+        progress: undefined,
+        polledAt: -Infinity,
+        activeAt: now,
+        reportedAt: -Infinity,
+        reportedSettled: 0,
+      };
+      this.watches.set(origin, watch);
+    }
+    watch.activeAt = now;
+    this.context.timers.setEarlier(this.timer, now + SAMPLE_MS);
+    return watch;
+  }
+
+  private sample(origin: NodeId, watch: Watch, now: number): StreamProgress | undefined {
+    const stream = this.streams.ofOrigin(origin);
+    if (stream === undefined) return undefined;
+    const load = this.context.options.handlerLoad?.(origin);
+    if (watch.progress?.stream !== stream) watch.progress = new StreamProgress(stream, load, now);
+    watch.progress.sample(load, now);
+    if (load !== undefined && load.room < Infinity) watch.activeAt = now;
+    return watch.progress;
+  }
+
+  private tick(now: number): void {
+    let nextAt = Infinity;
+    for (const [origin, watch] of this.watches) {
+      if (now >= watch.activeAt + WATCH_MS) {
+        this.watches.delete(origin);
+        continue;
+      }
+      const wasBehind = watch.progress?.isBehind === true;
+      const progress = this.sample(origin, watch, now);
+      const isSampling = now < watch.activeAt + SAMPLING_MS || progress?.isIdle === false;
+      nextAt = Math.min(nextAt, isSampling ? now + SAMPLE_MS : watch.activeAt + WATCH_MS);
+      if (progress === undefined) continue;
+      const isPrompt = this.isSampled(origin) && progress.settled - watch.reportedSettled >= PROMPT_SEQUENCES;
+      const isDue = progress.isBehind
+        ? now - watch.reportedAt >= this.reportMs
+        : wasBehind && watch.reportedAt > -Infinity;
+      if (isPrompt || isDue) this.report(origin, watch, progress, now);
+    }
+    if (nextAt < Infinity) this.context.timers.set(this.timer, nextAt);
+  }
+
+  private report(origin: NodeId, watch: Watch, progress: StreamProgress, now: number): void {
+    const report = progress.report();
+    watch.reportedAt = now;
+    watch.reportedSettled = report.settled;
+    this.forward({ ...report, hops: 0, origin, listener: this.context.options.id, isSampled: this.isSampled(origin) });
+  }
+}

@@ -1,0 +1,100 @@
+import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
+import { Frame } from './frame.js';
+import type { MessagePackReader } from './message-pack-reader.js';
+import type { MessagePackWriter } from './message-pack-writer.js';
+
+/** Listeners that one poll can name. */
+export const MAX_LEFT_BEHIND = 16;
+
+const FLAGS = { isSampled: 1, isHandling: 2 } as const;
+
+/** An origin's position. It overtakes queued segments, and so shows each listener how far behind it is. */
+export interface Poll {
+  readonly origin: NodeId;
+  /** Grows with each poll of the origin. */
+  readonly round: number;
+  readonly sequence: number;
+  /** Listeners that the origin no longer waits for. */
+  readonly leftBehind: readonly NodeId[];
+}
+
+/** A listener's progress in one stream. Limits are sequences, and Infinity where there is none. */
+export interface Progress {
+  readonly hops: number;
+  readonly origin: NodeId;
+  readonly listener: NodeId;
+  /** The listener awaits nothing up to here. */
+  readonly settled: number;
+  /** How far the origin may send: anything, and the application's events. */
+  readonly limit: number;
+  readonly eventLimit: number;
+  /** Recent time for which the listener was busy with the stream, ms, and the sequences that it got through. */
+  readonly busyMs: number;
+  readonly done: number;
+  /** Whether it answers every poll rather than only when it is behind, and so stands for the cluster. */
+  readonly isSampled: boolean;
+  /** Whether it has handlers for a fair part of the events. */
+  readonly isHandling: boolean;
+}
+
+export function writePoll(writer: MessagePackWriter, { origin, round, sequence, leftBehind }: Poll): Uint8Array {
+  writer.reset();
+  writer.array(5);
+  writer.uint(Frame.poll);
+  writer.bytes(nodeIdToBytes(origin));
+  writer.uint(round);
+  writer.uint(sequence);
+  writer.array(leftBehind.length);
+  for (const id of leftBehind) writer.bytes(nodeIdToBytes(id));
+  return writer.take();
+}
+
+/** Reads the elements after the type. Undefined if they are malformed. */
+export function readPoll(reader: MessagePackReader): Poll | undefined {
+  const origin = readId(reader);
+  const round = reader.uint();
+  const sequence = reader.uint();
+  const length = reader.array();
+  if (length > MAX_LEFT_BEHIND) reader.fail();
+  const leftBehind: NodeId[] = [];
+  while (leftBehind.length < length && !reader.failed) leftBehind.push(readId(reader));
+  return reader.failed ? undefined : { origin, round, sequence, leftBehind };
+}
+
+export function writeProgress(writer: MessagePackWriter, progress: Progress): Uint8Array {
+  const { hops, origin, listener, settled, limit, eventLimit, busyMs, done, isSampled, isHandling } = progress;
+  writer.reset();
+  writer.array(10);
+  writer.uint(Frame.progress);
+  writer.uint(hops);
+  writer.bytes(nodeIdToBytes(origin));
+  writer.bytes(nodeIdToBytes(listener));
+  for (const value of [settled, limit, eventLimit, 1_000 * busyMs, done]) {
+    if (value > Number.MAX_SAFE_INTEGER) writer.nil();
+    else writer.uint(Math.max(0, Math.round(value)));
+  }
+  writer.uint((isSampled ? FLAGS.isSampled : 0) | (isHandling ? FLAGS.isHandling : 0));
+  return writer.take();
+}
+
+/** Reads the elements after the type. Undefined if they are malformed. */
+export function readProgress(reader: MessagePackReader): Progress | undefined {
+  const read = (): number => (reader.nil() ? Infinity : reader.uint());
+  const [hops, origin, listener] = [reader.uint(), readId(reader), readId(reader)];
+  const [settled, limit, eventLimit, busyMs, done, flags] = [
+    read(),
+    read(),
+    read(),
+    read() / 1_000,
+    read(),
+    reader.uint(),
+  ];
+  if (reader.failed) return undefined;
+  const [isSampled, isHandling] = [(flags & FLAGS.isSampled) !== 0, (flags & FLAGS.isHandling) !== 0];
+  return { hops, origin, listener, settled, limit, eventLimit, busyMs, done, isSampled, isHandling };
+}
+
+function readId(reader: MessagePackReader): NodeId {
+  const bytes = reader.bytesOf(NODE_ID_BYTES);
+  return reader.failed ? '' : nodeIdFromBytes(bytes);
+}
