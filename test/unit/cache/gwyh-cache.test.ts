@@ -145,7 +145,7 @@ describe('an invalidation', () => {
 
   it('becomes a clear if the send queue is full', async () => {
     const logger = { warn: vi.fn<(line: string) => void>() };
-    const { a, b, deployment, network, instances } = await start({ logger }, { maxSendQueueBytes: 65_536 });
+    const { a, b, network, instances } = await start({ logger }, { maxSendQueueBytes: 65_536 });
     await fill(b);
     vi.useFakeTimers({ toFake: ['setTimeout'] });
     const { node } = instances[0];
