@@ -148,6 +148,14 @@ export class Coordinator
     return this.peers.isResponsive(id, this.clock.now);
   }
 
+  isVouchedFor(id: NodeId, endpoint: Endpoint): boolean {
+    return this.seeds.has(endpoint) || this.membership.knows(id);
+  }
+
+  strangerAnswered(id: NodeId, endpoint: Endpoint): void {
+    this.unicast.failReplaced(id, endpoint);
+  }
+
   sessionEstablished(session: Session, endpoint: Endpoint, hello: HelloPayload, now: number): void {
     const former = this.peers.get(session.remoteId)?.endpoint;
     const peer = this.peers.attach(session, endpoint, hello.zone, now);

@@ -100,6 +100,11 @@ export class Membership {
     return this.suspicions.size;
   }
 
+  /** Whether the node is or was a member. */
+  knows(id: NodeId): boolean {
+    return this.table.get(id) !== undefined || this.reconnector.hasForgotten(id);
+  }
+
   /** Records a member that a handshake has proved alive. */
   peerConnected(peer: Peer, incarnation: number, endpoint: Endpoint, now: number): void {
     if (this.joinedAt === Infinity) this.joinedAt = now;

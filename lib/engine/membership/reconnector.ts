@@ -1,5 +1,6 @@
 import { formatEndpoint } from '../base/endpoint.js';
 import type { Member } from '../base/member.js';
+import type { NodeId } from '../base/node-id.js';
 import { randomUint32, randomUnit } from '../base/random.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
@@ -49,6 +50,10 @@ export class Reconnector {
   allLost(members: readonly Member[], now: number): void {
     this.forgotten = [...this.forgotten, ...members].slice(-MAX_MEMBERS);
     this.lost(now);
+  }
+
+  hasForgotten(id: NodeId): boolean {
+    return this.forgotten.some(member => member.id === id);
   }
 
   private consider(now: number): void {

@@ -63,6 +63,10 @@ export class Seeds {
     else if ([...addresses].some(address => !known.has(address))) this.context.timers.setEarlier(this.timer, now);
   }
 
+  has(endpoint: Endpoint): boolean {
+    return this.endpoints.some(seed => sameEndpoint(seed, endpoint));
+  }
+
   /** Marks a seed as this node's own address. The mark expires, because reflected Hellos can fake it. */
   markSelf(endpoint: Endpoint, now: number): void {
     const others = this.ourselves.filter(known => !sameEndpoint(known.endpoint, endpoint) && known.until > now);
@@ -71,13 +75,13 @@ export class Seeds {
 
   /** Records which node answered a Hello at a seed. */
   answered(endpoint: Endpoint, id: NodeId, now: number): void {
-    if (!this.endpoints.some(seed => sameEndpoint(seed, endpoint))) return;
+    if (!this.has(endpoint)) return;
     this.answeredBy.set(formatEndpoint(endpoint), { id, at: now });
   }
 
   /** Schedules a dial if a member left or failed at a seed's address. */
   vacated(endpoint: Endpoint, now: number): void {
-    if (!this.endpoints.some(seed => sameEndpoint(seed, endpoint))) return;
+    if (!this.has(endpoint)) return;
     // A restarting node is back soon. The random delay spreads the members' dials over the whole interval.
     this.context.timers.setEarlier(this.timer, now + this.vacantPauseMs * randomUnit(this.context.options.random));
   }

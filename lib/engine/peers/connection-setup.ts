@@ -19,6 +19,10 @@ export interface ConnectionSetupListener {
   isMember(endpoint: Endpoint): boolean;
   /** Whether we are in touch with the node. */
   isPeer(id: NodeId): boolean;
+  /** Whether the node belongs to this cluster: it answered at a seed, or a member has told of it. */
+  isVouchedFor(id: NodeId, endpoint: Endpoint): boolean;
+  /** A node that nobody vouches for has answered at the endpoint, and gets no session. */
+  strangerAnswered(id: NodeId, endpoint: Endpoint): void;
   /** A peer has answered at this endpoint, too. */
   peerAnswered(id: NodeId, endpoint: Endpoint, now: number): void;
   /** The endpoint is our own. */
@@ -50,6 +54,7 @@ export class ConnectionSetup {
       timeLockMs,
       payload: () => encodeHelloPayload(listener.hello),
       isPeer: id => listener.isPeer(id),
+      isVouchedFor: (id, endpoint) => listener.isVouchedFor(id, endpoint),
     });
   }
 
@@ -78,9 +83,6 @@ export class ConnectionSetup {
     if (datagram.length < DATA_OVERHEAD) return this.context.counters.drop('short');
     const drop = this.handshakes.receive(now, from, datagram);
     if (drop !== undefined) this.context.counters.drop('unreadable');
-    // Another id answered: the node probably restarted and may know no peers. Redial only while a dial is pending,
-    // because a copied answer can have any source address.
-    if (drop === 'wrong_id' && this.handshakes.isDialling(from)) this.handshakes.dial(now, from);
     this.drain(now);
   }
 
@@ -137,6 +139,8 @@ export class ConnectionSetup {
       case 'known':
         this.listener.peerAnswered(event.id, event.endpoint, now);
         return this.listener.addressProbed(event.endpoint, event.id);
+      case 'other_answered':
+        return this.otherAnswered(event.id, event.endpoint, event.expectedId, now);
       case 'failed':
         if (event.reason === 'self') this.listener.selfDialled(event.endpoint, now);
         if (event.expectedId !== undefined) this.listener.dialFailed(event.expectedId, now);
@@ -150,6 +154,17 @@ export class ConnectionSetup {
       case 'clock_skew':
         this.context.events.push(event);
     }
+  }
+
+  /**
+   * The member may have restarted without knowing any peer. But its address may also have passed to another cluster with
+   * the same key, and one session would merge the two.
+   */
+  private otherAnswered(id: NodeId, endpoint: Endpoint, expectedId: NodeId | undefined, now: number): void {
+    if (this.listener.isVouchedFor(id, endpoint)) return void this.handshakes.dial(now, endpoint);
+    this.listener.strangerAnswered(id, endpoint);
+    if (expectedId !== undefined) this.listener.dialFailed(expectedId, now);
+    this.listener.addressProbed(endpoint, id);
   }
 
   private establish(session: Session, endpoint: Endpoint, payload: Uint8Array, now: number): void {

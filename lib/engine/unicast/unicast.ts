@@ -1,4 +1,4 @@
-import { sameEndpoint } from '../base/endpoint.js';
+import { type Endpoint, sameEndpoint } from '../base/endpoint.js';
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
@@ -91,11 +91,16 @@ export class Unicast implements ConnectionHost {
   }
 
   peerConnected(peer: Peer): void {
+    this.failReplaced(peer.id, peer.endpoint);
+    this.connections.get(peer.id)?.resume();
+  }
+
+  /** A node has answered at the endpoint, so the process of any other member there must have ended. */
+  failReplaced(newcomer: NodeId, endpoint: Endpoint): void {
     for (const { id, hasStream } of this.connections.values()) {
-      if (!hasStream || !this.hasReplaced(peer, id)) continue;
+      if (!hasStream || id === newcomer || !this.isAt(id, endpoint)) continue;
       this.context.events.push({ type: 'unicast_failed', id, reason: 'replaced' });
     }
-    this.connections.get(peer.id)?.resume();
   }
 
   /** Another member has tried to reach this one. */
@@ -156,9 +161,8 @@ export class Unicast implements ConnectionHost {
     if (!hasReturned) this.connections.delete(oldest);
   }
 
-  /** Whether the peer has answered at the address of another member, whose process must then have ended. */
-  private hasReplaced(peer: Peer, id: NodeId): boolean {
-    const endpoint = (this.peers.get(id) ?? this.members.get(id))?.endpoint;
-    return id !== peer.id && endpoint !== undefined && sameEndpoint(endpoint, peer.endpoint);
+  private isAt(id: NodeId, endpoint: Endpoint): boolean {
+    const known = (this.peers.get(id) ?? this.members.get(id))?.endpoint;
+    return known !== undefined && sameEndpoint(known, endpoint);
   }
 }

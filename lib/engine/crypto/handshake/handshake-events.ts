@@ -29,7 +29,7 @@ export const HANDSHAKE_DROPS = [
   'unexpected',
   /** The envelope's key differs from the handshake's. */
   'wrong_key',
-  /** The responder is not the node that was dialled. */
+  /** The responder is not the node that was dialled, or nobody vouches for it. */
   'wrong_id',
   /** A public key of low order. */
   'low_order',
@@ -75,6 +75,13 @@ export type HandshakeEvent =
     }
   /** A dial without an expected id reached an existing peer. */
   | { readonly type: 'known'; readonly endpoint: Endpoint; readonly id: NodeId }
+  /** A node that the dial does not accept has answered. Emitted once; the dial goes on in case of a replay. */
+  | {
+      readonly type: 'other_answered';
+      readonly endpoint: Endpoint;
+      readonly id: NodeId;
+      readonly expectedId: NodeId | undefined;
+    }
   /** No key opens a handshake-sized datagram. Emitted at most every 10 s. */
   | { readonly type: 'undecryptable'; readonly endpoint: Endpoint }
   /** An authentic Hello exceeded the clock skew limit. `skewMs` is remote minus local. Emitted at most every 10 s. */

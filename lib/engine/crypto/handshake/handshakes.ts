@@ -55,6 +55,8 @@ export interface HandshakeOptions {
   readonly payload: () => Uint8Array;
   /** Whether the node is already a peer, which ends a dial without an expected id. Default: false. */
   readonly isPeer?: (id: NodeId) => boolean;
+  /** Whether a dial without an expected id may connect to this node at this endpoint. Default: true. */
+  readonly isVouchedFor?: (id: NodeId, endpoint: Endpoint) => boolean;
 }
 
 /** Runs a node's handshakes (Hello, Ohai, OkBoss, GoTeam), as both initiator and responder. */
@@ -84,10 +86,6 @@ export class Handshakes {
   /** Starts a handshake. With `expectedId`, answers from other nodes are rejected. */
   dial(now: number, to: Endpoint, expectedId?: NodeId): DialResult {
     return this.initiator.dial(now, to, expectedId);
-  }
-
-  isDialling(to: Endpoint): boolean {
-    return this.initiator.isDialling(to);
   }
 
   /** Whether node `id` has answered a pending handshake after `since`. */

@@ -57,6 +57,7 @@ export interface InitiatorOptions {
   readonly timeLockMs: number;
   readonly payload: () => Uint8Array;
   readonly isPeer?: (id: NodeId) => boolean;
+  readonly isVouchedFor?: (id: NodeId, endpoint: Endpoint) => boolean;
   readonly outbox: HandshakeOutbox;
 }
 
@@ -77,10 +78,6 @@ export class Initiator {
 
   get pendingCount(): number {
     return this.byAddress.size;
-  }
-
-  isDialling(to: Endpoint): boolean {
-    return this.byAddress.has(formatEndpoint(to));
   }
 
   /** Whether node `id` has answered a pending handshake after `since`. */
@@ -119,7 +116,10 @@ export class Initiator {
       pending.failure = 'self';
       return 'self';
     }
-    if (pending.expectedId !== undefined && ohai.nodeId !== pending.expectedId) {
+    if (!this.accepts(pending, ohai.nodeId)) {
+      const { to: endpoint, expectedId, failure } = pending;
+      if (failure !== 'wrong_id')
+        this.options.outbox.emit({ type: 'other_answered', endpoint, id: ohai.nodeId, expectedId });
       pending.failure = 'wrong_id';
       return 'wrong_id';
     }
@@ -232,6 +232,10 @@ export class Initiator {
       if (pending.deadline === Infinity) throw new Error('a pending handshake has no deadline');
     }
     this.dials.check();
+  }
+
+  private accepts({ expectedId, to }: PendingHandshake, id: NodeId): boolean {
+    return expectedId === undefined ? (this.options.isVouchedFor?.(id, to) ?? true) : id === expectedId;
   }
 
   /**

@@ -51,7 +51,7 @@ describe('a GoTeam', () => {
     const [session] = stage.initiator.established;
     expect(session).toMatchObject({ role: 'initiator', confirmed: true, remoteId: stage.responder.id });
     expect(session!.id).toBe(stage.responder.established[0]!.id);
-    expect(stage.initiator.handshakes.isDialling(stage.responder.endpoint)).toBe(false);
+    expect(stage.initiator.handshakes.pendingCount).toBe(0);
     expect(stage.initiator.handshakes.deadline()).toBe(Infinity);
   });
 

@@ -112,7 +112,7 @@ describe('a dial that was answered', () => {
     lab.runFor(1);
     const answeredAt = lab.now;
     lab.runFor(9_000);
-    expect(handshakes.isDialling(responder.endpoint)).toBe(true);
+    expect(handshakes.pendingCount).toBe(1);
     expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt - 1, responder.id)).toBe(true);
     expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt, responder.id)).toBe(false);
     lab.runFor(10_000);
@@ -182,8 +182,7 @@ describe('what a dial returns', () => {
     const [initiator, responder] = [lab.node(), lab.node()];
     expect(initiator.dial(responder)).toBe('started');
     expect(initiator.dial(responder)).toBe('pending');
-    expect(initiator.handshakes.isDialling(responder.endpoint)).toBe(true);
-    expect(initiator.handshakes.isDialling(initiator.endpoint)).toBe(false);
+    expect(initiator.handshakes.pendingCount).toBe(1);
   });
 
   it('says that the last attempt was less than 5 s ago', () => {
@@ -272,7 +271,7 @@ describe('a dial to ourselves', () => {
     initiator.handshakes.receive(lab.now, responder.endpoint, old);
     lab.runFor(5000);
     expect(initiator.failures).toEqual(['no_answer']);
-    expect(initiator.handshakes.isDialling(responder.endpoint)).toBe(true);
+    expect(initiator.handshakes.pendingCount).toBe(1);
   });
 });
 
@@ -283,6 +282,7 @@ describe('a dial answered by an unexpected node', () => {
     initiator.dial(responder, 'e'.repeat(32));
     lab.runFor(20_000);
     expect(initiator.events).toMatchObject([
+      { type: 'other_answered', id: responder.id, endpoint: responder.endpoint, expectedId: 'e'.repeat(32) },
       { type: 'failed', reason: 'wrong_id', expectedId: 'e'.repeat(32), at: START + 15_000 },
     ]);
     expect(responder.sessions.size).toBe(0);
@@ -296,6 +296,7 @@ describe('a dial answered by an unexpected node', () => {
     expect(initiator.dial(responder, responder.id)).toBe('started');
     lab.runFor(500);
     expect(initiator.events).toMatchObject([
+      { type: 'other_answered' },
       { type: 'failed', reason: 'wrong_id', expectedId: 'e'.repeat(32), at: START + 500 },
       { type: 'established' },
     ]);

@@ -120,14 +120,15 @@ describe('an Ohai', () => {
     expect(completes()).toBe(true);
   });
 
-  it('of another node than the one that was dialled is dropped', () => {
+  it('of another node than the one that was dialled is dropped, and reported once', () => {
     const lab = new Lab();
     const [initiator, responder] = [lab.node(), lab.node()];
     expect(initiator.dial(responder, 'f'.repeat(32))).toBe('started');
     const bytes = initiator.handshakes.nextTransmit()!.datagram;
     const answer = takeOhai({ initiator, responder }, bytes);
+    expect(dropOf(initiator, responder.endpoint, answer)).toBe('wrong_id, but with the event other_answered');
     expect(dropOf(initiator, responder.endpoint, answer)).toBe('wrong_id');
-    expect(initiator.handshakes.isDialling(responder.endpoint)).toBe(true);
+    expect(initiator.handshakes.pendingCount).toBe(1);
   });
 
   it('of the node that was dialled is answered', () => {
