@@ -1,5 +1,6 @@
 import { context, propagation, SpanKind, type Tracer } from '@opentelemetry/api';
-import { defer, type Observable, tap } from 'rxjs';
+import { defer, type Observable } from 'rxjs';
+import { tap } from 'rxjs/operators';
 import { type GwyhClientProxy, GwyhRecord, type GwyhSendAllOptions, type GwyhSendOptions } from '../index.js';
 import { MessagingSpan } from './messaging-span.js';
 

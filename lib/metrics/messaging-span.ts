@@ -8,7 +8,8 @@ import {
   trace,
   type Tracer,
 } from '@opentelemetry/api';
-import { finalize, Observable, takeWhile, tap } from 'rxjs';
+import { Observable } from 'rxjs';
+import { finalize, takeWhile, tap } from 'rxjs/operators';
 
 /** A span that follows OpenTelemetry's messaging conventions. */
 export class MessagingSpan {

@@ -1,6 +1,7 @@
 import { Logger } from '@nestjs/common';
 import { ClientProxy, type ProducerSerializer, type ReadPacket, type WritePacket } from '@nestjs/microservices';
-import { AsyncSubject, map, Observable, of, type ReplaySubject } from 'rxjs';
+import { AsyncSubject, Observable, of, type ReplaySubject } from 'rxjs';
+import { map } from 'rxjs/operators';
 import { ACCEPTED } from '../runtime/broadcast-queue.js';
 import { checkNames, readOptions } from '../runtime/config/option-reader.js';
 import { CLIENT_OPTIONS } from '../runtime/config/option-table.js';

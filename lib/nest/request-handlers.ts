@@ -1,5 +1,6 @@
 import type { ConsumerDeserializer, MessageHandler } from '@nestjs/microservices';
-import { finalize, isObservable, type Observable, Subject, takeUntil } from 'rxjs';
+import { isObservable, type Observable, Subject } from 'rxjs';
+import { finalize, takeUntil } from 'rxjs/operators';
 import type { GwyhLogger, GwyhNode, IncomingRequest } from '../runtime/index.js';
 import type { ServedRequest } from '../runtime/requests/served-request.js';
 import { decodedBytes, decodeEvent, type GossipEvent } from './event-codec.js';

@@ -9,10 +9,10 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(crypto|events))$/ },
   metrics: {
     parts: ['index.ts', 'runtime', 'cache'],
-    packages: /^(prom-client|@opentelemetry\/api|@nestjs\/microservices|rxjs)$/,
+    packages: /^(prom-client|@opentelemetry\/api|@nestjs\/microservices|rxjs(\/operators)?)$/,
   },
   testing: { parts: ['runtime', 'engine'], packages: /^@nestjs\/(common|core)$/ },
-  nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs|node:util)$/ },
+  nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
   dashboard: { parts: ['runtime'], packages: /^(node:.*|cytoscape)$/ },
   cli: { parts: ['index.ts', 'runtime', 'dashboard'], packages: /^(node:.*|commander)$/ },
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
