@@ -189,8 +189,11 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
   /**
    * Sets `status` to closed, until the next {@link connect} or {@link emit}. A node that the client created hands
    * over its last events and closes, and the next use creates a new one. Any other node stays in the cluster.
+   *
+   * @returns A promise if the client created its node, and otherwise nothing.
    */
-  close(): void | Promise<void> {
+  // oxlint-disable-next-line typescript/no-explicit-any -- as in Nest; fits both `void` of 0.1.0 and the promise of 0.2.0
+  close(): any {
     if (this.own === undefined) return this.disconnect();
     return (this.closing ??= this.closeOwnNode(this.own.gracePeriodMs));
   }

@@ -18,7 +18,7 @@ const ALL = Object.keys(RELEASES);
 
 /** `options` are the module options of the scenario's instances. */
 const SCENARIOS = [
-  { name: 'published types', releases: ['0.2.0'], run: publishedTypes },
+  ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes })),
   { name: 'known changes to types', releases: [], run: knownChanges },
   {
     name: 'exports, methods and metric names',

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { appDirectory, CURRENT, entryPoints, packageDirectory, resolveDeclarations } from '../installations.mjs';
 import { CHANGES, DECLARATIONS } from '../types/changes.mjs';
 import { compareDeclarations } from '../types/compare-declarations.mjs';
+import { ACCEPTED_PROBLEMS } from '../types/upgrade-steps.mjs';
 
 /** Code that compiles against the release, its fixtures and stubs included, compiles against the current package. */
 export function publishedTypes(_cluster, [release]) {
@@ -13,7 +14,8 @@ export function publishedTypes(_cluster, [release]) {
     return { specifier, released, current };
   });
   const directories = [release, CURRENT].map(packageDirectory);
-  const results = compareDeclarations(pairs, file => directories.some(directory => file.startsWith(directory)));
+  const isOwn = file => directories.some(directory => file.startsWith(directory));
+  const results = compareDeclarations(pairs, isOwn, ACCEPTED_PROBLEMS[release]);
   for (const [i, { exportCount }] of results.entries())
     assert.ok(exportCount > 0, `${pairs[i].specifier} was not read`);
 

@@ -22,9 +22,10 @@ const COMPILER_OPTIONS = {
 
 /**
  * Compares pairs of declaration files, `{ released, current }`, and returns `{ exportCount, problems }` for each.
- * `isOwn(fileName)` tells the package's files from those of its dependencies.
+ * `isOwn(fileName)` tells the package's files from those of its dependencies. Problems that match a pattern in
+ * `accepted` are left out.
  */
-export function compareDeclarations(pairs, isOwn) {
+export function compareDeclarations(pairs, isOwn, accepted = []) {
   const program = ts.createProgram(
     pairs.flatMap(({ released, current }) => [released, current]),
     COMPILER_OPTIONS,
@@ -34,7 +35,7 @@ export function compareDeclarations(pairs, isOwn) {
   const errors = ownFiles.flatMap(file => program.getSemanticDiagnostics(file));
   if (errors.length > 0) throw new Error(ts.formatDiagnostics(errors, ts.createCompilerHost(COMPILER_OPTIONS)));
 
-  const comparison = new Comparison(program.getTypeChecker(), ownFiles);
+  const comparison = new Comparison(program.getTypeChecker(), ownFiles, accepted);
   return pairs.map(({ released, current }) =>
     comparison.compareModules(program.getSourceFile(released), program.getSourceFile(current)),
   );
@@ -44,12 +45,14 @@ export function compareDeclarations(pairs, isOwn) {
 class Comparison {
   #checker;
   #ownFiles;
+  #accepted;
   /** Problems by pair of types and mode. */
   #results = new Map();
   /** The types that the declarations apply `keyof` to, such as event maps. */
   #keySources = new Set();
 
-  constructor(checker, ownFiles) {
+  constructor(checker, ownFiles, accepted) {
+    this.#accepted = accepted;
     this.#checker = checker;
     this.#ownFiles = new Set(ownFiles);
     const visit = node => {
@@ -99,7 +102,10 @@ class Comparison {
     // Ends the recursion of a type that refers to itself.
     this.#results.set(key, []);
     const name = this.#nameOf(before);
-    const problems = [...new Set(this.#compareByKind(before, after, mode, name ?? path))];
+    // Filtered here, or accepted problems would make an unrelated overload look like the closest one.
+    const problems = [...new Set(this.#compareByKind(before, after, mode, name ?? path))].filter(
+      problem => !this.#accepted.some(pattern => pattern.test(problem)),
+    );
     // Problems of an unnamed type carry the path of this use.
     if (name === undefined && problems.length > 0) this.#results.delete(key);
     else this.#results.set(key, problems);
