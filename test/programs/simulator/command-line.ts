@@ -59,6 +59,7 @@ Options:
   --seed <n>            same seed, same run, on any machine (1)
   --strategy <name>     ${STRATEGIES.join(', ')} (${SIMULATION_DEFAULTS.strategy})
   --subscriptions <n>   feeds that each node chooses (${SIMULATION_DEFAULTS.subscriptions})
+  --unordered           deliver messages as they arrive, as "ordered: false" does
   --kills <n>           deaths of "detection" (${MEMBERSHIP_DEFAULTS.kills})
   --hours <n>           virtual hours of "false-downs" (${MEMBERSHIP_DEFAULTS.disturbedMs / 3_600_000})
   --paused <share>      share of the nodes that pause in "false-downs" (${MEMBERSHIP_DEFAULTS.pausedShare})
@@ -113,6 +114,7 @@ function clusterOptions(values: Values, defaults: ClusterOptions): ClusterOption
     subscriptions: number(values.subscriptions, defaults.subscriptions),
     uplinkMbits: number(values.uplink, defaults.uplinkMbits),
     settleMs: scaled(values.settle, 1_000, defaults.settleMs),
+    ...(values.unordered && { unordered: true }),
     coldStart: values['cold-start'] ?? false,
     cipher: (values.cipher ?? defaults.cipher) as Cipher,
     checkEvery: number(values.check, defaults.checkEvery),
@@ -191,6 +193,7 @@ function parse(args: readonly string[]) {
         shape: text,
         seeds: text,
         hard: flag,
+        unordered: flag,
         'cold-start': flag,
         cipher: text,
         check: text,

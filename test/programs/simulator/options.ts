@@ -21,6 +21,8 @@ export interface ClusterOptions {
   readonly strategy: Strategy;
   /** Feeds that each node chooses. */
   readonly subscriptions: number;
+  /** Whether nodes deliver each origin's messages as they arrive instead of in order. */
+  readonly unordered?: boolean;
   /** Rate of each node's uplink, Mbit/s. */
   readonly uplinkMbits: number;
   /** Virtual time before the first message or fault, ms. */

@@ -53,7 +53,12 @@ export class SimulatedCluster implements Carrier {
     this.cluster = new VirtualCluster({
       seed,
       paths: this.paths,
-      engine: { strategy, subscriptions, maxMessageBytes: Math.max(1_048_576, options.payloadBytes ?? 0) },
+      engine: {
+        strategy,
+        subscriptions,
+        isOrdered: !options.unordered,
+        maxMessageBytes: Math.max(1_048_576, options.payloadBytes ?? 0),
+      },
       checkEvery,
       onEvent: (node, event) => this.told(node, event),
     });

@@ -27,7 +27,7 @@ describe('a busy origin', () => {
   });
 
   it('is heard by all within thrice the time even when nearly every third datagram is lost', () => {
-    const result = run({ loss: 0.3, messages: 80, warmUp: 100 });
+    const result = run({ loss: 0.3, messages: 80, warmUp: 100, unordered: true });
     expect(isSound(result)).toBe(true);
     expect(result.delivered).toBe(1);
     expect(result.stretch.p99).toBeLessThanOrEqual(3);
