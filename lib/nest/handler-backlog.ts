@@ -95,7 +95,7 @@ export class HandlerBacklog {
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
       this.node.reportMissed({ reason: 'delayed', count: queue.length });
     }
-    this.shares.check(now);
+    this.shares.check(this.active, now);
     this.cancelCheck =
       this.active.size > 0 || !this.shares.isEmpty ? this.node.clock.schedule(now + CHECK_MS, this.check) : undefined;
   };

@@ -27,7 +27,7 @@ import { Handover } from './message/handover.js';
 import { Segmentation } from './message/segmentation.js';
 import { Backfill } from './repair/backfill.js';
 import { Retransmission } from './repair/retransmission.js';
-import { BroadcastTree } from './routing/broadcast-tree.js';
+import { BroadcastTree, isQueuedForUs } from './routing/broadcast-tree.js';
 import { haveFeedsFailed, needsRedundancy } from './routing/flooding.js';
 import { ForwardingRequests } from './routing/forwarding-requests.js';
 import { IhaveSender } from './routing/ihave-sender.js';
@@ -57,7 +57,7 @@ export class Dissemination {
   readonly backfill: Backfill;
   private readonly ihaves: IhaveSender;
   readonly streamStarts: StreamStarts;
-  private readonly tree: BroadcastTree;
+  readonly tree: BroadcastTree;
   private readonly large: LargeMessages;
   private readonly backpressure: Backpressure;
   readonly forwarding: ForwardingRequests;
@@ -321,6 +321,7 @@ export class Dissemination {
       // Everything after the origin's own IHAVE is expected, even if later segments arrived first.
       if (peer.id === stream.id) this.retransmission.expectFrom(stream, newest + 1, now);
       else if (this.tree.awaitFromOrigin(stream, newest, now)) continue;
+      if (!link.isEager && isQueuedForUs(stream, now)) continue;
       this.tree.ihaveReceived(stream, link, newest, now - ageMs, now);
       this.expect(stream, newest, now);
     }

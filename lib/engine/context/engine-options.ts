@@ -29,9 +29,9 @@ export interface HandlerLoad {
   /** The origin's events that wait for a handler, and all that have had to. */
   readonly waiting: number;
   readonly queued: number;
-  /** How many more of them may wait. Infinity unless the origin should slow down. */
+  /** How many more of them may wait. Infinity unless the origin should slow down, and negative if memory is short. */
   readonly room: number;
-  /** Events of any origin so far that had a handler, and that had none. */
+  /** The origin's events so far that had a handler, and that had none. */
   readonly handled: number;
   readonly ignored: number;
 }

@@ -20,8 +20,14 @@ export class FlowControl {
     dissemination: Dissemination,
     now: number,
   ) {
-    const reporter = (this.reporter = new ProgressReporter(context, peers, members, dissemination.streams));
-    this.window = new SendWindow(context, peers, members, dissemination, at => reporter.countBusyOrigins(at), now);
+    const reporter = (this.reporter = new ProgressReporter(
+      context,
+      peers,
+      members,
+      dissemination.streams,
+      dissemination.tree,
+    ));
+    this.window = new SendWindow(context, peers, members, dissemination, reporter, now);
   }
 
   onPoll(peer: Peer, reader: MessagePackReader, now: number): void {

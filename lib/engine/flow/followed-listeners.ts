@@ -7,11 +7,14 @@ import { costOf } from './recent-rate.js';
  * A listener is left behind if it is this many times slower than the median. A little above the promised 4, for the error
  * of the measurement.
  */
-const SLOW_RATIO = 4.5;
+const SLOW_RATIO = 5;
 
-/** Evidence for that verdict: the listener's busy time, ms, and the sequences of each listener that it is compared with. */
+/** It must be so for this long, ms, because a burst starts with duplicates. The time shrinks as the ratio grows. */
+const SLOW_MS = 4_000;
+
+/** Evidence for that verdict: the listener's busy time, ms. Those that it is compared with may show these sequences instead. */
 const MIN_BUSY_MS = 500;
-const MIN_DONE = 16;
+const MIN_DONE = 4;
 
 /** A listener is silent after it has ignored this many polls, and for this long, ms. One slow turn of the origin is no proof. */
 const SILENT_POLLS = 5;
@@ -28,8 +31,9 @@ const MAX_LISTENERS = 4_096;
 interface Listener {
   progress: Progress;
   reportedAt: number;
-  /** When its position or limit last rose, or the origin last did not wait for it. */
+  /** When its position last rose, or the origin last did not wait for it. */
   advancedAt: number;
+  slowSince: number;
   unansweredPolls: number;
   unansweredSince: number;
   leftBehind: LeftBehindReason | undefined;
@@ -38,8 +42,9 @@ interface Listener {
 /** The origin's own state. Positions are sequences. */
 export interface SenderState {
   readonly sequence: number;
-  /** How far it may be ahead of what a listener has settled, so that the rest still fits queues and repair caches. */
-  readonly maxLead: number;
+  /** How far it may be ahead of a listener, so that the gaps still fit the repair caches, and the rest an outbox. */
+  readonly maxUnsettled: number;
+  readonly maxInFlight: number;
   /** The last sequence that it can no longer retransmit. */
   readonly evicted: number;
   /** Time per sequence that it would need if it followed nobody, ms. */
@@ -74,21 +79,23 @@ export class FollowedListeners {
         progress,
         reportedAt: now,
         advancedAt: now,
+        slowSince: Infinity,
         unansweredPolls: 0,
         unansweredSince: now,
         leftBehind: undefined,
       };
       this.listeners.set(progress.listener, listener);
     }
-    if (progress.settled > listener.progress.settled || progress.limit > listener.progress.limit)
+    if (progress.settled > listener.progress.settled || progress.arrived > listener.progress.arrived)
       listener.advancedAt = now;
     listener.progress = progress;
     listener.reportedAt = now;
     listener.unansweredPolls = 0;
+    if (progress.busyMs < MIN_BUSY_MS) listener.slowSince = Infinity;
     const hasCaughtUp = Math.min(limitOf(progress, sender), progress.eventLimit) > sender.sequence;
     if (listener.leftBehind === 'silent' || (hasCaughtUp && listener.leftBehind === 'stalled'))
       listener.leftBehind = undefined;
-    else if (hasCaughtUp && listener.leftBehind === 'slow' && !this.isSlow(progress, sender))
+    else if (hasCaughtUp && listener.leftBehind === 'slow' && this.slownessOf(progress, sender) <= 1)
       listener.leftBehind = undefined;
   }
 
@@ -116,7 +123,8 @@ export class FollowedListeners {
           listener.leftBehind = 'silent';
         else if (holdsAll && (progress.settled < sender.evicted || now - listener.advancedAt >= STALLED_MS))
           listener.leftBehind = 'stalled';
-        else if (this.isSlow(progress, sender, (medianMs ??= this.medianCostMs()))) listener.leftBehind = 'slow';
+        else if (staysSlow(listener, this.slownessOf(progress, sender, (medianMs ??= this.medianCostMs())), now))
+          listener.leftBehind = 'slow';
       }
       if (listener.leftBehind !== undefined) this.onLeftBehind(id, listener.leftBehind);
       else {
@@ -126,9 +134,9 @@ export class FollowedListeners {
     }
   }
 
-  /** A listener's busy time misses the time in which it kept pace with the origin, so the two add up. */
-  private isSlow(progress: Progress, sender: SenderState, medianMs = this.medianCostMs()): boolean {
-    return progress.busyMs >= MIN_BUSY_MS && costOf(progress) > SLOW_RATIO * (sender.costMs + medianMs);
+  /** Above 1 for a listener that is too slow. Busy time misses the time spent keeping pace with the origin, so both add up. */
+  private slownessOf(progress: Progress, sender: SenderState, medianMs = this.medianCostMs()): number {
+    return progress.busyMs < MIN_BUSY_MS ? 0 : costOf(progress) / (SLOW_RATIO * (sender.costMs + medianMs));
   }
 
   /** Of the listeners that handle the events, if there are any: the others would make every handler look slow. */
@@ -137,15 +145,22 @@ export class FollowedListeners {
       .filter(({ leftBehind }) => leftBehind !== 'silent')
       .map(each => each.progress);
     const handling = orAll(all, ({ isHandling }) => isHandling);
-    const measured = orAll(handling, ({ isSampled }) => isSampled).filter(({ done }) => done >= MIN_DONE);
+    const measured = orAll(handling, ({ isSampled }) => isSampled).filter(
+      ({ done, busyMs }) => done >= MIN_DONE || busyMs >= MIN_BUSY_MS,
+    );
     const costs = measured.map(costOf).sort((a, b) => a - b);
     // The lower one of two, so that one of two listeners can be too slow.
     return costs[(costs.length - 1) >> 1] ?? Infinity;
   }
 }
 
-function limitOf({ settled, limit }: Progress, { maxLead }: SenderState): number {
-  return Math.min(limit, settled + maxLead);
+function staysSlow(listener: Listener, slowness: number, now: number): boolean {
+  listener.slowSince = slowness > 1 ? Math.min(listener.slowSince, now) : Infinity;
+  return (now - listener.slowSince) * slowness ** 2 >= SLOW_MS;
+}
+
+function limitOf({ settled, arrived, limit }: Progress, { maxUnsettled, maxInFlight }: SenderState): number {
+  return Math.min(limit, settled + maxUnsettled, arrived + maxInFlight);
 }
 
 function orAll(reports: Progress[], test: (progress: Progress) => boolean): Progress[] {

@@ -1,5 +1,7 @@
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
+import type { BroadcastTree } from '../broadcast/routing/broadcast-tree.js';
+import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import type { Streams } from '../broadcast/stream/streams.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -7,6 +9,7 @@ import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { type Poll, type Progress, writePoll, writeProgress } from '../wire/flow-frames.js';
+import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
 import { StreamProgress } from './stream-progress.js';
 
@@ -36,6 +39,7 @@ interface Watch {
   parent: Peer | undefined;
   progress: StreamProgress | undefined;
   polledAt: number;
+  leftBehindAt: number;
   activeAt: number;
   /** -Infinity until the origin has heard of this node, from when on it expects answers. */
   reportedAt: number;
@@ -44,6 +48,8 @@ interface Watch {
 
 /** Passes other origins' polls on, and tells each origin when this node falls behind it. */
 export class ProgressReporter {
+  /** Other origins that are sending heavily. */
+  busyOrigins = 0;
   private readonly watches = new Map<NodeId, Watch>();
   private readonly timer = new Timer(now => this.tick(now));
 
@@ -52,28 +58,23 @@ export class ProgressReporter {
     private readonly peers: PeerTable,
     private readonly members: MemberTable,
     private readonly streams: Streams,
+    private readonly tree: BroadcastTree,
   ) {}
-
-  /** Other origins that are sending heavily. */
-  countBusyOrigins(now: number): number {
-    let count = 0;
-    for (const { polledAt } of this.watches.values()) if (now - polledAt < SAMPLING_MS) count++;
-    return count;
-  }
 
   onPoll(peer: Peer, poll: Poll, now: number): void {
     const { origin } = poll;
-    const watch = this.watch(origin, now);
-    if (watch === undefined || poll.round <= watch.round) return;
+    const stream = this.streams.ofOrigin(origin);
+    if (peer.isLink) stream?.link(peer).provedToHold(poll.held);
+    const watch = poll.round > (this.watches.get(origin)?.round ?? 0) ? this.watch(origin, now) : undefined;
+    if (watch === undefined) return;
     watch.round = poll.round;
     watch.parent = peer;
     watch.polledAt = now;
-    let frame: Uint8Array | undefined;
-    for (const link of this.peers.broadcastLinks) {
-      if (link === peer || link.id === origin || !link.roles.isSubscriber || !link.supports(Capability.flow)) continue;
-      this.peers.send(link, Priority.control, (frame ??= writePoll(this.context.writer, poll)));
+    this.passOn(poll, peer, stream);
+    if (poll.leftBehind.includes(this.context.options.id)) {
+      watch.leftBehindAt = now;
+      this.context.events.push({ type: 'left_behind', origin });
     }
-    if (poll.leftBehind.includes(this.context.options.id)) this.context.events.push({ type: 'left_behind', origin });
     const progress = this.sample(origin, watch, now);
     progress?.polled(poll.sequence);
     const isAwaited = watch.reportedAt > -Infinity && now - watch.reportedAt >= this.reportMs;
@@ -104,6 +105,16 @@ export class ProgressReporter {
     );
   }
 
+  /** Subscribers get it to spread it, and links that take the stream from this node to learn how far it is. */
+  private passOn(poll: Poll, from: Peer, stream: OriginStream | undefined): void {
+    const frame = writePoll(this.context.writer, { ...poll, held: stream?.newest ?? 0 });
+    for (const peer of this.peers.broadcastLinks) {
+      if (peer.id === poll.origin || !peer.supports(Capability.flow)) continue;
+      const isFed = stream?.routing.hasModes && (stream.links.get(peer)?.sendMode ?? 0) <= ForwardingMode.eager;
+      if (isFed || (peer !== from && peer.roles.isSubscriber)) this.peers.send(peer, Priority.control, frame);
+    }
+  }
+
   private get reportMs(): number {
     return REPORT_MS * Math.max(1, this.members.live.length / MEMBERS_PER_INTERVAL);
   }
@@ -122,6 +133,7 @@ export class ProgressReporter {
         parent: undefined,
         progress: undefined,
         polledAt: -Infinity,
+        leftBehindAt: -Infinity,
         activeAt: now,
         reportedAt: -Infinity,
         reportedSettled: 0,
@@ -139,17 +151,21 @@ export class ProgressReporter {
     const load = this.context.options.handlerLoad?.(origin);
     if (watch.progress?.stream !== stream) watch.progress = new StreamProgress(stream, load, now);
     watch.progress.sample(load, now);
+    // A node that was left behind may only have a bad source, so it looks for others again.
+    if (watch.progress.isSaturated && now - watch.leftBehindAt >= SAMPLING_MS) this.tree.saturated(stream, now);
     if (load !== undefined && load.room < Infinity) watch.activeAt = now;
     return watch.progress;
   }
 
   private tick(now: number): void {
     let nextAt = Infinity;
+    this.busyOrigins = 0;
     for (const [origin, watch] of this.watches) {
       if (now >= watch.activeAt + WATCH_MS) {
         this.watches.delete(origin);
         continue;
       }
+      if (now < watch.polledAt + SAMPLING_MS) this.busyOrigins++;
       const wasBehind = watch.progress?.isBehind === true;
       const progress = this.sample(origin, watch, now);
       const isSampling = now < watch.activeAt + SAMPLING_MS || progress?.isIdle === false;
@@ -165,7 +181,7 @@ export class ProgressReporter {
   }
 
   private report(origin: NodeId, watch: Watch, progress: StreamProgress, now: number): void {
-    const report = progress.report();
+    const report = progress.report(this.context.events.length === 0);
     watch.reportedAt = now;
     watch.reportedSettled = report.settled;
     this.forward({ ...report, hops: 0, origin, listener: this.context.options.id, isSampled: this.isSampled(origin) });

@@ -10,7 +10,7 @@ import type { PeerTable } from '../peers/peer-table.js';
 import { MAX_LEFT_BEHIND, type Progress, writePoll } from '../wire/flow-frames.js';
 import { Capability } from '../wire/hello-payload.js';
 import { FollowedListeners, type SenderState } from './followed-listeners.js';
-import { costOf, RecentRate } from './recent-rate.js';
+import { costOf, KEPT_SEQUENCES, RecentRate } from './recent-rate.js';
 
 /** The origin may lead by this part of what a repair cache or an outbox holds. */
 const LEAD_SHARE = 5 / 8;
@@ -19,7 +19,7 @@ const LEAD_SHARE = 5 / 8;
 const POLLS_PER_LEAD = 6;
 
 /** A slower stream is polled at this interval, ms, if it has carried this much. A quiet one is never polled. */
-const SLOW_POLL_MS = 1_000;
+const SLOW_POLL_MS = 250;
 const SLOW_POLL_BYTES = 32_768;
 
 /** While the origin waits, it polls at this interval, ms. */
@@ -38,7 +38,7 @@ export class SendWindow {
   private unpolledBytes = 0;
   private bytesPerSequence = 1;
   /** The time in which the origin did not wait, and what it sent. */
-  private pace = new RecentRate();
+  private pace = new RecentRate(KEPT_SEQUENCES);
   private pacedAt = 0;
   private pacedSequence = 0;
   private waitsFor: 'nothing' | 'events' | 'all' = 'nothing';
@@ -49,13 +49,13 @@ export class SendWindow {
   ignoresHandlers = false;
   private readonly timer = new Timer(now => this.tick(now));
 
-  /** @param countBusyOrigins other origins that share the queues and caches. */
+  /** @param others counts the other origins that share the queues and caches. */
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     members: MemberTable,
     private readonly dissemination: Dissemination,
-    private readonly countBusyOrigins: (now: number) => number,
+    private readonly others: { readonly busyOrigins: number },
     now: number,
   ) {
     const { maxMessageBytes, repairCache } = context.options;
@@ -99,11 +99,11 @@ export class SendWindow {
 
   reported(progress: Progress, now: number): void {
     if (this.listeners.size === 0) {
-      this.pace = new RecentRate();
+      this.pace = new RecentRate(KEPT_SEQUENCES);
       this.pacedAt = now;
       this.pacedSequence = this.dissemination.lastSequence;
     }
-    this.listeners.reported(progress, this.state(now), now);
+    this.listeners.reported(progress, this.state, now);
     this.isStale = true;
     this.context.timers.setEarlier(this.timer, now + WAITING_POLL_MS);
   }
@@ -123,7 +123,7 @@ export class SendWindow {
     const { listeners } = this;
     this.isStale = false;
     this.measurePace(now);
-    listeners.update(this.state(now), this.waitsFor, now);
+    listeners.update(this.state, this.waitsFor, now);
     const limit = this.waitsFor === 'events' ? listeners.eventLimit : listeners.limit;
     if (this.dissemination.lastSequence < limit) this.waitsFor = 'nothing';
   }
@@ -142,12 +142,14 @@ export class SendWindow {
     this.pacedSequence = lastSequence;
   }
 
-  private state(now: number): SenderState {
+  private get state(): SenderState {
     const { lastSequence, streams } = this.dissemination;
-    const maxLead = Math.min(LEAD_SHARE * CACHE_SEGMENTS, this.maxLeadBytes / this.bytesPerSequence);
+    const share = LEAD_SHARE / (1 + this.others.busyOrigins);
+    const { maxMessageBytes, repairCache } = this.context.options;
     return {
       sequence: lastSequence,
-      maxLead: Math.max(1, maxLead / (1 + this.countBusyOrigins(now))),
+      maxUnsettled: Math.ceil(share * Math.min(CACHE_SEGMENTS, repairCache.maxBytes / this.bytesPerSequence)),
+      maxInFlight: Math.ceil((share * outboxCapacity(maxMessageBytes)) / this.bytesPerSequence),
       evicted: streams.own.position.evicted,
       costMs: costOf(this.pace),
     };
@@ -168,7 +170,13 @@ export class SendWindow {
     const first = all.length > MAX_LEFT_BEHIND ? (this.round * MAX_LEFT_BEHIND) % all.length : 0;
     const { options, writer } = this.context;
     const leftBehind = all.slice(first, first + MAX_LEFT_BEHIND);
-    const frame = writePoll(writer, { origin: options.id, round: ++this.round, sequence: lastSequence, leftBehind });
+    const frame = writePoll(writer, {
+      origin: options.id,
+      round: ++this.round,
+      sequence: lastSequence,
+      held: lastSequence,
+      leftBehind,
+    });
     for (const link of this.peers.broadcastLinks) {
       if (link.supports(Capability.flow)) this.peers.send(link, Priority.control, frame);
     }

@@ -1,7 +1,7 @@
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import type { HandlerLoad } from '../context/engine-options.js';
 import type { Progress } from '../wire/flow-frames.js';
-import { RecentRate } from './recent-rate.js';
+import { KEPT_SEQUENCES, RecentRate } from './recent-rate.js';
 
 /** A listener whose link or CPU is the limit lets the origin lead by this much of its time, ms. */
 const WINDOW_MS = 1_200;
@@ -13,11 +13,22 @@ const WINDOW_STEP = 1 / 3;
 /** Busy time after which the link's rate counts as known, and the listener as behind, ms. */
 const BEHIND_MS = 200;
 
+/** Busy time after which further copies of the stream are taken to delay it, ms. */
+const SATURATED_MS = 100;
+
 /** While less than this part of a poll's increment is missing, the listener waits for repairs rather than for its link. */
 const LOSS_SHARE = 1 / 8;
 
 /** A listener that handles fewer of the events than this is a bystander. */
 const HANDLING_SHARE = 1 / 16;
+
+/** Each sample with traffic ages the measured mix of events by this much, ms, which halves its weight. */
+const MIX_STEP_MS = 1_400;
+
+/** While the backlog has no room, one event is let through at this interval, ms, and more while none of them has to wait. */
+const TRIAL_MS = 1_000;
+const TRIAL_GROWTH = 4;
+const MAX_TRIAL_SEQUENCES = 1_024;
 
 const NO_HANDLERS: HandlerLoad = { utilization: 0, waiting: 0, queued: 0, room: Infinity, handled: 0, ignored: 0 };
 
@@ -29,13 +40,14 @@ export class StreamProgress {
   private arrived: number;
   private isLinkBusy = false;
   private readonly link = new RecentRate();
-  private readonly total = new RecentRate();
+  private readonly total = new RecentRate(KEPT_SEQUENCES);
   /** Sequences that have arrived, and those of them that had to wait for a handler. */
   private readonly arrivals = new RecentRate();
   private readonly queued = new RecentRate();
   private readonly handled = new RecentRate();
   private readonly ignored = new RecentRate();
   private limit = Infinity;
+  private trial: { sequences: number; limit: number; queued: number; at: number } | undefined;
   private load: HandlerLoad;
 
   constructor(
@@ -52,6 +64,13 @@ export class StreamProgress {
     return (this.isLinkBusy && this.link.busyMs >= BEHIND_MS) || this.load.room < Infinity || this.hasOldGap;
   }
 
+  /** Whether this node is behind because its source's segments queue on the way, rather than because its source is behind. */
+  get isSaturated(): boolean {
+    const { upstream, links } = this.stream;
+    if (!this.isLinkBusy || this.link.busyMs < SATURATED_MS || upstream === undefined) return false;
+    return (links.get(upstream)?.held ?? 0) - this.arrived > (this.head - this.arrived) / 2;
+  }
+
   /** Whether there is nothing left to work off. */
   get isIdle(): boolean {
     return this.settled >= this.head && this.load.room === Infinity;
@@ -63,8 +82,8 @@ export class StreamProgress {
 
   /** Call after `sample()`. */
   polled(sequence: number): void {
-    if (sequence <= this.head) return;
-    this.tolerance = Math.floor(LOSS_SHARE * (sequence - (this.head || this.arrived)));
+    if (sequence === this.head) return;
+    this.tolerance = Math.max(0, Math.floor(LOSS_SHARE * (sequence - (this.head || this.arrived))));
     this.head = sequence;
     this.isLinkBusy = this.head - this.arrived > this.tolerance;
   }
@@ -83,7 +102,7 @@ export class StreamProgress {
     this.handled.add(ms, 0, load.handled - before.handled);
     this.ignored.add(ms, 0, load.ignored - before.ignored);
     // These two follow the traffic rather than the clock, because the origin sends nothing while it waits.
-    const trafficMs = count > 0 ? 2 * BEHIND_MS : 0;
+    const trafficMs = count > 0 ? MIX_STEP_MS : 0;
     this.arrivals.add(trafficMs, 0, count);
     this.queued.add(trafficMs, 0, Math.max(0, load.queued - before.queued));
     this.arrived = Math.max(this.arrived, arrived);
@@ -91,23 +110,41 @@ export class StreamProgress {
     this.sampledAt = now;
   }
 
-  report(): Pick<Progress, 'settled' | 'limit' | 'eventLimit' | 'busyMs' | 'done' | 'isHandling'> {
-    const { load, total, arrived } = this;
-    // Events that need no slow handler do not use up the room.
-    const sequencesPerQueued = Math.max(1, (this.arrivals.done + 1) / (this.queued.done + 1));
+  /** @param isDispatched whether the host has seen every event that has arrived. */
+  report(
+    isDispatched: boolean,
+  ): Pick<Progress, 'settled' | 'arrived' | 'limit' | 'eventLimit' | 'busyMs' | 'done' | 'isHandling'> {
+    const { load, total } = this;
     return {
       settled: this.settled,
+      arrived: this.arrived,
       limit: this.updateLimit(),
-      eventLimit: arrived + load.room * sequencesPerQueued,
+      eventLimit: this.eventLimit(isDispatched),
       busyMs: total.busyMs,
       done: total.done,
-      isHandling: load.waiting > 0 || this.handled.done >= HANDLING_SHARE * this.ignored.done,
+      isHandling: load.waiting > 0 || this.handled.done > HANDLING_SHARE * this.ignored.done,
     };
   }
 
   private get hasOldGap(): boolean {
     const knownAt = this.stream.gap?.requests[0]?.knownAt ?? Infinity;
     return this.sampledAt - knownAt >= BEHIND_MS;
+  }
+
+  private eventLimit(isDispatched: boolean): number {
+    const { load, arrived, trial, sampledAt } = this;
+    if (load.room !== 0) {
+      this.trial = undefined;
+      // Events that need no slow handler do not use up the room.
+      return arrived + Math.max(0, load.room) * Math.max(1, (this.arrivals.done + 1) / (this.queued.done + 1));
+    }
+    // Without room, the origin may still try whether its next events are for other patterns.
+    const isUsed = trial !== undefined && arrived >= trial.limit && isDispatched && !this.stream.window.hasGap;
+    const hasPassed = isUsed && load.queued === trial.queued;
+    if (trial !== undefined && !hasPassed && !(isUsed && sampledAt - trial.at >= TRIAL_MS)) return trial.limit;
+    const sequences = hasPassed ? Math.min(MAX_TRIAL_SEQUENCES, TRIAL_GROWTH * trial.sequences) : 1;
+    this.trial = { sequences, limit: arrived + sequences, queued: load.queued, at: sampledAt };
+    return this.trial.limit;
   }
 
   private updateLimit(): number {

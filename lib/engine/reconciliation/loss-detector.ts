@@ -1,4 +1,5 @@
 import type { Dissemination } from '../broadcast/dissemination.js';
+import { isQueuedForUs } from '../broadcast/routing/broadcast-tree.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { EngineContext } from '../context/engine-context.js';
@@ -93,7 +94,7 @@ export class LossDetector {
       if (stream === undefined) return false;
     }
     if (isStartKnown && hasStart(position)) this.expectStart(stream, now);
-    this.dissemination.expect(stream, watch.previousHighest, now);
+    if (!isQueuedForUs(stream, now)) this.dissemination.expect(stream, watch.previousHighest, now);
     watch.previousHighest = position.highest;
 
     const highest = Math.max(position.highest, stream.window.highest, stream.large?.last ?? 0);

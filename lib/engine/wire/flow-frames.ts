@@ -14,6 +14,8 @@ export interface Poll {
   /** Grows with each poll of the origin. */
   readonly round: number;
   readonly sequence: number;
+  /** The newest sequence that the node which passes the poll on has. */
+  readonly held: number;
   /** Listeners that the origin no longer waits for. */
   readonly leftBehind: readonly NodeId[];
 }
@@ -25,6 +27,8 @@ export interface Progress {
   readonly listener: NodeId;
   /** The listener awaits nothing up to here. */
   readonly settled: number;
+  /** The position that it would have without its gaps. */
+  readonly arrived: number;
   /** How far the origin may send: anything, and the application's events. */
   readonly limit: number;
   readonly eventLimit: number;
@@ -37,13 +41,14 @@ export interface Progress {
   readonly isHandling: boolean;
 }
 
-export function writePoll(writer: MessagePackWriter, { origin, round, sequence, leftBehind }: Poll): Uint8Array {
+export function writePoll(writer: MessagePackWriter, { origin, round, sequence, held, leftBehind }: Poll): Uint8Array {
   writer.reset();
-  writer.array(5);
+  writer.array(6);
   writer.uint(Frame.poll);
   writer.bytes(nodeIdToBytes(origin));
   writer.uint(round);
   writer.uint(sequence);
+  writer.uint(held);
   writer.array(leftBehind.length);
   for (const id of leftBehind) writer.bytes(nodeIdToBytes(id));
   return writer.take();
@@ -54,44 +59,42 @@ export function readPoll(reader: MessagePackReader): Poll | undefined {
   const origin = readId(reader);
   const round = reader.uint();
   const sequence = reader.uint();
+  const held = reader.uint();
   const length = reader.array();
   if (length > MAX_LEFT_BEHIND) reader.fail();
   const leftBehind: NodeId[] = [];
   while (leftBehind.length < length && !reader.failed) leftBehind.push(readId(reader));
-  return reader.failed ? undefined : { origin, round, sequence, leftBehind };
+  return reader.failed ? undefined : { origin, round, sequence, held, leftBehind };
 }
 
 export function writeProgress(writer: MessagePackWriter, progress: Progress): Uint8Array {
-  const { hops, origin, listener, settled, limit, eventLimit, busyMs, done, isSampled, isHandling } = progress;
+  const { hops, origin, listener, settled, arrived, limit, eventLimit, busyMs, done, isSampled, isHandling } = progress;
   writer.reset();
-  writer.array(10);
+  writer.array(11);
   writer.uint(Frame.progress);
   writer.uint(hops);
   writer.bytes(nodeIdToBytes(origin));
   writer.bytes(nodeIdToBytes(listener));
-  for (const value of [settled, limit, eventLimit, 1_000 * busyMs, done]) {
+  writer.uint(settled);
+  writer.uint(arrived);
+  for (const value of [limit, eventLimit]) {
     if (value > Number.MAX_SAFE_INTEGER) writer.nil();
-    else writer.uint(Math.max(0, Math.round(value)));
+    else writer.uint(Math.round(value));
   }
+  for (const value of [1_000 * busyMs, done]) writer.uint(Math.min(Number.MAX_SAFE_INTEGER, Math.round(value)));
   writer.uint((isSampled ? FLAGS.isSampled : 0) | (isHandling ? FLAGS.isHandling : 0));
   return writer.take();
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
 export function readProgress(reader: MessagePackReader): Progress | undefined {
-  const read = (): number => (reader.nil() ? Infinity : reader.uint());
+  const readLimit = (): number => (reader.nil() ? Infinity : reader.uint());
   const [hops, origin, listener] = [reader.uint(), readId(reader), readId(reader)];
-  const [settled, limit, eventLimit, busyMs, done, flags] = [
-    read(),
-    read(),
-    read(),
-    read() / 1_000,
-    read(),
-    reader.uint(),
-  ];
+  const [settled, arrived, limit, eventLimit] = [reader.uint(), reader.uint(), readLimit(), readLimit()];
+  const [busyMs, done, flags] = [reader.uint() / 1_000, reader.uint(), reader.uint()];
   if (reader.failed) return undefined;
   const [isSampled, isHandling] = [(flags & FLAGS.isSampled) !== 0, (flags & FLAGS.isHandling) !== 0];
-  return { hops, origin, listener, settled, limit, eventLimit, busyMs, done, isSampled, isHandling };
+  return { hops, origin, listener, settled, arrived, limit, eventLimit, busyMs, done, isSampled, isHandling };
 }
 
 function readId(reader: MessagePackReader): NodeId {

@@ -51,9 +51,9 @@ export const Frame = {
   unicastData: 22,
   /** `[23, number, offset, [gap, length, ...]]`: what has arrived of that stream. */
   unicastAck: 23,
-  /** `[24, origin, round, sequence, [leftBehind...]]`: a busy origin's position, passed on to all nodes. */
+  /** `[24, origin, round, sequence, held, [leftBehind...]]`: a busy origin's position, passed on to all nodes. */
   poll: 24,
-  /** `[25, hops, origin, listener, settled, limit, eventLimit, busy, done, flags]`: passed on towards the origin. */
+  /** `[25, hops, origin, listener, settled, arrived, limit, eventLimit, busy, done, flags]`: passed on towards the origin. */
   progress: 25,
   /** `[40, hops, origin, boot, sequence, payloads, zones]`: consecutive single-segment messages with one header. */
   batch: 40,
@@ -90,8 +90,8 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.positionsAck]: 4,
   [Frame.unicastData]: 5,
   [Frame.unicastAck]: 4,
-  [Frame.poll]: 5,
-  [Frame.progress]: 10,
+  [Frame.poll]: 6,
+  [Frame.progress]: 11,
 };
 
 export const KNOWN_FRAMES: ReadonlySet<number> = new Set(Object.values(Frame));

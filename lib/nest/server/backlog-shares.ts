@@ -8,9 +8,6 @@ const RELEASE_MS = 2_000;
 /** Events that may wait in a queue beyond those that its handlers finish in a second. */
 const SPARE_EVENTS = 32;
 
-/** An origin may always send this many more until the backlog is half full, because its next events may be for other patterns. */
-const MIN_ROOM_EVENTS = 2;
-
 /** A queue whose handlers finish nothing for this many ms no longer slows anyone. That would only hurt other patterns. */
 export const STUCK_MS = 5_000;
 
@@ -36,6 +33,8 @@ interface Share {
 /** Works out how many more events each origin may send without overfilling the backlog. */
 export class BacklogShares {
   private readonly shares = new Map<NodeId, Share>();
+  /** The queues that held events at the last check. */
+  private backlogged = new Set<HandlerQueue>();
 
   constructor(private readonly maxBytes: number) {}
 
@@ -49,7 +48,8 @@ export class BacklogShares {
     if (share === undefined) return false;
     share.eventSegments = segmentsOf(event);
     share.eventBytes = event.bytes;
-    share.queuedSegments += share.eventSegments;
+    // Quick handlers let a burst wait for a moment too.
+    if (this.backlogged.has(queue) || queue.length >= BURST_EVENTS) share.queuedSegments += share.eventSegments;
     share.waitedAt = now;
     count(share, queue, event, 1);
     const isMany = share.waitingEvents >= BURST_EVENTS || backlogBytes >= this.maxBytes / 8;
@@ -63,7 +63,8 @@ export class BacklogShares {
   }
 
   /** Call periodically while it is not empty. */
-  check(now: number): void {
+  check(backlogged: Iterable<HandlerQueue>, now: number): void {
+    this.backlogged = new Set(backlogged);
     for (const [origin, share] of this.shares) {
       if (share.waitingEvents > 0) share.waitedAt = now;
       else if (now - share.waitedAt >= RELEASE_MS) this.shares.delete(origin);
@@ -95,10 +96,8 @@ export class BacklogShares {
       0,
     );
     const byMemory = Math.ceil((this.maxBytes / 2 - backlogBytes + stuckBytes) / share.eventBytes / origins);
-    return Math.max(
-      share.waitingEvents === 0 ? 1 : 0,
-      Math.min(byMemory, Math.max(MIN_ROOM_EVENTS, Math.floor(byTime))),
-    );
+    if (byMemory <= 0) return share.waitingEvents === 0 ? 1 : -1;
+    return Math.max(0, Math.min(byMemory, Math.ceil(byTime)));
   }
 
   private queuesOf({ events }: Share, now: number): HandlerQueue[] {

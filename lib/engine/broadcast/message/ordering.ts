@@ -27,6 +27,7 @@ class Hold {
   readonly messages = new HeldMessages();
   /** Ticks for which the stream has not advanced, counting only those with a responsive link. */
   stalledTicks = 0;
+  ticks = 0;
   /** The gaps up to `skipTo` are skipped if the stream is still at `passed` when the grace ends. */
   passed = 0;
   skipTo = 0;
@@ -56,7 +57,7 @@ export class Ordering {
   arrived(stream: OriginStream, first: number, last: number): void {
     const { order } = stream;
     if (first === order.passed + 1 && !order.isHolding) order.passed = last;
-    else this.touched.add(stream);
+    else if (order.passed >= 0 || order.isHolding) this.touched.add(stream);
   }
 
   /** The stream's start may have become known. */
@@ -135,6 +136,7 @@ export class Ordering {
     for (const stream of this.holds.keys()) this.advance(stream);
     for (const [stream, hold] of this.holds) {
       const { order, window } = stream;
+      hold.ticks++;
       if (isConnected && ++hold.stalledTicks === OVERDUE_TICKS) this.excuse(stream, hold, 'delayed');
       // A gap that is being filled, as on a slow link, is not skipped.
       if (hold.graceTicks > 0 && --hold.graceTicks === 0 && order.passed === hold.passed)
@@ -163,9 +165,9 @@ export class Ordering {
 }
 
 /** Whether no sequence before the first expected one can still turn out to be promised to this node. */
-function isStartKnown(stream: OriginStream, { stalledTicks }: Hold): boolean {
+function isStartKnown(stream: OriginStream, { ticks }: Hold): boolean {
   const { window, position, isBackfilling } = stream;
-  const hasTimedOut = stalledTicks >= START_TICKS;
+  const hasTimedOut = ticks >= START_TICKS;
   const start = Math.max(position.baseline ?? 0, position.retired, window.excused);
   // Backfill also finds what was sent while this node was connecting.
   if (window.expectedFrom <= start + 1)

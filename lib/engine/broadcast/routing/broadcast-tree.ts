@@ -69,6 +69,12 @@ export const NEAR_ORIGIN_MS = 5;
 /** Such a burst counts as interrupted after this long without data, ms. Outlasts a garbage collection at the origin. */
 export const DIRECT_BURST_GAP_MS = 50;
 
+/** A stream keeps a single source for this long after it last saturated the way here, ms. */
+const SATURATED_MS = 2_000;
+
+/** That source counts as interrupted after this long without data, ms. */
+const SATURATED_GAP_MS = 200;
+
 /** Max time that the origin's link may lag behind another link, ms. Well above what backpressure lets it queue. */
 export const MAX_DIRECT_LAG_MS = 500;
 
@@ -147,7 +153,8 @@ export class BroadcastTree {
     const gain = Math.min(1, span * REPAIRS_GAIN);
     stream.routing.repairedRatio += gain * (Number(wasRetransmitted) - stream.routing.repairedRatio);
     if (!wasRetransmitted) stream.routing.starved = 0;
-    else if (++stream.routing.starved >= STARVED_SEGMENTS) this.graft(link, now);
+    else if (++stream.routing.starved >= STARVED_SEGMENTS && now >= stream.routing.saturatedUntil)
+      this.graft(link, now);
     const wanted = stream.routing.choices === 0 ? MIN_SETTLED : CHOICE_SEGMENTS;
     if (times.opened - stream.routing.timedAtChoice >= wanted) this.choose(stream, now);
   }
@@ -162,6 +169,18 @@ export class BroadcastTree {
       if (link.receiveMode === ForwardingMode.unset) this.pruneIfBursting(stream, link, sequence, span, now);
     }
     if (!link.isEager && sequence > (stream.gap?.requestedUpTo ?? 0)) this.repeatMode(link, now);
+  }
+
+  /** The stream fills the way to this node, so each further copy delays it. Keeps only the link that is furthest ahead. */
+  saturated(stream: OriginStream, now: number): void {
+    const source = stream.upstream && stream.links.get(stream.upstream);
+    if (source === undefined || !source.peer.isLink || isLargeInFlight(stream)) return;
+    stream.routing.saturatedUntil = now + SATURATED_MS;
+    if (!source.isEager) return;
+    for (const peer of this.peers.broadcastLinks) {
+      const link = stream.link(peer);
+      if (link !== source && link.isEager) this.prune(link, now);
+    }
   }
 
   /** Whether a sequence that another link has announced can be left to a burst on the origin's own link. */
@@ -277,7 +296,7 @@ export class BroadcastTree {
       (link.isEager ? eager : pruned).push(link);
     }
     // An overloaded node causes its own delay, and duplicates add to it: keep one eager peer and do not graft.
-    const isBehind = this.context.overload.isBehind(now);
+    const isBehind = this.context.overload.isBehind(now) || now < stream.routing.saturatedUntil;
     if (now < stream.routing.directUntil) {
       for (const link of eager) if (!link.isOrigin) this.prune(link, now);
     } else {
@@ -379,6 +398,11 @@ export class BroadcastTree {
     writer.uint(from);
     this.peers.send(peer, Priority.control, writer.take());
   }
+}
+
+/** Whether the stream's next segments wait in the queue of its source, so that requesting them would only fetch copies. */
+export function isQueuedForUs({ routing, activeAt }: OriginStream, now: number): boolean {
+  return now < routing.saturatedUntil && now - activeAt < SATURATED_GAP_MS;
 }
 
 /** Whether the peer takes the segments of the stream from us. */

@@ -37,6 +37,8 @@ export class DedupeWindow {
   excused = 0;
   /** Lost sequences that are not excused. */
   private unreported = 0;
+  /** No sequence above this one was abandoned. */
+  private lostUpTo = 0;
 
   /** @param expectedFrom the first sequence that is wanted; earlier ones are accepted, but not missed. */
   constructor(expectedFrom: number, now: number) {
@@ -136,9 +138,10 @@ export class DedupeWindow {
     if (upTo > this.excused) this.excused = upTo;
   }
 
-  /** The end of the run of arrived sequences that follows this one. None is known to have arrived behind the window. */
+  /** The end of the run of arrived sequences that follows this one. */
   arrivedAfter(sequence: number): number {
-    return sequence < this.floor ? sequence : Math.max(sequence, this.nextMissing(sequence) - 1);
+    const isHoleBehind = sequence < this.floor && sequence < Math.max(this.lostUpTo, this.expectedFrom - 1);
+    return isHoleBehind ? sequence : Math.max(sequence, this.nextMissing(sequence) - 1);
   }
 
   /** The lowest missing sequence that is not excused; above `highest` if there is none. */
@@ -162,6 +165,7 @@ export class DedupeWindow {
   giveUp(upTo: number): void {
     if (upTo <= this.settled) return;
     const known = Math.min(upTo, this.highest);
+    this.lostUpTo = Math.max(this.lostUpTo, upTo);
     this.unreported += this.countUnexcused(upTo);
     this.lost += this.countMissing(Math.max(this.settled, this.floor) + 1, known);
     this.lost += upTo - Math.max(known, this.settled);

@@ -2,6 +2,8 @@ import type { ArrivalTimes } from './arrival-times.js';
 
 /** The state of one stream's broadcast tree. Only `BroadcastTree` assigns to it. */
 export class RoutingState {
+  /** Until then the stream counts as filling the way to this node. */
+  saturatedUntil = 0;
   /** Whether either side of any link has requested a forwarding mode. Until then the stream floods. */
   hasModes = false;
   /** How busy the stream is: a leaky bucket of segments. */

@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { seedsUpTo } from '../delivery/seeds.js';
+import { startListeners } from './listeners.js';
+
+it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ threefold, seed %i', async seed => {
+  const nodes = [4, 7, 12, 20, 5][seed % 5];
+  const bytes = [1_000, 100, 300, 20_000][seed % 4];
+  // Every second cluster has only one slow listener, which is then far from the median.
+  const mbits = Array.from({ length: nodes - 1 }, (_, i) => (seed % 2 === 0 ? [9, 6, 3][i % 3] : i === 2 ? 3 : 9));
+  const { emitter, listeners, emitFor, pass } = await startListeners(mbits, {
+    seed,
+    latencyMs: [0.25, 10, 1][seed % 3],
+  });
+  const sent = await emitFor(12_000, bytes);
+  await pass(10_000, 50);
+  expect(listeners.map(({ received }) => sent - received)).toEqual(mbits.map(() => 0));
+  expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
+  // A third of what the slowest link carries.
+  expect(sent * bytes).toBeGreaterThan(1_500_000);
+});

@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest';
+import { startListeners } from './listeners.js';
+
+async function cutFromEmitter({ network, emitter }, { node }) {
+  network.block(emitter.node.address, node.address);
+  network.block(node.address, emitter.node.address);
+  await network.run(30_000);
+}
+
+it.each(['directly', 'by a relay'])('an emitter follows a listener at a third of the rate, reached %s', async way => {
+  const cluster = await startListeners([6, 6, 2]);
+  const { emitter, listeners, emitFor, pass } = cluster;
+  if (way === 'by a relay') await cutFromEmitter(cluster, listeners[2]);
+  const sent = await emitFor(8_000, 1_000);
+  await pass(2_000, 50);
+  expect(listeners.map(({ received }) => received)).toEqual([sent, sent, sent]);
+  // 2 Mbit/s carry 1,900 of them in that time.
+  expect(sent).toBeGreaterThan(1_500);
+  expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
+});
+
+it('an emitter leaves a listener at a twentieth of the rate behind, and both say so', async () => {
+  const { emitter, listeners, emitFor, pass } = await startListeners([6, 6, 0.3]);
+  const sent = await emitFor(6_000, 1_000);
+  await pass(1_000, 50);
+  expect(listeners.slice(0, 2).map(({ received }) => received)).toEqual([sent, sent]);
+  expect(sent).toBeGreaterThan(2_500);
+  expect(emitter.warnings).toEqual([
+    expect.stringContaining(`${listeners[2].node.id} keeps up with less than a quarter`),
+  ]);
+  expect(listeners[2].warnings).toContainEqual(
+    expect.stringContaining(`does not keep up with node ${emitter.node.id}`),
+  );
+});
+
+it('a killed listener that was the slowest holds the emitter up for two seconds at most', async () => {
+  const { network, emitter, listeners, emitFor, pass } = await startListeners([6, 6, 2]);
+  await emitFor(2_000, 1_000);
+  network.partition([listeners[2].node.address.address]);
+  await emitFor(2_000, 1_000);
+  expect(await emitFor(1_000, 1_000)).toBeGreaterThan(500);
+  await pass(2_000, 50);
+  expect(listeners[0].received).toBe(emitter.node.metrics().broadcastsSent);
+});
+
+it('a channel passes a queue of events, and shares the link with them', async () => {
+  const { emitter, listeners, emitFor, pass } = await startListeners([4], { options: { maxSendQueueBytes: 2 ** 24 } });
+  const channel = emitter.node.channel('library');
+  let received = 0;
+  listeners[0].node.channel('library').onBroadcast(() => received++);
+  while (emitter.node.metrics().broadcastsRefused === 0) emitter.node.broadcast(Buffer.alloc(1_000)).catch(() => {});
+  await pass(1_000);
+  void channel.broadcast(Buffer.alloc(100));
+  await pass(400);
+  expect(received).toBe(1);
+  const before = listeners[0].received;
+  await emitFor(4_000, 1_000, channel);
+  const share = received / (received + listeners[0].received - before);
+  expect(share).toBeGreaterThan(0.4);
+  expect(share).toBeLessThan(0.65);
+});

@@ -1,0 +1,65 @@
+import { GwyhNode } from '../../../lib/runtime/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
+
+/** What a switch queues for a port before it drops, ms. */
+const BUFFER_MS = 50;
+
+/** An emitter with a fast link, and listeners whose links have the given rates in Mbit/s. */
+export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.25, options = {} } = {}) {
+  const rates = [1_000, ...mbits];
+  const freeAt = rates.map(() => 0);
+  const paths = {
+    arrival(_from, to, bytes, now) {
+      const start = Math.max(now, freeAt[to]);
+      if (start - now > BUFFER_MS || rates[to] === 0) return Infinity;
+      freeAt[to] = start + (8 * bytes) / (1_000 * rates[to]);
+      return freeAt[to] + latencyMs;
+    },
+    received: (_host, _bytes, now) => now,
+  };
+  const network = new VirtualNetwork({ seed, paths });
+  const hosts = [];
+  for (const index of rates.keys()) {
+    const address = `10.0.0.${index + 1}`;
+    network.numberOf({ address, port: 6969 });
+    const warnings = [];
+    const warn = line => void warnings.push(line);
+    const node = new GwyhNode({
+      network,
+      bind: `${address}:6969`,
+      peers: ['10.0.0.1:6969'],
+      keys: [`hex:${'3d5f0b17'.repeat(8)}`],
+      logger: { log() {}, warn, error: warn },
+      ...options,
+    });
+    const host = { node, warnings, received: 0, hops: 0 };
+    node.onBroadcast((_payload, { hops }) => {
+      host.received++;
+      host.hops = hops;
+    });
+    await node.start();
+    hosts.push(host);
+  }
+  await network.run(10_000);
+  const [emitter, ...listeners] = hosts;
+
+  /** Runs the clock in steps, so that awaited broadcasts continue without a turn for each datagram. */
+  async function pass(ms: number, stepMs = 2) {
+    for (const end = network.now() + ms; network.now() < end; await network.run(0)) network.advance(stepMs);
+  }
+
+  /** Awaits one broadcast after another for this long. Resolves with their number. */
+  async function emitFor(ms: number, bytes: number, sender = emitter.node) {
+    const end = network.now() + ms;
+    const payload = Buffer.alloc(bytes);
+    const loop = { sent: 0, isDone: false };
+    void (async () => {
+      for (; network.now() < end; loop.sent++) await sender.broadcast(payload);
+      loop.isDone = true;
+    })();
+    while (!loop.isDone) await pass(2);
+    return loop.sent;
+  }
+
+  return { network, emitter, listeners, rates, pass, emitFor };
+}
