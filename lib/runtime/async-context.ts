@@ -10,21 +10,13 @@ const { runInAsyncScope } = AsyncResource.prototype;
 /** Explicit values halve the cost of a resource. */
 const OPTIONS = { triggerAsyncId: 0, requireManualDestroy: true };
 
+class SharedResource extends AsyncResource {}
+
 let isSharedClean = true;
 let isSharedBusy = false;
 
-/** A store is a new property, so its assignment reaches the prototype. */
-const shared: AsyncResource = Object.setPrototypeOf(
-  new AsyncResource('gwyh', OPTIONS),
-  new Proxy(AsyncResource.prototype, {
-    set(...args) {
-      isSharedClean = false;
-      return Reflect.set(...args);
-    },
-  }),
-);
-
-let unused = new AsyncResource('gwyh', OPTIONS);
+let unused = createEmptyResource();
+const shared = createSharedResource();
 
 /** Calls application code in an empty AsyncLocalStorage context. What the callback stores reaches only its own async work. */
 export function runInCleanContext<Result>(callback: () => Result): Result;
@@ -53,4 +45,42 @@ function runInUnused(callback: Callback, a: unknown, b: unknown): unknown {
 function replaceUnusedAndCall(callback: Callback, a: unknown, b: unknown): unknown {
   unused = new AsyncResource('gwyh', OPTIONS);
   return callback(a, b);
+}
+
+/** An empty resource that clears `isSharedClean` when a store is assigned to it. */
+function createSharedResource(): AsyncResource {
+  let isConstructed = false;
+  // These are assigned during construction, and would then no longer reach the prototype.
+  for (const key of storesOf(unused)) {
+    Object.defineProperty(SharedResource.prototype, key, {
+      get: () => undefined,
+      set(this: object, value: unknown) {
+        if (!isConstructed) return;
+        isSharedClean = false;
+        Object.defineProperty(this, key, { value, writable: true });
+      },
+    });
+  }
+  const resource = new SharedResource('gwyh', OPTIONS);
+  isConstructed = true;
+  Object.setPrototypeOf(SharedResource.prototype, new Proxy(AsyncResource.prototype, { set: recordStore }));
+  return resource;
+}
+
+function recordStore(target: object, key: PropertyKey, value: unknown, receiver: unknown): boolean {
+  isSharedClean = false;
+  return Reflect.set(target, key, value, receiver);
+}
+
+/** This module may be loaded within a request, whose context a new resource inherits. */
+function createEmptyResource(): AsyncResource {
+  const resource = new AsyncResource('gwyh', OPTIONS);
+  for (const key of storesOf(resource)) Reflect.set(resource, key, undefined);
+  return resource;
+}
+
+/** The symbol keys of a resource besides its two ids: one per AsyncLocalStorage in use, or one for all from Node.js 24 on. */
+function storesOf(resource: AsyncResource): symbol[] {
+  const ids: unknown[] = [resource.asyncId(), resource.triggerAsyncId()];
+  return Object.getOwnPropertySymbols(resource).filter(key => !ids.includes(Reflect.get(resource, key)));
 }

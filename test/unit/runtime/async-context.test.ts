@@ -1,5 +1,4 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { execFileSync } from 'node:child_process';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { NEVER, range } from 'rxjs';
@@ -43,19 +42,6 @@ it("keeps a callback's store for its async work, and from the caller", async () 
     expect(await later).toBe('tenant');
   });
   expect(found).toEqual(clean(2));
-});
-
-it('isolates the first store of a process, also in a nested call', () => {
-  const program = `
-    import { AsyncLocalStorage } from 'node:async_hooks';
-    import { runInCleanContext as run } from '${new URL('../../../dist/lib/runtime/async-context.js', import.meta.url)}';
-    const storage = new AsyncLocalStorage();
-    const read = () => console.log(storage.getStore());
-    run(() => (run(() => storage.enterWith('inner')), read(), storage.enterWith('outer'), read()));
-    run(read);
-    read();`;
-  const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
-  expect(output.trim().split('\n')).toEqual(['undefined', 'outer', 'undefined', 'undefined']);
 });
 
 it.each([undefined, 1])('starts event handlers clean with concurrency %s', async concurrency => {

@@ -1,4 +1,5 @@
 import type { GwyhEngine, NodeId, UnicastEvent } from '../../../engine/index.js';
+import { runInCleanContext } from '../../async-context.js';
 import { Kind, NO_BYTES } from '../messages.js';
 import type { Messenger } from '../messenger.js';
 import type { MemberIdentity } from '../request-types.js';
@@ -105,7 +106,8 @@ export class GroupReceiver {
     };
     emitter.events.set(id, true);
     this.size++;
-    if (!this.isClosed && this.groups.listenerOf(message.group)?.(message, event)) this.counters.groupEventsReceived++;
+    const listener = this.isClosed ? undefined : this.groups.listenerOf(message.group);
+    if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
     else this.end(emitter, id, Kind.groupRefused);
   }
 
