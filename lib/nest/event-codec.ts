@@ -2,7 +2,7 @@ import { GwyhMessageTooLargeError } from '../runtime/errors.js';
 import { EventProblem, EventTooLarge } from './codec/event-problems.js';
 import { EventReader } from './codec/event-reader.js';
 import { isError, tagOf } from './codec/event-types.js';
-import { EventWriter } from './codec/event-writer.js';
+import { EventWriter, STRICT, type WriteRules } from './codec/event-writer.js';
 import { GwyhEncodeError } from './gwyh.errors.js';
 
 /** Strings sent with the data, such as record headers and trace ids. */
@@ -33,6 +33,7 @@ export function encodeEvent(
   metadata?: EventMetadata,
   maxBytes = Infinity,
   action: 'emit' | 'send' = 'emit',
+  rules: WriteRules = STRICT,
 ): Uint8Array {
   if (metadata !== undefined && !isMetadata(metadata)) {
     throw new GwyhEncodeError(
@@ -43,7 +44,7 @@ export function encodeEvent(
     );
   }
   try {
-    return writer.event(pattern, data, metadata, maxBytes);
+    return writer.event(pattern, data, metadata, maxBytes, rules);
   } catch (error) {
     throw toPublicError(error, pattern, maxBytes, action);
   }

@@ -1,6 +1,6 @@
 import { Injectable, Module, type OnApplicationShutdown } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
-import { setHookOrder } from './gwyh.bootstrap.js';
+import { setHookOrder } from './internals/container.js';
 
 /** Runs callbacks after the shutdown hooks of all other modules. */
 @Injectable()

@@ -10,8 +10,9 @@ import type { BroadcastOptions, GwyhNode } from '../runtime/gwyh-node.js';
 import { isPromise } from '../runtime/is-promise.js';
 import type { GwyhLogger } from '../runtime/logger.js';
 import type { GwyhMetrics } from '../runtime/node-metrics.js';
-import { encodeEvent, type EventMetadata } from './event-codec.js';
+import type { EventMetadata } from './event-codec.js';
 import { isError } from './codec/event-types.js';
+import { PayloadEncoder } from './codec/payload-encoder.js';
 import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
 import { GwyhEncodeError, GwyhEventsOnlyError } from './gwyh.errors.js';
 import { followStatus, type GwyhEvents, type GwyhStatus, listenTo } from './gwyh.events.js';
@@ -37,6 +38,11 @@ import { inspect } from 'node:util';
 export interface GwyhClientOptions {
   /** Enables `send()` and `sendAll()`. Default: false. */
   requests?: boolean;
+  /**
+   * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
+   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
+   */
+  payloads?: 'lenient' | 'strict';
   /** Transforms the packet `{ pattern, data, metadata }` before it is encoded. Default: none. */
   serializer?: ProducerSerializer;
   /** Default: Nest's logger, context `Gwyh`. */
@@ -69,6 +75,7 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
   declare protected _status$: ReplaySubject<any>;
   private readonly serializerOption: ProducerSerializer | undefined;
   private readonly sendsRequests: boolean;
+  private readonly encoder: PayloadEncoder;
   private readonly lost: ThrottledWarning;
   private readonly counters = { emitsAccepted: 0, emitsFailed: 0, emitsLost: 0 };
 
@@ -96,9 +103,12 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
       this.own = { createNode: deferNode(settings), gracePeriodMs: settings.gracePeriodMs };
       options = settings;
     }
-    this.sendsRequests = readOptions(CLIENT_OPTIONS, options, process.env).requests;
+    const { requests, payloads } = readOptions(CLIENT_OPTIONS, options, process.env);
+    const logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
+    this.sendsRequests = requests;
+    this.encoder = new PayloadEncoder(payloads, logger);
     this.serializerOption = options.serializer;
-    this.lost = new ThrottledWarning(options.logger ?? new Logger(GWYH_LOG_CONTEXT));
+    this.lost = new ThrottledWarning(logger);
   }
 
   private get node(): GwyhNode {
@@ -368,7 +378,7 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     metadata: EventMetadata | undefined,
     action: 'emit' | 'send' = 'emit',
   ): Uint8Array {
-    return encodeEvent(this.routeOf(pattern, action), data, metadata, this.node.maxMessageBytes, action);
+    return this.encoder.encodeMessage(this.routeOf(pattern, action), data, metadata, this.node.maxMessageBytes, action);
   }
 
   private routeOf(pattern: unknown, action: 'emit' | 'send'): string {

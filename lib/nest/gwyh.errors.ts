@@ -1,6 +1,6 @@
 /**
- * `emit()` or `send()` was given a value that cannot be encoded, such as a function, a symbol or a circular reference. The message
- * names the pattern and the path to the value. Nothing was sent.
+ * `emit()` or `send()` was given a value that cannot be encoded, such as a circular reference, or a function with
+ * `payloads: 'strict'`. The message names the pattern and the path to the value. Nothing was sent.
  *
  * @publicApi
  */

@@ -10,6 +10,7 @@ import {
 } from '../runtime/config/option-reader.js';
 import { MODULE_EXTRAS, MODULE_OPTIONS, NODE_OPTION_PATHS } from '../runtime/config/option-table.js';
 import { Secret } from '../runtime/config/secret.js';
+import { isUnset } from '../runtime/config/spelling.js';
 import { GwyhOptionsError, REDACTED } from '../runtime/errors.js';
 import type { GwyhLogger } from '../runtime/logger.js';
 import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
@@ -24,15 +25,21 @@ export interface GwyhModuleOptions extends GwyhNodeOptions {
   /**
    * Whether global guards, pipes, interceptors and filters (`APP_GUARD`, `useGlobalPipes()`, ...) also run for the
    * handlers that the module registers. Most are written for HTTP requests. Default: false, as for
-   * `connectMicroservice()`. If there are global guards, leaving it unset logs a warning, or is an error with
-   * `requests`.
+   * `connectMicroservice()`. If there are any, leaving it unset logs a warning; with guards and `requests` it is an
+   * error.
    */
   inheritAppConfig?: boolean;
   /**
    * `all` also serves handlers that name no transport. `explicit` serves only those bound with `GWYH_TRANSPORT` or
-   * `gwyhTransport(name)`. Default: `all`, or `explicit` in a named module.
+   * `gwyhTransport(name)`. `none` serves nothing, for a script that only sends. Default: `all`, or `explicit` in a named
+   * module.
    */
-  handlers?: 'all' | 'explicit';
+  handlers?: 'all' | 'explicit' | 'none';
+  /**
+   * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
+   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
+   */
+  payloads?: 'lenient' | 'strict';
   /** Enables `send()`, `sendAll()` and `@MessagePattern()` handlers. Default: false. */
   requests?: boolean;
   /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
@@ -125,12 +132,10 @@ export function resolveModuleSettings(
   const { serializer, deserializer } = options;
   const logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
   const nodeEntries = Object.entries(options).filter(([path]) => !MODULE_OPTION_PATHS.includes(path));
+  const values = readOptions(MODULE_OPTIONS, options, environment);
   return {
-    ...readOptions(
-      MODULE_OPTIONS,
-      options,
-      name === undefined ? environment : { ...environment, GWYH_HANDLERS: 'explicit' },
-    ),
+    ...values,
+    ...(name !== undefined && isUnset(options.handlers) && values.handlers === 'all' && { handlers: 'explicit' }),
     name,
     serializer: serializer ? withMethods('serializer', serializer, ['serialize']) : undefined,
     deserializer: deserializer ? withMethods('deserializer', deserializer, ['deserialize']) : undefined,

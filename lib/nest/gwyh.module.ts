@@ -8,10 +8,9 @@ import {
   type OnModuleDestroy,
 } from '@nestjs/common';
 import { HttpAdapterHost, ModuleRef } from '@nestjs/core';
-import { GwyhOptionsError, REDACTED } from '../runtime/errors.js';
+import { GwyhOptionsError } from '../runtime/errors.js';
 import { GwyhNode } from '../runtime/gwyh-node.js';
 import type { WithStrings } from '../runtime/config/gwyh-node-options.js';
-import { hasGlobalGuards, registerHandlers, setHookOrder } from './gwyh.bootstrap.js';
 import { GwyhClientProxy } from './gwyh.client.js';
 import {
   ASYNC_OPTIONS_TYPE,
@@ -25,13 +24,12 @@ import {
 import { OWN, withProviders } from './gwyh.providers.js';
 import { GwyhServer } from './gwyh.server.js';
 import { GwyhShutdownModule, LastShutdownHook } from './gwyh-shutdown.module.js';
+import { setHookOrder } from './internals/container.js';
 import { MissedHooks } from './missed-hooks.js';
+import { ModuleBootstrap } from './module/module-bootstrap.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
-
-/** Time that an application which registers its own handlers has to start them before a warning is logged. */
-const LISTEN_WITHIN_MS = 10_000;
 
 /**
  * Joins the application to a cluster. The module runs the `@EventPattern()` handlers of all controllers, and
@@ -67,9 +65,8 @@ export class GwyhModule
   extends ConfigurableModuleClass
   implements OnApplicationBootstrap, OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown
 {
-  private startsServer: boolean | undefined;
+  private readonly bootstrap: ModuleBootstrap;
   private leaveTimer: NodeJS.Timeout | undefined;
-  private listenTimer: NodeJS.Timeout | undefined;
 
   constructor(
     @Inject(OWN.node) private readonly node: GwyhNode,
@@ -82,6 +79,7 @@ export class GwyhModule
     lastHook: LastShutdownHook,
   ) {
     super();
+    this.bootstrap = new ModuleBootstrap(moduleRef, server, settings);
     setHookOrder(moduleRef, 'stop-first');
     lastHook.add(() => this.leave());
   }
@@ -106,16 +104,7 @@ export class GwyhModule
   async onApplicationBootstrap(): Promise<void> {
     this.checkOtherImports();
     this.missedHooks.attach();
-    // An application that registers handlers also calls listen(). Cached, because a failed start leaves ours attached.
-    this.startsServer ??= !this.server.isAttached;
-    if (!this.startsServer) return this.warnIfNotListening();
-    this.server.addByModule(() =>
-      registerHandlers(this.moduleRef, this.server, this.settings.inheritAppConfig ?? false),
-    );
-    this.checkGlobalGuards();
-    await new Promise<void>((resolve, reject) => {
-      this.server.listen(error => (error === undefined ? resolve() : reject(error)));
-    });
+    await this.bootstrap.start(Boolean(this.adapterHost.httpAdapter));
   }
 
   /** The first shutdown hook, so that no request reaches a provider that has been destroyed. */
@@ -147,7 +136,7 @@ export class GwyhModule
 
   private async leave(): Promise<void> {
     clearTimeout(this.leaveTimer);
-    clearTimeout(this.listenTimer);
+    this.bootstrap.stop();
     await this.server.close();
     // A test may replace the client with a mock.
     const client: Partial<GwyhClientProxy> = this.client;
@@ -158,34 +147,9 @@ export class GwyhModule
     client.flushWarnings?.();
   }
 
-  /** `connectMicroservice()` alone starts no handlers, and Nest does not warn about it. */
-  private warnIfNotListening(): void {
-    if (this.server.isListening) return;
-    this.listenTimer = setTimeout(() => {
-      if (this.server.isListening) return;
-      this.settings.logger.warn(
-        'Event handlers were registered, but do not run: call app.startAllMicroservices() after ' +
-          'app.connectMicroservice(gwyh), or leave out both.',
-      );
-    }, LISTEN_WITHIN_MS).unref();
-  }
-
   /** Prefers the option, because a test may replace the node with a mock. */
   private get cluster(): string {
     return this.settings.node.cluster ?? this.node.cluster;
-  }
-
-  private checkGlobalGuards(): void {
-    if (this.settings.inheritAppConfig !== undefined || !hasGlobalGuards(this.moduleRef)) return;
-    const { patterns } = this.server;
-    if (patterns.length === 0) return;
-    const message =
-      `Global guards do not run for these handlers when gwyh calls them: ${patterns.join(', ')}. Set ` +
-      '"inheritAppConfig" to true to run the guards, or to false to confirm. If the handlers belong to another ' +
-      'transport, set "handlers" to "explicit" and bind the others with GWYH_TRANSPORT.';
-    if (this.settings.requests)
-      throw new GwyhOptionsError('inheritAppConfig', REDACTED, `"requests" needs it set. ${message}`);
-    this.settings.logger.warn(message);
   }
 
   private checkOtherImports(): void {

@@ -2,7 +2,6 @@ import type { DynamicModule, InjectionToken, Provider, Type } from '@nestjs/comm
 import { ModulesContainer } from '@nestjs/core';
 import { GwyhNode } from '../runtime/gwyh-node.js';
 import { createNode } from '../runtime/node-scope.js';
-import { boundHandlers } from './gwyh.bootstrap.js';
 import { GwyhClientProxy } from './gwyh.client.js';
 import { GwyhHealthIndicator } from './gwyh.health.js';
 import {
@@ -13,6 +12,7 @@ import {
   resolveModuleSettings,
 } from './gwyh.module-options.js';
 import { GwyhServer } from './gwyh.server.js';
+import { boundHandlers } from './internals/container.js';
 import { MissedHooks } from './missed-hooks.js';
 import { getGwyhToken, gwyhTransport } from './named-clusters.js';
 
@@ -69,5 +69,6 @@ function createServer(node: GwyhNode, settings: ModuleSettings, modules: Modules
   const server = new GwyhServer(node, settings);
   if (settings.name !== undefined) server.transportId = gwyhTransport(settings.name);
   if (settings.handlers === 'explicit') server.filterHandlers(boundHandlers(modules));
+  if (settings.handlers === 'none') server.filterHandlers(() => false);
   return server;
 }

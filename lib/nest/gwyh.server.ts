@@ -21,15 +21,18 @@ import { type EventMetadata, type GossipEvent, readData, readMetadata, readPatte
 import { EventRoute, type EventRouteHost } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { isError } from './codec/event-types.js';
+import { PayloadEncoder } from './codec/payload-encoder.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from './gwyh.constants.js';
 import { GwyhContext } from './gwyh.context.js';
 import { followStatus, type GwyhEvents, type GwyhStatus, listenTo } from './gwyh.events.js';
 import type { GwyhServerMetricName } from './gwyh.metrics.js';
 import { HandlerBacklog } from './handler-backlog.js';
-import { describeHandlerError, nestReportsHandlerErrors } from './handler-errors.js';
+import { describeHandlerError } from './handler-errors.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from './in-flight.js';
+import { nestReportsHandlerErrors } from './internals/logged-errors.js';
 import { RequestHandlers } from './request-handlers.js';
+import { HandlerRegistration } from './server/handler-registration.js';
 import { type GwyhTransportOptions, isNode, resolveStandalone } from './standalone.js';
 import { ThrottledWarning } from './throttled-warning.js';
 
@@ -63,6 +66,8 @@ export interface GwyhServerOptions {
   maxHandlerBacklogBytes?: number;
   /** Whether `@MessagePattern()` handlers are served. Default: false. */
   requests?: boolean;
+  /** `strict` fails a request whose reply cannot arrive intact. `lenient` sends what JSON would. Default: `lenient`. */
+  payloads?: 'lenient' | 'strict';
   /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
   wildcards?: boolean;
   /** Transforms the decoded `{ pattern, data, metadata }` before it is handled. Default: none. */
@@ -82,6 +87,8 @@ export interface GwyhServerOptions {
  */
 export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements CustomTransportStrategy {
   override transportId: symbol = GWYH_TRANSPORT;
+  /** @internal */
+  readonly registration = new HandlerRegistration(addHandlers => this.replaceHandlers(addHandlers));
   protected override readonly logger: LoggerService;
 
   private readonly deserializerOption: ConsumerDeserializer | undefined;
@@ -114,8 +121,6 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private readonly deserializerQueue: HandlerQueue;
 
   private isSealed = false;
-  /** Whether `GwyhModule` registered the handlers, rather than an explicit bootstrap. */
-  private isByModule = false;
   private opening: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
   private ignoreEvents: (() => void) | undefined;
@@ -132,6 +137,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     const [node, options] = isNode(source, given) ? [source, given ?? {}] : createOwnNode(source);
     this.node = node;
     this.ownsNode = node !== source;
+    if (this.ownsNode && 'handlers' in options && options.handlers === 'none') this.accepts = () => false;
     this.logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
     const settings = readOptions(SERVER_OPTIONS, options, process.env);
     this.gracePeriodMs = settings.gracePeriodMs;
@@ -144,6 +150,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.servesRequests = settings.requests;
     this.requestHandlers = new RequestHandlers(node, {
       logger: this.logger,
+      encoder: new PayloadEncoder(settings.payloads, this.logger),
       deserializer: options.deserializer,
       withHooks: (context, run) => this.withHooks(context, run),
     });
@@ -199,24 +206,13 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.logger.error(`Handler of ${kind} ${JSON.stringify(pattern)} failed: ${describeHandlerError(error)}`);
   }
 
-  /**
-   * Calls `register` to add the handlers. A later explicit bootstrap replaces them, since its guards may differ.
-   *
-   * @internal
-   */
-  addByModule(register: () => void): void {
-    register();
-    this.isByModule = true;
-  }
-
-  /** Called by Nest. Ignored after the first {@link listen}, so that a second bootstrap does not duplicate handlers. */
+  /** Called by Nest. Ignored after the first {@link listen}. */
   override addHandler(
     pattern: unknown,
     handler: MessageHandler,
     isEventHandler = false,
     extras: Record<string, unknown> = {},
   ): void {
-    if (this.isByModule) this.forgetHandlers();
     if (this.isSealed || this.accepts?.(extras) === false) return;
     const wanted = this.normalizePattern(pattern as string);
     const isWildcard = typeof pattern === 'string' && hasWildcards(pattern);
@@ -300,13 +296,15 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     return this.node as T;
   }
 
-  private forgetHandlers(): void {
-    this.isByModule = false;
+  private replaceHandlers(addHandlers: () => void): void {
     this.isSealed = false;
     this.router = new EventRouter();
     this.literalPatterns.clear();
     this.requestHandlers.clear();
     this.messageHandlers.clear();
+    addHandlers();
+    // The listen() that follows a registration reports any failure.
+    if (this.opening !== undefined && this.closing === undefined) this.listen(() => undefined);
   }
 
   private async open(): Promise<void> {
@@ -490,6 +488,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   private skip(pattern: string): void {
     this.counters.eventsWithoutHandler++;
+    this.requestHandlers.warnIfMeantForRequest(pattern);
     if (this.loggedPatterns.size >= MAX_LOGGED_PATTERNS) return;
     const quoted = JSON.stringify(pattern.slice(0, MAX_LOGGED_LENGTH));
     if (this.loggedPatterns.has(quoted)) return;

@@ -1,33 +1,35 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { STATIC_CONTEXT } from '@nestjs/core/injector/constants.js';
 import { runInCleanContext } from '../runtime/async-context.js';
 import type { GwyhLogger, GwyhNode, MissedInfo } from '../runtime/index.js';
 import { mergeMissed } from '../runtime/missed-notifier.js';
 import { describeHandlerError } from './handler-errors.js';
+import { Instances } from './internals/container.js';
 import { missedMethodsOf } from './on-gwyh-missed.decorator.js';
 
 type Instance = Record<string | symbol, (info: MissedInfo) => unknown>;
 
 /** Calls the application's `@OnGwyhMissed()` methods. Holds notifications until the application has started. */
 export class MissedHooks {
+  private readonly instances: Instances;
   private isAttached = false;
   private held: MissedInfo | undefined;
 
   /** @param node Partial, because a test may replace it with a mock. */
   constructor(
     node: Partial<GwyhNode>,
-    private readonly modules: ModulesContainer,
+    modules: ModulesContainer,
     private readonly logger: GwyhLogger,
   ) {
+    this.instances = new Instances(modules);
     node.on?.('missed', info => this.notify(info));
   }
 
   /** Throws if a method belongs to a request-scoped class. */
   attach(): void {
-    for (const wrapper of this.wrappers()) {
-      if (wrapper.isDependencyTreeStatic() || missedMethodsOf(wrapper.metatype).length === 0) continue;
+    for (const type of this.instances.requestScoped()) {
+      if (missedMethodsOf(type).length === 0) continue;
       throw new Error(
-        `@OnGwyhMissed() cannot be used in ${wrapper.metatype!.name}: it is request-scoped, or depends on a ` +
+        `@OnGwyhMissed() cannot be used in ${type.name}: it is request-scoped, or depends on a ` +
           'request-scoped provider, so there is no instance to call. Move the method to a singleton provider.',
       );
     }
@@ -38,29 +40,10 @@ export class MissedHooks {
 
   private notify(info: MissedInfo): void {
     if (!this.isAttached) return void (this.held = mergeMissed(this.held, info));
-    for (const instance of this.instances()) {
+    // Searched each time, because modules can be loaded lazily.
+    for (const instance of this.instances.singletons(hasHooks)) {
       for (const method of missedMethodsOf(instance.constructor)) void this.call(instance, method, info);
     }
-  }
-
-  /** Searched each time, because modules can be loaded lazily. A set, because `useExisting` lists an instance twice. */
-  private instances(): Set<Instance> {
-    const instances = new Set<Instance>();
-    for (const wrapper of this.wrappers()) {
-      const hosts = wrapper.isTransient
-        ? wrapper.getStaticTransientInstances()
-        : [wrapper.getInstanceByContextId(STATIC_CONTEXT)];
-      for (const host of hosts) {
-        // Nest caches the scope, so it must not be asked while the provider's dependencies are being resolved.
-        if (host?.isResolved && hasHooks(host.instance) && wrapper.isDependencyTreeStatic())
-          instances.add(host.instance);
-      }
-    }
-    return instances;
-  }
-
-  private wrappers() {
-    return [...this.modules.values()].flatMap(module => [...module.providers.values(), ...module.controllers.values()]);
   }
 
   private async call(instance: Instance, method: string | symbol, info: MissedInfo): Promise<void> {

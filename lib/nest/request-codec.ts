@@ -1,3 +1,4 @@
+import type { WriteRules } from './codec/event-writer.js';
 import { decodeEvent, encodeEvent } from './event-codec.js';
 
 /** Keeps Nest patterns apart from other names served on the same node. */
@@ -8,8 +9,8 @@ const VALUE = 'reply';
 const ERROR = 'error';
 
 /** Like `encodeEvent()`, returns a shared buffer and throws for values that cannot be sent. */
-export function encodeReply(value: unknown, isError: boolean, maxBytes: number): Uint8Array {
-  return encodeEvent(isError ? ERROR : VALUE, value, undefined, maxBytes, 'send');
+export function encodeReply(value: unknown, isError: boolean, maxBytes: number, rules: WriteRules): Uint8Array {
+  return encodeEvent(isError ? ERROR : VALUE, value, undefined, maxBytes, 'send', rules);
 }
 
 /** Returns the handler's value, or throws its error. */

@@ -30,6 +30,7 @@ import { parseZones, ZoneSpellings } from './config/zones.js';
 import { KeyFileWatcher } from './key-file-watcher.js';
 import { LeftBehindWarnings } from './left-behind-warnings.js';
 import { describeLink, type LinkInfo } from './link-info.js';
+import { warnOfOtherProjects } from './logging/project-warning.js';
 import { describeMember } from './member-info.js';
 import { MissedNotifier } from './missed-notifier.js';
 import { makeEngine } from './node-engine.js';
@@ -133,6 +134,7 @@ export class GwyhNode {
     this.zoneSpellings.note(this.zone);
     this.id = randomNodeId(this.settings.network.random);
     this.statusService = new StatusService(this, this.settings, id => this.engine?.peer(id));
+    warnOfOtherProjects(this, this.settings);
   }
 
   /**

@@ -15,6 +15,11 @@ export function isCustomToJson(value: { toJSON(): unknown }): boolean {
   return toJSON !== (classPrototypes(value).at(-1) as { toJSON?: unknown } | undefined)?.toJSON;
 }
 
+/** Whether JSON leaves the value out of an object, although it is not `undefined`. */
+export function isOmittedByJson(value: unknown): boolean {
+  return typeof value === 'function' ? !hasToJson(value) : typeof value === 'symbol';
+}
+
 export function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value) || tagOf(value) === '[object DOMException]';
 }
@@ -27,6 +32,12 @@ export function tagOf(value: unknown): string {
 export function errorToData(error: Error): object {
   const { name, message, stack, cause, errors } = error as AggregateError;
   return { name, message, stack, cause, errors, ...(error as object) };
+}
+
+/** The same without the errors that it wraps, unless they are enumerable. */
+export function errorToShallowData(error: Error): object {
+  const { name, message, stack } = error;
+  return { name, message, stack, ...(error as object) };
 }
 
 /** Why an instance of a built-in class cannot be sent, whatever its properties. */

@@ -4,9 +4,11 @@ import { EventProblem, EventTooLarge, propertyAccessor, within } from './event-p
 import { writeLoneSurrogates } from './event-surrogates.js';
 import {
   errorToData,
+  errorToShallowData,
   hasToJson,
   isCustomToJson,
   isError,
+  isOmittedByJson,
   reasonOpaque,
   reasonUnsupported,
   tagOf,
@@ -27,6 +29,18 @@ const SHORT_TEXT = 32;
 /** Maximum header size of a map, a binary or an extension. */
 const MAX_HEADER_BYTES = 6;
 
+/** Attempts of one kind that may fail in an event. Each can cost as much as a message of the maximum size. */
+const MAX_FAILED_ATTEMPTS = 8;
+
+export interface WriteRules {
+  /** Called for a value that is written as JSON would write it, and loses something. Without it, the value is refused. */
+  readonly onLoss: (() => void) | undefined;
+  /** A reply may be passed on to a user, so an Error in it shows only its enumerable properties, as in JSON. */
+  readonly isReply: boolean;
+}
+
+export const STRICT: WriteRules = { onLoss: undefined, isReply: false };
+
 /** Writes events as MessagePack in one pass into a reused buffer. Throws an `EventProblem` for unsupported data. */
 export class EventWriter {
   private bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
@@ -36,16 +50,23 @@ export class EventWriter {
   private collections = 0;
   private maxBytes = 0;
   private isBusy = false;
+  private rules = STRICT;
+  private readonly failedAttempts = { error: 0, collection: 0 };
+  /** Whether an enclosing Error has a fallback. In a cycle, only the outermost one may use it. */
+  private isInError = false;
 
   /** Returns a view of the buffer, which the next event overwrites. */
-  event(pattern: string, data: unknown, metadata: unknown, maxBytes: number): Uint8Array {
+  event(pattern: string, data: unknown, metadata: unknown, maxBytes: number, rules = STRICT): Uint8Array {
     // A getter or a toJSON() of the data emits an event of its own.
-    if (this.isBusy) return new EventWriter().event(pattern, data, metadata, maxBytes);
+    if (this.isBusy) return new EventWriter().event(pattern, data, metadata, maxBytes, rules);
     this.isBusy = true;
     this.position = 0;
     this.collections = 0;
     this.maxBytes = maxBytes;
+    this.rules = rules;
+    this.failedAttempts.error = this.failedAttempts.collection = 0;
     try {
+      if (isOmittedByJson(data)) data = this.lose(`is a ${typeof data}`);
       this.array(metadata !== undefined ? 3 : data !== undefined ? 2 : 1);
       this.text(pattern);
       if (data !== undefined) this.value(data, 2);
@@ -82,8 +103,34 @@ export class EventWriter {
       case 'object':
         return value === null ? this.byte(0xc0) : this.object(value, depth);
       default:
-        throw new EventProblem(`is a ${typeof value}`);
+        if (!isOmittedByJson(value)) return this.object(value as object, depth);
+        this.lose(`is a ${typeof value}`);
+        return this.byte(0xc0);
     }
+  }
+
+  /** Throws unless the rules allow a loss. */
+  private lose(reason: string): undefined {
+    if (this.rules.onLoss === undefined) throw new EventProblem(reason);
+    this.rules.onLoss();
+  }
+
+  /**
+   * Writes what JSON would not look at, and so must not cost the event. Returns false, with nothing written, if that fails.
+   */
+  private attempt(kind: 'error' | 'collection', write: () => void): boolean {
+    const { position, collections } = this;
+    try {
+      if (this.failedAttempts[kind] < MAX_FAILED_ATTEMPTS) return (write(), true);
+    } catch (error) {
+      // A collection that is merely large is the payload rather than a side field.
+      if (kind === 'collection' && error instanceof EventTooLarge && error.describeCycle() === undefined) throw error;
+      this.failedAttempts[kind]++;
+      this.position = position;
+      this.collections = collections;
+    }
+    this.rules.onLoss!();
+    return false;
   }
 
   /** @param isJson Whether `toJSON()` returned the value. As in `JSON.stringify()`, it is not converted again. */
@@ -128,9 +175,15 @@ export class EventWriter {
       if (!Object.prototype.hasOwnProperty.call(value, key)) continue;
       const property = (value as Record<string, unknown>)[key];
       if (property === undefined) continue;
-      if (key === '__proto__')
-        throw new EventProblem('has a key __proto__, which risks prototype pollution: use a Map');
+      if (key === '__proto__') {
+        this.lose('has a key __proto__, which risks prototype pollution: use a Map');
+        continue;
+      }
       try {
+        if (isOmittedByJson(property)) {
+          this.lose(`is a ${typeof property}`);
+          continue;
+        }
         this.text(key);
         this.value(property, depth + 1);
       } catch (error) {
@@ -166,20 +219,35 @@ export class EventWriter {
     if (types.isSet(value)) return this.collection(EventExtension.Set, value);
     if (types.isRegExp(value)) return this.text(String(value));
     if (types.isBoxedPrimitive(value)) return this.value(value.valueOf(), depth + 1);
-    if (isError(value)) return void this.properties(errorToData(value), value, depth);
+    if (isError(value)) return this.error(value, depth);
     const reason = reasonUnsupported(value);
-    if (reason !== undefined) throw new EventProblem(reason);
+    if (reason !== undefined) this.lose(reason);
     this.fields(value, depth);
+  }
+
+  private error(value: Error, depth: number): void {
+    if (this.rules.isReply) return void this.properties(value, value, depth);
+    const write = (): void => void this.properties(errorToData(value), value, depth);
+    if (this.rules.onLoss === undefined || this.isInError) return write();
+    this.isInError = true;
+    const isWritten = this.attempt('error', write);
+    this.isInError = false;
+    if (!isWritten) this.properties(errorToShallowData(value), value, depth);
   }
 
   private fields(value: object, depth: number): void {
     if (this.properties(value, value, depth) > 0) return;
     const reason = reasonOpaque(value);
-    if (reason !== undefined) throw new EventProblem(reason);
+    if (reason !== undefined) this.lose(reason);
+  }
+
+  private collection(type: number, value: Map<unknown, unknown> | Set<unknown>): void {
+    if (this.rules.onLoss === undefined || this.collections > 0) return this.members(type, value);
+    if (!this.attempt('collection', () => this.members(type, value))) this.byte(0x80);
   }
 
   /** The depth count restarts for the members. */
-  private collection(type: number, value: Map<unknown, unknown> | Set<unknown>): void {
+  private members(type: number, value: Map<unknown, unknown> | Set<unknown>): void {
     if (this.collections === MAX_NESTED_COLLECTIONS) {
       throw new EventProblem(`is nested deeper than ${MAX_NESTED_COLLECTIONS} Maps and Sets`);
     }
@@ -266,7 +334,10 @@ export class EventWriter {
 
   /** MessagePack's timestamp in its shortest form. */
   private date(ms: number): void {
-    if (Number.isNaN(ms)) throw new EventProblem('is an invalid Date');
+    if (Number.isNaN(ms)) {
+      this.lose('is an invalid Date');
+      return this.byte(0xc0);
+    }
     const seconds = Math.floor(ms / 1_000);
     const nanoseconds = (ms - seconds * 1_000) * 1e6;
     this.reserve(MAX_HEADER_BYTES + 12);

@@ -29,6 +29,7 @@ export const NODE_OPTIONS = {
 /** Scalar options of `GwyhClientProxy`. */
 export const CLIENT_OPTIONS = {
   requests: { parse: boolean, default: false },
+  payloads: { parse: oneOf(['lenient', 'strict']), default: 'lenient' as const },
 };
 
 /** Scalar options of `GwyhServer`. */
@@ -43,9 +44,9 @@ export const SERVER_OPTIONS = {
 
 /** Scalar options that become fields of `ModuleSettings`. Listed here so that a node recognizes their variables. */
 export const MODULE_OPTIONS = {
-  // Unset is not the same as false: it draws a warning if there are global guards.
+  // Unset is not the same as false: it draws a warning if there are global enhancers.
   inheritAppConfig: { parse: boolean, default: undefined },
-  handlers: { parse: oneOf(['all', 'explicit']), default: 'all' as const },
+  handlers: { parse: oneOf(['all', 'explicit', 'none']), default: 'all' as const },
   ...SERVER_OPTIONS,
 };
 

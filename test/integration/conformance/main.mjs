@@ -1,37 +1,52 @@
-// Runs the conformance suite where `npm test` cannot: against nats-server, and against gwyh on Nest 11.
+// Runs the conformance suite where `npm test` cannot: on each given Node.js against gwyh and nats-server, and against gwyh
+// on the oldest and the newest Nest that package.json allows.
 //
-//   npm run test:conformance [-- <version of Nest 11; default: the oldest supported>]
+//   npm run test:conformance [-- [--nest <version>]... [<path of node>...]]
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { install } from '../package/commands.mjs';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const SUITE = 'test/integration/conformance';
 /** Tests of the features that depend on Nest's internals. */
-const UNIT_TESTS = ['handler-selection', 'requests', 'standalone'].map(name => `test/unit/nest/${name}`);
-const version = process.argv[2] ?? '11.1.2';
+const UNIT_TESTS = ['cancellation', 'handler-selection', 'requests', 'standalone', 'warnings'].map(
+  name => `test/unit/nest/${name}.test`,
+);
 
-function vitest(cwd, paths, variables) {
-  const args = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--config', 'test/vitest.config.ts', ...paths];
-  execFileSync(process.execPath, args, { cwd, env: { ...process.env, ...variables }, stdio: 'inherit' });
+const { peerDependencies, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const ranges = peerDependencies['@nestjs/core'].split(' || ');
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { nest: { type: 'string', multiple: true, default: [ranges[0].replace('^', ''), ranges.at(-1)] } },
+});
+
+function vitest(node, cwd, paths, variables) {
+  const args = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--config', `${SUITE}/vitest.config.ts`, ...paths];
+  execFileSync(node, args, { cwd, env: { ...process.env, ...variables }, stdio: 'inherit' });
 }
 
-console.log("Nest's NATS transport");
-vitest(ROOT, [SUITE], { CONFORMANCE_TRANSPORTS: 'nats' });
+for (const node of positionals.length > 0 ? positionals : [process.execPath]) {
+  console.log(`gwyh and Nest's NATS transport on Node.js ${execFileSync(node, ['--version'])}`);
+  vitest(node, ROOT, [SUITE], { CONFORMANCE_TRANSPORTS: 'GwyhModule,GwyhServer,nats' });
+}
 
-console.log(`gwyh on Nest ${version}`);
 mkdirSync(join(ROOT, 'dist'), { recursive: true });
-// Inside the checkout, so that every package but Nest resolves to the installed one.
-const copy = mkdtempSync(join(ROOT, 'dist/conformance-'));
-try {
-  for (const path of ['lib', 'test', 'tsconfig.json']) cpSync(join(ROOT, path), join(copy, path), { recursive: true });
-  writeFileSync(join(copy, 'package.json'), JSON.stringify({ private: true, type: 'module' }));
-  await install(
-    copy,
-    ['common', 'core', 'microservices'].map(part => `@nestjs/${part}@${version}`),
-  );
-  vitest(copy, [SUITE, ...UNIT_TESTS]);
-} finally {
-  rmSync(copy, { recursive: true });
+for (const version of values.nest) {
+  console.log(`gwyh on Nest ${version}`);
+  // Inside the checkout, so that every package that does not load Nest resolves to the installed one.
+  const copy = mkdtempSync(join(ROOT, 'dist/conformance-'));
+  try {
+    for (const path of ['lib', 'test', 'tsconfig.json'])
+      cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+    writeFileSync(join(copy, 'package.json'), JSON.stringify({ private: true, type: 'module' }));
+    await install(copy, [
+      ...['common', 'core', 'microservices', 'platform-express', 'testing'].map(part => `@nestjs/${part}@${version}`),
+      `nestjs-cls@${devDependencies['nestjs-cls']}`,
+    ]);
+    vitest(process.execPath, copy, [SUITE, ...UNIT_TESTS]);
+  } finally {
+    rmSync(copy, { recursive: true });
+  }
 }

@@ -136,7 +136,9 @@ describe('an emit() that fails', () => {
     const { client, node, logger } = createClient();
     node.failBroadcast = new Error('queue full');
     await expect(lastValueFrom(client.emit('a', 1))).rejects.toThrow('queue full');
-    await expect(lastValueFrom(client.emit('a', { f: () => 1 }))).rejects.toBeInstanceOf(GwyhEncodeError);
+    await expect(lastValueFrom(client.emit('a', { toJSON: () => JSON.parse('') }))).rejects.toBeInstanceOf(
+      GwyhEncodeError,
+    );
     expect(logger.lines).toEqual([]);
     expect(client.metrics()).toEqual({ emitsAccepted: 0, emitsFailed: 2, emitsLost: 0 });
   });

@@ -8,13 +8,13 @@ import {
   type Type,
   UseGuards,
 } from '@nestjs/common';
-import { APP_GUARD, type ModuleRef, NestFactory } from '@nestjs/core';
+import { APP_GUARD, NestFactory } from '@nestjs/core';
 import { EventPattern, type MicroserviceOptions, Payload } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decodeEvent, encodeEvent } from '../../../lib/nest/event-codec.js';
-import { gwyh, registerHandlers } from '../../../lib/nest/gwyh.bootstrap.js';
+import { gwyh } from '../../../lib/nest/gwyh.bootstrap.js';
 import { GwyhClientProxy } from '../../../lib/nest/gwyh.client.js';
 import { GwyhHealthIndicator } from '../../../lib/nest/gwyh.health.js';
 import { GwyhModule } from '../../../lib/nest/gwyh.module.js';
@@ -357,13 +357,6 @@ async function deliverWith(options: GwyhModuleOptions) {
   await vi.waitFor(() => expect(calls).toContain('probe 1'));
   return calls;
 }
-
-describe('a Nest that hides its container', () => {
-  it('is answered with the bootstrap to write instead', () => {
-    const server = new GwyhServer(new FakeNode().asNode);
-    expect(() => registerHandlers({} as ModuleRef, server, true)).toThrow('app.connectMicroservice(gwyh');
-  });
-});
 
 describe('global guards', () => {
   it('run when an explicit bootstrap asks for them after the module has registered the handlers', async () => {

@@ -580,8 +580,10 @@ describe('handlers in controllers', () => {
     await settled();
     expect(seen).toEqual(['event']);
     const warnings = logger.of('warn');
-    expect(warnings).toHaveLength(1);
-    expect(warnings[0]).toContain('does not serve @MessagePattern() of a, {"cmd":"sum"}');
+    expect(warnings).toEqual([
+      expect.stringContaining('does not serve @MessagePattern() of a, {"cmd":"sum"}'),
+      expect.stringContaining('Ignored the event'),
+    ]);
   });
 
   it.each([

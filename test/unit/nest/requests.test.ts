@@ -99,7 +99,7 @@ describe('send()', () => {
     [() => of(1, Symbol('s'), 3), 'symbol'],
     [() => 'x'.repeat(2_000_000), 'maxMessageBytes'],
   ])('reports a reply that cannot be sent on both sides (%#)', async (run, text) => {
-    const { client, logger } = await start(1, run);
+    const { client, logger } = await start(1, run, { payloads: 'strict' });
     await expect(all(client.send('ask'))).rejects.toMatchObject({
       name: 'GwyhRemoteError',
       message: expect.stringContaining(text),
@@ -154,7 +154,7 @@ describe.each(['send', 'sendAll'])('%s() refuses', method => {
     [['ask', 1, 500], 'timeoutMs'],
     [['ask', 1, { timeoutMs: -1 }], 'timeoutMs'],
   ])('%j', async (args, message) => {
-    const { client } = await start(0, undefined);
+    const { client } = await start(0, undefined, { payloads: 'strict' });
     await expect(all(client[method](...args))).rejects.toThrow(message);
   });
 });

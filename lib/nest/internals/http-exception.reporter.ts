@@ -1,6 +1,6 @@
 import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '@nestjs/common';
-import type { GwyhContext } from './gwyh.context.js';
-import { describeDetail } from './handler-errors.js';
+import type { GwyhContext } from '../gwyh.context.js';
+import { describeDetail } from '../handler-errors.js';
 
 /**
  * Logs the `HttpException`s of handlers, such as those from a `ValidationPipe` or a guard, which Nest replaces with

@@ -1,0 +1,78 @@
+import type { GwyhLogger } from '../../runtime/logger.js';
+import { encodeEvent, type EventMetadata } from '../event-codec.js';
+import { GwyhEncodeError } from '../gwyh.errors.js';
+import { encodeReply } from '../request-codec.js';
+import type { WriteRules } from './event-writer.js';
+
+/** Limits on the warnings, since patterns may contain ids: how many, and how many characters of each pattern. */
+const MAX_WARNINGS = 100;
+const MAX_PATTERN_LENGTH = 100;
+
+/** An error reply is never refused for a part that JSON would leave out. */
+const ERROR_RULES: WriteRules = { isReply: true, onLoss: () => undefined };
+
+/** Applies the `payloads` option. Its methods return a shared buffer and throw like `encodeEvent()`. */
+export class PayloadEncoder {
+  private losses = 0;
+  private readonly warned = new Set<string>();
+  private readonly messageRules: WriteRules;
+  private readonly replyRules: WriteRules;
+
+  constructor(
+    mode: 'lenient' | 'strict',
+    private readonly logger: Pick<GwyhLogger, 'warn'>,
+  ) {
+    const onLoss = mode === 'strict' ? undefined : () => void this.losses++;
+    this.messageRules = { isReply: false, onLoss };
+    this.replyRules = { isReply: true, onLoss };
+  }
+
+  /** An event or a request. */
+  encodeMessage(
+    pattern: string,
+    data: unknown,
+    metadata: EventMetadata | undefined,
+    maxBytes: number,
+    action: 'emit' | 'send',
+  ): Uint8Array {
+    const { losses } = this;
+    const payload = encodeEvent(pattern, data, metadata, maxBytes, action, this.messageRules);
+    return this.losses === losses ? payload : this.warnOnce(pattern, payload, data, maxBytes, false);
+  }
+
+  encodeReply(pattern: string, value: unknown, maxBytes: number): Uint8Array {
+    const { losses } = this;
+    const payload = encodeReply(value, false, maxBytes, this.replyRules);
+    return this.losses === losses ? payload : this.warnOnce(pattern, payload, value, maxBytes, true);
+  }
+
+  encodeError(error: unknown, maxBytes: number): Uint8Array {
+    return encodeReply(error, true, maxBytes, ERROR_RULES);
+  }
+
+  /** Finds the path by encoding again, strictly, so that no other message pays for it. Returns the payload. */
+  private warnOnce(
+    pattern: string,
+    payload: Uint8Array,
+    data: unknown,
+    maxBytes: number,
+    isReply: boolean,
+  ): Uint8Array {
+    if (this.warned.size === MAX_WARNINGS || this.warned.has(pattern)) return payload;
+    const copy = payload.slice();
+    try {
+      encodeEvent(pattern, data, undefined, maxBytes, 'send', { isReply, onLoss: undefined });
+    } catch (error) {
+      this.warned.add(pattern);
+      const { message } = error as Error;
+      // Both kinds of error begin with `Cannot send "pattern": `.
+      const problem = message.slice(new GwyhEncodeError(pattern, '', undefined, 'send').message.length);
+      this.logger.warn(
+        `${isReply ? 'A reply to' : 'A message to'} ${JSON.stringify(pattern.slice(0, MAX_PATTERN_LENGTH))} was sent ` +
+          `as JSON would send it, which loses a part: ${problem}. Set "payloads" to "strict" to refuse such data. ` +
+          (this.warned.size < MAX_WARNINGS ? 'Logged once per pattern.' : 'Further patterns are not logged.'),
+      );
+    }
+    return copy;
+  }
+}

@@ -1,0 +1,79 @@
+import { MetadataScanner, ModuleRef, type ModulesContainer, type NestContainer } from '@nestjs/core';
+import { STATIC_CONTEXT } from '@nestjs/core/injector/constants.js';
+import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
+import { PATTERN_EXTRAS_METADATA, TRANSPORT_METADATA } from '@nestjs/microservices/constants.js';
+import { expectMethods, expectOfNest } from './expect-of-nest.js';
+
+/** Reads a protected member, because Nest 11 and 12 have no public access to the container. */
+export function containerOf(moduleRef: ModuleRef): NestContainer {
+  const container: NestContainer | undefined = moduleRef['container'];
+  expectOfNest(typeof container?.getModules === 'function', 'ModuleRef.container');
+  return container;
+}
+
+/**
+ * Makes the hooks of a module run first or last at shutdown, and the other way round at startup. Call it before the first
+ * hook: Nest sorts the modules once, by their distance from the root.
+ */
+export function setHookOrder(moduleRef: ModuleRef, order: 'stop-first' | 'stop-last'): void {
+  const modules = [...containerOf(moduleRef).getModules().values()];
+  const own = modules.find(module => module.getProviderByKey(ModuleRef).instance === moduleRef);
+  expectOfNest(typeof own?.distance === 'number', 'Module.distance');
+  own.distance = order === 'stop-first' ? -1 : Infinity;
+}
+
+/**
+ * Returns a test for handlers that name a transport; Nest itself skips those that name another one. It does not pass
+ * the transport to a server, but it does pass the `extras` object, which is unique to each decorated method.
+ */
+export function boundHandlers(modules: ModulesContainer): (extras: object) => boolean {
+  let bound: Set<object> | undefined;
+  // On first use, when the controllers have been instantiated.
+  return extras => (bound ??= new Set(extrasOfBoundHandlers(modules))).has(extras);
+}
+
+function* extrasOfBoundHandlers(modules: ModulesContainer): Iterable<object> {
+  const scanner = new MetadataScanner();
+  for (const { instance } of [...modules.values()].flatMap(module => [...module.controllers.values()])) {
+    const prototype = Object.getPrototypeOf(instance) as Record<string, object>;
+    for (const method of scanner.getAllMethodNames(prototype).map(name => prototype[name]!)) {
+      if (Reflect.getMetadata(TRANSPORT_METADATA, method) === undefined) continue;
+      const extras: unknown = Reflect.getMetadata(PATTERN_EXTRAS_METADATA, method);
+      expectOfNest(extras !== undefined, 'the metadata of @EventPattern() and @MessagePattern()');
+      yield extras as object;
+    }
+  }
+}
+
+/** The providers and controllers of all modules, including those that are loaded later. */
+export class Instances {
+  constructor(private readonly modules: ModulesContainer) {
+    const methods = ['isDependencyTreeStatic', 'getStaticTransientInstances', 'getInstanceByContextId'];
+    expectMethods(InstanceWrapper.prototype, 'InstanceWrapper', methods);
+  }
+
+  /** The classes and factories that are request-scoped, or depend on a request-scoped provider. */
+  requestScoped(): Function[] {
+    return this.wrappers().flatMap(wrapper => (wrapper.isDependencyTreeStatic() ? [] : (wrapper.metatype ?? [])));
+  }
+
+  /** A set, because `useExisting` lists an instance twice. */
+  singletons<Instance>(matches: (value: unknown) => value is Instance): Set<Instance> {
+    const instances = new Set<Instance>();
+    for (const wrapper of this.wrappers()) {
+      const hosts = wrapper.isTransient
+        ? wrapper.getStaticTransientInstances()
+        : [wrapper.getInstanceByContextId(STATIC_CONTEXT)];
+      for (const host of hosts) {
+        // Nest caches the scope, so it must not be asked while the provider's dependencies are being resolved.
+        if (host?.isResolved && matches(host.instance) && wrapper.isDependencyTreeStatic())
+          instances.add(host.instance);
+      }
+    }
+    return instances;
+  }
+
+  private wrappers(): InstanceWrapper[] {
+    return [...this.modules.values()].flatMap(module => [...module.providers.values(), ...module.controllers.values()]);
+  }
+}

@@ -1,0 +1,82 @@
+import { ApplicationConfig, GraphInspector, type NestContainer } from '@nestjs/core';
+import { type CustomTransportStrategy, NestMicroservice } from '@nestjs/microservices';
+import { expectMethods, expectOfNest } from './expect-of-nest.js';
+import type { HttpExceptionReporter } from './http-exception.reporter.js';
+
+/** A Nest microservice around one of our servers. */
+export interface Bootstrap {
+  /** Identifies the application. */
+  readonly container: object;
+  /** Holds the global enhancers that the handlers get. */
+  readonly config: ApplicationConfig;
+  /** Calls the server's `addHandler()` for every handler of the application. */
+  readonly addHandlers: () => void;
+}
+
+/** Returns what the microservice calls instead of `addHandlers()`, or undefined for a server of another transport. */
+type MicroserviceObserver = (server: unknown, bootstrap: () => Bootstrap) => (() => void) | undefined;
+
+interface PrivateMicroservice {
+  readonly container: object | undefined;
+  readonly applicationConfig: ApplicationConfig | undefined;
+  readonly serverInstance: unknown;
+  createServer(options: object): void;
+  registerListeners(): void;
+}
+
+const prototype = NestMicroservice.prototype as unknown as PrivateMicroservice;
+
+/** Marks the options of the microservice that `GwyhModule` creates. */
+const OWN = Symbol('GwyhModule');
+
+let isObserving = false;
+
+/**
+ * Reports each microservice that the application creates from now on. Nest tells a server only of single handlers, so a
+ * second registration could not be told from controllers that share a base class. The first observer stays.
+ */
+export function observeMicroservices(observer: MicroserviceObserver): void {
+  expectMethods(prototype, 'NestMicroservice', ['createServer', 'registerListeners']);
+  if (isObserving) return;
+  isObserving = true;
+  const { createServer } = prototype;
+  prototype.createServer = function (this: PrivateMicroservice, ...args) {
+    createServer.apply(this, args);
+    if (OWN in args[0]) return;
+    const register = observer(this.serverInstance, () => bootstrapOf(this));
+    if (register !== undefined) this.registerListeners = register;
+  };
+}
+
+/**
+ * Does what `connectMicroservice()` does, so that guards, pipes, interceptors, filters and request scope work as
+ * everywhere in Nest.
+ *
+ * @param reporter An extra global filter that runs last.
+ */
+export function createBootstrap(
+  container: NestContainer,
+  strategy: CustomTransportStrategy,
+  inheritAppConfig: boolean,
+  reporter: HttpExceptionReporter,
+): Bootstrap {
+  const base = inheritAppConfig ? appConfigOf(container) : new ApplicationConfig();
+  const config = Object.create(base, { getGlobalFilters: { value: () => [reporter, ...base.getGlobalFilters()] } });
+  const options = { strategy, [OWN]: true };
+  const microservice = new NestMicroservice(container, options, new GraphInspector(container), config);
+  const { serverInstance } = microservice as unknown as PrivateMicroservice;
+  expectOfNest(serverInstance === strategy, 'NestMicroservice.serverInstance');
+  return bootstrapOf(microservice as unknown as PrivateMicroservice);
+}
+
+export function appConfigOf({ applicationConfig }: NestContainer): ApplicationConfig {
+  expectOfNest(applicationConfig !== undefined, 'NestContainer.applicationConfig');
+  return applicationConfig;
+}
+
+function bootstrapOf(microservice: PrivateMicroservice): Bootstrap {
+  const { container, applicationConfig: config } = microservice;
+  expectOfNest(container !== undefined, 'NestMicroservice.container');
+  expectOfNest(config !== undefined, 'NestMicroservice.applicationConfig');
+  return { container, config, addHandlers: microservice.registerListeners.bind(microservice) };
+}

@@ -1,0 +1,117 @@
+import type { ModuleRef } from '@nestjs/core';
+import { GwyhOptionsError, REDACTED } from '../../runtime/errors.js';
+import type { ModuleSettings } from '../gwyh.module-options.js';
+import { GwyhRequestContext } from '../gwyh.request-context.js';
+import type { GwyhServer } from '../gwyh.server.js';
+import { containerOf } from '../internals/container.js';
+import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
+import { HttpExceptionReporter } from '../internals/http-exception.reporter.js';
+import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
+
+/** Time that an application which registers its own handlers has to start them before a warning is logged. */
+const LISTEN_WITHIN_MS = 10_000;
+
+const MAX_LISTED_PATTERNS = 20;
+
+/** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
+export class ModuleBootstrap {
+  private listenTimer: NodeJS.Timeout | undefined;
+  private readonly logged = new Set<string>();
+
+  constructor(
+    private readonly moduleRef: ModuleRef,
+    private readonly server: GwyhServer,
+    private readonly settings: ModuleSettings,
+  ) {}
+
+  /** Nest runs the bootstrap hooks twice in some orders, so this may be called again. */
+  async start(hasHttpServer: boolean): Promise<void> {
+    const { server } = this;
+    const { registration } = server;
+    // An application that registers handlers also calls listen().
+    const startsServer = registration.isByModule || !server.isAttached;
+    if (startsServer) registration.registerByModule(() => this.createBootstrap());
+    this.checkGlobalEnhancers();
+    registration.onExplicit = () => this.checkGlobalEnhancers();
+    if (!startsServer) return this.warnIfNotListening();
+    await new Promise<void>((resolve, reject) => {
+      server.listen(error => (error === undefined ? resolve() : reject(error)));
+    });
+    if (!hasHttpServer && !registration.hasExplicitBootstrap) this.logPatterns();
+  }
+
+  stop(): void {
+    clearTimeout(this.listenTimer);
+  }
+
+  private createBootstrap(): Bootstrap {
+    const { server } = this;
+    const reporter = new HttpExceptionReporter((context, error) =>
+      server.reportHandlerError(
+        context.getPattern(),
+        error,
+        context instanceof GwyhRequestContext ? 'request' : 'event',
+      ),
+    );
+    return createBootstrap(containerOf(this.moduleRef), server, this.settings.inheritAppConfig ?? false, reporter);
+  }
+
+  /** `connectMicroservice()` alone starts no handlers, and Nest does not warn about it. */
+  private warnIfNotListening(): void {
+    if (this.server.isListening) return;
+    this.listenTimer ??= setTimeout(() => {
+      if (this.server.isListening) return;
+      this.settings.logger.warn(
+        'Event handlers were registered, but do not run: call app.startAllMicroservices() after ' +
+          'app.connectMicroservice(gwyh), or leave out both.',
+      );
+    }, LISTEN_WITHIN_MS).unref();
+  }
+
+  /** With a broker, a seeder or a command that loads the root module serves nothing. */
+  private logPatterns(): void {
+    const { patterns } = this.server;
+    if (patterns.length === 0) return;
+    this.logOnce(
+      'log',
+      `This application serves the cluster's ${list(patterns)}. In a script that should only send, set "handlers" ` +
+        'to "none" (GWYH_HANDLERS=none).',
+    );
+  }
+
+  private checkGlobalEnhancers(): void {
+    const { inheritAppConfig, requests } = this.settings;
+    const { patterns, registration } = this.server;
+    const { enhancers } = registration;
+    if (inheritAppConfig === false || enhancers === undefined || patterns.length === 0) return;
+    const skipped = new Set<EnhancerKind>();
+    for (const [enhancer, kind] of globalEnhancers(appConfigOf(containerOf(this.moduleRef)))) {
+      if (!enhancers.has(enhancer)) skipped.add(kind);
+    }
+    if (skipped.size === 0) return;
+    const problem = `Global ${[...skipped].join(', ')} do not run for these handlers when gwyh calls them: ${list(patterns)}.`;
+    if (registration.hasExplicitBootstrap) {
+      return this.logOnce(
+        'warn',
+        `${problem} Add them before connectMicroservice(gwyh, { inheritAppConfig: true }) to run them, or set the ` +
+          'module\'s "inheritAppConfig" to false to confirm.',
+      );
+    }
+    const message =
+      `${problem} Set "inheritAppConfig" to true to run them, or to false to confirm. If the handlers belong to ` +
+      'another transport, set "handlers" to "explicit" and bind the others with GWYH_TRANSPORT.';
+    if (requests && skipped.has('guards'))
+      throw new GwyhOptionsError('inheritAppConfig', REDACTED, `"requests" needs it set. ${message}`);
+    this.logOnce('warn', message);
+  }
+
+  private logOnce(level: 'log' | 'warn', message: string): void {
+    if (!this.logged.has(message)) this.settings.logger[level](message);
+    this.logged.add(message);
+  }
+}
+
+function list(patterns: readonly string[]): string {
+  const more = patterns.length - MAX_LISTED_PATTERNS;
+  return patterns.slice(0, MAX_LISTED_PATTERNS).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}

@@ -1,0 +1,56 @@
+import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
+import { type Bootstrap, observeMicroservices } from '../internals/microservices.js';
+
+/**
+ * Gives a server one set of handlers per application, however often Nest and `GwyhModule` register them. The first explicit
+ * bootstrap wins. Until then the module's handlers serve, and each registration replaces them, since its guards may differ.
+ */
+export class HandlerRegistration {
+  /** Whether the current handlers are the module's. */
+  isByModule = false;
+  /** The global enhancers that the current handlers got. */
+  enhancers: ReadonlyMap<unknown, EnhancerKind> | undefined;
+  /** Called after an explicit bootstrap has registered its handlers. */
+  onExplicit: (() => void) | undefined;
+  private explicit: Bootstrap | undefined;
+  private readonly applications = new WeakSet<object>();
+
+  /** @param replaceHandlers Removes the server's handlers and calls `addHandlers`. */
+  constructor(private readonly replaceHandlers: (addHandlers: () => void) => void) {
+    observeMicroservices(connectMicroservice);
+  }
+
+  /** Whether the application has created a microservice for the server. */
+  get hasExplicitBootstrap(): boolean {
+    return this.explicit !== undefined;
+  }
+
+  /** A microservice's `init()` runs the lifecycle hooks before it registers. Its guards must hold from the start. */
+  registerByModule(createBootstrap: () => Bootstrap): void {
+    this.register(this.explicit ?? createBootstrap());
+    this.isByModule = true;
+  }
+
+  /** Returns the function with which the microservice registers its handlers. */
+  connect(bootstrap: Bootstrap): () => void {
+    this.explicit ??= bootstrap;
+    return () => {
+      if (this.applications.has(bootstrap.container)) return;
+      this.applications.add(bootstrap.container);
+      this.register(bootstrap);
+      this.isByModule = false;
+      this.onExplicit?.();
+    };
+  }
+
+  private register({ config, addHandlers }: Bootstrap): void {
+    this.enhancers = globalEnhancers(config);
+    if (this.isByModule) this.replaceHandlers(addHandlers);
+    else addHandlers();
+  }
+}
+
+function connectMicroservice(server: unknown, bootstrap: () => Bootstrap): (() => void) | undefined {
+  const registration = (server as { registration?: unknown } | undefined)?.registration;
+  return registration instanceof HandlerRegistration ? registration.connect(bootstrap()) : undefined;
+}
