@@ -21,10 +21,9 @@ describe('an origin that offers ten times what the slowest line takes', () => {
     for (const { worstDelivered } of others) expect(worstDelivered).toBe(1);
   });
 
-  it('reaches the slow ones late, or not at all, and they know of all they miss', () => {
-    const fast = others.filter(({ nodes }) => nodes > 0);
-    expect(fast).not.toEqual([]);
-    expect(slow!.latencyMs.p50).toBeGreaterThan(5 * Math.max(...fast.map(({ latencyMs }) => latencyMs.p50)));
+  it('leaves only the slowest behind, and they know of all they miss', () => {
+    expect(slow!.worstDelivered).toBeLessThan(1);
+    expect(slow!.delivered).toBeGreaterThan(0.8);
     expect(result.uncounted).toBe(0);
   });
 
