@@ -63,7 +63,7 @@ export class ModuleBootstrap {
       if (this.server.isListening) return;
       this.settings.logger.warn(
         'Event handlers were registered, but do not run: call app.startAllMicroservices() after ' +
-          'app.connectMicroservice(gwyh), or leave out both.',
+          'app.connectMicroservice(gwyh), or leave out both. A pure microservice needs app.listen().',
       );
     }, LISTEN_WITHIN_MS).unref();
   }

@@ -1,4 +1,4 @@
-// Runs the conformance suite where `npm test` cannot: on each given Node.js against gwyh and nats-server, and against gwyh
+// Runs the conformance suite where `npm test` cannot: on each given Node.js against gwyh and nats-server, and then
 // on the oldest and the newest Nest that package.json allows.
 //
 //   npm run test:conformance [-- [--nest <version>]... [<path of node>...]]
@@ -14,6 +14,7 @@ const SUITE = 'test/integration/conformance';
 const UNIT_TESTS = ['cancellation', 'handler-selection', 'requests', 'standalone', 'warnings'].map(
   name => `test/unit/nest/${name}.test`,
 );
+const WITH_NATS = { CONFORMANCE_TRANSPORTS: 'GwyhModule,GwyhServer,nats' };
 
 const { peerDependencies, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const ranges = peerDependencies['@nestjs/core'].split(' || ');
@@ -29,12 +30,12 @@ function vitest(node, cwd, paths, variables) {
 
 for (const node of positionals.length > 0 ? positionals : [process.execPath]) {
   console.log(`gwyh and Nest's NATS transport on Node.js ${execFileSync(node, ['--version'])}`);
-  vitest(node, ROOT, [SUITE], { CONFORMANCE_TRANSPORTS: 'GwyhModule,GwyhServer,nats' });
+  vitest(node, ROOT, [SUITE], WITH_NATS);
 }
 
 mkdirSync(join(ROOT, 'dist'), { recursive: true });
 for (const version of values.nest) {
-  console.log(`gwyh on Nest ${version}`);
+  console.log(`Nest ${version}`);
   // Inside the checkout, so that every package that does not load Nest resolves to the installed one.
   const copy = mkdtempSync(join(ROOT, 'dist/conformance-'));
   try {
@@ -45,7 +46,8 @@ for (const version of values.nest) {
       ...['common', 'core', 'microservices', 'platform-express', 'testing'].map(part => `@nestjs/${part}@${version}`),
       `nestjs-cls@${devDependencies['nestjs-cls']}`,
     ]);
-    vitest(process.execPath, copy, [SUITE, ...UNIT_TESTS]);
+    // Nest 11 needs another NATS driver than the installed one.
+    vitest(process.execPath, copy, [SUITE, ...UNIT_TESTS], /^\D*11\./.test(version) ? {} : WITH_NATS);
   } finally {
     rmSync(copy, { recursive: true });
   }

@@ -119,7 +119,7 @@ class Handlers {
 
   @MessagePattern('error.wrapped')
   wrapped(name) {
-    throw new RpcException(ERRORS[name]());
+    throw new RpcException({ error: ERRORS[name]() });
   }
 
   @MessagePattern('error.filtered')
@@ -213,7 +213,7 @@ describe.each(NAMES)('%s', name => {
   it.each(Object.keys(ERRORS))('sends %s as JSON does', async kind => {
     const expected = JSON.parse(JSON.stringify(ERRORS[kind]()));
     expect(JSON.stringify(expected)).not.toContain('secret');
-    await expect(ask('error.wrapped', kind)).rejects.toStrictEqual(expected);
+    await expect(ask('error.wrapped', kind)).rejects.toStrictEqual({ error: expected });
     await expect(ask('error.filtered', kind)).rejects.toStrictEqual(expected);
     expect(await ask('error.returned', kind)).toStrictEqual({ error: expected });
   });

@@ -65,11 +65,13 @@ describe('skipped global enhancers', () => {
     expect(logger.of('warn')).toEqual([expect.stringMatching(/Global pipes do not run.*before connectMicroservice/)]);
   });
 
-  it("are not skipped during a microservice's init()", async () => {
+  it('are not reported for a microservice that calls init() first', async () => {
     const guards = [{ provide: APP_GUARD, useValue: { canActivate: () => false } }];
     const { logger, client } = await start({}, { providers: guards }, async module => {
       const app = await NestFactory.createMicroservice(module, { ...gwyh, ...QUIET });
-      return app.init();
+      await app.init();
+      await app.listen();
+      return app;
     });
     await expect(lastValueFrom(client.send('mail.a'))).rejects.toMatchObject({ message: 'Forbidden resource' });
     expect(logger.of('warn')).toEqual([]);
