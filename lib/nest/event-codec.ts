@@ -2,7 +2,7 @@ import { GwyhMessageTooLargeError } from '../runtime/errors.js';
 import { EventProblem, EventTooLarge } from './codec/event-problems.js';
 import { EventReader } from './codec/event-reader.js';
 import { isError, tagOf } from './codec/event-types.js';
-import { EventWriter, STRICT, type WriteRules } from './codec/event-writer.js';
+import { EventWriter, ROUTED_HEAD, STRICT, type WriteRules } from './codec/event-writer.js';
 import { GwyhEncodeError } from './gwyh.errors.js';
 
 /** Strings sent with the data, such as record headers and trace ids. */
@@ -60,6 +60,11 @@ export function readPattern(bytes: Uint8Array, start: number, end: number): stri
   const pattern = elements > 0 ? reader.recurringValue() : undefined;
   if (typeof pattern !== 'string') throw new RangeError('the event has no pattern');
   return pattern;
+}
+
+/** Whether the event's emitter has also sent it to the queue groups. */
+export function isRouted(bytes: Uint8Array, start: number): boolean {
+  return bytes[start] === ROUTED_HEAD;
 }
 
 export function readData(): unknown {

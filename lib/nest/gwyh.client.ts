@@ -350,8 +350,15 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     const plainData: unknown = record === undefined ? data : record.data;
     const metadata = mergeMetadata(hookMetadata, record?.headers);
     const options = record?.zones === undefined ? undefined : { zones: record.zones };
-    if (this.serializerOption === undefined) return this.transmit(this.encode(pattern, plainData, metadata), options);
-    return this.serialize(this.serializerOption, { pattern, data: plainData, ...(metadata && { metadata }) }, options);
+    if (this.serializerOption !== undefined) {
+      return this.serialize(
+        this.serializerOption,
+        { pattern, data: plainData, ...(metadata && { metadata }) },
+        options,
+      );
+    }
+    const route = this.routeOf(pattern, 'emit');
+    return this.transmit(route, this.encode(route, plainData, metadata), options);
   }
 
   /** Separate from `dispatch`, where the closure would allocate a context for every event. */
@@ -360,9 +367,11 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     plain: Packet,
     options: BroadcastOptions | undefined,
   ): Promise<void> {
+    // As for requests, a serializer does not affect routing to queue groups.
+    const route = String(this.normalizePattern(plain.pattern));
     const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
     const transmit = (packet: Packet) =>
-      this.transmit(this.encode(packet.pattern, packet.data, packet.metadata), options);
+      this.transmit(route, this.encode(packet.pattern, packet.data, packet.metadata), options);
     if (!isPromise(serialized)) return transmit(serialized);
     const serializing = Promise.resolve(serialized);
     const sending = serializing.then(transmit);
@@ -411,9 +420,9 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     return outcome.asObservable();
   }
 
-  private transmit(payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+  private transmit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
     if (!this.isConnected && this.node.isRunning) this.markConnected();
-    if (this.isConnected && this.waiting === 0) return this.node.broadcast(payload, options);
+    if (this.isConnected && this.waiting === 0) return this.passToNode(route, payload, options);
     this.waiting++;
     this.preparing.begin();
     const copy = payload.slice();
@@ -421,7 +430,7 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
       () => {
         this.waiting--;
         this.preparing.end();
-        return this.node.broadcast(copy, options);
+        return this.passToNode(route, copy, options);
       },
       (error: unknown) => {
         this.waiting--;
@@ -429,6 +438,12 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
         throw error;
       },
     );
+  }
+
+  private passToNode(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+    const { node } = this;
+    // A test may replace the node with a mock.
+    return (node as Partial<GwyhNode>).emitEvent?.(route, payload, options) ?? node.broadcast(payload, options);
   }
 
   private countFailure(pattern: unknown, error: unknown, isObserved: boolean): void {

@@ -45,6 +45,11 @@ export interface GwyhModuleOptions extends GwyhNodeOptions {
   /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
   wildcards?: boolean;
   /**
+   * The queue group of every event handler that sets no `queue` of its own. One member of a group handles each event.
+   * Default: false, so that every instance does.
+   */
+  queue?: string | false;
+  /**
    * Total time in milliseconds that shutdown waits for running requests and event handlers, counted from when the HTTP
    * server stops accepting requests. Default: 10,000.
    */

@@ -107,9 +107,10 @@ export class GwyhModule
     await this.bootstrap.start(Boolean(this.adapterHost.httpAdapter));
   }
 
-  /** The first shutdown hook, so that no request reaches a provider that has been destroyed. */
+  /** The first shutdown hook, so that no request or event of a queue group reaches a provider that has been destroyed. */
   async onModuleDestroy(): Promise<void> {
-    if (this.settings.requests) await this.server.drainRequests();
+    // A test may replace the server with a mock.
+    await (this.server as Partial<GwyhServer>).drain?.();
   }
 
   /**

@@ -10,6 +10,7 @@ import { BroadcastEvent } from '../engine/index.js';
 import type { WithStrings } from '../runtime/config/gwyh-node-options.js';
 import { readOptions } from '../runtime/config/option-reader.js';
 import { SERVER_OPTIONS } from '../runtime/config/option-table.js';
+import { parseQueue } from '../runtime/config/queue.js';
 import { GwyhOptionsError } from '../runtime/errors.js';
 import type { BroadcastMeta, GwyhNode } from '../runtime/gwyh-node.js';
 import { isPromise } from '../runtime/is-promise.js';
@@ -17,7 +18,7 @@ import type { GwyhLogger } from '../runtime/logger.js';
 import type { GwyhMetrics } from '../runtime/node-metrics.js';
 import { createNode, nodeScope } from '../runtime/node-scope.js';
 import { hasWildcards } from '../runtime/requests/wildcards.js';
-import { type EventMetadata, type GossipEvent, readData, readMetadata, readPattern } from './event-codec.js';
+import { type EventMetadata, type GossipEvent, isRouted, readData, readMetadata, readPattern } from './event-codec.js';
 import { EventRoute, type EventRouteHost } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { isError } from './codec/event-types.js';
@@ -28,10 +29,11 @@ import { followStatus, type GwyhEvents, type GwyhStatus, listenTo } from './gwyh
 import type { GwyhServerMetricName } from './gwyh.metrics.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import { describeHandlerError } from './handler-errors.js';
-import type { HandlerQueue } from './handler-queue.js';
+import { DEFAULT_CONCURRENCY, type HandlerQueue } from './handler-queue.js';
 import { InFlight } from './in-flight.js';
 import { nestReportsHandlerErrors } from './internals/logged-errors.js';
 import { RequestHandlers } from './request-handlers.js';
+import { GroupHandlers } from './server/group-handlers.js';
 import { HandlerRegistration } from './server/handler-registration.js';
 import { type GwyhTransportOptions, isNode, resolveStandalone } from './standalone.js';
 import { ThrottledWarning } from './throttled-warning.js';
@@ -70,6 +72,11 @@ export interface GwyhServerOptions {
   payloads?: 'lenient' | 'strict';
   /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
   wildcards?: boolean;
+  /**
+   * The queue group of every event handler that sets no `queue` of its own. One member of a group handles each event.
+   * Default: false, so that every instance does.
+   */
+  queue?: string | false;
   /** Transforms the decoded `{ pattern, data, metadata }` before it is handled. Default: none. */
   deserializer?: ConsumerDeserializer;
   /** Default: Nest's logger, context `Gwyh`. */
@@ -80,8 +87,8 @@ export interface GwyhServerOptions {
  * Runs `@EventPattern()` handlers for events from other nodes. `GwyhModule` provides and starts it; in an explicit
  * bootstrap, pass it as the `strategy`.
  *
- * Every node receives every event, so events without a handler are ignored. `@MessagePattern()`
- * handlers need the `requests` option.
+ * Every node receives every event, so events without a handler are ignored. A handler with a `queue` runs on one member
+ * of that group. `@MessagePattern()` handlers need the `requests` option.
  *
  * @publicApi
  */
@@ -94,7 +101,12 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private readonly deserializerOption: ConsumerDeserializer | undefined;
   private readonly node: GwyhNode;
   private readonly ownsNode: boolean;
+  /** All event handlers. They get the broadcasts of older releases, which send nothing to queue groups. */
   private router = new EventRouter();
+  /** Those outside queue groups. */
+  private plainRouter = new EventRouter();
+  private readonly groupHandlers: GroupHandlers;
+  private readonly defaultQueue: string | false;
   private readonly wildcards: boolean;
   /** Patterns that look like wildcards while the option is off. */
   private readonly literalPatterns = new Set<string>();
@@ -154,6 +166,17 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       deserializer: options.deserializer,
       withHooks: (context, run) => this.withHooks(context, run),
     });
+    this.defaultQueue = settings.queue;
+    this.groupHandlers = new GroupHandlers(node, {
+      logger: this.logger,
+      concurrency: settings.concurrency ?? DEFAULT_CONCURRENCY,
+      maxBacklogBytes: settings.maxHandlerBacklogBytes,
+      deserializer: options.deserializer,
+      counters: this.counters,
+      withHooks: (context, run) => this.withHooks(context, run),
+      hookFailed: (pattern, error) => this.handlerRejected(pattern, error),
+      dropUndecodable: (error, meta) => this.dropUndecodable(error, meta),
+    });
     this.undecodable = new ThrottledWarning(this.logger);
     // A test may replace the node with a mock.
     this.ignoreEvents = (node as Partial<GwyhNode>).onBroadcastEvent?.(event => this.receive(event));
@@ -177,7 +200,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   /** @internal */
   get hasPendingEvents(): boolean {
-    return this.isListening && this.unfinished !== undefined;
+    return this.isListening && (this.unfinished !== undefined || this.groupHandlers.running.size > 0);
   }
 
   /** @internal */
@@ -192,12 +215,13 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   /** Counters since startup, and gauges of running handlers and waiting events. */
   metrics(): GwyhMetrics<GwyhServerMetricName> {
+    const groups = this.groupHandlers.counters;
     return {
       ...this.counters,
       eventsInFlight: this.inFlight.size,
-      eventsWaiting: this.backlog.waiting.size,
-      eventsWaitingBytes: this.backlog.bytes,
-      eventsDropped: this.backlog.dropped,
+      eventsWaiting: this.backlog.waiting.size + groups.waiting,
+      eventsWaitingBytes: this.backlog.bytes + groups.waitingBytes,
+      eventsDropped: this.backlog.dropped + groups.dropped,
     };
   }
 
@@ -221,16 +245,16 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       if (this.servesRequests) super.addHandler(pattern, handler, false, extras);
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
     }
+    const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
     const first = this.router.first(wanted);
     const queue = first?.queue ?? this.backlog.createQueue(`the handler of "${wanted}"`, this.concurrency);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
-    this.router.add(
-      wanted,
-      isWildcard && this.wildcards,
-      new EventRoute(wanted, handler, this.routeHost, queue),
-      extras,
-    );
+    const route = new EventRoute(wanted, handler, this.routeHost, queue);
+    const wildcards = isWildcard && this.wildcards;
+    this.router.add(wanted, wildcards, route, extras);
+    if (group === false) this.plainRouter.add(wanted, wildcards, route, extras);
+    else this.groupHandlers.add(group, wanted, wildcards, route, extras);
   }
 
   /**
@@ -253,6 +277,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.isSealed = true;
     try {
       if (this.servesRequests) this.requestHandlers.serve();
+      this.groupHandlers.serve();
     } catch (error) {
       return void callback(error);
     }
@@ -270,14 +295,18 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.graceEndsAt ??= performance.now() + this.gracePeriodMs;
   }
 
-  /** @internal */
-  drainRequests(): Promise<void> {
-    return this.requestHandlers.drain(this.gracePeriodMs);
+  /**
+   * Directs requests and the events of queue groups to other members, and waits for their handlers.
+   *
+   * @internal
+   */
+  async drain(): Promise<void> {
+    await Promise.all([this.requestHandlers.drain(this.gracePeriodMs), this.groupHandlers.drain(this.gracePeriodMs)]);
   }
 
   /**
-   * Stops accepting requests and then events, and each time waits up to `gracePeriodMs` for accepted ones. Then closes
-   * the node, if the server created it.
+   * Stops accepting requests and events of queue groups, then other events, and each time waits up to `gracePeriodMs`
+   * for accepted ones. Then closes the node, if the server created it.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown().finally(() => {
@@ -299,6 +328,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private replaceHandlers(addHandlers: () => void): void {
     this.isSealed = false;
     this.router = new EventRouter();
+    this.plainRouter = new EventRouter();
+    this.groupHandlers.clear();
     this.literalPatterns.clear();
     this.requestHandlers.clear();
     this.messageHandlers.clear();
@@ -331,7 +362,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   }
 
   private async shutDown(): Promise<void> {
-    if (this.servesRequests) await this.drainRequests();
+    if (this.servesRequests || this.groupHandlers.isServing) await this.drain();
     if (this.opening !== undefined) await this.finishHandlers(this.opening);
     else this.stopIntake();
     this.backlog.clear();
@@ -382,13 +413,14 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   /** @param admittedBy The queue that the event has waited in. */
   private decode(broadcast: BroadcastEvent, admittedBy: HandlerQueue | undefined): void {
     const { deserializerOption } = this;
+    const router = isRouted(broadcast.bytes, broadcast.start) ? this.plainRouter : this.router;
     let pattern: string;
     let routes: EventRoute[] | undefined;
     let data: unknown;
     let metadata: EventMetadata | undefined;
     try {
       pattern = readPattern(broadcast.bytes, broadcast.start, broadcast.end);
-      routes = this.router.find(pattern);
+      routes = router.find(pattern);
       // A deserializer may change the pattern, so it must see every event.
       if (routes === undefined && deserializerOption === undefined) return this.skip(pattern);
       const queue = deserializerOption === undefined ? routes![0]!.queue : this.deserializerQueue;
@@ -401,16 +433,22 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     if (deserializerOption === undefined) return this.dispatch(pattern, routes!, data, metadata, broadcast);
     this.deserialize(
       deserializerOption,
+      router,
       metadata === undefined ? { pattern, data } : { pattern, data, metadata },
       broadcast,
     );
   }
 
-  private deserialize(deserializer: ConsumerDeserializer, event: GossipEvent, meta: BroadcastEvent): void {
+  private deserialize(
+    deserializer: ConsumerDeserializer,
+    router: EventRouter,
+    event: GossipEvent,
+    meta: BroadcastEvent,
+  ): void {
     const bytes = meta.end - meta.start;
     const dispatch = ({ pattern, data, metadata = event.metadata }: IncomingEvent & Pick<GossipEvent, 'metadata'>) => {
       const wanted = this.normalizePattern(pattern);
-      const routes = this.router.find(wanted);
+      const routes = router.find(wanted);
       if (routes === undefined) return this.skip(wanted);
       const { queue } = routes[0]!;
       const run = () => this.dispatch(wanted, routes, data, metadata, meta);
@@ -487,6 +525,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   }
 
   private skip(pattern: string): void {
+    // The broadcast of an event that only queue groups handle.
+    if (this.router.find(pattern) !== undefined) return;
     this.counters.eventsWithoutHandler++;
     this.requestHandlers.warnIfMeantForRequest(pattern);
     if (this.loggedPatterns.size >= MAX_LOGGED_PATTERNS) return;

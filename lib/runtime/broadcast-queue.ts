@@ -65,6 +65,8 @@ export class BroadcastQueue {
   bytes = 0;
   /** Number of broadcasts refused because the queue was full. */
   refused = 0;
+  /** Number of broadcasts that were sent or queued. */
+  taken = 0;
   private readonly events = new Lane(true);
   private readonly lanes = new Map<string | undefined, Lane>([[undefined, this.events]]);
   /** The highest `sent` of all lanes. */
@@ -105,6 +107,7 @@ export class BroadcastQueue {
       return Promise.reject(new GwyhQueueFullError());
     }
     this.count(lane, payload, 1);
+    this.taken++;
     return new Promise((resolve, reject) => {
       lane.waiting.push({ payload: this.copy(payload), zones: zones?.slice(), resolve, reject });
     });
@@ -188,6 +191,7 @@ export class BroadcastQueue {
   }
 
   private accepted(bytes: number): Promise<void> {
+    this.taken++;
     if (this.turnEnd !== undefined) return this.turnEnd;
     this.broadcastsOfTurn++;
     this.bytesOfTurn += bytes;

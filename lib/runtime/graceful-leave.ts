@@ -3,6 +3,7 @@ import type { BroadcastQueue } from './broadcast-queue.js';
 import type { NodeSettings } from './config/node-settings.js';
 import type { DatagramSocket } from './network/datagram-network.js';
 import type { EnginePump } from './engine-pump.js';
+import type { QueueGroups } from './requests/groups/queue-groups.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
 const MAX_TIMEOUTS = 5;
@@ -22,6 +23,7 @@ export async function leaveGracefully(
   queue: BroadcastQueue,
   pump: EnginePump,
   socket: DatagramSocket,
+  groups: QueueGroups,
 ): Promise<void> {
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
@@ -32,7 +34,7 @@ export async function leaveGracefully(
     const now = network.now();
     const hasSpread = engine.requestConfirmations(now);
     pump.drain();
-    const unconfirmed = queue.length + engine.unconfirmedMessages;
+    const unconfirmed = queue.length + engine.unconfirmedMessages + groups.countUnconfirmed(now);
     if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : FLUSH_MS));
     remaining = unconfirmed;
     const isFlushed = hasSpread && engine.waitingBytes + socket.queuedBytes === 0;

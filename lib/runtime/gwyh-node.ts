@@ -46,6 +46,7 @@ import { type GwyhMetrics, ZERO_METRICS } from './node-metrics.js';
 import { SeedResolver } from './discovery/seed-resolver.js';
 import { ConnectionWarnings } from './connection-warnings.js';
 import { deferCall } from './requests/deferred-call.js';
+import type { GroupListener, GroupPattern } from './requests/groups/own-groups.js';
 import { isBytes, NO_BYTES } from './requests/messages.js';
 import { QueryParser } from './requests/query.js';
 import type { CallMode } from './requests/call.js';
@@ -241,6 +242,30 @@ export class GwyhNode {
     return this.queue!.broadcast(payload, zones);
   }
 
+  /**
+   * Broadcasts an event and, unless that fails at once, sends it to one member of each queue group that handles the
+   * pattern. The promise also waits for groups that are behind.
+   *
+   * @internal
+   */
+  emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+    const taken = this.queue?.taken;
+    const sending = this.broadcast(payload, options);
+    if (this.queue?.taken === taken) return sending;
+    const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
+    const pressure = this.requests!.groups.emitter.emit(pattern, payload, zones);
+    return pressure === undefined ? sending : Promise.all([sending, pressure]).then(() => undefined);
+  }
+
+  /**
+   * Makes this node a member of queue groups. Returns a function that leaves them. Throws a GwyhOptionsError.
+   *
+   * @internal
+   */
+  joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void {
+    return this.services.groups.join(patterns, listener);
+  }
+
   /** A broadcast channel for a library. Throws a GwyhOptionsError unless the name has 1 to 58 bytes. */
   channel(name: string, options: GwyhChannelOptions = {}): GwyhNodeChannel {
     return this.channels.open(name, options);
@@ -288,7 +313,7 @@ export class GwyhNode {
   }
 
   /**
-   * Stops taking requests for advertised names for good, so that callers choose other members. Resolves when running
+   * Stops taking requests for advertised names and events of queue groups for good, so that callers choose other members. Resolves when running
    * handlers have ended, or after `closeTimeoutMs`. The node can still send. `close()` drains too.
    */
   async drain(): Promise<void> {
@@ -379,6 +404,7 @@ export class GwyhNode {
       keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
       ...this.pump?.metrics,
       ...this.requests?.metrics,
+      ...this.requests?.groups.metrics,
     };
   }
 
@@ -563,7 +589,8 @@ export class GwyhNode {
     this.engine?.ignoreHandlers();
     this.services.drain();
     await this.requests?.close();
-    if (wasRunning) await leaveGracefully(this.settings, this.engine!, this.queue!, this.pump!, this.socket!);
+    if (wasRunning)
+      await leaveGracefully(this.settings, this.engine!, this.queue!, this.pump!, this.socket!, this.requests!.groups);
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds?.stop();
     this.undelivered.flush((this.engine?.discardUnconfirmed() ?? 0) + (this.queue?.length ?? 0));

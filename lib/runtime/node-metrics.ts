@@ -77,7 +77,16 @@ const NAMES = [
 ] as const;
 
 /** Kept out of `GwyhNodeMetricName`, so that tables that users have keyed by it still compile. */
-const LATER_NAMES = ['eventsTooLate', 'eventsHeldBytes', 'listenersLeftBehind'] as const;
+const LATER_NAMES = [
+  'eventsTooLate',
+  'eventsHeldBytes',
+  'listenersLeftBehind',
+  'groupEventsSent',
+  'groupEventsRerouted',
+  'groupEventsLost',
+  'groupEventsReceived',
+  'groupEventsPending',
+] as const;
 
 export type AnyNodeMetricName = GwyhNodeMetricName | (typeof LATER_NAMES)[number];
 

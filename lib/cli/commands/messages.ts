@@ -26,6 +26,9 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
     if (node.metrics().broadcastsUndelivered > 0) {
       throw new CommandError('No member confirmed the event. Run "nestjs-gwyh doctor".', Exit.failed);
     }
+    if (node.metrics().groupEventsLost! > 0) {
+      throw new CommandError('A queue group has not confirmed the event, and may not have run it.', Exit.failed);
+    }
     print(flags.json ? toJson({ emitted: pattern }) : `Emitted ${toJson(pattern)}.`);
     return Exit.ok;
   });

@@ -37,7 +37,12 @@ export interface WriteRules {
   readonly onLoss: (() => void) | undefined;
   /** A reply may be passed on to a user, so an Error in it shows only its enumerable properties, as in JSON. */
   readonly isReply: boolean;
+  /** Marks a broadcast whose emitter also sends it to the queue groups. */
+  readonly isRouted?: boolean;
 }
+
+/** The mark is an `array 16` header where a shorter one would do. Older releases read it alike, and never write it. */
+export const ROUTED_HEAD = 0xdc;
 
 export const STRICT: WriteRules = { onLoss: undefined, isReply: false };
 
@@ -67,7 +72,7 @@ export class EventWriter {
     this.failedAttempts.error = this.failedAttempts.collection = 0;
     try {
       if (isOmittedByJson(data)) data = this.lose(`is a ${typeof data}`);
-      this.array(metadata !== undefined ? 3 : data !== undefined ? 2 : 1);
+      this.array(metadata !== undefined ? 3 : data !== undefined ? 2 : 1, rules.isRouted);
       this.text(pattern);
       if (data !== undefined) this.value(data, 2);
       else if (metadata !== undefined) this.extension(EventExtension.Absent, 0);
@@ -392,9 +397,9 @@ export class EventWriter {
     }
   }
 
-  private array(length: number): void {
+  private array(length: number, isLongForm = false): void {
     this.reserve(MAX_HEADER_BYTES);
-    if (length < 16) this.byte(0x90 | length);
+    if (length < 16 && !isLongForm) this.byte(0x90 | length);
     else if (length < 0x1_0000) {
       this.byte(0xdc);
       this.view.setUint16(this.position, length);

@@ -15,7 +15,7 @@ const ERROR_RULES: WriteRules = { isReply: true, onLoss: () => undefined };
 export class PayloadEncoder {
   private losses = 0;
   private readonly warned = new Set<string>();
-  private readonly messageRules: WriteRules;
+  private readonly messageRules: Record<'emit' | 'send', WriteRules>;
   private readonly replyRules: WriteRules;
 
   constructor(
@@ -23,7 +23,7 @@ export class PayloadEncoder {
     private readonly logger: Pick<GwyhLogger, 'warn'>,
   ) {
     const onLoss = mode === 'strict' ? undefined : () => void this.losses++;
-    this.messageRules = { isReply: false, onLoss };
+    this.messageRules = { emit: { isReply: false, onLoss, isRouted: true }, send: { isReply: false, onLoss } };
     this.replyRules = { isReply: true, onLoss };
   }
 
@@ -36,7 +36,7 @@ export class PayloadEncoder {
     action: 'emit' | 'send',
   ): Uint8Array {
     const { losses } = this;
-    const payload = encodeEvent(pattern, data, metadata, maxBytes, action, this.messageRules);
+    const payload = encodeEvent(pattern, data, metadata, maxBytes, action, this.messageRules[action]);
     return this.losses === losses ? payload : this.warnOnce(pattern, payload, data, maxBytes, false);
   }
 

@@ -1,5 +1,6 @@
 import { ENGINE_DEFAULTS, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES, STRATEGIES } from '../../engine/index.js';
 import { parseAdvertise } from './addresses.js';
+import { parseQueue } from './queue.js';
 import { boolean, BYTES, delay, integer, MILLISECONDS, oneOf } from './scalars.js';
 import { NO_TAGS, parseTags } from './tags.js';
 
@@ -38,6 +39,7 @@ export const SERVER_OPTIONS = {
   // The default of Nest's NATS transport.
   gracePeriodMs: { parse: delay, default: 10_000 },
   wildcards: { parse: boolean, default: false },
+  queue: { parse: parseQueue, default: false as const },
   concurrency: { parse: integer(1, 1_000_000_000), default: undefined },
   maxHandlerBacklogBytes: { parse: integer(65_536, 2 ** 32, BYTES), default: 64 * 2 ** 20 },
 };

@@ -8,6 +8,7 @@ import { commandLine } from './scenarios/command-line.mjs';
 import { mixedCluster } from './scenarios/mixed-cluster.mjs';
 import { publicNames } from './scenarios/public-names.mjs';
 import { knownChanges, publishedTypes } from './scenarios/published-types.mjs';
+import { queueGroups } from './scenarios/queue-groups.mjs';
 import { requestsAcrossOldNodes } from './scenarios/requests-across-old-nodes.mjs';
 import { requests } from './scenarios/requests.mjs';
 import { rollingUpgrade } from './scenarios/rolling-upgrade.mjs';
@@ -44,6 +45,7 @@ const SCENARIOS = [
     options: { subscriptions: 1 },
   },
   { name: 'requests in both directions', releases: ['0.2.0'], run: requests, options: { requests: true } },
+  { name: 'queue groups', releases: ALL, run: queueGroups },
   { name: 'cache invalidations', releases: ['0.2.0'], run: cache },
   { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade },
   {

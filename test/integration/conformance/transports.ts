@@ -1,4 +1,5 @@
-// Each start() runs the given module as a server, and returns the options of a client for it.
+// Each start() runs the given module as a server, and returns the options of a client for it. A server can have a
+// `queue`, and run `beside` the one that a client's options lead to.
 import { NestFactory } from '@nestjs/core';
 import { NatsRecordBuilder, Transport } from '@nestjs/microservices';
 import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecordBuilder, GwyhServer } from '../../../lib/index.js';
@@ -19,6 +20,15 @@ const clientOf = node => ({
   options: { ...OPTIONS, peers: [`127.0.0.1:${node.address.port}`] },
 });
 
+const optionsOf = ({ queue, beside }) => ({ ...OPTIONS, queue, peers: beside?.options.peers ?? [] });
+
+async function natsClient(onClose) {
+  if (missingBroker('nats')) throw new Error('nats-server is not installed: apt-get install nats-server');
+  const broker = await startBroker('nats');
+  onClose(() => broker.end());
+  return { transport: Transport.NATS, options: { servers: [`nats://127.0.0.1:${broker.port}`] } };
+}
+
 async function listen(module, options) {
   const app = await NestFactory.createMicroservice(module, { ...options, ...QUIET });
   await app.listen();
@@ -28,9 +38,9 @@ async function listen(module, options) {
 export const TRANSPORTS = {
   GwyhModule: {
     ...gwyh,
-    async start(module) {
+    async start(module, _onClose, placement = {}) {
       const app = await NestFactory.createApplicationContext(
-        { ...module, imports: [GwyhModule.forRoot(OPTIONS)] },
+        { ...module, imports: [GwyhModule.forRoot(optionsOf(placement))] },
         QUIET,
       );
       return { app, client: clientOf(app.get(GwyhNode)) };
@@ -38,8 +48,8 @@ export const TRANSPORTS = {
   },
   GwyhServer: {
     ...gwyh,
-    async start(module) {
-      const app = await listen(module, { strategy: new GwyhServer(OPTIONS) });
+    async start(module, _onClose, placement = {}) {
+      const app = await listen(module, { strategy: new GwyhServer(optionsOf(placement)) });
       return { app, client: clientOf(app.unwrap()) };
     },
   },
@@ -51,12 +61,9 @@ export const TRANSPORTS = {
       headers.set(name, value);
       return new NatsRecordBuilder(data).setHeaders(headers).build();
     },
-    async start(module, onClose) {
-      if (missingBroker('nats')) throw new Error('nats-server is not installed: apt-get install nats-server');
-      const broker = await startBroker('nats');
-      onClose(() => broker.end());
-      const client = { transport: Transport.NATS, options: { servers: [`nats://127.0.0.1:${broker.port}`] } };
-      const app = await listen(module, client);
+    async start(module, onClose, { queue, beside } = {}) {
+      const client = beside ?? (await natsClient(onClose));
+      const app = await listen(module, { ...client, options: { ...client.options, queue } });
       await app.unwrap().flush();
       return { app, client };
     },

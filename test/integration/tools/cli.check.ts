@@ -47,6 +47,11 @@ it("members works in an instance's environment, and escapes remote text", async 
   expect(plain.stdout + json.stdout).toMatch(/^[ -~\n]+$/);
 });
 
+it('emit reaches one member of a queue group', async () => {
+  expect((await cli('emit', 'mail', '1')).code).toBe(0);
+  await expect.poll(() => [...eu.values, ...us.values].filter(({ mail }) => mail)).toEqual([{ mail: 1 }]);
+});
+
 it('emit reaches handlers, and watch shows the matching events', async () => {
   const filtered = site.cli(['watch', 'cache.*', '--json', '--count', '1', '--zone', 'eu']);
   const [all, piped] = [site.cli(['watch']), site.cli(['watch'])];

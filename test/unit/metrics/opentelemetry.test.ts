@@ -21,6 +21,9 @@ class Handlers {
     if (data === 'fail') throw new RpcException('refused');
   }
 
+  @EventPattern('mail', { queue: 'mailers' })
+  mail() {}
+
   @MessagePattern({ cmd: 'watch' })
   watch() {
     return concat(
@@ -117,4 +120,10 @@ it('refuses calls that would trace nothing', () => {
   expect(() => traceGwyh(server)).toThrow('{ client, server }');
   server.addHandler('a', async () => {}, true);
   expect(() => traceGwyh({ server })).toThrow('constructor of a module');
+});
+
+it('traces an event of a queue group, once', async () => {
+  client.emit('mail', 1);
+  const [producer, consumer] = await spansOf('PRODUCER', 'CONSUMER');
+  expect(consumer.parentSpanContext.spanId).toBe(idOf(producer));
 });

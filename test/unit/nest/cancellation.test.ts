@@ -149,7 +149,7 @@ describe('a cancelled request', () => {
     const wrap = switchMap(() => commit.promise);
     const { cluster, steps, cancel, server } = await start(() => work.promise, { wrap });
     await cancel();
-    void server.drainRequests().then(() => steps.push('drained'));
+    void server.drain().then(() => steps.push('drained'));
     for (const { resolve } of [work, commit]) {
       await cluster.network.run(2_000);
       expect(steps).toEqual([]);

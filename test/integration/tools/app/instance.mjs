@@ -12,6 +12,7 @@ if (process.env.WITH_NEST) {
   const { of, throwError } = await import('rxjs');
   const server = new GwyhServer(node, { requests: true });
   server.addHandler('cache.drop', async (data, context) => say({ data, headers: context.getHeaders() }), true);
+  server.addHandler('mail', async mail => say({ mail }), true, { queue: 'mailers' });
   server.addHandler('{"cmd":"count"}', async start => of(start, start + 1));
   server.addHandler('zone', async () => node.zone);
   server.addHandler('repeat', async length => 'a'.repeat(length));

@@ -1,0 +1,20 @@
+import { describeValue, GwyhOptionsError } from '../errors.js';
+import { unquote } from './spelling.js';
+
+const MAX_GROUP_BYTES = 255;
+
+/**
+ * Validates the name of a queue group. False, and as in NATS an empty name, stand for no group.
+ *
+ * @param pattern that of the handler which names the group.
+ */
+export function parseQueue(value: unknown, source: string, pattern?: string): string | false {
+  const name = typeof value === 'string' ? unquote(value) : value;
+  if (name === false || name === 'false' || name === '') return false;
+  if (typeof name === 'string' && Buffer.byteLength(name) <= MAX_GROUP_BYTES && !/[\p{Cc}\p{Cs}]/u.test(name)) {
+    return name;
+  }
+  const fix = `use a group name of up to ${MAX_GROUP_BYTES} bytes without control characters, or false for no group.`;
+  const place = pattern === undefined ? '' : ` It is set on the handler of ${describeValue(pattern)}.`;
+  throw new GwyhOptionsError(source, value, fix + place);
+}

@@ -1,0 +1,285 @@
+import { describe, expect, it } from 'vitest';
+import { GwyhRecord } from '../../../lib/index.js';
+import { GroupCluster, numbers, sorted } from './group-cluster.js';
+
+const NEVER = new Promise(() => {});
+
+/** An emitter, and members of the group "g" that record the data of "job" and then call `work(index)`. */
+async function setUp(size, work = (_index, _cluster): unknown => undefined, { emitter: options = {}, ...each } = {}) {
+  const cluster = new GroupCluster();
+  const emitter = await cluster.start([], options);
+  const runs: number[][] = [];
+  const addMember = (extra = {}) => {
+    const index = runs.push([]) - 1;
+    const handle = data => (runs[index].push(data.id ?? data), work(index, cluster));
+    return cluster.start([['job', 'g', handle]], { ...each, ...extra });
+  };
+  const members = [];
+  for (let i = 0; i < size; i++) members.push(await addMember());
+  await cluster.converge();
+  const emitAll = async (ids, toData = id => id) => {
+    for (const id of ids) await emitter.emit('job', toData(id));
+  };
+  return { cluster, network: cluster.network, emitter, members, runs, addMember, emitAll };
+}
+
+describe('routing', () => {
+  it('spreads events over the members', async () => {
+    const { network, emitter, runs, emitAll } = await setUp(3);
+    await emitAll(numbers(30));
+    await network.run(100);
+    expect(runs.map(ids => ids.length)).toEqual([10, 10, 10]);
+    expect(sorted(...runs)).toEqual(numbers(30));
+    expect(emitter.node.metrics()).toMatchObject({ groupEventsSent: 30, groupEventsPending: 0, requestsSent: 0 });
+  });
+
+  it('keeps the order across sizes and patterns', async () => {
+    const cluster = new GroupCluster();
+    const ids = [];
+    const emitter = await cluster.start();
+    await cluster.start(['a', 'b.*'].map(pattern => [pattern, 'g', ({ id }) => ids.push(id)]));
+    await cluster.converge();
+    cluster.network.conditions = () => ({ loss: 0.1, jitterMs: 5 });
+    for (const id of numbers(24)) {
+      emitter.client.emit(id % 2 ? 'a' : `b.${id}`, { id, text: 'x'.repeat([140_000, 0, 6_000][id % 3]) });
+    }
+    await cluster.network.runUntil(() => ids.length === 24, 20_000);
+    expect(ids).toEqual(numbers(24));
+  });
+
+  it('chooses within the zones of a record, and ignores a group that has no member there', async () => {
+    const { cluster, network, emitter, runs, addMember, emitAll } = await setUp(1);
+    await addMember({ zone: 'far' });
+    await cluster.converge();
+    await emitAll(numbers(4), id => new GwyhRecord(id, {}, [id < 3 ? 'far' : 'empty']));
+    await network.run(40_000);
+    expect(runs).toEqual([[], [0, 1, 2]]);
+    expect(emitter.node.metrics().groupEventsLost).toBe(0);
+  });
+
+  it('never chooses an observer or a visitor', async () => {
+    const { cluster, network, runs, addMember, emitAll } = await setUp(1);
+    await addMember({ observer: true });
+    await addMember({ tags: { 'gwyh-visitor': '' } });
+    await network.run(3_000);
+    await emitAll(numbers(6));
+    await network.run(100);
+    expect(runs).toEqual([numbers(6), [], []]);
+    expect(cluster.complaints).toEqual([]);
+  });
+
+  it('sends nothing to a group if emit() fails', async () => {
+    const { network, emitter, runs } = await setUp(1, undefined, { emitter: { maxSendQueueBytes: 65_536 } });
+    await expect(emitter.emit('job', new GwyhRecord(-1, {}, []))).rejects.toThrow('zones');
+    const outcomes = Promise.allSettled(numbers(40).map(id => emitter.emit('job', { id, text: 'x'.repeat(100_000) })));
+    await network.run(10_000);
+    const accepted = (await outcomes).flatMap(({ status }, id) => (status === 'fulfilled' ? [id] : []));
+    expect(accepted.length).toBeLessThan(40);
+    expect(runs).toEqual([accepted]);
+  });
+
+  it('counts an event that the member finds too large', async () => {
+    const { cluster, network, emitter, emitAll } = await setUp(1, undefined, { maxMessageBytes: 1_024 });
+    await emitAll([0], () => 'x'.repeat(2_000));
+    await network.run(100);
+    expect(emitter.node.metrics()).toMatchObject({ groupEventsLost: 1, groupEventsPending: 0 });
+    expect(cluster.complaints).toContainEqual(expect.stringContaining('the chosen member dropped them'));
+  });
+});
+
+describe('a group that the emitter does not know yet', () => {
+  it('gets the events from before the join, in order', async () => {
+    const { cluster, network, runs } = await setUp(1);
+    const late = await cluster.start();
+    cluster.isolate(late.node);
+    for (const id of numbers(5)) await late.emit('job', id);
+    await network.run(8_000);
+    network.heal();
+    for (const id of numbers(50, 5)) await Promise.all([late.emit('job', id), network.run(100)]);
+    await network.run(1_000);
+    expect(runs).toEqual([numbers(55)]);
+  });
+
+  it('gets the events of a script that closes at once', async () => {
+    const { cluster, runs } = await setUp(2, () => NEVER);
+    const script = await cluster.start([], { zone: 'elsewhere' });
+    for (const id of numbers(5)) script.client.emit('job', id);
+    const began = cluster.network.now();
+    await cluster.outcome(script.stop());
+    expect(cluster.network.now() - began).toBeLessThan(1_000);
+    expect(sorted(...runs)).toEqual(numbers(5));
+    expect(cluster.complaints).toEqual([]);
+  });
+
+  it('counts the events that were discarded before the join', async () => {
+    const { cluster, network, runs } = await setUp(1);
+    const late = await cluster.start();
+    cluster.isolate(late.node);
+    for (const pattern of ['job', 'job', 'other']) await late.emit(pattern, 0);
+    await network.run(35_000);
+    network.heal();
+    await network.run(30_000);
+    expect(runs).toEqual([[]]);
+    expect(late.node.metrics().groupEventsLost).toBe(2);
+  });
+
+  it('gets the events since its first members started, once each, and no old ones', async () => {
+    const { cluster, network, runs, addMember, emitAll } = await setUp(0);
+    await cluster.add(1);
+    await network.run(10_000);
+    await emitAll([-1]);
+    await network.run(5_000);
+    await addMember();
+    await addMember();
+    for (const id of numbers(100)) await Promise.all([emitAll([id]), network.run(1)]);
+    await network.run(1_000);
+    expect(sorted(...runs)).toEqual(numbers(100));
+  });
+
+  it('does not repeat events when a member adds an overlapping pattern or a zone', async () => {
+    const { cluster, network, runs, emitAll } = await setUp(1);
+    await emitAll(numbers(3));
+    await cluster.start([['>', 'g', id => runs[0].push(id)]], { zone: 'far' });
+    await network.run(3_000);
+    expect(runs).toEqual([numbers(3)]);
+  });
+});
+
+describe('backpressure', () => {
+  it('slows an emitter that awaits each event', async () => {
+    const options = { server: { concurrency: 10 } };
+    const { cluster, network, emitter, runs, emitAll } = await setUp(1, (_, each) => each.sleep(10), options);
+    const emitting = emitAll(numbers(3_000));
+    await network.run(500);
+    expect(emitter.node.metrics().groupEventsSent).toBeLessThan(1_600);
+    await cluster.outcome(emitting);
+    await network.run(2_000);
+    expect(runs).toEqual([numbers(3_000)]);
+    expect(cluster.complaints).toEqual([]);
+  });
+
+  it('keeps events that do not fit the backlog of the member', async () => {
+    const options = { server: { concurrency: 5, maxHandlerBacklogBytes: 65_536 } };
+    const { cluster, network, emitter, members, runs } = await setUp(1, (_, each) => each.sleep(10), options);
+    for (const id of numbers(600)) emitter.client.emit('job', id);
+    await network.run(20);
+    expect(members[0].server.metrics().eventsWaitingBytes).toBeLessThanOrEqual(65_536);
+    await network.run(3_000);
+    expect(sorted(...runs)).toEqual(numbers(600));
+    expect(emitter.node.metrics().groupEventsRerouted).toBeLessThan(1_200);
+    expect(cluster.complaints).toEqual([]);
+  });
+
+  it('avoids a stuck member', async () => {
+    const { cluster, network, runs, emitAll } = await setUp(2, (index, each) => (index === 0 ? NEVER : each.sleep(5)));
+    for (const batch of numbers(100)) await Promise.all([emitAll(numbers(5, 5 * batch)), network.run(10)]);
+    expect(runs[0].length).toBeLessThan(25);
+    const began = network.now();
+    await cluster.outcome(emitAll(numbers(3_000, 500)));
+    expect(network.now() - began).toBeLessThan(1_000);
+  });
+
+  it('stops waiting for a stuck group, bounds its memory and serves other groups', async () => {
+    const options = { emitter: { requestTimeoutMs: 1_000, maxSendQueueBytes: 4_194_304 } };
+    const { cluster, network, emitter, runs, emitAll } = await setUp(1, () => NEVER, options);
+    const others = [];
+    await cluster.start([['job', 'other', ({ id }) => others.push(id)]]);
+    await cluster.converge();
+    await cluster.outcome(emitAll(numbers(60), id => ({ id, text: 'x'.repeat(100_000) })));
+    await network.run(2_000);
+    expect(others).toEqual(numbers(60));
+    expect(runs[0].length).toBeLessThanOrEqual(42);
+    expect(emitter.node.metrics().groupEventsLost).toBe(60 - runs[0].length);
+  });
+
+  it('lets a handler run longer than requestTimeoutMs', async () => {
+    const { cluster, network, emitter, runs, emitAll } = await setUp(2, (_, each) => each.sleep(90_000));
+    await emitAll([0]);
+    await network.run(89_000);
+    expect(emitter.node.metrics().groupEventsPending).toBe(1);
+    await network.run(2_000);
+    expect(emitter.node.metrics()).toMatchObject({ groupEventsPending: 0, groupEventsLost: 0 });
+    expect([sorted(...runs), cluster.complaints]).toEqual([[0], []]);
+  });
+});
+
+describe('members that fail or leave', () => {
+  it('counts the events of a crashed member, and does not repeat them', async () => {
+    const { cluster, network, emitter, members, runs, emitAll } = await setUp(2, i => (i === 0 ? NEVER : undefined));
+    await emitAll(numbers(4));
+    await network.run(100);
+    cluster.isolate(members[0].node);
+    await network.run(30_000);
+    expect(sorted(...runs)).toEqual(numbers(4));
+    expect(emitter.node.metrics()).toMatchObject({ groupEventsLost: 2, groupEventsPending: 0 });
+    expect(cluster.complaints).toContainEqual(expect.stringMatching(/^Queue group "g": 2 events .* may not have run/));
+  });
+
+  it('moves the events that were never transmitted to a crashed member', async () => {
+    const { cluster, network, emitter, members, runs, emitAll } = await setUp(2);
+    await emitAll([-1, -2]);
+    await network.run(100);
+    runs[1].length = 0;
+    cluster.isolate(members[0].node);
+    await emitAll(numbers(40), id => ({ id, text: 'x'.repeat(50_000) }));
+    await network.run(30_000);
+    const { groupEventsLost, groupEventsRerouted } = emitter.node.metrics();
+    expect(groupEventsRerouted).toBeGreaterThan(10);
+    expect(new Set(runs[1]).size + groupEventsLost).toBe(40);
+  });
+
+  it('sends nothing to a member that crashed before its first event', async () => {
+    const { cluster, network, members, runs, emitAll } = await setUp(2);
+    cluster.isolate(members[0].node);
+    await emitAll(numbers(10));
+    await network.run(300);
+    expect(runs).toEqual([[], numbers(10)]);
+  });
+
+  it('holds events while all members restart', async () => {
+    const { cluster, network, members, runs, addMember, emitAll } = await setUp(1);
+    await cluster.outcome(members[0].stop());
+    await emitAll(numbers(2_000));
+    await network.run(20_000);
+    await addMember();
+    await network.run(3_000);
+    expect([runs, cluster.complaints]).toEqual([[[], numbers(2_000)], []]);
+  });
+
+  it('warns of a group without members every 10 s, and forgets it after 10 minutes', async () => {
+    const { cluster, network, emitter, members, emitAll } = await setUp(1);
+    await cluster.add(1);
+    await cluster.outcome(members[0].stop());
+    for (const id of numbers(30)) await Promise.all([emitAll([id]), network.run(1_000)]);
+    network.advance(600_000);
+    expect(emitter.node.metrics()).toMatchObject({ groupEventsLost: 30, groupEventsPending: 0 });
+    expect(cluster.complaints).toEqual(Array(4).fill(expect.stringContaining('the group has no member left')));
+    await emitAll([30]);
+    expect(emitter.node.metrics().groupEventsSent).toBe(30);
+  });
+
+  it('counts the events that a closing emitter cannot hand over', async () => {
+    const { cluster, emitter, members, emitAll } = await setUp(1);
+    await cluster.add(1);
+    await cluster.outcome(members[0].stop());
+    await emitAll(numbers(3));
+    await cluster.outcome(emitter.stop());
+    expect(emitter.node.metrics().groupEventsLost).toBe(3);
+    expect(cluster.complaints).toEqual([expect.stringContaining('3 events (first "job") may not have run: this node')]);
+  });
+
+  it('hands back the events that a draining member has no time for', async () => {
+    let release;
+    const blocker = new Promise(resolve => (release = resolve));
+    const options = { server: { concurrency: 1, gracePeriodMs: 0 } };
+    const { cluster, network, members, runs, addMember, emitAll } = await setUp(1, i => i === 0 && blocker, options);
+    await emitAll(numbers(10));
+    await addMember();
+    await network.run(1_000);
+    await members[0].server.close();
+    release();
+    await network.run(1_000);
+    expect(runs).toEqual([[0], numbers(9, 1)]);
+    expect(cluster.complaints).toContainEqual(expect.stringContaining('1 handlers of queue groups are still running'));
+  });
+});

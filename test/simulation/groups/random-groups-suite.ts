@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { setImmediate } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { GroupCluster } from './group-cluster.js';
+
+const GROUPS = ['mailers', 'auditors'];
+const STEP_MS = 100;
+
+/** Two groups and a few emitters. All instances emit, with mixed sizes and patterns, from their start on. */
+class Scenario {
+  readonly cluster: GroupCluster;
+  readonly random: SeededRandom;
+  readonly loss: number;
+  readonly instances = [];
+  private readonly crashed = new Set<string>();
+  private island: string[] = [];
+
+  constructor(seed: number) {
+    this.cluster = new GroupCluster(seed);
+    this.random = new SeededRandom(seed);
+    this.loss = [0, 0.05, 0.15, 0.3][seed % 4];
+    this.cluster.network.conditions = () => ({ latencyMs: 2, jitterMs: 3, loss: this.loss });
+  }
+
+  get active() {
+    return this.instances.filter(({ state }) => state === 'active');
+  }
+
+  pick(list) {
+    return list[this.random.below(list.length)];
+  }
+
+  async add(group?: string) {
+    const { cluster } = this;
+    const runs = [];
+    const handle = ({ from, id }) => {
+      if (instance.state !== 'crashed') runs.push({ from, id });
+      return id % 5 === 0 ? cluster.sleep(300) : undefined;
+    };
+    const handlers = group === undefined ? [] : ['user.*', 'order'].map(pattern => [pattern, group, handle]);
+    const peers = this.active.map(({ node }) => `${node.address.address}:6969`);
+    const instance = { group, runs, emitted: 0, state: 'active', index: this.instances.length };
+    // The grace period runs on the real clock, which must not end it on a busy machine.
+    Object.assign(instance, await cluster.start(handlers, { peers, server: { gracePeriodMs: 600_000 } }));
+    this.instances.push(instance);
+  }
+
+  async traffic(ms: number) {
+    for (let time = 0; time < ms; time += STEP_MS) {
+      const emitter = this.pick(this.active);
+      for (let burst = this.pick([0, 1, 3]); burst > 0; burst--) {
+        const text = 'x'.repeat(this.pick([0, 0, 0, 0, 0, 0, 2_000, 9_000]));
+        const pattern = this.pick(['order', 'user.created', 'user.deleted']);
+        emitter.client.emit(pattern, { from: emitter.index, id: emitter.emitted++, text });
+      }
+      await this.run(STEP_MS);
+    }
+  }
+
+  /** Much cheaper than `network.run()`, which yields after every datagram. */
+  async run(ms: number) {
+    for (let time = 0; time < ms; time += 20) {
+      this.cluster.network.advance(20);
+      await setImmediate();
+    }
+  }
+
+  async stop(instance) {
+    instance.state = 'stopping';
+    void instance.stop().then(() => (instance.state = 'stopped'));
+    while (instance.state === 'stopping') await this.traffic(STEP_MS);
+  }
+
+  crash(instance) {
+    instance.state = 'crashed';
+    this.crashed.add(instance.node.address.address);
+    this.partition(this.island);
+  }
+
+  partition(island: string[]) {
+    this.island = island;
+    const dead = [...this.crashed].map(address => [address]);
+    this.cluster.network.partition(
+      ...dead,
+      island.filter(address => !this.crashed.has(address)),
+    );
+  }
+
+  /** Checks each emitter's events against what the members ran. Returns the totals. */
+  async verify() {
+    const { instances } = this;
+    const isIdle = () => this.active.every(({ node }) => node.metrics().groupEventsPending === 0);
+    for (let i = 0; i < 120 && (i < 3 || !isIdle()); i++) await this.run(1_000);
+    assert.ok(isIdle(), 'Events are still pending.');
+    const totals = { emitted: 0, lost: 0, rerouted: 0 };
+    for (const { index, emitted, node, state } of instances) {
+      const { groupEventsLost: lost, groupEventsRerouted: rerouted } = node.metrics();
+      const idsAt = ({ runs }) => runs.filter(({ from }) => from === index).map(({ id }) => id);
+      let missing = 0;
+      for (const name of GROUPS) {
+        const ids = instances.filter(({ group }) => group === name).flatMap(idsAt);
+        assert.equal(ids.length, new Set(ids).size, `Events of ${index} ran twice in ${name}.`);
+        missing += emitted - ids.length;
+      }
+      const late = instances.map(idsAt).flatMap(ids => ids.filter((id, i) => id < Math.max(...ids.slice(0, i))));
+      // Only an event that was moved away from a failed member can be late.
+      assert.ok(late.length <= rerouted, `Events ${late} of ${index} were late, and ${rerouted} moved.`);
+      if (state === 'crashed') continue;
+      assert.ok(missing <= lost, `${missing} events of ${index} did not run, and it counted ${lost}.`);
+      totals.emitted += emitted;
+      totals.lost += lost;
+      totals.rerouted += rerouted;
+    }
+    return totals;
+  }
+}
+
+async function startScenario(seed: number) {
+  const scenario = new Scenario(seed);
+  for (const group of [undefined, ...GROUPS, ...GROUPS]) await scenario.add(group);
+  await scenario.traffic(5_000);
+  return scenario;
+}
+
+export function testRandomGroups(seeds: number[]) {
+  it.each(seeds)('a rolling restart loses, repeats and reorders no group event, seed %i', async seed => {
+    const scenario = await startScenario(seed);
+    for (const instance of scenario.active.slice(0, 4)) {
+      const startsFirst = scenario.pick([true, false]);
+      if (startsFirst) await scenario.add(instance.group);
+      await scenario.stop(instance);
+      if (!startsFirst) await scenario.add(instance.group);
+      await scenario.traffic(1_000);
+      while (!scenario.active.every(({ node }) => node.isReady)) await scenario.traffic(1_000);
+    }
+    const { emitted, ...rest } = await scenario.verify();
+    expect(emitted).toBeGreaterThan(50);
+    expect(rest).toEqual({ lost: 0, rerouted: 0 });
+  });
+
+  it.each(seeds)('crashes and partitions repeat no group event and lose none silently, seed %i', async seed => {
+    const scenario = await startScenario(seed);
+    for (let round = 0; round < 2; round++) {
+      const victim = scenario.pick(scenario.active);
+      if (scenario.pick([true, false])) {
+        scenario.crash(victim);
+        await scenario.add(victim.group);
+      } else {
+        scenario.partition([victim, scenario.pick(scenario.active)].map(({ node }) => node.address.address));
+        await scenario.traffic(scenario.pick([2_000, 8_000, 25_000]));
+        scenario.partition([]);
+      }
+      await scenario.traffic(3_000);
+    }
+    expect((await scenario.verify()).emitted).toBeGreaterThan(30);
+  });
+}

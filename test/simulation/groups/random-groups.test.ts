@@ -1,0 +1,4 @@
+import { seedsUpTo } from '../delivery/seeds.js';
+import { testRandomGroups } from './random-groups-suite.js';
+
+testRandomGroups(seedsUpTo(3));
