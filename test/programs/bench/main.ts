@@ -13,12 +13,14 @@ import { guard } from './guard/guard.js';
 import { peers } from './peers/peers.js';
 import { requests } from './requests/requests.js';
 import { scale } from './scale/scale.js';
+import { ordering } from './transports/ordering.js';
 import { transports } from './transports/transports.js';
 import { wire } from './wire/wire.js';
 import { zones } from './zones/zones.js';
 
 const BENCHES = {
   transports,
+  ordering,
   bare,
   jumbo,
   zones,

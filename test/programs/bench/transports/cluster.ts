@@ -46,13 +46,20 @@ export class Cluster {
   ) {}
 
   /** Needs `size + 2` hosts. */
-  static async start(transport: ClusterTransport, size: number, hosts: Hosts, hasNest: boolean): Promise<Cluster> {
+  static async start(
+    transport: ClusterTransport,
+    size: number,
+    hosts: Hosts,
+    hasNest: boolean,
+    variables: Record<string, string> = {},
+  ): Promise<Cluster> {
     const [brokerHost, emitterHost] = [hosts.at(size + 1), hosts.at(size)];
     const broker = isBroker(transport)
       ? await startBroker(transport, brokerHost.address, brokerHost.prefix)
       : undefined;
     const env = {
       ...process.env,
+      ...variables,
       GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
       ...(hosts.mtu !== undefined && { GWYH_MAX_DATAGRAM_BYTES: String(hosts.mtu - IP_AND_UDP_BYTES) }),
     };

@@ -1,0 +1,72 @@
+import type { Bench, BenchOptions } from '../bench.js';
+import { type Hosts, withHosts } from '../hosts.js';
+import { median } from '../statistics.js';
+import { textTable } from '../text-table.js';
+import { Cluster } from './cluster.js';
+
+const LISTENERS = 3;
+const RUNS = 5;
+const ROUNDS = 5;
+const WARM_UP_SECONDS = 4;
+const ROUND_SECONDS = 0.5;
+const FIRST_EVENTS = 5_000;
+const UNLOADED_EVENTS = 150;
+const UNLOADED_PER_SECOND = 500;
+
+/** Ordered divided by unordered, for each run. */
+export interface OrderingResult {
+  readonly throughput: number[];
+  readonly latencyP50: number[];
+}
+
+export const ordering: Bench<OrderingResult> = {
+  summary: 'gwyh with and without "ordered": throughput and unloaded latency',
+  run: options => withHosts(LISTENERS + 2, options.args, hosts => run(hosts, options)),
+  table: ({ throughput, latencyP50 }) =>
+    textTable(
+      ['ordered / unordered', 'median', 'lowest', 'highest'],
+      [row('events/s', throughput), row('unloaded p50', latencyP50)],
+    ),
+};
+
+function row(name: string, ratios: readonly number[]): string[] {
+  return [name, ...[median(ratios), Math.min(...ratios), Math.max(...ratios)].map(ratio => ratio.toFixed(2))];
+}
+
+/** Each run has new processes, because two processes of the same code can differ by several percent. */
+async function run(hosts: Hosts, options: BenchOptions): Promise<OrderingResult> {
+  const result: OrderingResult = { throughput: [], latencyP50: [] };
+  for (let i = 0; i < (options.isQuick ? 1 : RUNS); i++) {
+    const pair = [await start(hosts, true), await start(hosts, false)] as const;
+    const rounds: { throughput: number; latencyP50: number }[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const side of (i + round) % 2 === 0 ? pair : pair.toReversed()) await measure(side);
+      rounds.push({ throughput: pair[0].rate / pair[1].rate, latencyP50: pair[0].p50 / pair[1].p50 });
+    }
+    await Promise.all(pair.map(({ cluster }) => cluster.end()));
+    result.throughput.push(median(rounds.map(({ throughput }) => throughput)));
+    result.latencyP50.push(median(rounds.map(({ latencyP50 }) => latencyP50)));
+    options.progress(`run ${i + 1}: ${Math.round(pair[0].rate)} events/s with ordering`);
+  }
+  return result;
+}
+
+interface Side {
+  readonly cluster: Cluster;
+  rate: number;
+  p50: number;
+}
+
+async function start(hosts: Hosts, isOrdered: boolean): Promise<Side> {
+  const cluster = await Cluster.start('gwyh', LISTENERS, hosts, true, { GWYH_ORDERED: String(isOrdered) });
+  const side = { cluster, rate: 0, p50: 0 };
+  for (const until = performance.now() + 1_000 * WARM_UP_SECONDS; performance.now() < until;) {
+    side.rate = (await cluster.emit(Math.ceil(side.rate / 2) || FIRST_EVENTS)).receivedPerSecond;
+  }
+  return side;
+}
+
+async function measure(side: Side): Promise<void> {
+  side.rate = (await side.cluster.emit(Math.ceil(side.rate * ROUND_SECONDS))).receivedPerSecond;
+  side.p50 = (await side.cluster.emit(UNLOADED_EVENTS, UNLOADED_PER_SECOND)).latencyMs.p50;
+}
