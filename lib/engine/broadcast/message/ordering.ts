@@ -158,9 +158,12 @@ export class Ordering {
   }
 
   private excuse(stream: OriginStream, { messages }: Hold, reason: MissedReason): void {
-    const count = stream.window.countUnexcused(messages.highest);
+    const { window } = stream;
+    // Sequences before a start that is still unknown may have been promised too.
+    const before = stream.order.passed < 0 ? Math.max(0, window.expectedFrom - 1 - knownStartOf(stream)) : 0;
+    const count = before + window.countUnexcused(messages.highest);
     if (count > 0) this.host.missed(reason, stream, count);
-    stream.window.excuse(messages.highest);
+    window.excuse(messages.highest);
   }
 }
 
@@ -168,10 +171,14 @@ export class Ordering {
 function isStartKnown(stream: OriginStream, { ticks }: Hold): boolean {
   const { window, position, isBackfilling } = stream;
   const hasTimedOut = ticks >= START_TICKS;
-  const start = Math.max(position.baseline ?? 0, position.retired, window.excused);
   // Backfill also finds what was sent while this node was connecting.
-  if (window.expectedFrom <= start + 1)
+  if (window.expectedFrom <= knownStartOf(stream) + 1)
     return window.expectedFrom <= position.retired + 1 || !isBackfilling || hasTimedOut;
   // Only a baseline is reliable, but release 0.1.0 gives none.
   return position.baseline === undefined && !isBackfilling && (stream.beganUnreconciled || hasTimedOut);
+}
+
+/** Nothing up to this sequence is owed to this node. */
+function knownStartOf({ position, window }: OriginStream): number {
+  return Math.max(position.baseline ?? 0, position.retired, window.excused);
 }

@@ -36,3 +36,14 @@ it('held messages are bounded: the gap is reported and skipped, and a late messa
   expect(takeEvents(lab)).toEqual(['lost']);
   expect(lab.context.counters.eventsTooLate).toBe(1);
 });
+
+it('messages are reported when no link says whether the stream began earlier', () => {
+  const lab = new BroadcastLab();
+  const peer = lab.link(1);
+  lab.segment(peer, 18, 0);
+  for (let now = 0; now < 15_000; now += 500) {
+    lab.peers.received(peer, peer.current, now);
+    lab.advanceTo(now);
+  }
+  expect(takeEvents(lab)).toEqual(['delayed', 18]);
+});
