@@ -101,7 +101,9 @@ export class Ordering {
     // The start is fixed as late as possible, because it may still move back.
     if (order.passed < 0 && skipTo === 0) {
       if (hold === undefined || !isStartKnown(stream, hold)) return;
-      order.passed = window.expectedFrom - 1;
+      const promised = Math.max(stream.position.baseline ?? 0, stream.position.retired);
+      // A start that was reported as lost is a gap like any other, so that `missed` comes first.
+      order.passed = Math.min(window.expectedFrom - 1, window.excused > promised ? promised : Infinity);
     }
     const before = order.passed;
     order.passed = window.arrivedAfter(Math.max(before, skipTo));
