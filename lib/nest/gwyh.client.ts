@@ -79,6 +79,8 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
   private readonly lost: ThrottledWarning;
   private readonly counters = { emitsAccepted: 0, emitsFailed: 0, emitsLost: 0 };
 
+  /** Accepted emits that only pause the sender share one promise, and so can share its Observable. */
+  private followed: { readonly sending: Promise<void>; readonly result: Observable<unknown> } | undefined;
   private isConnected = false;
   /** Emits that wait for the connection. While there are any, later ones queue up behind them. */
   private waiting = 0;
@@ -142,9 +144,9 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     } catch (error) {
       sending = Promise.reject(error);
     }
-    if (sending !== ACCEPTED) return this.follow<TResult>(pattern, sending);
+    if (sending !== ACCEPTED && sending !== this.followed?.sending) return this.follow<TResult>(pattern, sending);
     this.counters.emitsAccepted++;
-    return ACCEPTED_EMIT as Observable<TResult>;
+    return (sending === ACCEPTED ? ACCEPTED_EMIT : this.followed!.result) as Observable<TResult>;
   }
 
   /**
@@ -417,7 +419,9 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
         outcome.error(error);
       },
     );
-    return outcome.asObservable();
+    const result = outcome.asObservable();
+    this.followed = { sending, result };
+    return result;
   }
 
   private transmit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {

@@ -33,6 +33,7 @@ import { DEFAULT_CONCURRENCY, type HandlerQueue } from './handler-queue.js';
 import { InFlight } from './in-flight.js';
 import { nestReportsHandlerErrors } from './internals/logged-errors.js';
 import { RequestHandlers } from './request-handlers.js';
+import { OriginTally } from './server/origin-tally.js';
 import { GroupHandlers } from './server/group-handlers.js';
 import { HandlerRegistration } from './server/handler-registration.js';
 import { type GwyhTransportOptions, isNode, resolveStandalone } from './standalone.js';
@@ -125,6 +126,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private readonly plainStartHook = this.onProcessingStartHook;
   private readonly undecodable: ThrottledWarning;
   private readonly counters = { eventsHandled: 0, eventsWithoutHandler: 0, eventsUndecodable: 0, handlerErrors: 0 };
+  private readonly tally = new OriginTally();
   private readonly gracePeriodMs: number;
   private readonly concurrency: number | undefined;
   private readonly backlog: HandlerBacklog;
@@ -182,8 +184,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.ignoreEvents = (node as Partial<GwyhNode>).onBroadcastEvent?.(event => this.receive(event));
     (node as Partial<GwyhNode>).setHandlerLoad?.(origin => ({
       ...this.backlog.loadOf(origin),
-      handled: this.counters.eventsHandled,
-      ignored: this.counters.eventsWithoutHandler,
+      ...this.tally.of(origin),
     }));
     nodeScope.getStore()?.watch?.(this);
   }
@@ -422,7 +423,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       pattern = readPattern(broadcast.bytes, broadcast.start, broadcast.end);
       routes = router.find(pattern);
       // A deserializer may change the pattern, so it must see every event.
-      if (routes === undefined && deserializerOption === undefined) return this.skip(pattern);
+      if (routes === undefined && deserializerOption === undefined) return this.skip(pattern, broadcast);
       const queue = deserializerOption === undefined ? routes![0]!.queue : this.deserializerQueue;
       if (queue.isBusy && queue !== admittedBy) return this.hold(queue, broadcast);
       data = readData();
@@ -449,7 +450,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     const dispatch = ({ pattern, data, metadata = event.metadata }: IncomingEvent & Pick<GossipEvent, 'metadata'>) => {
       const wanted = this.normalizePattern(pattern);
       const routes = router.find(wanted);
-      if (routes === undefined) return this.skip(wanted);
+      if (routes === undefined) return this.skip(wanted, meta);
       const { queue } = routes[0]!;
       const run = () => this.dispatch(wanted, routes, data, metadata, meta);
       if (queue.isBusy) this.backlog.add(queue, meta, bytes, run);
@@ -481,6 +482,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     meta: BroadcastMeta,
   ): void {
     this.counters.eventsHandled++;
+    this.tally.count(meta.origin.id, true);
     const context = new GwyhContext(pattern, meta, metadata ?? NO_METADATA);
     if (routes.length === 1 && !this.hasHooks) routes[0]!.run(data, context);
     else this.runAll(pattern, routes, data, context);
@@ -524,7 +526,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     if (!nestReportsHandlerErrors(this, error)) this.reportHandlerError(pattern, error);
   }
 
-  private skip(pattern: string): void {
+  private skip(pattern: string, { origin }: BroadcastMeta): void {
+    this.tally.count(origin.id, false);
     // The broadcast of an event that only queue groups handle.
     if (this.router.find(pattern) !== undefined) return;
     this.counters.eventsWithoutHandler++;
