@@ -1,22 +1,25 @@
 import { GwyhClosedError, type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from './cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
-import { ALL, type Invalidation } from './invalidation.js';
+import { ALL, type Invalidation, type MemberId } from './invalidation.js';
 
 /** Longer than the 5 s for which a lone node holds requests after its start. */
 const CONFIRM_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 const WARNING_INTERVAL_MS = 30_000;
 
+type WarningKind = 'full' | 'failed' | 'unstarted' | 'evictions';
+
 /** One cache's connection to the bus: decides when caching is safe, and handles sends that the node refuses. */
 export class BusClient {
   sendErrors = 0;
   private readonly bus: InvalidationBus;
   private readonly removeListeners: (() => void)[];
-  private readonly warnedAt = { full: -Infinity, failed: -Infinity, unstarted: -Infinity };
+  private readonly warnedAt: Partial<Record<WarningKind, number>> = {};
   private pendingClear: Promise<void> | undefined;
   private isClosed = false;
   private hasStarted = false;
+  private freezeCount: number;
 
   constructor(
     private readonly node: GwyhNode,
@@ -25,12 +28,21 @@ export class BusClient {
   ) {
     this.bus = InvalidationBus.of(node);
     this.bus.subscribers.add(subscriber);
+    this.freezeCount = node.freezeCount;
     const flush = (): void => subscriber.flush();
     this.removeListeners = settings.bypassWhenIsolated ? [node.on('unready', flush), node.on('ready', flush)] : [];
   }
 
   get isBypassing(): boolean {
     return this.isClosed || this.node.isClosed || (this.settings.bypassWhenIsolated && !this.node.isReady);
+  }
+
+  /** Call before each read: after a freeze, the invalidations that were missed take a while to arrive or be reported. */
+  flushIfThawed(): void {
+    const { freezeCount } = this.node;
+    if (freezeCount === this.freezeCount) return;
+    this.freezeCount = freezeCount;
+    this.subscriber.flush();
   }
 
   /** Whether a load may be stored. A node that nobody starts would never receive its invalidation. */
@@ -58,7 +70,7 @@ export class BusClient {
   async invalidateOthers(invalidation: Invalidation): Promise<void> {
     // Sending comes first, so that other instances do not wait for the local work.
     const sent = this.send(invalidation);
-    this.bus.deliver(this.subscriber.topic, invalidation, this.subscriber);
+    this.bus.deliver(this.subscriber.topic, invalidation, this.node.id, this.subscriber);
     try {
       await sent;
     } catch (error) {
@@ -67,6 +79,18 @@ export class BusClient {
       this.warn('failed', `A cache invalidation was not sent, so other instances may be stale. ${String(error)}`);
       throw error;
     }
+  }
+
+  collectKeys(tag: string, keys: Set<string>): Promise<Set<MemberId>> {
+    return this.bus.collectKeys(tag, keys);
+  }
+
+  /** Logs at most one warning of each kind per interval. */
+  warn(kind: WarningKind, message: string): void {
+    const now = performance.now();
+    if (now < (this.warnedAt[kind] ?? -Infinity) + WARNING_INTERVAL_MS) return;
+    this.warnedAt[kind] = now;
+    this.settings.logger.warn(message);
   }
 
   close(): void {
@@ -98,13 +122,6 @@ export class BusClient {
     await new Promise(resolve => setTimeout(resolve, RETRY_MS));
     this.pendingClear = undefined;
     await this.send(ALL);
-  }
-
-  private warn(kind: keyof BusClient['warnedAt'], message: string): void {
-    const now = performance.now();
-    if (now < this.warnedAt[kind] + WARNING_INTERVAL_MS) return;
-    this.warnedAt[kind] = now;
-    this.settings.logger.warn(message);
   }
 }
 

@@ -1,9 +1,9 @@
-import { boolean, integer, lifetime, type Parser, timeout } from '../runtime/config/scalars.js';
+import { boolean, delay, integer, lifetime, type Parser, timeout } from '../runtime/config/scalars.js';
 import { isUnset } from '../runtime/config/spelling.js';
 import { type GwyhLogger, GwyhOptionsError } from '../runtime/index.js';
 
 /** As in the node's options, numbers and booleans may be strings, such as `'5m'` or `'true'`. */
-export interface GwyhKeyvStoreOptions {
+interface CommonOptions {
   /** Beyond this many entries, the least recently used one is evicted. Default: 10,000. */
   maxEntries?: number | string;
   /** A load that has run for this many milliseconds is presumed to have failed. Default: 60,000. */
@@ -14,7 +14,17 @@ export interface GwyhKeyvStoreOptions {
   logger?: Pick<GwyhLogger, 'warn'>;
 }
 
-export interface GwyhCacheOptions extends GwyhKeyvStoreOptions {
+export interface GwyhKeyvStoreOptions extends CommonOptions {
+  /** Whether `set()` drops the copies of other instances that differ. If false, invalidate with `del()`. Default: true. */
+  invalidateOnSet?: boolean | string;
+  /**
+   * How many milliseconds a shared store behind this one, such as Redis, may take to apply a change. A value that is
+   * read so soon after an invalidation is read again later. Use 0 if there is no such store. Default: 1,000.
+   */
+  sharedStoreLagMs?: number | string;
+}
+
+export interface GwyhCacheOptions extends CommonOptions {
   /** Lifetime of an entry in milliseconds, or `Infinity`. Default: 300,000. */
   ttlMs?: number | string;
   /** Confines the cache to this namespace, as `namespace()` does. Default: none. */
@@ -39,11 +49,17 @@ type Parsers<Options> = Record<keyof Options, Parser<unknown>>;
 
 type Parsed<Table extends Record<string, Parser<unknown>>> = { [Name in keyof Table]?: ReturnType<Table[Name]> };
 
-export const STORE_OPTIONS = {
+const STORE_OPTIONS = {
   maxEntries: integer(1, Number.MAX_SAFE_INTEGER),
   maxLoadMs: lifetime,
   bypassWhenIsolated: boolean,
   logger: parseLogger,
+} satisfies Parsers<CommonOptions>;
+
+export const KEYV_OPTIONS = {
+  ...STORE_OPTIONS,
+  invalidateOnSet: boolean,
+  sharedStoreLagMs: delay,
 } satisfies Parsers<GwyhKeyvStoreOptions>;
 
 export const CACHE_OPTIONS = {
@@ -57,6 +73,8 @@ export const WRAP_OPTIONS = { ttlMs: lifetime, tags: parseTags } satisfies Parse
 export const INVALIDATE_OPTIONS = { confirm: boolean, timeoutMs: timeout } satisfies Parsers<InvalidateOptions>;
 
 export type StoreSettings = Required<Parsed<typeof STORE_OPTIONS>>;
+
+export type KeyvSettings = Required<Parsed<typeof KEYV_OPTIONS>>;
 
 export type InvalidateSettings = Parsed<typeof INVALIDATE_OPTIONS>;
 

@@ -6,10 +6,10 @@ import {
   GwyhUnsupportedError,
 } from '../runtime/index.js';
 import { decode, encode } from './invalidation-codec.js';
-import type { Invalidation, Topic } from './invalidation.js';
+import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from './invalidation.js';
+import { collectKeys, serveKeys } from './key-listing.js';
 import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 
-const NAMESPACE = 'gwyh.cache';
 const REQUEST = 'invalidate';
 
 /** Further invalidations of an isolated node are left to retransmission and `missed`. */
@@ -17,9 +17,11 @@ const MAX_REPEATS = 1_000;
 
 export interface Subscriber {
   readonly topic: Topic;
-  apply(invalidation: Invalidation): void;
+  /** @param from undefined for the subscriber's own invalidation. */
+  apply(invalidation: Invalidation, from?: MemberId): void;
   /** Invalidations may have been missed. */
   flush(): void;
+  keysWithTag?(tag: string): string[];
 }
 
 const buses = new WeakMap<GwyhNode, InvalidationBus>();
@@ -41,16 +43,17 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.channel = node.channel(NAMESPACE, { ordered: false });
-    this.channel.onBroadcast(payload => this.receive(payload));
+    this.channel = node.channel(CACHE_NAMESPACE, { ordered: false });
+    this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
     node.serve(
       REQUEST,
       request => {
-        this.receive(request.payload);
+        this.receive(request.payload, request.from.id);
         request.end();
       },
-      { namespace: NAMESPACE, advertise: false },
+      { namespace: CACHE_NAMESPACE, advertise: false },
     );
+    serveKeys(node, tag => this.keysWithTag(tag));
     this.channel.onMissed(() => this.flush());
     // Losses from before the node joined do not raise `missed`.
     let hasJoined = node.isReady;
@@ -62,8 +65,8 @@ export class InvalidationBus {
   }
 
   /** Applies an invalidation to the caches of this node. */
-  deliver(topic: Topic, invalidation: Invalidation, except?: Subscriber): void {
-    for (const each of this.subscribers) if (each.topic === topic && each !== except) each.apply(invalidation);
+  deliver(topic: Topic, invalidation: Invalidation, from: MemberId, except?: Subscriber): void {
+    for (const each of this.subscribers) if (each.topic === topic && each !== except) each.apply(invalidation, from);
   }
 
   broadcast(topic: Topic, invalidation: Invalidation): Promise<void> {
@@ -77,13 +80,23 @@ export class InvalidationBus {
   /** Asks every member, since the advertisement of a new cache could still be in flight. */
   async confirm(topic: Topic, invalidation: Invalidation, timeoutMs: number): Promise<void> {
     await this.node.start();
-    const options = { namespace: NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
+    const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
     const results = await this.node.requestAll(REQUEST, encode(topic, invalidation), options);
     const unconfirmed = results.flatMap(({ member, error }) => {
       const hasNoCache = error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
       return error === undefined || hasNoCache ? [] : [{ member, error }];
     });
     if (unconfirmed.length > 0) throw new GwyhUnconfirmedError(unconfirmed);
+  }
+
+  /** Adds the keys of all Keyv stores in the cluster to `keys`. Resolves with the nodes that listed all of theirs. */
+  async collectKeys(tag: string, keys: Set<string>): Promise<Set<MemberId>> {
+    for (const key of this.keysWithTag(tag)) keys.add(key);
+    return (await collectKeys(this.node, tag, keys)).add(this.node.id);
+  }
+
+  private keysWithTag(tag: string): string[] {
+    return [...this.subscribers].flatMap(each => each.keysWithTag?.(tag) ?? []);
   }
 
   /**
@@ -94,10 +107,10 @@ export class InvalidationBus {
     for (const payload of this.sentWhileIsolated.splice(0)) this.channel.broadcast(payload).catch(() => undefined);
   }
 
-  private receive(payload: Uint8Array): void {
+  private receive(payload: Uint8Array, from: MemberId): void {
     const message = decode(payload);
     if (message === undefined) this.flush();
-    else this.deliver(message.topic, message.invalidation);
+    else this.deliver(message.topic, message.invalidation, from);
   }
 
   private flush(): void {

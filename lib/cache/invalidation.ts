@@ -1,4 +1,10 @@
 import { createHash } from 'node:crypto';
+import type { MemberIdentity } from '../runtime/index.js';
+
+/** The name of the caches' channel, and the namespace of their requests. */
+export const CACHE_NAMESPACE = 'gwyh.cache';
+
+export type MemberId = MemberIdentity['id'];
 
 /** Separates the keys of `GwyhCache` from those of `GwyhKeyvStore`. */
 export type Topic = 'cache' | 'keyv';
@@ -28,6 +34,11 @@ export function pathOf(parent: string, namespace: string): string {
 /** The id of a key or tag in a namespace. */
 export function idOf(path: string, name: string): string {
   return shorten(`${path}/${name}`);
+}
+
+/** Reverses `idOf()`. Returns undefined for an id that was hashed, or belongs to another namespace. */
+export function nameOf(path: string, id: string): string | undefined {
+  return id.startsWith(`${path}/`) ? id.slice(path.length + 1) : undefined;
 }
 
 /** The tag that all entries of a namespace carry. */

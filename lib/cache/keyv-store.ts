@@ -1,101 +1,131 @@
-import { randomUUID } from 'node:crypto';
 import { EventEmitter } from 'node:events';
+import { Keyv } from 'keyv';
 import type { GwyhNode } from '../runtime/index.js';
-import { BusClient } from './bus-client.js';
 import {
   type GwyhKeyvStoreOptions,
-  maxLoads,
+  KEYV_OPTIONS,
   parseOptions,
-  STORE_OPTIONS,
   type StoreSettings,
   withDefaults,
 } from './cache-options.js';
-import { ALL, digestOf, idOf, type Invalidation, namespaceTag, pathOf } from './invalidation.js';
-import { OpenFills } from './open-fills.js';
-import { TaggedTable } from './tagged-table.js';
+import { KeyvEntries } from './keyv-entries.js';
 
-/** The end of Keyv's default serialization, `{"value":...,"expires":...}`. */
-const ENVELOPE_END = /(?:,"expires":([\d.]+))?\}$/;
+/** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */
+const ITERABLE_DIALECT = 'etcd';
 
-interface Entry {
-  readonly data: unknown;
-  readonly digest: string;
-  readonly tags: readonly string[];
-  /** On the wall clock, as in Keyv. */
-  readonly expiresAt: number;
-}
+const KEYV_6_WARNING =
+  'GwyhKeyvStore was wrapped in Keyv 6. If cache-manager 7 uses that Keyv, wrap() never hits and can return part of a ' +
+  'value. Run "npm install keyv@5", or pass the store itself to CacheModule of @nestjs/cache-manager 12.';
 
 /**
- * An in-process Keyv store for `@nestjs/cache-manager`. `delete()` and `clear()` reach all instances, and `set()`
+ * An in-process store for `@nestjs/cache-manager` and Keyv. `delete()` and `clear()` reach all instances, and `set()`
  * drops their copies unless they hold the same value. Values never leave the process.
  *
  * @publicApi
  */
 export class GwyhKeyvStore extends EventEmitter {
-  /** Set by Keyv. */
-  namespace: string | undefined;
   readonly opts: StoreSettings;
-  private readonly entries: TaggedTable<Entry>;
-  private readonly fills: TaggedTable<OpenFills>;
-  private readonly client: BusClient;
+  private readonly entries: KeyvEntries;
+  /**
+   * Serves callers until another Keyv wraps the store. CacheModule would otherwise wrap it in the application's Keyv,
+   * and cache-manager 7 misreads Keyv 6.
+   */
+  private readonly keyv: Keyv;
+  /** Settled by the first Keyv that wraps the store, or else by the first call. */
+  private wrapper: 'keyv5' | 'keyv6' | 'none' | undefined;
 
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
     super();
-    this.opts = withDefaults(parseOptions(options, STORE_OPTIONS));
-    this.entries = new TaggedTable(this.opts.maxEntries);
-    this.fills = new TaggedTable(maxLoads(this.opts));
-    this.client = new BusClient(node, this.opts, {
-      topic: 'keyv',
-      apply: invalidation => this.apply(invalidation),
-      flush: () => this.apply(ALL),
+    const { invalidateOnSet = true, sharedStoreLagMs = 1_000, ...common } = parseOptions(options, KEYV_OPTIONS);
+    const settings = withDefaults(common);
+    this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs });
+    this.keyv = new Keyv({ store: this.entries, namespace: undefined });
+    this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));
+    // Keyv 5 reads the dialect when it wraps a store.
+    this.opts = Object.defineProperty(settings, 'dialect', {
+      get: () => {
+        this.wrapper ??= 'keyv5';
+        return ITERABLE_DIALECT;
+      },
     });
   }
 
-  async get<Value>(key: string): Promise<Value | undefined> {
-    const id = idOf(this.path, key);
-    const entry = this.find(id);
-    if (entry !== undefined) return entry.data as Value;
-    const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.opts.maxLoadMs);
-    fills.open(performance.now());
-    this.fills.set(id, fills);
+  /** Set by Keyv or CacheModule. */
+  get namespace(): string | undefined {
+    return this.keyv.namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    this.keyv.namespace = namespace;
+  }
+
+  /** Keyv's hooks, if the store is not wrapped. CacheModule recognizes a Keyv by this property and `stats`. */
+  get hooks(): object {
+    return this.keyv.hooks;
+  }
+
+  /** Keyv's statistics, if the store is not wrapped. */
+  get stats(): object {
+    return this.keyv.stats;
+  }
+
+  /** The store itself, for code that reads `cache.stores[0].store`. */
+  get store(): this {
+    return this;
+  }
+
+  /**
+   * Keyv 6 reads this when it wraps a store.
+   *
+   * @internal
+   */
+  get capabilities(): undefined {
+    if (this.wrapper !== 'keyv6') this.opts.logger.warn(KEYV_6_WARNING);
+    this.wrapper ??= 'keyv6';
     return undefined;
   }
 
+  // Keyv 6 leaves namespaces to a store only if it has the batch methods, and all methods are async.
+
+  /** @param options As for Keyv 5: with `raw`, resolves with `{ value, expires }`. */
+  async get<Value>(key: string, options?: { raw?: boolean }): Promise<Value | undefined> {
+    return await (this.isWrapped ? this.entries.get<Value>(key) : this.keyv.get<Value>(key, options as { raw: false }));
+  }
+
+  async getMany<Value>(keys: readonly string[], options?: { raw?: boolean }): Promise<(Value | undefined)[]> {
+    return Promise.all(keys.map(key => this.get<Value>(key, options)));
+  }
+
+  /** Resolves with `{ value, expires }`, if the store is not wrapped. */
+  async getRaw<Value>(key: string): Promise<{ value?: Value; expires?: number } | undefined> {
+    return this.get(key, { raw: true });
+  }
+
+  async getManyRaw<Value>(keys: readonly string[]): Promise<({ value?: Value; expires?: number } | undefined)[]> {
+    return this.getMany(keys, { raw: true });
+  }
+
   async has(key: string): Promise<boolean> {
-    return this.find(idOf(this.path, key)) !== undefined;
+    return this.target.has(key);
   }
-
-  /** Resolves with whether the value was stored. It is not if it may come from a load that was overtaken. */
-  async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
-    const id = idOf(this.path, key);
-    const { digest, expiresAt = Date.now() + (ttlMs || Infinity) } = readEnvelope(data);
-    const fills = this.fills.peek(id);
-    const isStored = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
-    if (fills?.count === 0) this.fills.delete(id);
-    if (isStored) this.entries.set(id, { data, digest, tags: [this.tag], expiresAt });
-    else this.entries.delete(id);
-    // Any set may be a write, even one that was not stored.
-    await this.client.invalidateOthers({ kind: 'key', id, digest });
-    return isStored;
-  }
-
-  /** Resolves with whether this instance held the key. */
-  async delete(key: string): Promise<boolean> {
-    const id = idOf(this.path, key);
-    const wasHeld = this.find(id) !== undefined;
-    await this.client.invalidate({ kind: 'key', id });
-    return wasHeld;
-  }
-
-  // Keyv 6 leaves namespaces to a store only if it has these batch methods, all async. Otherwise its `clear()` fails.
 
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
     return Promise.all(keys.map(key => this.has(key)));
   }
 
+  /** Resolves with whether the value was stored. It is not if it may come from a load that was overtaken. */
+  async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
+    return this.target.set(key, data, ttlMs);
+  }
+
   async setMany(entries: readonly { key: string; value: unknown; ttl?: number }[]): Promise<boolean[]> {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+  }
+
+  /** Resolves with whether this instance held the key. */
+  async delete(key: string): Promise<boolean> {
+    return this.target.delete(key);
   }
 
   /** Resolves with whether this instance held all the keys. */
@@ -104,42 +134,36 @@ export class GwyhKeyvStore extends EventEmitter {
   }
 
   async clear(): Promise<void> {
-    await this.client.invalidate({ kind: 'tag', id: this.tag });
+    await this.target.clear();
+  }
+
+  /**
+   * Yields the keys that any instance holds. The value is undefined unless this instance holds it. Waits up to 2 s for a
+   * member that does not answer, and then yields the keys that it is known to have set.
+   */
+  async *iterator<Value>(): AsyncGenerator<[key: string, value: Value], void> {
+    const prefix = this.namespace ? `${this.namespace}:` : '';
+    for await (const [key, data] of this.entries.iterator()) {
+      if (!this.isWrapped) {
+        const envelope = await this.keyv.deserializeData<Value>(data as string);
+        yield [key.slice(prefix.length), envelope?.value as Value];
+      } else {
+        // Keyv 5 cuts each key at its first colon, even if it has added no namespace.
+        yield [this.wrapper === 'keyv5' && prefix === '' ? `:${key}` : key, data as Value];
+      }
+    }
   }
 
   /** Stops caching. Invalidations are still sent, since other shutdown hooks may write. */
   async disconnect(): Promise<void> {
-    this.client.close();
+    await this.entries.disconnect();
   }
 
-  private get path(): string {
-    return pathOf('', this.namespace ?? '');
+  private get isWrapped(): boolean {
+    return (this.wrapper ??= 'none') !== 'none';
   }
 
-  private get tag(): string {
-    return namespaceTag(this.path);
+  private get target(): Pick<KeyvEntries, 'has' | 'set' | 'delete' | 'clear'> {
+    return this.isWrapped ? this.entries : this.keyv;
   }
-
-  /** Expires an entry 1 ms before Keyv would, which would call `delete()` and so evict it everywhere. */
-  private find(id: string): Entry | undefined {
-    const entry = this.entries.get(id);
-    if (entry !== undefined && Date.now() < entry.expiresAt && !this.client.isBypassing) return entry;
-    this.entries.delete(id);
-    return undefined;
-  }
-
-  private apply(invalidation: Invalidation): void {
-    const { entries, fills } = this;
-    const { digest } = invalidation;
-    for (const id of fills.select(invalidation)) fills.peek(id)!.overtake(digest);
-    for (const id of entries.select(invalidation)) if (entries.peek(id)!.digest !== digest) entries.delete(id);
-  }
-}
-
-/** The digest leaves out the expiry time, which differs between instances that fill the same value. */
-function readEnvelope(data: unknown): { digest: string; expiresAt?: number } {
-  // Unserialized values cannot be compared reliably, so each counts as different.
-  if (typeof data !== 'string') return { digest: randomUUID() };
-  const end = data.startsWith('{"value":') ? ENVELOPE_END.exec(data) : null;
-  return { digest: digestOf(data.slice(0, end?.index)), expiresAt: end?.[1] ? Number(end[1]) : undefined };
 }

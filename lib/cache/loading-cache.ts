@@ -57,10 +57,12 @@ export class LoadingCache implements Subscriber {
   }
 
   has(id: string): boolean {
+    this.client.flushIfThawed();
     return this.isUsable(this.entries.peek(id));
   }
 
   get(id: string): unknown {
+    this.client.flushIfThawed();
     const entry = this.entries.get(id);
     if (this.isUsable(entry)) {
       this.counters.hits++;

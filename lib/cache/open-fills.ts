@@ -25,9 +25,11 @@ export class OpenFills {
   /** The last conflict for the value that `latest` spares. */
   private previous: Conflict | undefined;
 
+  /** @param firstMissAt on the node's clock. No open fill is older. */
   constructor(
     readonly tags: readonly string[],
     private readonly maxLoadMs: number,
+    readonly firstMissAt: number,
   ) {}
 
   get count(): number {

@@ -7,13 +7,16 @@ export class TaggedTable<Row extends { readonly tags: readonly string[] }> {
   private readonly rows: LRUCache<string, Row>;
   private readonly idsByTag = new Map<string, Set<string>>();
 
-  constructor(maxRows: number) {
+  constructor(maxRows: number, onEvict?: (row: Row) => void) {
     this.rows = new LRUCache({
       // `max` would allocate all rows up front.
       maxSize: maxRows,
       sizeCalculation: () => 1,
       dispose: (row, id, reason) => {
-        if (reason === 'evict') this.evictions++;
+        if (reason === 'evict') {
+          this.evictions++;
+          onEvict?.(row);
+        }
         for (const tag of row.tags) {
           const ids = this.idsByTag.get(tag);
           if (ids?.delete(id) && ids.size === 0) this.idsByTag.delete(tag);

@@ -17,6 +17,7 @@ import type { DatagramNetwork, DatagramSocket } from './network/datagram-network
 import { EnginePump } from './engine-pump.js';
 import { describeValue, GwyhClosedError, GwyhOptionsError } from './errors.js';
 import { VACANT_MS } from './network/fallback-socket.js';
+import { FreezeDetector } from './freeze-detector.js';
 import { leaveGracefully } from './graceful-leave.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
 import { parseKeys } from './config/key-sources.js';
@@ -97,6 +98,7 @@ export class GwyhNode {
   private seeds: SeedResolver | undefined;
   private keyFile: KeyFileWatcher | undefined;
   private connectionWarnings: ConnectionWarnings | undefined;
+  private freezes: FreezeDetector | undefined;
   private queue: BroadcastQueue | undefined;
   /** The number of `rotateKeys()` calls, and the call that supplied the current keys. */
   private rotations = 0;
@@ -359,7 +361,16 @@ export class GwyhNode {
     this.pump!.drainAfterReactions();
   }
 
-  /** @internal */
+  /**
+   * How often the process was frozen for 2 s, or its event loop blocked for 5 s. The count rises as soon as the process
+   * runs again, before `missed` can. Counting starts with the first read while the node is running.
+   */
+  get freezeCount(): number {
+    if (this.state === 'running') this.freezes ??= new FreezeDetector(this.settings.network);
+    return this.freezes?.count ?? 0;
+  }
+
+  /** The node's monotonic time in milliseconds, and timers on it. On a `VirtualNetwork` both are virtual. */
   get clock(): Pick<DatagramNetwork, 'now' | 'schedule'> {
     return this.settings.network;
   }
@@ -582,6 +593,7 @@ export class GwyhNode {
     this.state = 'closed';
     this.connectionWarnings?.stop();
     this.keyFile?.stop();
+    this.freezes?.stop();
     // Yield so that `closing` is set before a listener can call `close()` again.
     await undefined;
     // A pending start aborts when it sees the state.

@@ -1,28 +1,50 @@
+import { createCache as createManager } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Deployment } from '../delivery/deployment.js';
+import { SharedStore } from './shared-store.js';
 
+const logger = { warn() {} };
 const KEYS = Array.from({ length: 48 }, (_, key) => key);
 const tagOf = key => `group-${key % 16}`;
+const keysOf = tag => KEYS.filter(key => tagOf(key) === tag).map(String);
 
+/** Each has `peek()`, which returns what the instance itself holds. */
 export const CACHES = {
-  GwyhCache: node => new GwyhCache(node, { ttlMs: Infinity }),
+  GwyhCache(node) {
+    const cache = new GwyhCache(node, { ttlMs: Infinity });
+    return Object.assign(cache, { peek: key => (cache.has(key) ? cache.wrap(key, () => undefined) : undefined) });
+  },
   /** Used as CacheInterceptor does: each miss loads, and then sets. */
   GwyhKeyvStore(node) {
-    const keyv = new Keyv(new GwyhKeyvStore(node));
+    const keyv = new Keyv(new GwyhKeyvStore(node, { logger, sharedStoreLagMs: 0 }));
     return {
-      has: key => keyv.has(key),
+      peek: key => peek(keyv, key),
       wrap: async (key, load) => (await keyv.get(key)) ?? keyv.set(key, await load()),
       invalidate: key => keyv.delete(key),
-      invalidateTag: tag => keyv.delete(KEYS.filter(key => tagOf(key) === tag).map(String)),
+      invalidateTag: tag => keyv.delete(keysOf(tag)),
+    };
+  },
+  'GwyhKeyvStore in front of a shared store'(node, shared) {
+    const store = new GwyhKeyvStore(node, { logger });
+    const cache = createManager({ stores: [store, new Keyv(shared.connect(node))] });
+    return {
+      peek: key => peek(store, key),
+      wrap: (key, load) => cache.wrap(key, load),
+      invalidate: key => cache.del(key),
+      invalidateTag: tag => cache.mdel(keysOf(tag)),
     };
   },
 };
 
+/** A `get()` that misses would open a fill. */
+const peek = async (keyv, key) => ((await keyv.has(key)) ? keyv.get(key) : undefined);
+
 /**
  * Reads and writes a database through the caches of 2 to 6 nodes at 0 to 30 % loss, during a short fault and one of
- * 45 to 150 s. Compares all entries with the database 15 s after each fault has ended. Entries never expire.
+ * 45 to 150 s. Compares all entries with the database 15 s after each fault has ended, and those of a frozen node
+ * as soon as it runs again. Entries never expire.
  */
 export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   const random = new SeededRandom(seed);
@@ -31,8 +53,13 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   const deployment = new Deployment(seed, conditions);
   const { network, instances } = deployment;
   const versions = KEYS.map(() => 0);
+  // A loader that a write overtook would leave the shared store itself stale, whatever is in front of it.
+  const isCurrent = (key, data) => JSON.parse(data).value === versions[key.replace('keyv:', '')];
+  const isFar = node => instances.findIndex(each => each.node === node) % 2 === 0;
+  const shared = new SharedStore(network, node => 1 + random.below(isFar(node) ? 800 : 5), isCurrent);
   const caches = new Map();
   const loads = new Set();
+  let lastKey = 0;
   const result = { stale: [], checked: 0 };
   const awake = () => instances.filter(instance => !instance.isStalled);
 
@@ -45,7 +72,7 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   };
   async function join() {
     const instance = await deployment.add();
-    caches.set(instance, createCache(instance.node));
+    caches.set(instance, createCache(instance.node, shared));
     return instance;
   }
   function read(instance, key) {
@@ -63,16 +90,20 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
     for (let step = 0; step < 20; step++) {
       const key = pick(KEYS);
       for (const each of [key, pick(KEYS), pick(KEYS), pick(KEYS)]) read(pick(awake()), each);
-      if (random.unit() < writeRatio) write(pick(awake()), key);
-      await deployment.pass(ms / 20);
+      const written = pick([key, lastKey]);
+      if (random.unit() < writeRatio) write(pick(awake()), written);
+      await deployment.pass(50);
+      read(pick(awake()), written);
+      lastKey = key;
+      await deployment.pass(ms / 20 - 50);
     }
   }
-  async function check(context) {
-    for (const [instance, cache] of caches) {
+  async function check(context, checked = instances) {
+    for (const instance of checked) {
       for (const key of KEYS) {
-        if (!(await cache.has(`${key}`))) continue;
+        const version = await caches.get(instance).peek(`${key}`);
+        if (version === undefined) continue;
         result.checked++;
-        const version = await cache.wrap(`${key}`, () => undefined);
         if (version !== versions[key]) result.stale.push(`key ${key} on ${instance.host} after ${context}`);
       }
     }
@@ -82,6 +113,10 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
     deafen: instance => instances.forEach(other => network.block(other.endpoint, instance.endpoint)),
     mute: instance => instances.forEach(other => network.block(instance.endpoint, other.endpoint)),
     stall: instance => instance.stall(),
+    freeze(instance) {
+      instance.stall();
+      network.partition([instance.host]);
+    },
     startIsolated: async () => network.partition([(await join()).host]),
     startIsolatedPair: async () => network.partition([(await join()).host, (await join()).host]),
     joinDuringSplit: async ({ host }) => {
@@ -97,10 +132,12 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
     const [fault, victim] = [pick(Object.keys(faults)), pick(instances)];
     await faults[fault](victim);
     await work(seconds * 1_000, 0.7);
+    const context = `${fault} of ${victim.host} for ${seconds} s, ${instances.length} nodes, loss ${conditions.loss}`;
+    if (victim.isStalled && seconds >= 5) await check(`waking from a ${context}`, [victim]);
     network.heal();
     victim.resume();
     await work(15_000, 0);
-    await check(`${fault} of ${victim.host} for ${seconds} s, ${instances.length} nodes, loss ${conditions.loss}`);
+    await check(context);
   }
   return result;
 }

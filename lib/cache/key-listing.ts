@@ -1,0 +1,66 @@
+import type { GwyhNode, IncomingRequest } from '../runtime/index.js';
+import { decode, encode } from './invalidation-codec.js';
+import { CACHE_NAMESPACE, type MemberId } from './invalidation.js';
+
+const REQUEST = 'keys';
+
+/** The smallest `maxMessageBytes` that a caller can have, less room for the reply's header. */
+const REPLY_BYTES = 900;
+
+/** A member that sends nothing for this long, in real ms, is left out, so that it cannot hold up the caller. */
+const SILENCE_MS = 2_000;
+
+/** Lets other members list the keys of this node's Keyv stores. Each reply is a JSON array of keys. */
+export function serveKeys(node: GwyhNode, keysWithTag: (tag: string) => string[]): void {
+  const handler = (request: IncomingRequest): Promise<void> => {
+    const tag = decode(request.payload)?.invalidation.id;
+    return writeKeys(request, tag === undefined ? [] : keysWithTag(tag));
+  };
+  node.serve(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
+}
+
+/** Adds the keys that other members hold to `keys`. Resolves with the members that listed all of theirs. */
+export async function collectKeys(node: GwyhNode, tag: string, keys: Set<string>): Promise<Set<MemberId>> {
+  const query = encode('keyv', { kind: 'tag', id: tag });
+  const answered = new Set<MemberId>();
+  const ask = (member: MemberId): Promise<void> =>
+    new Promise(resolve => {
+      const end = (): void => {
+        clearTimeout(timer);
+        resolve();
+      };
+      const abandon = (): void => {
+        cancel();
+        end();
+      };
+      const timer = setTimeout(abandon, SILENCE_MS);
+      const observer = {
+        next(payload: Uint8Array): void {
+          timer.refresh();
+          for (const key of JSON.parse(Buffer.from(payload).toString()) as string[]) keys.add(key);
+        },
+        complete(): void {
+          answered.add(member);
+          end();
+        },
+        error: end,
+      };
+      const cancel = node.requestStream(REQUEST, query, observer, { namespace: CACHE_NAMESPACE, member });
+    });
+  await Promise.all(node.members().map(({ id }) => ask(id)));
+  return answered;
+}
+
+async function writeKeys(request: IncomingRequest, keys: readonly string[]): Promise<void> {
+  for (let next = 0; next < keys.length && !request.isCancelled;) {
+    const page: string[] = [];
+    for (let bytes = 0; next < keys.length; next++) {
+      const key = JSON.stringify(keys[next]);
+      bytes += Buffer.byteLength(key) + 1;
+      if (bytes > REPLY_BYTES && page.length > 0) break;
+      page.push(key);
+    }
+    if (!request.write(Buffer.from(`[${page.join()}]`))) await request.drained();
+  }
+  request.end();
+}

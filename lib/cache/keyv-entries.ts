@@ -1,0 +1,181 @@
+import { randomUUID } from 'node:crypto';
+import type { GwyhNode } from '../runtime/index.js';
+import { BusClient } from './bus-client.js';
+import { type KeyvSettings, maxLoads } from './cache-options.js';
+import type { Subscriber } from './invalidation-bus.js';
+import { ALL, digestOf, idOf, type Invalidation, type MemberId, nameOf, namespaceTag, pathOf } from './invalidation.js';
+import { OpenFills } from './open-fills.js';
+import { RecentChanges } from './recent-changes.js';
+import { TaggedTable } from './tagged-table.js';
+
+/** The end of Keyv's default serialization, `{"value":...,"expires":...}`. */
+const ENVELOPE_END = /(?:,"expires":([\d.]+))?\}$/;
+
+/** An envelope without a value. */
+const HELD_ELSEWHERE = '{}';
+
+/** Fewer would also warn of a key that changes a few times while it is being loaded. */
+const MAX_DISAGREEMENTS = 5;
+
+const MAX_LOGGED_KEY_LENGTH = 100;
+
+interface Entry {
+  readonly key: string;
+  readonly data: unknown;
+  readonly digest: string;
+  readonly tags: readonly string[];
+  /** On the wall clock, as in Keyv. */
+  readonly expiresAt: number;
+  /** On the node's clock. Infinity unless the value may predate a change. */
+  readonly recheckAt: number;
+}
+
+/** The storage adapter behind a `GwyhKeyvStore`. It holds values as Keyv has serialized them. */
+export class KeyvEntries implements Subscriber {
+  readonly topic = 'keyv';
+  namespace: string | undefined;
+  private readonly entries: TaggedTable<Entry>;
+  private readonly fills: TaggedTable<OpenFills>;
+  private readonly changes: RecentChanges;
+  private readonly client: BusClient;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly settings: KeyvSettings,
+  ) {
+    this.entries = new TaggedTable(settings.maxEntries);
+    this.fills = new TaggedTable(maxLoads(settings));
+    this.changes = new RecentChanges(maxLoads(settings), settings.sharedStoreLagMs);
+    this.client = new BusClient(node, settings, this);
+  }
+
+  async get<Value>(key: string): Promise<Value | undefined> {
+    const id = idOf(this.path, key);
+    const entry = this.find(id);
+    if (entry !== undefined) return entry.data as Value;
+    const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, this.node.clock.now());
+    fills.open(performance.now());
+    this.fills.set(id, fills);
+    return undefined;
+  }
+
+  async has(key: string): Promise<boolean> {
+    return this.find(idOf(this.path, key)) !== undefined;
+  }
+
+  async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
+    this.client.flushIfThawed();
+    const id = idOf(this.path, key);
+    const now = this.node.clock.now();
+    const { digest, expiresAt = Date.now() + (ttlMs || Infinity) } = readEnvelope(data);
+    const fills = this.fills.peek(id);
+    const isStored = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
+    if (fills?.count === 0) this.fills.delete(id);
+    const recheckAt = fills === undefined ? Infinity : this.changes.recheckAt(id, digest, fills.firstMissAt, now);
+    if (fills !== undefined && this.changes.recordFill(id, digest) >= MAX_DISAGREEMENTS) this.warnOfEvictions(key);
+    this.changes.recordChange(id, digest, undefined, now);
+    this.dropUnless(id, digest, now);
+    if (isStored) this.entries.set(id, { key, data, digest, tags: [this.tag], expiresAt, recheckAt });
+    else this.entries.delete(id);
+    // Any set may be a write, even one that was not stored.
+    if (this.settings.invalidateOnSet) await this.client.invalidateOthers({ kind: 'key', id, digest });
+    return isStored;
+  }
+
+  async delete(key: string): Promise<boolean> {
+    const id = idOf(this.path, key);
+    const wasHeld = this.find(id) !== undefined;
+    await this.client.invalidate({ kind: 'key', id });
+    return wasHeld;
+  }
+
+  async clear(): Promise<void> {
+    await this.client.invalidate({ kind: 'tag', id: this.tag });
+  }
+
+  /** Yields the keys of all instances, so that a caller that deletes by prefix leaves no copy behind. */
+  async *iterator(): AsyncGenerator<[key: string, data: unknown], void> {
+    const { path, tag } = this;
+    const keys = new Set<string>();
+    const answered = await this.client.collectKeys(tag, keys);
+    for (const id of this.changes.idsSetByOthers(answered)) {
+      const key = nameOf(path, id);
+      if (key !== undefined) keys.add(key);
+    }
+    for (const key of keys) yield [key, this.find(idOf(path, key))?.data ?? HELD_ELSEWHERE];
+  }
+
+  async disconnect(): Promise<void> {
+    this.client.close();
+  }
+
+  apply(invalidation: Invalidation, from?: MemberId): void {
+    const now = this.node.clock.now();
+    const { kind, id, digest } = invalidation;
+    if (kind === 'key') this.changes.recordChange(id, digest, from, now);
+    else if (kind === 'all' || id === this.tag) this.changes.recordClear(now);
+    this.overtakeFills(invalidation);
+    for (const each of this.entries.select(invalidation)) this.dropUnless(each, digest, now);
+  }
+
+  flush(): void {
+    this.overtakeFills(ALL);
+    for (const id of this.entries.select(ALL)) this.entries.delete(id);
+  }
+
+  keysWithTag(tag: string): string[] {
+    this.client.flushIfThawed();
+    const entries = this.entries.select({ kind: 'tag', id: tag }).map(id => this.entries.peek(id)!);
+    return entries.filter(entry => this.isUsable(entry)).map(({ key }) => key);
+  }
+
+  private get path(): string {
+    return pathOf('', this.namespace ?? '');
+  }
+
+  private get tag(): string {
+    return namespaceTag(this.path);
+  }
+
+  private find(id: string): Entry | undefined {
+    this.client.flushIfThawed();
+    const entry = this.entries.get(id);
+    if (entry !== undefined && this.isUsable(entry)) return entry;
+    this.entries.delete(id);
+    return undefined;
+  }
+
+  /** Expires an entry 1 ms before Keyv would, which would call `delete()` and so evict it everywhere. */
+  private isUsable({ expiresAt, recheckAt }: Entry): boolean {
+    if (recheckAt !== Infinity && this.node.clock.now() >= recheckAt) return false;
+    return Date.now() < expiresAt && !this.client.isBypassing;
+  }
+
+  private overtakeFills(invalidation: Invalidation): void {
+    for (const id of this.fills.select(invalidation)) this.fills.peek(id)!.overtake(invalidation.digest);
+  }
+
+  private dropUnless(id: string, spared: string | undefined, now: number): void {
+    const entry = this.entries.peek(id);
+    if (entry === undefined || entry.digest === spared) return;
+    this.entries.delete(id);
+    this.changes.recordDrop(id, entry.digest, now);
+  }
+
+  private warnOfEvictions(key: string): void {
+    this.client.warn(
+      'evictions',
+      `Instances keep evicting each other's copies of the cache key ${JSON.stringify(key.slice(0, MAX_LOGGED_KEY_LENGTH))}, ` +
+        'because each load gives a different value, for example with a timestamp. Make the values equal, or pass ' +
+        '"invalidateOnSet: false" to GwyhKeyvStore and invalidate with del().',
+    );
+  }
+}
+
+/** The digest leaves out the expiry time, which differs between instances that fill the same value. */
+function readEnvelope(data: unknown): { digest: string; expiresAt?: number } {
+  // Unserialized values cannot be compared reliably, so each counts as different.
+  if (typeof data !== 'string') return { digest: randomUUID() };
+  const end = data.startsWith('{"value":') ? ENVELOPE_END.exec(data) : null;
+  return { digest: digestOf(data.slice(0, end?.index)), expiresAt: end?.[1] ? Number(end[1]) : undefined };
+}

@@ -1,0 +1,117 @@
+import { ALL, type MemberId } from './invalidation.js';
+import { TaggedTable } from './tagged-table.js';
+
+/** For this long after a change, ms, a value that it dropped is doubted if it comes back. */
+const DOUBT_MS = 15_000;
+
+/** Each recheck comes this many times later after the change. A higher factor saves loads, and is stale for longer. */
+const BACKOFF = 4;
+
+const MAX_DROPPED = 4;
+const NO_TAGS: readonly string[] = [];
+
+/** A `set()` or `delete()` on any instance. */
+interface Change {
+  readonly at: number;
+  /** Until then, a read of the shared store may be ahead of the change. */
+  readonly lagEndsAt: number;
+  /** The digest of the value that was set. */
+  readonly spared: string | undefined;
+  /** Undefined for this store. */
+  readonly from: MemberId | undefined;
+}
+
+interface History {
+  readonly tags: readonly string[];
+  latest?: Change;
+  /** The last change to something other than the value that `latest` spares. */
+  previous?: Change;
+  /** The digests of the last values that changes have dropped here. */
+  dropped: readonly string[];
+  droppedAt: number;
+  /** Fills in a row that differed from the value that another instance had just set. */
+  disagreements: number;
+}
+
+/**
+ * What happened to the keys of a Keyv store lately, on any instance. Times are on the node's clock.
+ *
+ * cache-manager changes all its stores at once, so an invalidation can arrive before a shared store behind this one has
+ * applied the change. A miss then brings the old value back. The store is not told of that store or of its progress, so
+ * it keeps a doubtful fill only briefly.
+ */
+export class RecentChanges {
+  private readonly histories: TaggedTable<History>;
+  /** The last change that may concern any key: a `clear()`, or one that no longer fits in the table. */
+  private anyKeyAt = -Infinity;
+
+  /** @param lagMs how long the shared store may take to apply a change. 0 turns all doubts off. */
+  constructor(
+    maxKeys: number,
+    private readonly lagMs: number,
+  ) {
+    this.histories = new TaggedTable(maxKeys, ({ latest }) => {
+      if (latest?.from !== undefined) this.anyKeyAt = Math.max(this.anyKeyAt, latest.at);
+    });
+  }
+
+  recordChange(id: string, spared: string | undefined, from: MemberId | undefined, now: number): void {
+    const history = this.historyOf(id);
+    const { latest } = history;
+    // This instance's own reads reach the shared store after its own changes.
+    const lagEndsAt = from === undefined ? (latest?.lagEndsAt ?? -Infinity) : now + this.lagMs;
+    if (spared !== latest?.spared) history.previous = latest;
+    if (spared === undefined) history.disagreements = 0;
+    history.latest = { at: now, lagEndsAt, spared, from };
+  }
+
+  recordClear(now: number): void {
+    this.anyKeyAt = now;
+  }
+
+  recordDrop(id: string, digest: string, now: number): void {
+    const history = this.historyOf(id);
+    const others = now - history.droppedAt < DOUBT_MS ? history.dropped.filter(each => each !== digest) : [];
+    history.dropped = [digest, ...others].slice(0, MAX_DROPPED);
+    history.droppedAt = now;
+  }
+
+  /** Call before `recordChange()`. Returns how many fills in a row have contradicted another instance. */
+  recordFill(id: string, digest: string): number {
+    const history = this.historyOf(id);
+    const { latest } = history;
+    if (latest?.from === undefined || latest.spared === undefined) return 0;
+    return (history.disagreements = latest.spared === digest ? 0 : history.disagreements + 1);
+  }
+
+  /** When a fill must be read again because it may predate a change, or Infinity. */
+  recheckAt(id: string, digest: string, missedAt: number, now: number): number {
+    if (this.lagMs === 0) return Infinity;
+    const history = this.histories.peek(id);
+    const change = digest === history?.latest?.spared ? history.previous : history?.latest;
+    const changedAt = Math.max(change?.at ?? -Infinity, this.anyKeyAt);
+    const age = now - changedAt;
+    if (age >= DOUBT_MS + this.lagMs) return Infinity;
+    const isEarly = missedAt < Math.max(change?.lagEndsAt ?? -Infinity, this.anyKeyAt + this.lagMs);
+    const isBack = history !== undefined && now - history.droppedAt < DOUBT_MS && history.dropped.includes(digest);
+    return isEarly || isBack ? changedAt + Math.max(this.lagMs, age * BACKOFF) : Infinity;
+  }
+
+  /** The ids that were last set by a member outside `except`. That member may have evicted them since. */
+  idsSetByOthers(except: ReadonlySet<MemberId>): string[] {
+    return this.histories.select(ALL).filter(id => {
+      const { latest } = this.histories.peek(id)!;
+      if (latest?.from === undefined || latest.spared === undefined) return false;
+      return latest.at >= this.anyKeyAt && !except.has(latest.from);
+    });
+  }
+
+  private historyOf(id: string): History {
+    let history = this.histories.get(id);
+    if (history === undefined) {
+      history = { tags: NO_TAGS, dropped: [], droppedAt: -Infinity, disagreements: 0 };
+      this.histories.set(id, history);
+    }
+    return history;
+  }
+}
