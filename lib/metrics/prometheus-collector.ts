@@ -76,7 +76,11 @@ export class Collector {
       metric.reset();
       for (const { name: cluster, [part]: values } of this.read()) {
         if (values === undefined) continue;
-        for (const [value, labels] of samplesOf(values)) metric.inc({ [LABEL]: cluster, ...labels }, value);
+        for (const [value, labels] of samplesOf(values)) {
+          // Before prom-client 13.2, a gauge's inc() treats 0 as 1.
+          if (metric instanceof Gauge) metric.set({ [LABEL]: cluster, ...labels }, value);
+          else metric.inc({ [LABEL]: cluster, ...labels }, value);
+        }
       }
     };
     const options = {

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from './commands.mjs';
 
@@ -52,6 +52,9 @@ ClientsModule.register([{ name: 'a', customClass: GwyhClientProxy }]);
 plain.emit<void, number>({ cmd: 'a' }, 1);
 plain.emit<string>('a').subscribe(text => text.length);
 
+export const closeAsIn010 = (): void => plain.close();
+export const closeAsIn020 = (): void | Promise<void> => plain.close();
+
 export class Subclass extends GwyhClientProxy {
   override emit<R = void, I = unknown>(pattern: unknown, data?: I) {
     return super.emit<R, I>(pattern, data);
@@ -61,7 +64,7 @@ export class Subclass extends GwyhClientProxy {
 `;
 
 /** A fresh application with the package installed and the example compiled. */
-export async function createApplication(directory, { name, source, install, own, type, nest, typescript, example }) {
+export async function createApplication(directory, { name, source, install, own, type, peers, typescript, example }) {
   mkdirSync(join(directory, 'src'), { recursive: true });
   const write = (file, text) => writeFileSync(join(directory, file), text);
   const manifest = {
@@ -70,10 +73,8 @@ export async function createApplication(directory, { name, source, install, own,
     private: true,
     type,
     dependencies: {
-      ...nest,
+      ...peers.required,
       [name]: source,
-      'reflect-metadata': own['reflect-metadata'],
-      rxjs: own.rxjs,
       typescript,
       '@types/node': own['@types/node'],
     },
@@ -84,9 +85,16 @@ export async function createApplication(directory, { name, source, install, own,
   writeExample(directory, example);
 
   await install(directory);
-  console.log(`  installed, with Nest ${nest['@nestjs/core']} and TypeScript ${typescript}`);
-  await run(process.execPath, [join('node_modules', 'typescript', 'bin', 'tsc')], { cwd: directory });
+  const versionOf = peer => JSON.parse(readFileSync(join(directory, 'node_modules', peer, 'package.json'))).version;
+  console.log(
+    `  installed, with Nest ${versionOf('@nestjs/core')}, RxJS ${versionOf('rxjs')} and TypeScript ${typescript}`,
+  );
+  await compile(directory);
   console.log("  compiled README.md's example");
+}
+
+export async function compile(directory) {
+  await run(process.execPath, [join('node_modules', 'typescript', 'bin', 'tsc')], { cwd: directory });
 }
 
 export function writeExample(directory, example) {

@@ -8,11 +8,13 @@ import { pathToFileURL } from 'node:url';
 import { checkEntryPoints, createApplication } from './application.mjs';
 import { install, installWithPnpm, killAll, run } from './commands.mjs';
 import { checkGossip } from './gossip-check.mjs';
+import { checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
 import { checkJest, createStockApplication } from './stock-application.mjs';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
-const { name, exports, devDependencies: own } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const { name, exports, devDependencies: own } = manifest;
 
 /** What README.md, the licence and the types are allowed to come with. */
 const PACKED =
@@ -21,22 +23,14 @@ const PACKED =
 const NODES = process.argv.length > 2 ? process.argv.slice(2).map(path => resolve(path)) : [process.execPath];
 /** These need optional peers, which the other entry points must do without. */
 const EXPORTERS = [`${name}/prometheus`, `${name}/opentelemetry`];
-const OPTIONAL_PEERS = ['prom-client', '@opentelemetry/api'].map(peer => `${peer}@${own[peer]}`);
 const ENTRY_POINTS = Object.keys(exports)
   .filter(path => !path.endsWith('.json'))
   .map(path => name + path.slice(1))
   .filter(entry => !EXPORTERS.includes(entry));
-const NEST_PACKAGES = ['@nestjs/common', '@nestjs/core', '@nestjs/microservices'];
-const NEST_12 = {
-  type: 'module',
-  nest: Object.fromEntries(NEST_PACKAGES.map(part => [part, own[part]])),
-  typescript: own.typescript,
-};
-const OLDEST_NEST_11 = {
-  type: 'commonjs',
-  nest: Object.fromEntries(NEST_PACKAGES.map(part => [part, '11.1.2'])),
-  typescript: '5.9.3',
-};
+const NEWEST = { type: 'module', peers: selectPeers(manifest, 'newest'), typescript: own.typescript };
+const OLDEST = { type: 'commonjs', peers: selectPeers(manifest, 'oldest'), typescript: '5.9.3' };
+/** What "npm install @nestjs/cache-manager cache-manager" gives on Node.js 24. */
+const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6'];
 
 const temporary = mkdtempSync(join(tmpdir(), 'gwyh-package-'));
 process.once('exit', () => {
@@ -52,21 +46,25 @@ try {
   const common = { name, own, example, source: `file:${tarball}` };
   const [modern, oldest, stock] = ['modern', 'oldest', 'stock'].map(folder => join(temporary, folder));
 
-  console.log('Nest 12, ES modules: pnpm, tarball');
-  await createApplication(modern, { ...common, ...NEST_12, install: installWithPnpm });
+  console.log('The newest peers, ES modules: pnpm, tarball');
+  await createApplication(modern, { ...common, ...NEWEST, install: installWithPnpm });
   for (const node of NODES) await check(modern, node);
 
-  console.log('Nest 12, ES modules: pnpm, git URL');
+  console.log('The same with the optional peers: pnpm, git URL');
   writeFileSync(join(modern, 'pnpm-workspace.yaml'), `onlyBuiltDependencies:\n  - "${name}@${gitUrl}"\n`);
-  await installWithPnpm(modern, [`${name}@${gitUrl}`]);
+  await installWithPnpm(modern, [`${name}@${gitUrl}`, ...specifiers(NEWEST.peers.optional), ...CACHE_PACKAGES]);
   await check(modern);
+  await checkPeers(modern);
+  await checkKeyv6(modern, NODES.at(-1));
 
-  console.log('The oldest Nest 11, CommonJS: npm, tarball');
-  await createApplication(oldest, { ...common, ...OLDEST_NEST_11, install });
+  console.log('The oldest peers, CommonJS: npm, tarball');
+  await createApplication(oldest, { ...common, ...OLDEST, install });
   await check(oldest);
+  await install(oldest, ['--save-exact', ...specifiers(OLDEST.peers.optional)]);
+  await checkPeers(oldest);
 
   console.log("The same after README.md's install line, which updates Nest");
-  await install(oldest, [tarball, ...readPackages('11'), ...OPTIONAL_PEERS]);
+  await install(oldest, [tarball, ...readPackages('11')]);
   await check(oldest);
   await checkEntryPoints(oldest, process.execPath, EXPORTERS);
 
