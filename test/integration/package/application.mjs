@@ -64,7 +64,10 @@ export class Subclass extends GwyhClientProxy {
 `;
 
 /** A fresh application with the package installed and the example compiled. */
-export async function createApplication(directory, { name, source, install, own, type, peers, typescript, example }) {
+export async function createApplication(
+  directory,
+  { name, source, install, own, type, peers, typescript, paths, example },
+) {
   mkdirSync(join(directory, 'src'), { recursive: true });
   const write = (file, text) => writeFileSync(join(directory, file), text);
   const manifest = {
@@ -80,7 +83,7 @@ export async function createApplication(directory, { name, source, install, own,
     },
   };
   write('package.json', JSON.stringify(manifest));
-  write('tsconfig.json', JSON.stringify(TSCONFIG));
+  write('tsconfig.json', JSON.stringify({ ...TSCONFIG, compilerOptions: { ...TSCONFIG.compilerOptions, paths } }));
   write('src/types.ts', TYPES);
   writeExample(directory, example);
 

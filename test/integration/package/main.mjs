@@ -28,7 +28,13 @@ const ENTRY_POINTS = Object.keys(exports)
   .map(path => name + path.slice(1))
   .filter(entry => !EXPORTERS.includes(entry));
 const NEWEST = { type: 'module', peers: selectPeers(manifest, 'newest'), typescript: own.typescript };
-const OLDEST = { type: 'commonjs', peers: selectPeers(manifest, 'oldest'), typescript: '5.9.3' };
+const OLDEST = {
+  type: 'commonjs',
+  peers: selectPeers(manifest, 'oldest'),
+  typescript: '5.9.3',
+  // The exports of RxJS 7.1 omit its types, which "nodenext" then cannot find, for Nest either.
+  paths: { rxjs: ['./node_modules/rxjs/dist/types/index.d.ts'] },
+};
 /** What "npm install @nestjs/cache-manager cache-manager" gives on Node.js 24. */
 const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6'];
 

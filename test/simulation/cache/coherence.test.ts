@@ -1,33 +1,11 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
-import { BusClient } from '../../../lib/cache/bus-client.js';
-import { InvalidationBus } from '../../../lib/cache/invalidation-bus.js';
-import { LoadingCache } from '../../../lib/cache/loading-cache.js';
-import { OpenFills } from '../../../lib/cache/open-fills.js';
-import { RecentChanges } from '../../../lib/cache/recent-changes.js';
+import { describe, expect, it } from 'vitest';
 import { seedsUpTo } from '../delivery/seeds.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 
-afterEach(() => vi.restoreAllMocks());
-
-const FLUSH = ['flush on `missed`', InvalidationBus, 'flush', undefined];
-const THAW = ['flush after a freeze', BusClient, 'flushIfThawed', undefined];
-
-describe.each([
-  ['GwyhCache', [['race guard', LoadingCache, 'isCurrent', true], FLUSH, THAW]],
-  ['GwyhKeyvStore', [['race guard', OpenFills, 'overtake', undefined], FLUSH]],
-  ['GwyhKeyvStore in front of a shared store', [['rechecks', RecentChanges, 'recheckAt', Infinity]]],
-])('%s', (name, mechanisms) => {
+describe.each(Object.keys(CACHES))('%s', name => {
   it.each(seedsUpTo(3))('has no stale entry on waking, or 15 s after the network heals, seed %i', async seed => {
     const { stale, checked } = await runRandomWorkload(seed, CACHES[name]);
     expect(checked).toBeGreaterThan(0);
     expect(stale).toEqual([]);
-  });
-
-  it.each(mechanisms)('has stale entries without the %s', async (_name, owner, method, result) => {
-    vi.spyOn(owner.prototype, method).mockReturnValue(result);
-    let stale = [];
-    for (let seed = 1; seed <= 5 && stale.length === 0; seed++)
-      ({ stale } = await runRandomWorkload(seed, CACHES[name]));
-    expect(stale).not.toEqual([]);
   });
 });

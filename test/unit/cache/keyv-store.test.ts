@@ -116,20 +116,23 @@ it('has the async methods that Keyv 6 requires before it lets a store clear a na
   expect(await b.hasMany(['x', 'y', 'z'])).toEqual([false, true, false]);
 });
 
-describe('values that differ on each load', () => {
-  async function alternate(options, load) {
-    const logger = { warn: vi.fn<(line: string) => void>() };
-    const create = node => createCache({ stores: [new GwyhKeyvStore(node, { ...options, logger })] });
-    const { caches, settle } = await startCaches(2, create);
-    let loads = 0;
-    for (let turn = 0; turn < 20; turn++) {
-      await load(caches[turn % 2], () => ++loads, turn);
-      await settle();
-    }
-    return { caches, settle, loads, warnings: logger.warn.mock.calls.flat() };
+async function alternate(options, load) {
+  const logger = { warn: vi.fn<(line: string) => void>() };
+  const create = node => createCache({ stores: [new GwyhKeyvStore(node, { ...options, logger })] });
+  const { caches, settle } = await startCaches(2, create);
+  let loads = 0;
+  for (let turn = 0; turn < 20; turn++) {
+    await load(caches[turn % 2], () => ++loads, turn);
+    await settle();
   }
-  const wrap = (cache, next) => cache.wrap('a\nb', next);
+  return { caches, settle, loads, warnings: logger.warn.mock.calls.flat() };
+}
 
+const wrap = (cache, next) => cache.wrap('a\nb', next);
+
+const writeThenRead = (cache, _next, turn) => (turn % 2 === 0 ? cache.set('k', turn) : cache.wrap('k', () => turn - 1));
+
+describe('values that differ on each load', () => {
   it('draw one warning on each instance, which names the key and the remedy', async () => {
     const { warnings } = await alternate({}, wrap);
     const warning = expect.stringMatching(/evicting .* "a\\nb".*"invalidateOnSet: false"/);
@@ -145,30 +148,30 @@ describe('values that differ on each load', () => {
   });
 
   it('draw no warning if they are real writes', async () => {
-    const write = (cache, _next, turn) => (turn % 2 === 0 ? cache.set('k', turn) : cache.wrap('k', () => turn - 1));
-    expect((await alternate({}, write)).warnings).toEqual([]);
+    expect((await alternate({}, writeThenRead)).warnings).toEqual([]);
   });
 });
 
-describe('in CacheModule', () => {
-  async function register(options) {
-    const module = await Test.createTestingModule({ imports: [CacheModule.register(options)] }).compile();
-    return module.get(CACHE_MANAGER);
-  }
+async function register(options) {
+  const module = await Test.createTestingModule({ imports: [CacheModule.register(options)] }).compile();
+  return module.get(CACHE_MANAGER);
+}
 
+async function use(cache) {
+  const results = [];
+  for (const [key, value] of Object.entries([{ value: 5, expires: 1 }, '{"value":1}', ':text', 0, null])) {
+    results.push(await cache.wrap(key, () => value), await cache.wrap(key, () => 'miss'), await cache.get(key));
+  }
+  await cache.mset([{ key: 'm', value: [1], ttl: 500 }]);
+  results.push(await cache.mget(['m', 'absent']), await cache.ttl('m'), await cache.ttl('0'));
+  await cache.mdel(['m']);
+  return [...results, await cache.get('m'), await cache.clear(), await cache.get('0')];
+}
+
+describe('in CacheModule', () => {
   it("answers as the default store does, without the application's Keyv", async () => {
     const [store] = (await startCaches(2, node => new GwyhKeyvStore(node))).caches;
     vi.useFakeTimers({ toFake: ['Date'] });
-    async function use(cache) {
-      const results = [];
-      for (const [key, value] of Object.entries([{ value: 5, expires: 1 }, '{"value":1}', ':text', 0, null])) {
-        results.push(await cache.wrap(key, () => value), await cache.wrap(key, () => 'miss'), await cache.get(key));
-      }
-      await cache.mset([{ key: 'm', value: [1], ttl: 500 }]);
-      results.push(await cache.mget(['m', 'absent']), await cache.ttl('m'), await cache.ttl('0'));
-      await cache.mdel(['m']);
-      return [...results, await cache.get('m'), await cache.clear(), await cache.get('0')];
-    }
     const cache = await register({ stores: [store], ttl: 60_000 });
     expect(cache.stores[0]).toBe(store);
     expect(await use(cache)).toEqual(await use(await register({ ttl: 60_000 })));

@@ -58,7 +58,8 @@ async function main(): Promise<void> {
   await lastValueFrom(client.emit('changed', 1));
   assert.equal(await event, 1);
   assert.equal(await lastValueFrom(client.send('double', 2)), 4);
-  assert.equal((await lastValueFrom(client.sendAll('double', 3))).value, 6);
+  const result = await lastValueFrom(client.sendAll('double', 3));
+  assert.equal('value' in result && result.value, 6);
   assert.equal(await firstValueFrom(client.send('ticks', {})), 0);
 
   for (const name of ['send changed', 'process changed', 'send double', 'process double']) {
