@@ -44,13 +44,16 @@ it("keeps a callback's store for its async work, and from the caller", async () 
   expect(found).toEqual(clean(2));
 });
 
-it.each([undefined, 1])('starts event handlers clean with concurrency %s', async concurrency => {
-  const controllers = [handler(EventPattern('tick'), visit)];
-  const { cluster, client } = await start({ controllers }, { concurrency });
-  for (let i = 0; i < 5; i++) client.emit('tick', i);
-  await storage.run('test', () => cluster.settle());
-  expect(found).toEqual(clean(5));
-});
+it.each([{}, { concurrency: 1 }, { queue: 'workers' }, { queue: 'workers', concurrency: 1 }])(
+  'starts event handlers clean with %j',
+  async options => {
+    const controllers = [handler(EventPattern('tick'), visit)];
+    const { cluster, client } = await start({ controllers }, options);
+    for (let i = 0; i < 5; i++) client.emit('tick', i);
+    await storage.run('test', () => cluster.settle());
+    expect(found).toEqual(clean(5));
+  },
+);
 
 it('starts broadcast, channel and member listeners clean', async () => {
   const { cluster, nodes } = await start();
