@@ -39,7 +39,8 @@ describe('a datagram of an insider', () => {
     third.broadcast(Uint8Array.of(1));
     cluster.advance(ORIGIN_IDLE_MS + 20_000);
     third.broadcast(Uint8Array.of(2));
-    cluster.advance(1_000);
+    // The first message was muted, and the second waits until that is reported.
+    cluster.advance(15_000);
     expect(second.arrivals.at(-1)!.payload[0]).toBe(2);
   });
 
