@@ -144,7 +144,7 @@ export class Ordering {
       if (hold.graceTicks > 0 && --hold.graceTicks === 0 && order.passed === hold.passed)
         this.advance(stream, hold.skipTo);
       const settled = Math.max(window.settled, window.excused);
-      if (hold.graceTicks > 0 || settled <= order.passed || (order.passed < 0 && !isStartKnown(stream, hold))) continue;
+      if (hold.graceTicks > 0 || order.passed < 0 || settled <= order.passed) continue;
       hold.passed = order.passed;
       hold.skipTo = settled;
       hold.graceTicks = GRACE_TICKS;

@@ -38,6 +38,8 @@ class Side {
       isPeer: id => this.peers.includes(id),
       peerAnswered: (id, endpoint) => this.metAgain.push({ id, endpoint }),
       isMember: endpoint => this.members.some(member => sameEndpoint(member, endpoint)),
+      isVouchedFor: () => true,
+      strangerAnswered: () => {},
       selfDialled: endpoint => this.ourselves.push(endpoint),
       dialFailed: expected => this.failed.push(expected),
       addressProbed: (endpoint, id) => this.inhabitants.push({ endpoint, id }),
