@@ -159,6 +159,7 @@ describe('three Nest processes', () => {
   });
 
   it('fail an emit() of what cannot be sent, with the path to it', async () => {
+    const circular = { inner: {} };
     circular.inner = circular;
     await expect(a.emit('any', circular)).rejects.toThrow('data.inner is a circular reference');
     await expect(a.emit('any', Buffer.alloc(2_000_000))).rejects.toThrow('GwyhMessageTooLargeError');
