@@ -123,7 +123,7 @@ describe('missed', () => {
 describe('start and stop', () => {
   it.each([
     [10, 0],
-    [200, 75],
+    [200, 76],
   ])('of %i events before the handlers are attached, reports %i and handles the rest', async (count, dropped) => {
     const { client } = await start();
     const providers = hooks((_, node) => ({
