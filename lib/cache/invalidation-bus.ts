@@ -1,5 +1,5 @@
 import {
-  type GwyhNodeChannel,
+  type GwyhChannel,
   GwyhNoHandlerError,
   type GwyhNode,
   GwyhOptionsError,
@@ -29,7 +29,7 @@ const buses = new WeakMap<GwyhNode, InvalidationBus>();
 /** Carries invalidations for all caches of a node. They share it, because a request name has one handler. */
 export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
-  private readonly channel: GwyhNodeChannel;
+  private readonly channel: GwyhChannel;
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
@@ -43,7 +43,7 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.channel = node.channel(CACHE_NAMESPACE, { ordered: false });
+    this.channel = node.channel(CACHE_NAMESPACE, { ordered: false, onMissed: () => this.flush() });
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
     node.serve(
       REQUEST,
@@ -54,7 +54,6 @@ export class InvalidationBus {
       { namespace: CACHE_NAMESPACE, advertise: false },
     );
     serveKeys(node, tag => this.keysWithTag(tag));
-    this.channel.onMissed(() => this.flush());
     // Losses from before the node joined do not raise `missed`.
     let hasJoined = node.isReady;
     node.on('ready', () => {

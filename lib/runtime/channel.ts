@@ -15,23 +15,15 @@ export interface GwyhChannel {
   onBroadcast(listener: BroadcastListener): () => void;
 }
 
-/**
- * The result of `GwyhNode.channel()`.
- *
- * @publicApi
- */
-export interface GwyhNodeChannel extends GwyhChannel {
-  /**
-   * Adds a listener for losses that may include messages of this channel. Unlike the node's `missed`, it is not called for
-   * the application's slow handlers or undecodable events. Returns a function that removes it.
-   */
-  onMissed(listener: (info: MissedInfo) => void): () => void;
-}
-
 /** @publicApi */
 export interface GwyhChannelOptions {
   /** Whether this node receives each sender's messages in order. Default: the node's `ordered` option. */
   readonly ordered?: boolean;
+  /**
+   * Called after a loss that may include messages of this channel. Unlike the node's `missed`, it is not called for the
+   * application's slow handlers or undecodable events.
+   */
+  readonly onMissed?: (info: MissedInfo) => void;
 }
 
 /** A channel is a zone that no node is in, so versions without channels relay its messages and do not deliver them. */
@@ -57,19 +49,21 @@ export class Channels {
   readonly isOrdered = (zone: string): boolean => this.ordered.has(zone);
 
   /** Throws a GwyhOptionsError for an invalid name or option. */
-  open(name: string, { ordered = this.isOrderedByDefault }: GwyhChannelOptions): GwyhNodeChannel {
+  open(name: string, { ordered = this.isOrderedByDefault, onMissed }: GwyhChannelOptions): GwyhChannel {
     const maxBytes = MAX_ZONE_BYTES - PREFIX.length;
     if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > maxBytes) {
       throw new GwyhOptionsError('name', name, `use a string of 1 to ${maxBytes} bytes of UTF-8.`);
     }
     if (typeof ordered !== 'boolean') throw new GwyhOptionsError('ordered', ordered, 'use true or false.');
+    if (onMissed !== undefined && typeof onMissed !== 'function')
+      throw new GwyhOptionsError('onMissed', onMissed, 'use a function.');
     const zone = PREFIX + name;
     const zones = [zone];
     if (ordered) this.ordered.add(zone);
+    if (onMissed) this.listeners.onMissed(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
     return {
       broadcast: payload => this.broadcast(payload, zones),
       onBroadcast: listener => this.listeners.onChannel(zone, listener),
-      onMissed: listener => this.listeners.onMissed(info => (this.missed.affects(zone) ? listener(info) : undefined)),
     };
   }
 }

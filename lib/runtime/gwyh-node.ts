@@ -12,7 +12,7 @@ import {
 } from '../engine/index.js';
 import { bindSocket } from './network/bind-socket.js';
 import { BroadcastQueue } from './broadcast-queue.js';
-import { Channels, type GwyhChannelOptions, type GwyhNodeChannel } from './channel.js';
+import { Channels, type GwyhChannel, type GwyhChannelOptions } from './channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
 import { EnginePump } from './engine-pump.js';
 import { describeValue, GwyhClosedError, GwyhOptionsError } from './errors.js';
@@ -269,7 +269,7 @@ export class GwyhNode {
   }
 
   /** A broadcast channel for a library. Throws a GwyhOptionsError unless the name has 1 to 58 bytes. */
-  channel(name: string, options: GwyhChannelOptions = {}): GwyhNodeChannel {
+  channel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
     return this.channels.open(name, options);
   }
 

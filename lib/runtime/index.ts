@@ -21,7 +21,7 @@ export type { GwyhNodeOptions, GwyhNodeOptionsInput, GwyhPeersFunction } from '.
 export type { MissedInfo, MissedReason } from '../engine/index.js';
 export type { GwyhLogger } from './logger.js';
 export type { GwyhMetrics, GwyhNodeMetricName } from './node-metrics.js';
-export type { GwyhChannel, GwyhChannelOptions, GwyhNodeChannel } from './channel.js';
+export type { GwyhChannel, GwyhChannelOptions } from './channel.js';
 export type { Tags } from './config/tags.js';
 export {
   GwyhBusyError,
