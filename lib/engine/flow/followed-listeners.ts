@@ -9,6 +9,9 @@ import { costOf } from './recent-rate.js';
  */
 const SLOW_RATIO = 5;
 
+/** The same where the link is the limit. A full link also carries retransmissions, so it looks up to twice as slow as it is. */
+const SLOW_LINK_RATIO = 8;
+
 /** It must be so for this long, ms, because a burst starts with duplicates. The time shrinks as the ratio grows. */
 const SLOW_MS = 4_000;
 
@@ -136,7 +139,8 @@ export class FollowedListeners {
 
   /** Above 1 for a listener that is too slow. Busy time misses the time spent keeping pace with the origin, so both add up. */
   private slownessOf(progress: Progress, sender: SenderState, medianMs = this.medianCostMs()): number {
-    return progress.busyMs < MIN_BUSY_MS ? 0 : costOf(progress) / (SLOW_RATIO * (sender.costMs + medianMs));
+    const ratio = progress.limit < Infinity ? SLOW_LINK_RATIO : SLOW_RATIO;
+    return progress.busyMs < MIN_BUSY_MS ? 0 : costOf(progress) / (ratio * (sender.costMs + medianMs));
   }
 
   /** Of the listeners that handle the events, if there are any: the others would make every handler look slow. */
