@@ -1,11 +1,12 @@
 // The cache commands of instance.mjs. Needs release 0.2.0 or later.
+import { Keyv } from 'keyv';
 import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cache';
 
 const inCache = (view, key, tags) => ({ fill: () => view.wrap(key, () => 1, { tags }), has: () => view.has(key) });
 
 export function createCaches(node) {
   const cache = new GwyhCache(node);
-  const store = new GwyhKeyvStore(node);
+  const store = new Keyv({ store: new GwyhKeyvStore(node) });
 
   const inStore = key => ({ fill: () => store.set(key, 'value'), has: () => store.has(key) });
   const byKey = key => ({ ...inCache(cache, key), invalidate: options => cache.invalidate(key, options) });
