@@ -104,6 +104,7 @@ export class Ordering {
       const promised = Math.max(stream.position.baseline ?? 0, stream.position.retired);
       // A start that was reported as lost is a gap like any other, so that `missed` comes first.
       order.passed = Math.min(window.expectedFrom - 1, window.excused > promised ? promised : Infinity);
+      order.start = order.passed;
     }
     const before = order.passed;
     order.passed = window.arrivedAfter(Math.max(before, skipTo));
@@ -129,7 +130,10 @@ export class Ordering {
   private dropLate(stream: OriginStream, event: BroadcastEvent | ChannelEvent, sequence: number): void {
     this.context.counters.eventsTooLate++;
     // What precedes the join was never promised. Any other report may have said that the message could still arrive.
-    if (sequence <= (stream.position.baseline ?? 0)) return;
+    const { position, order, beganUnreconciled } = stream;
+    // Next to release 0.1.0, backfill has decided where the join lies. A later baseline is only a cautious estimate.
+    const joined = beganUnreconciled ? order.start : 0;
+    if (sequence <= Math.max(position.baseline ?? 0, joined)) return;
     this.host.missed('lost', stream, 1, event.type === 'channel' ? event.zone : null);
   }
 

@@ -30,6 +30,8 @@ export const LARGE_TREE_IDLE_MS = 60_000;
 export class StreamOrder {
   /** Every sequence up to here has arrived or was skipped. -1 until the stream's start is fixed. */
   passed = -1;
+  /** What `passed` was when the start was fixed. */
+  start = 0;
   /** The sequence of the last message that was delivered in order. */
   delivered = 0;
   isHolding = false;

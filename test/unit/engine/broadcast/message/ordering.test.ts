@@ -1,5 +1,7 @@
-import { expect, it } from 'vitest';
-import { BroadcastLab } from '../broadcast-lab.js';
+import { expect, it, vi } from 'vitest';
+import { Frame } from '../../../../../lib/engine/wire/frame.js';
+import { frameReader } from '../../engine-lab.js';
+import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
 function takeEvents({ context }: BroadcastLab) {
   const events = [];
@@ -46,4 +48,17 @@ it('messages are reported when no link says whether the stream began earlier', (
     lab.advanceTo(now);
   }
   expect(takeEvents(lab)).toEqual(['delayed', 18]);
+});
+
+it('next to release 0.1.0, a late message from before the join is dropped without a report', () => {
+  const lab = new BroadcastLab();
+  const peer = lab.link(1);
+  vi.spyOn(peer, 'supports').mockReturnValue(false);
+  lab.segment(peer, 18, 0);
+  lab.dissemination.backfill.onReply(frameReader([Frame.backfillReply, ORIGIN, BOOT, 18, 0]).reader, 0);
+  lab.advanceTo(500);
+  expect(takeEvents(lab)).toEqual([18]);
+  lab.segment(peer, 17, 500);
+  expect(takeEvents(lab)).toEqual([]);
+  expect(lab.context.counters.eventsTooLate).toBe(1);
 });
