@@ -11,9 +11,6 @@ import { TaggedTable } from './tagged-table.js';
 /** The end of Keyv's default serialization, `{"value":...,"expires":...}`. */
 const ENVELOPE_END = /(?:,"expires":([\d.]+))?\}$/;
 
-/** An envelope without a value. */
-const HELD_ELSEWHERE = '{}';
-
 /** Fewer would also warn of a key that changes a few times while it is being loaded. */
 const MAX_DISAGREEMENTS = 5;
 
@@ -59,6 +56,13 @@ export class KeyvEntries implements Subscriber {
     return undefined;
   }
 
+  async getWithExpiry(key: string): Promise<{ value: unknown; expires?: number } | undefined> {
+    const entry = this.find(idOf(this.path, key));
+    // `get()` opens the fill.
+    if (entry === undefined) return this.get(key);
+    return { value: entry.data, expires: entry.expiresAt === Infinity ? undefined : entry.expiresAt };
+  }
+
   async has(key: string): Promise<boolean> {
     return this.find(idOf(this.path, key)) !== undefined;
   }
@@ -102,7 +106,7 @@ export class KeyvEntries implements Subscriber {
       const key = nameOf(path, id);
       if (key !== undefined) keys.add(key);
     }
-    for (const key of keys) yield [key, this.find(idOf(path, key))?.data ?? HELD_ELSEWHERE];
+    for (const key of keys) yield [key, this.find(idOf(path, key))?.data];
   }
 
   async disconnect(): Promise<void> {

@@ -13,6 +13,9 @@ import { KeyvEntries } from './keyv-entries.js';
 /** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */
 const ITERABLE_DIALECT = 'etcd';
 
+/** Keyv's serialization of no value. */
+const HELD_ELSEWHERE = '{}';
+
 const KEYV_6_WARNING =
   'GwyhKeyvStore was wrapped in Keyv 6. If cache-manager 7 uses that Keyv, wrap() never hits and can return part of a ' +
   'value. Run "npm install keyv@5", or pass the store itself to CacheModule of @nestjs/cache-manager 12.';
@@ -27,12 +30,12 @@ export class GwyhKeyvStore extends EventEmitter {
   readonly opts: StoreSettings;
   private readonly entries: KeyvEntries;
   /**
-   * Serves callers until another Keyv wraps the store. CacheModule would otherwise wrap it in the application's Keyv,
+   * Serves CacheModule, which takes the store for a Keyv. It would otherwise wrap the store in the application's Keyv,
    * and cache-manager 7 misreads Keyv 6.
    */
   private readonly keyv: Keyv;
-  /** Settled by the first Keyv that wraps the store, or else by the first call. */
-  private wrapper: 'keyv5' | 'keyv6' | 'none' | undefined;
+  /** Settled by the first of these that inspects the store, or else by the first call. */
+  private caller: 'cacheModule' | 'keyv5' | 'keyv6' | 'other' | undefined;
 
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
@@ -45,8 +48,20 @@ export class GwyhKeyvStore extends EventEmitter {
     // Keyv 5 reads the dialect when it wraps a store.
     this.opts = Object.defineProperty(settings, 'dialect', {
       get: () => {
-        this.wrapper ??= 'keyv5';
+        this.caller ??= 'keyv5';
         return ITERABLE_DIALECT;
+      },
+    });
+    // CacheModule reads this method last when it tests for a Keyv. Keyv 5 and 6 do not read it first.
+    let { disconnect } = this;
+    Object.defineProperty(this, 'disconnect', {
+      configurable: true,
+      get: () => {
+        this.caller ??= 'cacheModule';
+        return disconnect;
+      },
+      set(replacement: typeof disconnect) {
+        disconnect = replacement;
       },
     });
   }
@@ -60,12 +75,12 @@ export class GwyhKeyvStore extends EventEmitter {
     this.keyv.namespace = namespace;
   }
 
-  /** Keyv's hooks, if the store is not wrapped. CacheModule recognizes a Keyv by this property and `stats`. */
+  /** Keyv's hooks, in CacheModule. It recognizes a Keyv by this property and `stats`. */
   get hooks(): object {
     return this.keyv.hooks;
   }
 
-  /** Keyv's statistics, if the store is not wrapped. */
+  /** Keyv's statistics, in CacheModule. */
   get stats(): object {
     return this.keyv.stats;
   }
@@ -81,8 +96,8 @@ export class GwyhKeyvStore extends EventEmitter {
    * @internal
    */
   get capabilities(): undefined {
-    if (this.wrapper !== 'keyv6') this.opts.logger.warn(KEYV_6_WARNING);
-    this.wrapper ??= 'keyv6';
+    if (this.caller !== 'keyv6') this.opts.logger.warn(KEYV_6_WARNING);
+    this.caller ??= 'keyv6';
     return undefined;
   }
 
@@ -90,14 +105,15 @@ export class GwyhKeyvStore extends EventEmitter {
 
   /** @param options As for Keyv 5: with `raw`, resolves with `{ value, expires }`. */
   async get<Value>(key: string, options?: { raw?: boolean }): Promise<Value | undefined> {
-    return await (this.isWrapped ? this.entries.get<Value>(key) : this.keyv.get<Value>(key, options as { raw: false }));
+    if (this.isInCacheModule) return await this.keyv.get<Value>(key, options as { raw: false });
+    return (await (options?.raw ? this.entries.getWithExpiry(key) : this.entries.get(key))) as Value | undefined;
   }
 
   async getMany<Value>(keys: readonly string[], options?: { raw?: boolean }): Promise<(Value | undefined)[]> {
     return Promise.all(keys.map(key => this.get<Value>(key, options)));
   }
 
-  /** Resolves with `{ value, expires }`, if the store is not wrapped. */
+  /** Resolves with `{ value, expires }`. */
   async getRaw<Value>(key: string): Promise<{ value?: Value; expires?: number } | undefined> {
     return this.get(key, { raw: true });
   }
@@ -143,13 +159,16 @@ export class GwyhKeyvStore extends EventEmitter {
    */
   async *iterator<Value>(): AsyncGenerator<[key: string, value: Value], void> {
     const prefix = this.namespace ? `${this.namespace}:` : '';
-    for await (const [key, data] of this.entries.iterator()) {
-      if (!this.isWrapped) {
+    for await (const [key, held] of this.entries.iterator()) {
+      const data = held ?? HELD_ELSEWHERE;
+      if (this.isInCacheModule) {
         const envelope = await this.keyv.deserializeData<Value>(data as string);
         yield [key.slice(prefix.length), envelope?.value as Value];
+      } else if (this.caller === 'other') {
+        yield [key, held as Value];
       } else {
         // Keyv 5 cuts each key at its first colon, even if it has added no namespace.
-        yield [this.wrapper === 'keyv5' && prefix === '' ? `:${key}` : key, data as Value];
+        yield [this.caller === 'keyv5' && prefix === '' ? `:${key}` : key, data as Value];
       }
     }
   }
@@ -159,11 +178,11 @@ export class GwyhKeyvStore extends EventEmitter {
     await this.entries.disconnect();
   }
 
-  private get isWrapped(): boolean {
-    return (this.wrapper ??= 'none') !== 'none';
+  private get isInCacheModule(): boolean {
+    return (this.caller ??= 'other') === 'cacheModule';
   }
 
   private get target(): Pick<KeyvEntries, 'has' | 'set' | 'delete' | 'clear'> {
-    return this.isWrapped ? this.entries : this.keyv;
+    return this.isInCacheModule ? this.keyv : this.entries;
   }
 }

@@ -27,7 +27,7 @@ export const CACHES = {
     };
   },
   'GwyhKeyvStore in front of a shared store'(node, shared) {
-    const store = new GwyhKeyvStore(node, { logger });
+    const store = new Keyv(new GwyhKeyvStore(node, { logger }));
     const cache = createManager({ stores: [store, new Keyv(shared.connect(node))] });
     return {
       peek: key => peek(store, key),

@@ -12,7 +12,7 @@ async function start(lagMs, options) {
     deployment,
     network,
     instances,
-  } = await startCaches(2, node => new GwyhKeyvStore(node, options));
+  } = await startCaches(2, node => new Keyv(new GwyhKeyvStore(node, options)));
   const shared = new SharedStore(network, node => (node === instances[0].node ? lagMs : 1));
   const [writer, reader] = instances.map(({ node }, i) =>
     createCache({ stores: [stores[i], new Keyv(shared.connect(node))] }),
@@ -73,7 +73,7 @@ it.each([
   ['an unchanged value with sharedStoreLagMs: 0', 'old', { sharedStoreLagMs: 0 }, 1],
 ])('the rechecks of %s end', async (_name, value, options, expected) => {
   const { caches, deployment } = await startCaches(2, node =>
-    createCache({ stores: [new GwyhKeyvStore(node, options)] }),
+    createCache({ stores: [new Keyv(new GwyhKeyvStore(node, options))] }),
   );
   await caches[1].wrap('k', () => 'old');
   await caches[0].del('k');
@@ -86,7 +86,9 @@ it.each([
 });
 
 it("a new value that follows the instance's own del() is loaded once", async () => {
-  const { caches, deployment } = await startCaches(2, node => createCache({ stores: [new GwyhKeyvStore(node)] }));
+  const { caches, deployment } = await startCaches(2, node =>
+    createCache({ stores: [new Keyv(new GwyhKeyvStore(node))] }),
+  );
   await caches[0].wrap('k', () => 'old');
   await caches[0].del('k');
   await caches[0].wrap('k', () => 'new');

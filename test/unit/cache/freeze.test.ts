@@ -1,3 +1,4 @@
+import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { createCache } from 'cache-manager';
@@ -7,7 +8,7 @@ afterEach(() => vi.restoreAllMocks());
 
 describe.each([
   ['GwyhCache', node => new GwyhCache(node)],
-  ['GwyhKeyvStore', node => createCache({ stores: [new GwyhKeyvStore(node)] })],
+  ['GwyhKeyvStore', node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node))] })],
 ])('%s', (_name, create) => {
   async function start() {
     const { caches, deployment, instances, network } = await startCaches(2, create);

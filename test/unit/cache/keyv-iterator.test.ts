@@ -1,3 +1,5 @@
+import { CacheModule } from '@nestjs/cache-manager';
+import { Test } from '@nestjs/testing';
 import { Keyv } from 'keyv';
 import { afterEach, expect, it, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
@@ -9,17 +11,23 @@ async function collect(store) {
   return entries.sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
+async function register(store, namespace) {
+  await Test.createTestingModule({ imports: [CacheModule.register({ stores: [store], namespace })] }).compile();
+  return store;
+}
+
 afterEach(() => vi.useRealTimers());
 
 it.each([
   ['the store itself', store => store],
-  ['the store with a namespace', store => Object.assign(store, { namespace: 'shop' })],
+  ['the store in CacheModule', store => register(store)],
+  ['the store in CacheModule with a namespace', store => register(store, 'shop')],
   ['Keyv 5', store => new Keyv(store)],
   ['Keyv 5 without a namespace', store => new Keyv({ store, namespace: undefined })],
   ['Keyv 5 without key prefixes', store => new Keyv({ store, useKeyPrefix: false })],
 ])('%s yields the keys of all instances, with the values that it holds', async (_name, wrap) => {
   const { caches, network, settle } = await startCaches(2, node => wrap(new GwyhKeyvStore(node)));
-  const [a, b] = caches;
+  const [a, b] = await Promise.all(caches);
   await a.set('keyv-user:1', { id: 1 });
   await b.set('keyv-user:2', { id: 2 });
   await settle();

@@ -118,7 +118,7 @@ it('has the async methods that Keyv 6 requires before it lets a store clear a na
 
 async function alternate(options, load) {
   const logger = { warn: vi.fn<(line: string) => void>() };
-  const create = node => createCache({ stores: [new GwyhKeyvStore(node, { ...options, logger })] });
+  const create = node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node, { ...options, logger }))] });
   const { caches, settle } = await startCaches(2, create);
   let loads = 0;
   for (let turn = 0; turn < 20; turn++) {
@@ -135,7 +135,7 @@ const writeThenRead = (cache, _next, turn) => (turn % 2 === 0 ? cache.set('k', t
 describe('values that differ on each load', () => {
   it('draw one warning on each instance, which names the key and the remedy', async () => {
     const { warnings } = await alternate({}, wrap);
-    const warning = expect.stringMatching(/evicting .* "a\\nb".*"invalidateOnSet: false"/);
+    const warning = expect.stringMatching(/evicting .* "keyv:a\\nb".*"invalidateOnSet: false"/);
     expect(warnings).toEqual([warning, warning]);
   });
 
@@ -167,6 +167,15 @@ async function use(cache) {
   await cache.mdel(['m']);
   return [...results, await cache.get('m'), await cache.clear(), await cache.get('0')];
 }
+
+it('holds values as they are if nothing wraps it', async () => {
+  const [store] = (await startCaches(2, node => new GwyhKeyvStore(node))).caches;
+  vi.useFakeTimers({ toFake: ['Date'] });
+  const value = new Map();
+  await store.set('k', value, 500);
+  expect(await store.get('k')).toBe(value);
+  expect(await store.getManyRaw(['k', 'absent'])).toEqual([{ value, expires: Date.now() + 500 }, undefined]);
+});
 
 describe('in CacheModule', () => {
   it("answers as the default store does, without the application's Keyv", async () => {
