@@ -113,9 +113,9 @@ it('lets the demo change a product, and pause, kill and restart an instance', as
 });
 
 it('marks a node of the released version, as the other commands do', async () => {
-  installVersions();
+  await installVersions(['0.1.0']);
   await site.start({});
-  const entry = JSON.stringify(join(packageDirectory('old'), 'dist/lib/runtime/index.js'));
+  const entry = JSON.stringify(join(packageDirectory('0.1.0'), 'dist/lib/runtime/index.js'));
   const program = `import(${entry}).then(({ GwyhNode }) => new GwyhNode().ready()).then(() => console.log('joined'))`;
   await site.run([process.execPath, '-e', program]).prints(/^joined/m);
   for (const [command, code] of Object.entries({ members: 0, keys: 1, doctor: 0 })) {
