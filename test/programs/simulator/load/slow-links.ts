@@ -255,8 +255,8 @@ function spreadRates(nodes: number, slowest: number, fastest: number, random: Se
 
 /** Messages of one segment that the node knows it has missed. */
 function lossesOf({ engine }: VirtualNode): number {
-  const { drops } = engine.context.counters;
-  return drops.segment_lost + drops.old_segment;
+  const { drops, eventsTooLate } = engine.context.counters;
+  return drops.segment_lost + drops.old_segment + eventsTooLate;
 }
 
 function sum(values: readonly number[]): number {
