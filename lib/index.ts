@@ -25,4 +25,5 @@ export { getGwyhToken, gwyhTransport, InjectGwyh } from './nest/named-clusters.j
 export type { GwyhTransportOptions } from './nest/standalone.js';
 export { GwyhRequestContext } from './nest/gwyh.request-context.js';
 export type { GwyhMemberResult, GwyhSendAllOptions, GwyhSendOptions } from './nest/request-calls.js';
-export { decodeEvent } from './nest/event-codec.js';
+export { decodeEvent, encodeEvent } from './nest/event-codec.js';
+export type { EncodeOptions, GossipEvent } from './nest/event-codec.js';

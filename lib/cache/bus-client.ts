@@ -1,4 +1,4 @@
-import { GwyhClosedError, type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
+import { type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from './cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
 import { ALL, type Invalidation, type MemberId } from './invalidation.js';
@@ -18,7 +18,6 @@ export class BusClient {
   private readonly warnedAt: Partial<Record<WarningKind, number>> = {};
   private pendingClear: Promise<void> | undefined;
   private isClosed = false;
-  private hasStarted = false;
   private freezeCount: number;
 
   constructor(
@@ -48,7 +47,7 @@ export class BusClient {
   /** Whether a load may be stored. A node that nobody starts would never receive its invalidation. */
   canFill(): boolean {
     if (this.isBypassing) return false;
-    if ((this.hasStarted ||= isBound(this.node))) return true;
+    if (this.node.isRunning) return true;
     this.warn(
       'unstarted',
       'The cache stores nothing until its node has started, because no invalidation can arrive. ' +
@@ -87,7 +86,7 @@ export class BusClient {
 
   /** Logs at most one warning of each kind per interval. */
   warn(kind: WarningKind, message: string): void {
-    const now = performance.now();
+    const now = this.node.clock.now();
     if (now < (this.warnedAt[kind] ?? -Infinity) + WARNING_INTERVAL_MS) return;
     this.warnedAt[kind] = now;
     this.settings.logger.warn(message);
@@ -105,10 +104,7 @@ export class BusClient {
       await this.bus.broadcast(this.subscriber.topic, invalidation);
     } catch (error) {
       if (error instanceof GwyhQueueFullError) return (this.pendingClear ??= this.clearLater());
-      if (!(error instanceof GwyhClosedError)) throw error;
-      // Waiting for the application to start the node would deadlock onModuleInit(). Rejects if the node was closed.
-      await this.node.start();
-      await this.send(invalidation);
+      throw error;
     }
   }
 
@@ -119,17 +115,9 @@ export class BusClient {
       'The send queue refused a cache invalidation, so the caches of the other instances will be cleared instead. ' +
         'Await each invalidation, or raise "maxSendQueueBytes".',
     );
-    await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+    const { clock } = this.node;
+    await new Promise<void>(resolve => void clock.schedule(clock.now() + RETRY_MS, resolve));
     this.pendingClear = undefined;
     await this.send(ALL);
-  }
-}
-
-/** A node has no address before it has started. */
-function isBound(node: GwyhNode): boolean {
-  try {
-    return node.address !== undefined;
-  } catch {
-    return false;
   }
 }

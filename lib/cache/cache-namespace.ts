@@ -1,9 +1,8 @@
-import { GwyhOptionsError } from '../runtime/index.js';
+import { GwyhOptionsError, parseOptions } from '../runtime/index.js';
 import {
   checkString,
   INVALIDATE_OPTIONS,
   type InvalidateOptions,
-  parseOptions,
   WRAP_OPTIONS,
   type WrapOptions,
 } from './cache-options.js';

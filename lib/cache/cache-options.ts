@@ -1,6 +1,12 @@
-import { boolean, delay, integer, lifetime, type Parser, timeout } from '../runtime/config/scalars.js';
-import { isUnset } from '../runtime/config/spelling.js';
-import { type GwyhLogger, GwyhOptionsError } from '../runtime/index.js';
+import {
+  type GwyhLogger,
+  GwyhOptionsError,
+  type OptionParser,
+  optionParsers,
+  type ParsedOptions,
+} from '../runtime/index.js';
+
+const { boolean, delay, integer, lifetime, string, timeout } = optionParsers;
 
 /** As in the node's options, numbers and booleans may be strings, such as `'5m'` or `'true'`. */
 interface CommonOptions {
@@ -45,9 +51,7 @@ export interface InvalidateOptions {
   timeoutMs?: number | string;
 }
 
-type Parsers<Options> = Record<keyof Options, Parser<unknown>>;
-
-type Parsed<Table extends Record<string, Parser<unknown>>> = { [Name in keyof Table]?: ReturnType<Table[Name]> };
+type Parsers<Options> = Record<keyof Options, OptionParser<unknown>>;
 
 const STORE_OPTIONS = {
   maxEntries: integer(1, Number.MAX_SAFE_INTEGER),
@@ -65,40 +69,21 @@ export const KEYV_OPTIONS = {
 export const CACHE_OPTIONS = {
   ...STORE_OPTIONS,
   ttlMs: lifetime,
-  namespace: (value, name) => checkString(name, value),
+  namespace: string,
 } satisfies Parsers<GwyhCacheOptions>;
 
 export const WRAP_OPTIONS = { ttlMs: lifetime, tags: parseTags } satisfies Parsers<WrapOptions>;
 
 export const INVALIDATE_OPTIONS = { confirm: boolean, timeoutMs: timeout } satisfies Parsers<InvalidateOptions>;
 
-export type StoreSettings = Required<Parsed<typeof STORE_OPTIONS>>;
+export type StoreSettings = Required<ParsedOptions<typeof STORE_OPTIONS>>;
 
-export type KeyvSettings = Required<Parsed<typeof KEYV_OPTIONS>>;
+export type KeyvSettings = Required<ParsedOptions<typeof KEYV_OPTIONS>>;
 
-export type InvalidateSettings = Parsed<typeof INVALIDATE_OPTIONS>;
-
-/** Leaves out options that are unset. Throws a GwyhOptionsError for an unknown or invalid one. */
-export function parseOptions<Table extends Record<string, Parser<unknown>>>(
-  options: unknown,
-  table: Table,
-): Parsed<Table> {
-  const names = (): string => Object.keys(table).join(', ');
-  if (typeof options !== 'object' || options === null) {
-    throw new GwyhOptionsError('options', options, `use an object with any of ${names()}.`);
-  }
-  const parsed: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(options)) {
-    if (isUnset(value)) continue;
-    if (!Object.hasOwn(table, name)) throw new GwyhOptionsError(name, value, `it is unknown. Use ${names()}.`);
-    parsed[name] = table[name](value, name);
-  }
-  return parsed as Parsed<Table>;
-}
+export type InvalidateSettings = ParsedOptions<typeof INVALIDATE_OPTIONS>;
 
 export function checkString(name: string, value: unknown): string {
-  if (typeof value === 'string') return value;
-  throw new GwyhOptionsError(name, value, 'use a string.');
+  return string(value, name);
 }
 
 function parseLogger(value: unknown, name: string): Pick<GwyhLogger, 'warn'> {

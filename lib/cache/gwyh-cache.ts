@@ -1,6 +1,6 @@
-import type { GwyhNode } from '../runtime/index.js';
+import { type GwyhNode, parseOptions } from '../runtime/index.js';
 import { GwyhCacheNamespace } from './cache-namespace.js';
-import { CACHE_OPTIONS, type GwyhCacheOptions, parseOptions, withDefaults } from './cache-options.js';
+import { CACHE_OPTIONS, type GwyhCacheOptions, withDefaults } from './cache-options.js';
 import { pathOf } from './invalidation.js';
 import { type GwyhCacheStats, LoadingCache } from './loading-cache.js';
 

@@ -1,13 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
-import type { GwyhNode } from '../runtime/index.js';
-import {
-  type GwyhKeyvStoreOptions,
-  KEYV_OPTIONS,
-  parseOptions,
-  type StoreSettings,
-  withDefaults,
-} from './cache-options.js';
+import { type GwyhNode, parseOptions } from '../runtime/index.js';
+import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from './cache-options.js';
 import { KeyvEntries } from './keyv-entries.js';
 
 /** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */

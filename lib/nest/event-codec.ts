@@ -1,4 +1,4 @@
-import { GwyhMessageTooLargeError } from '../runtime/errors.js';
+import { GwyhMessageTooLargeError, GwyhOptionsError } from '../runtime/errors.js';
 import { EventProblem, EventTooLarge } from './codec/event-problems.js';
 import { EventReader } from './codec/event-reader.js';
 import { isError, tagOf } from './codec/event-types.js';
@@ -15,6 +15,16 @@ export interface GossipEvent {
   readonly metadata?: EventMetadata | undefined;
 }
 
+/** @publicApi */
+export interface EncodeOptions {
+  /** The size limit in bytes, such as `node.maxMessageBytes`. Default: none. */
+  readonly maxBytes?: number;
+  /** Whether a value that would lose a part, such as a function, is refused or sent as in JSON. Default: `'strict'`. */
+  readonly payloads?: 'strict' | 'lenient';
+  /** Called for each class instance without a `toJSON()` of its own. Returns what to send instead, or `undefined`. */
+  readonly replace?: (instance: object) => unknown;
+}
+
 // Shared between events to avoid allocation. Reading runs no user code, so it is never re-entered.
 const writer = new EventWriter();
 const reader = new EventReader(new Uint8Array());
@@ -22,12 +32,29 @@ const reader = new EventReader(new Uint8Array());
 let elements = 0;
 
 /**
- * Encodes an event into a shared buffer: use or copy the result before the next call.
+ * Encodes an event as `emit()` does, for `decodeEvent()`. See docs/payloads.md.
  *
  * @throws GwyhEncodeError with the path to a value that cannot be sent.
  * @throws GwyhMessageTooLargeError as soon as the event passes `maxBytes`.
+ * @publicApi
  */
 export function encodeEvent(
+  pattern: string,
+  data?: unknown,
+  metadata?: EventMetadata,
+  { maxBytes, payloads, replace }: EncodeOptions = {},
+): Uint8Array {
+  if (typeof pattern !== 'string') throw new GwyhOptionsError('pattern', pattern, 'use a string.');
+  const rules = { onLoss: payloads === 'lenient' ? ignoreLoss : undefined, isReply: false, replace };
+  return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', rules));
+}
+
+function ignoreLoss(): void {}
+
+/**
+ * Encodes an event into a shared buffer: use or copy the result before the next call. Throws like `encodeEvent()`.
+ */
+export function writeEvent(
   pattern: string,
   data: unknown,
   metadata?: EventMetadata,
@@ -82,7 +109,11 @@ export function readMetadata(): EventMetadata | undefined {
   return Object.fromEntries(Object.entries(metadata).filter(([, value]) => typeof value === 'string'));
 }
 
-/** The whole event in a payload. */
+/**
+ * The whole event in a payload. Throws a RangeError if the payload is malformed.
+ *
+ * @publicApi
+ */
 export function decodeEvent(payload: Uint8Array): GossipEvent {
   const pattern = readPattern(payload, 0, payload.length);
   const data = readData();

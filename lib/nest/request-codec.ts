@@ -1,5 +1,5 @@
 import type { WriteRules } from './codec/event-writer.js';
-import { decodeEvent, encodeEvent } from './event-codec.js';
+import { decodeEvent, writeEvent } from './event-codec.js';
 
 /** Keeps Nest patterns apart from other names served on the same node. */
 export const NAMESPACE = 'nest';
@@ -8,9 +8,9 @@ export const NAMESPACE = 'nest';
 const VALUE = 'reply';
 const ERROR = 'error';
 
-/** Like `encodeEvent()`, returns a shared buffer and throws for values that cannot be sent. */
+/** Like `writeEvent()`, returns a shared buffer and throws for values that cannot be sent. */
 export function encodeReply(value: unknown, isError: boolean, maxBytes: number, rules: WriteRules): Uint8Array {
-  return encodeEvent(isError ? ERROR : VALUE, value, undefined, maxBytes, 'send', rules);
+  return writeEvent(isError ? ERROR : VALUE, value, undefined, maxBytes, 'send', rules);
 }
 
 /** Returns the handler's value, or throws its error. */
@@ -22,7 +22,7 @@ export function decodeReply(payload: Uint8Array): unknown {
   return data;
 }
 
-const ERROR_PREFIX = encodeEvent(ERROR, null).slice(0, -1);
+const ERROR_PREFIX = writeEvent(ERROR, null).slice(0, -1);
 
 /** Whether `decodeReply()` would throw the handler's error. */
 export function isErrorReply(payload: Uint8Array): boolean {

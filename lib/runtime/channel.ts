@@ -9,7 +9,10 @@ import type { BroadcastListener, NodeListeners } from './node-listeners.js';
  * @publicApi
  */
 export interface GwyhChannel {
-  /** Sends to this channel's listeners on all other nodes. Resolves and rejects like `GwyhNode.broadcast()`. */
+  /**
+   * Sends to this channel's listeners on all other nodes. Starts the node if necessary. Resolves and rejects like
+   * `GwyhNode.broadcast()`, or rejects like `GwyhNode.start()`.
+   */
   broadcast(payload: Uint8Array): Promise<void>;
   /** Adds a listener. Returns a function that removes it. */
   onBroadcast(listener: BroadcastListener): () => void;

@@ -71,10 +71,9 @@ export class GwyhMessageTooLargeError extends Error {
 export class GwyhQueueFullError extends Error {
   override readonly name = 'GwyhQueueFullError';
 
-  constructor(operation: 'broadcast' | 'request' = 'broadcast') {
-    super(
-      `The send queue is full. Await each ${operation} before sending the next, lower the send rate, or raise "maxSendQueueBytes".`,
-    );
+  constructor(operation: 'broadcast' | 'request' | 'message' = 'broadcast') {
+    const fix = operation === 'message' ? 'Check the receiver' : `Await each ${operation} before sending the next`;
+    super(`The send queue is full. ${fix}, lower the send rate, or raise "maxSendQueueBytes".`);
   }
 }
 

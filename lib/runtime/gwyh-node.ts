@@ -32,6 +32,7 @@ import { KeyFileWatcher } from './key-file-watcher.js';
 import { LeftBehindWarnings } from './left-behind-warnings.js';
 import { describeLink, type LinkInfo } from './link-info.js';
 import { warnOfOtherProjects } from './logging/project-warning.js';
+import type { GwyhLogger } from './logger.js';
 import { describeMember } from './member-info.js';
 import { MissedNotifier } from './missed-notifier.js';
 import { makeEngine } from './node-engine.js';
@@ -52,6 +53,7 @@ import { isBytes, NO_BYTES } from './requests/messages.js';
 import { QueryParser } from './requests/query.js';
 import type { CallMode } from './requests/call.js';
 import type {
+  FindMembersOptions,
   MemberResult,
   Reply,
   ReplyObserver,
@@ -99,7 +101,7 @@ export class GwyhNode {
   private keyFile: KeyFileWatcher | undefined;
   private connectionWarnings: ConnectionWarnings | undefined;
   private freezes: FreezeDetector | undefined;
-  private queue: BroadcastQueue | undefined;
+  private readonly queue: BroadcastQueue;
   /** The number of `rotateKeys()` calls, and the call that supplied the current keys. */
   private rotations = 0;
   private rotationInUse = 0;
@@ -123,11 +125,16 @@ export class GwyhNode {
     );
     this.undelivered = new UndeliveredWarnings(this.settings.logger);
     this.leftBehind = new LeftBehindWarnings(this.settings.network, this.settings.logger);
-    this.channels = new Channels(
-      this.settings.ordered,
-      this.listeners,
-      this.missed,
-      (payload, zones) => this.rejectIfUnsendable(payload) ?? this.queue!.broadcast(payload, zones),
+    const { network } = this.settings;
+    this.queue = new BroadcastQueue(
+      (payload, zones, isEvent, isForced) => this.send(payload, zones, isEvent, isForced),
+      this.settings.maxSendQueueBytes,
+      // On a virtual clock, a send loop that yields would wait forever.
+      callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
+      this.settings.maxMessageBytes,
+    );
+    this.channels = new Channels(this.settings.ordered, this.listeners, this.missed, (payload, zones) =>
+      this.broadcastOnChannel(payload, zones),
     );
     this.services = new Services(this.settings.tags, () => this.requests?.servicesChanged());
     this.queries = new QueryParser(this.settings);
@@ -231,9 +238,9 @@ export class GwyhNode {
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
    */
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
-    const rejected = this.rejectIfUnsendable(payload);
+    const rejected = this.rejectIfUnsendable(payload, this.state === 'running');
     if (rejected !== undefined) return rejected;
-    if (options?.zones === undefined) return this.queue!.broadcast(payload, undefined);
+    if (options?.zones === undefined) return this.queue.broadcast(payload, undefined);
     let zones: readonly string[];
     try {
       zones = parseZones(options.zones);
@@ -241,7 +248,7 @@ export class GwyhNode {
       return Promise.reject(error as Error);
     }
     for (const zone of zones) this.zoneSpellings.note(zone);
-    return this.queue!.broadcast(payload, zones);
+    return this.queue.broadcast(payload, zones);
   }
 
   /**
@@ -251,9 +258,9 @@ export class GwyhNode {
    * @internal
    */
   emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
-    const taken = this.queue?.taken;
+    const taken = this.queue.taken;
     const sending = this.broadcast(payload, options);
-    if (this.queue?.taken === taken) return sending;
+    if (this.queue.taken === taken) return sending;
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
     const pressure = this.requests!.groups.emitter.emit(pattern, payload, zones);
     return pressure === undefined ? sending : Promise.all([sending, pressure]).then(() => undefined);
@@ -315,6 +322,35 @@ export class GwyhNode {
   }
 
   /**
+   * Lists the live members that advertise a name, this node included. Starts the node if necessary, and waits while it
+   * joins and for up to 2 s for the names of a new member. Rejects like `start()` and `requestAll()`.
+   */
+  async findMembers(name: string, options: FindMembersOptions = {}): Promise<MemberInfo[]> {
+    const query = this.queries.parse(name, NO_BYTES, options);
+    if (this.state === 'new') await this.start();
+    return this.startedRequests().findMembers(query, options);
+  }
+
+  /**
+   * Runs one member's handler of a name, at most once and without a reply. Messages to one member and name arrive in
+   * order. The payload is copied before the call returns. Resolves when the message is queued, which does not confirm
+   * delivery.
+   *
+   * Rejects with a GwyhMemberLostError, a GwyhUnsupportedError, a GwyhMessageTooLargeError, a GwyhQueueFullError, a
+   * GwyhClosedError or a GwyhOptionsError.
+   */
+  async sendTo(
+    member: NodeId,
+    name: string,
+    payload: Uint8Array,
+    { namespace }: Pick<RequestOptions, 'namespace'> = {},
+  ): Promise<void> {
+    // An undefined member would pass as "any".
+    const query = this.queries.parse(name, payload, { namespace, member: member ?? '' });
+    this.startedRequests().sendTo(member, query);
+  }
+
+  /**
    * Stops taking requests for advertised names and events of queue groups for good, so that callers choose other members. Resolves when running
    * handlers have ended, or after `closeTimeoutMs`. The node can still send. `close()` drains too.
    */
@@ -330,6 +366,12 @@ export class GwyhNode {
   /** Replaces this node's tags. Throws a GwyhOptionsError unless they are strings, of 4,096 bytes at most in total. */
   setTags(tags: Tags): void {
     this.services.setTags(parseTags(tags, 'tags'));
+  }
+
+  /** Sets one tag, or removes it if the value is `undefined`, and keeps the others. Throws like `setTags()`. */
+  setTag(name: string, value: string | undefined): void {
+    const { [name]: _replaced, ...others } = this.tags;
+    this.setTags(value === undefined ? others : { ...this.tags, [name]: value });
   }
 
   /**
@@ -375,7 +417,12 @@ export class GwyhNode {
     return this.settings.network;
   }
 
-  /** @internal */
+  /** Where the node logs, for libraries that should log there too. */
+  get logger(): GwyhLogger {
+    return this.settings.logger;
+  }
+
+  /** Whether `start()` has bound the socket, and `close()` was not called. */
   get isRunning(): boolean {
     return this.state === 'running';
   }
@@ -409,9 +456,9 @@ export class GwyhNode {
       listenerErrors: this.listeners.errors,
       sendErrors: this.socket?.sendErrors ?? 0,
       socketQueueBytes: this.socket?.queuedBytes ?? 0,
-      broadcastsWaiting: this.queue?.length ?? 0,
-      broadcastsWaitingBytes: this.queue?.bytes ?? 0,
-      broadcastsRefused: this.queue?.refused ?? 0,
+      broadcastsWaiting: this.queue.length,
+      broadcastsWaitingBytes: this.queue.bytes,
+      broadcastsRefused: this.queue.refused,
       keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
       ...this.pump?.metrics,
       ...this.requests?.metrics,
@@ -531,21 +578,13 @@ export class GwyhNode {
         isChannelOrdered: this.channels.isOrdered,
         handlerLoad: origin => this.handlerLoad?.(origin),
       });
-      const queue = new BroadcastQueue(
-        (payload, zones, isEvent, isForced) => this.send(payload, zones, isEvent, isForced),
-        settings.maxSendQueueBytes,
-        // On a virtual clock, a send loop that yields would wait forever.
-        callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
-        this.settings.maxMessageBytes,
-      );
-      this.queue = queue;
       const pump = new EnginePump(
         engine,
         network,
         socket,
         event => this.dispatch(event),
         () => {
-          queue.retry();
+          this.queue.retry();
           requests.resumeWriters();
         },
       );
@@ -560,6 +599,7 @@ export class GwyhNode {
       this.state = 'running';
     } catch (error) {
       this.starting = undefined;
+      this.queue.close(error as Error);
       throw error;
     }
     this.connectionWarnings = new ConnectionWarnings(
@@ -585,6 +625,7 @@ export class GwyhNode {
     );
     if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, keys => this.rotateKeys(keys));
     this.seeds.start();
+    this.queue.retry();
   }
 
   private async shut(): Promise<void> {
@@ -602,12 +643,12 @@ export class GwyhNode {
     this.services.drain();
     await this.requests?.close();
     if (wasRunning)
-      await leaveGracefully(this.settings, this.engine!, this.queue!, this.pump!, this.socket!, this.requests!.groups);
+      await leaveGracefully(this.settings, this.engine!, this.queue, this.pump!, this.socket!, this.requests!.groups);
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds?.stop();
-    this.undelivered.flush((this.engine?.discardUnconfirmed() ?? 0) + (this.queue?.length ?? 0));
+    this.undelivered.flush((this.engine?.discardUnconfirmed() ?? 0) + this.queue.length);
     this.missed.flush();
-    this.queue?.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
+    this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
     this.requests?.stop();
     this.pump?.stop();
     this.engine?.wipe();
@@ -668,8 +709,16 @@ export class GwyhNode {
     }
   }
 
-  private rejectIfUnsendable(payload: Uint8Array): Promise<never> | undefined {
-    if (this.state !== 'running') {
+  private broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void> {
+    const rejected = this.rejectIfUnsendable(payload, !this.isClosed);
+    if (rejected !== undefined) return rejected;
+    // A failure rejects the queued broadcasts.
+    if (this.state === 'new') this.start().catch(() => undefined);
+    return this.queue.broadcast(payload, zones);
+  }
+
+  private rejectIfUnsendable(payload: Uint8Array, isOpen: boolean): Promise<never> | undefined {
+    if (!isOpen) {
       return Promise.reject(new GwyhClosedError('The node is not running: await start() first.'));
     }
     if (this.settings.observer) {
@@ -681,15 +730,15 @@ export class GwyhNode {
     return undefined;
   }
 
-  /** Hands a broadcast to the engine. */
+  /** Hands a broadcast to the engine. Before the start, it stays in the queue. */
   private send(
     payload: Uint8Array,
     zones: readonly string[] | undefined,
     isEvent: boolean,
     isForced: boolean,
   ): BroadcastResult {
-    const { settings } = this;
-    const engine = this.engine!;
+    const { settings, engine } = this;
+    if (engine === undefined) return 'queue_full';
     const sequence = engine.lastSequence + 1;
     const result = engine.broadcast(this.pump!.timeOfMessage(), payload, zones, isEvent, isForced);
     if (result !== 'accepted') return result;

@@ -22,6 +22,8 @@ export type { MissedInfo, MissedReason } from '../engine/index.js';
 export type { GwyhLogger } from './logger.js';
 export type { GwyhMetrics, GwyhNodeMetricName } from './node-metrics.js';
 export type { GwyhChannel, GwyhChannelOptions } from './channel.js';
+export { optionParsers, parseOptions } from './config/library-options.js';
+export type { OptionParser, ParsedOptions } from './config/library-options.js';
 export type { Tags } from './config/tags.js';
 export {
   GwyhBusyError,
@@ -33,6 +35,7 @@ export {
   GwyhUnsupportedError,
 } from './requests/request-errors.js';
 export type {
+  FindMembersOptions,
   IncomingRequest,
   MemberIdentity,
   MemberResult,

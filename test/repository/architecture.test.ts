@@ -150,13 +150,11 @@ it('the command line and the dashboard import only entry points', () => {
   expect(new Set(targets)).toEqual(new Set(['index.ts', 'runtime/index.ts', 'dashboard/index.ts']));
 });
 
-it('the cache imports only the public entry point and the stateless option parsers', () => {
+it('the cache imports only the public entry point', () => {
   const targets = importsOf(library)
     .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
     .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(
-    new Set(['runtime/index.ts', 'runtime/config/scalars.ts', 'runtime/config/spelling.ts']),
-  );
+  expect(new Set(targets)).toEqual(new Set(['runtime/index.ts']));
 });
 
 describe.each([

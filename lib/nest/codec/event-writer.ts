@@ -39,6 +39,8 @@ export interface WriteRules {
   readonly isReply: boolean;
   /** Marks a broadcast whose emitter also sends it to the queue groups. */
   readonly isRouted?: boolean;
+  /** Returns what to write in place of a class instance, or undefined. */
+  readonly replace?: (instance: object) => unknown;
 }
 
 /** The mark is an `array 16` header where a shorter one would do. Older releases read it alike, and never write it. */
@@ -144,8 +146,10 @@ export class EventWriter {
     if (!isJson && hasToJson(value) && isCustomToJson(value)) return this.json(value, depth + 1);
     if (Array.isArray(value)) return this.elements(value, depth);
     const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === Object.prototype || prototype === null) this.fields(value, depth);
-    else this.instance(value, depth);
+    if (prototype === Object.prototype || prototype === null) return this.fields(value, depth);
+    const replacement = this.rules.replace?.(value);
+    if (replacement === undefined || replacement === value) this.instance(value, depth);
+    else this.value(replacement, depth + 1);
   }
 
   private json(owner: { toJSON(): unknown }, depth: number): void {

@@ -1,5 +1,5 @@
 import type { GwyhLogger } from '../../runtime/logger.js';
-import { encodeEvent, type EventMetadata } from '../event-codec.js';
+import { writeEvent, type EventMetadata } from '../event-codec.js';
 import { GwyhEncodeError } from '../gwyh.errors.js';
 import { encodeReply } from '../request-codec.js';
 import type { WriteRules } from './event-writer.js';
@@ -11,7 +11,7 @@ const MAX_PATTERN_LENGTH = 100;
 /** An error reply is never refused for a part that JSON would leave out. */
 const ERROR_RULES: WriteRules = { isReply: true, onLoss: () => undefined };
 
-/** Applies the `payloads` option. Its methods return a shared buffer and throw like `encodeEvent()`. */
+/** Applies the `payloads` option. Its methods return a shared buffer and throw like `writeEvent()`. */
 export class PayloadEncoder {
   private losses = 0;
   private readonly warned = new Set<string>();
@@ -36,7 +36,7 @@ export class PayloadEncoder {
     action: 'emit' | 'send',
   ): Uint8Array {
     const { losses } = this;
-    const payload = encodeEvent(pattern, data, metadata, maxBytes, action, this.messageRules[action]);
+    const payload = writeEvent(pattern, data, metadata, maxBytes, action, this.messageRules[action]);
     return this.losses === losses ? payload : this.warnOnce(pattern, payload, data, maxBytes, false);
   }
 
@@ -61,7 +61,7 @@ export class PayloadEncoder {
     if (this.warned.size === MAX_WARNINGS || this.warned.has(pattern)) return payload;
     const copy = payload.slice();
     try {
-      encodeEvent(pattern, data, undefined, maxBytes, 'send', { isReply, onLoss: undefined });
+      writeEvent(pattern, data, undefined, maxBytes, 'send', { isReply, onLoss: undefined });
     } catch (error) {
       this.warned.add(pattern);
       const { message } = error as Error;

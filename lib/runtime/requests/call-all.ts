@@ -4,15 +4,20 @@ import { GwyhClosedError } from '../errors.js';
 import type { MemberInfo } from '../member-info.js';
 import { isVisitor } from '../status/visitor.js';
 import type { Call } from './call.js';
+import type { Directory } from './directory.js';
 import type { JoinProgress } from './join-progress.js';
 import { NO_BYTES } from './messages.js';
 import type { Query } from './query.js';
 import type { ClientParts, RequestClient } from './request-client.js';
 import { GwyhBusyError, GwyhNoHandlerError } from './request-errors.js';
-import type { MemberResult, ReplyObserver, RequestAllOptions } from './request-types.js';
+import type { FindMembersOptions, MemberResult, ReplyObserver, RequestAllOptions } from './request-types.js';
 
-/** The wait list's key for calls that need the member list. Those of single calls contain NUL. */
+/** The wait list's keys for calls that need the member list, and the profiles too. Those of single calls contain NUL. */
 const ALL_MEMBERS = 'all';
+const ALL_PROFILES = 'profiles';
+
+/** How long after a member has come up `find()` waits for its profile, ms. */
+const PROFILE_MS = 2_000;
 
 export interface MemberDescriber {
   /** Describes a live member, or the node itself. */
@@ -20,7 +25,7 @@ export interface MemberDescriber {
   tagsOf(id: NodeId): Tags;
 }
 
-/** Asks every matching member, as soon as the member list is complete. */
+/** Lists or asks every matching member, as soon as the member list is complete. */
 export class AllCaller {
   private readonly waiting = new Set<(error: unknown) => void>();
 
@@ -29,34 +34,67 @@ export class AllCaller {
     private readonly client: RequestClient,
     private readonly parts: ClientParts,
     private readonly join: JoinProgress,
+    private readonly directory: Directory,
     private readonly members: MemberDescriber,
   ) {}
 
-  async call(query: Query, options: RequestAllOptions): Promise<MemberResult[]> {
-    options.signal?.throwIfAborted();
+  call(query: Query, options: RequestAllOptions): Promise<MemberResult[]> {
     const calls = this.engine.members.length + 1;
-    this.client.reserve(query, calls);
-    try {
-      const now = this.parts.scheduler.now();
-      return await (this.join.knowsAllMembers(now)
-        ? this.gather(query, options, now)
-        : this.gatherLater(query, options));
-    } finally {
-      this.client.release(query, calls);
-    }
+    return this.whenKnown(ALL_MEMBERS, query, options.signal, calls, now => this.gather(query, options, now));
+  }
+
+  find(query: Query, { signal, includeSelf = true }: FindMembersOptions): Promise<MemberInfo[]> {
+    return this.whenKnown(ALL_PROFILES, query, signal, 1, async () =>
+      this.candidates(includeSelf)
+        .filter(({ id }) => this.directory.profileOf(id).catalog.serves(query.service))
+        .map(({ id }) => this.members.describe(id)),
+    );
   }
 
   close(): void {
     for (const fail of this.waiting) fail(new GwyhClosedError('The node was closed.'));
   }
 
-  private gatherLater(query: Query, options: RequestAllOptions): Promise<MemberResult[]> {
+  private async whenKnown<T>(
+    key: string,
+    query: Query,
+    signal: AbortSignal | undefined,
+    calls: number,
+    action: (now: number) => Promise<T>,
+  ): Promise<T> {
+    signal?.throwIfAborted();
+    this.client.reserve(query, calls);
+    try {
+      const now = this.parts.scheduler.now();
+      const retryAt = this.unknownUntil(key, now);
+      return await (retryAt === undefined ? action(now) : this.later(key, query, signal, retryAt, action));
+    } finally {
+      this.client.release(query, calls);
+    }
+  }
+
+  /** When to look again, or undefined if nothing is missing. */
+  private unknownUntil(key: string, now: number): number | undefined {
+    if (!this.join.knowsAllMembers(now)) return Infinity;
+    if (key === ALL_MEMBERS) return undefined;
+    const awaited = this.engine.members.filter(
+      ({ id, changedAt }) => now < changedAt + PROFILE_MS && this.directory.fetchIfUnknown(id, now),
+    );
+    return awaited.length === 0 ? undefined : awaited[0]!.changedAt + PROFILE_MS;
+  }
+
+  private later<T>(
+    key: string,
+    query: Query,
+    signal: AbortSignal | undefined,
+    retryAt: number,
+    action: (now: number) => Promise<T>,
+  ): Promise<T> {
     const { scheduler, waitList } = this.parts;
-    const { signal } = options;
     return new Promise((resolve, reject) => {
       const stopWaiting = (): void => {
         this.waiting.delete(fail);
-        waitList.delete(ALL_MEMBERS, waiter);
+        waitList.delete(key, waiter);
         scheduler.cancel(timer);
         signal?.removeEventListener('abort', abort);
       };
@@ -65,24 +103,28 @@ export class AllCaller {
         reject(error as Error);
       };
       const abort = (): void => fail(signal!.reason);
-      const timer = new Timer(() => fail(this.parts.joinError(query)));
-      const waiter = {
-        retry: (now: number): number | undefined => {
-          if (!this.join.knowsAllMembers(now)) return Infinity;
-          stopWaiting();
-          return void resolve(this.gather(query, options, now));
-        },
+      const proceed = (now: number): undefined => {
+        stopWaiting();
+        resolve(action(now));
       };
+      const timer = new Timer(now =>
+        key === ALL_PROFILES && this.join.knowsAllMembers(now) ? proceed(now) : fail(this.parts.joinError(query)),
+      );
+      const waiter = { retry: (now: number): number | undefined => this.unknownUntil(key, now) ?? proceed(now) };
       this.waiting.add(fail);
-      waitList.add(ALL_MEMBERS, waiter, Infinity);
+      waitList.add(key, waiter, retryAt);
       scheduler.at(timer, query.startedAt + query.timeoutMs);
       signal?.addEventListener('abort', abort);
     });
   }
 
+  private candidates(includeSelf: boolean): { readonly id: NodeId }[] {
+    return [...(includeSelf ? [this.parts.messenger.self] : []), ...this.engine.members];
+  }
+
   private gather(query: Query, options: RequestAllOptions, now: number): Promise<MemberResult[]> {
     const { signal, onResult, includeSelf = true } = options;
-    const members = [...(includeSelf ? [this.parts.messenger.self] : []), ...this.engine.members]
+    const members = this.candidates(includeSelf)
       .filter(({ id }) => (query.member ?? id) === id && this.parts.router.check(query, id, now) !== 'none')
       .map(({ id }) => this.members.describe(id))
       // A tool may leave or stall at any time, which must not delay or fail the application's calls.

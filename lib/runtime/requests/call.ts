@@ -26,6 +26,11 @@ const FAILURES = {
 
 export type Failure = keyof typeof FAILURES;
 
+export function failureError(failure: Failure, name: string, member: NodeId | undefined): Error {
+  const [ErrorClass, problem] = FAILURES[failure];
+  return new ErrorClass(name, member, problem);
+}
+
 /** `first` ends with the first reply. `each` is one member's part of a `requestAll()`. */
 export type CallMode = 'first' | 'stream' | 'each';
 
@@ -88,7 +93,6 @@ export class Call implements Waiter {
 
   errorOf(failure: Failure, member = this.query.member ?? this.excluded?.at(-1)): Error {
     // The other failures promise that no handler ran.
-    const [ErrorClass, problem] = FAILURES[this.lostAttempts > 0 ? 'lost' : failure];
-    return new ErrorClass(this.query.service.name, member, problem);
+    return failureError(this.lostAttempts > 0 ? 'lost' : failure, this.query.service.name, member);
   }
 }

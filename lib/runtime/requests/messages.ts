@@ -19,6 +19,7 @@ export const Kind = {
   have: 14,
   want: 15,
   profiles: 16,
+  oneWay: 24,
   groupEvent: 32,
   groupCheck: 33,
   groupRelease: 34,

@@ -80,6 +80,7 @@ export class RequestServer implements ReplySink {
     const { from, kind, id } = message;
     const caller = this.callers.get(from);
     if (kind === Kind.request) return this.accept(caller ?? this.addCaller(from), message);
+    if (kind === Kind.oneWay) return this.acceptOneWay(message);
     const request = caller?.requests.get(id);
     if (kind === Kind.cancel) {
       this.engine.unicast.withdrawLane(from, -id);
@@ -183,6 +184,25 @@ export class RequestServer implements ReplySink {
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
     this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
     this.replies.start(request);
+  }
+
+  /** The handler gets a request that is already over, so that it holds no memory here and cannot reply. */
+  private acceptOneWay({ from, body, length }: UnicastEvent): void {
+    const name = (this.lastName = body && decodeServiceName(body, this.lastName));
+    const service = name && this.services.find(name);
+    if (service === undefined || this.isClosed || length - name!.prefix.length > this.maxMessageBytes) {
+      return void this.counters.requestsRefused++;
+    }
+    const payload = body!.subarray(name!.prefix.length);
+    const request = new ServedRequest(this, service, 0, this.messenger.identify(from), name!.name, payload);
+    request.isOver = true;
+    this.counters.requestsServed++;
+    try {
+      const result = runInCleanContext(service.handler, request);
+      if (isPromise(result)) result.then(undefined, this.onListenerError);
+    } catch (error) {
+      this.onListenerError(error);
+    }
   }
 
   private run(request: ServedRequest): void {

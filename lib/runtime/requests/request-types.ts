@@ -19,6 +19,8 @@ export interface ServeOptions {
    * available while the node drains. Default: true.
    */
   readonly advertise?: boolean;
+  /** Whether `findMembers()` lists this node until it leaves, even while it drains and refuses requests. Default: false. */
+  readonly listWhileDraining?: boolean;
 }
 
 /**
@@ -85,6 +87,9 @@ export interface RequestAllOptions extends RequestOptions {
   /** Whether this node is asked too. Default: true. */
   readonly includeSelf?: boolean;
 }
+
+/** @publicApi */
+export type FindMembersOptions = Pick<RequestAllOptions, 'namespace' | 'timeoutMs' | 'signal' | 'includeSelf'>;
 
 /** @publicApi */
 export interface Reply {

@@ -11,12 +11,19 @@ import { QueueGroups } from './groups/queue-groups.js';
 import { JoinProgress } from './join-progress.js';
 import { Kind, NO_BYTES } from './messages.js';
 import { Messenger } from './messenger.js';
+import { OneWaySender } from './one-way-sender.js';
 import type { Query } from './query.js';
 import { Reachability } from './reachability.js';
 import { type ClientParts, RequestClient } from './request-client.js';
 import { GwyhTimeoutError } from './request-errors.js';
 import { RequestServer } from './request-server.js';
-import type { MemberIdentity, MemberResult, ReplyObserver, RequestAllOptions } from './request-types.js';
+import type {
+  FindMembersOptions,
+  MemberIdentity,
+  MemberResult,
+  ReplyObserver,
+  RequestAllOptions,
+} from './request-types.js';
 import { Router } from './router.js';
 import { Scheduler } from './scheduler.js';
 import type { Services } from './services.js';
@@ -47,6 +54,7 @@ export class Requests {
   private readonly allCaller: AllCaller;
   private readonly client: RequestClient;
   private readonly server: RequestServer;
+  private readonly oneWay: OneWaySender;
   private draining: Promise<void> | undefined;
   private isClosed = false;
 
@@ -84,7 +92,7 @@ export class Requests {
       onListenerError: host.onListenerError,
     };
     this.client = new RequestClient(settings, parts);
-    this.allCaller = new AllCaller(engine, this.client, parts, join, {
+    this.allCaller = new AllCaller(engine, this.client, parts, join, this.directory, {
       describe: id => host.describe(id),
       tagsOf: id => this.tagsOf(id),
     });
@@ -96,6 +104,7 @@ export class Requests {
       services,
       host.onListenerError,
     );
+    this.oneWay = new OneWaySender(engine, messenger, this.directory, reachability);
     this.groups = new QueueGroups(settings, { ...parts, engine, join, directory: this.directory }, services.groups);
   }
 
@@ -121,10 +130,21 @@ export class Requests {
     return this.allCaller.call(query, options);
   }
 
+  async findMembers(query: Query, options: FindMembersOptions): Promise<MemberInfo[]> {
+    this.assertOpen();
+    return this.allCaller.find(query, options);
+  }
+
+  sendTo(member: NodeId, query: Query): void {
+    this.assertOpen();
+    this.oneWay.send(member, query);
+  }
+
   receive(message: UnicastEvent): void {
     const { from, kind, body } = message;
     switch (kind) {
       case Kind.request:
+      case Kind.oneWay:
       case Kind.cancel:
       case Kind.keepAlive:
       case Kind.drainingAck:
@@ -181,6 +201,7 @@ export class Requests {
     this.routesChanged();
     this.directory.abandoned(id, isUnsupported);
     this.groups.abandoned(id);
+    this.oneWay.abandoned(id);
     // Before any listener runs: it could complete a reply stream that now has a hole.
     const served = this.server.detach(id);
     this.client.abandoned(id, isUnsupported);
@@ -196,7 +217,10 @@ export class Requests {
   async close(): Promise<void> {
     const deadline = this.scheduler.now() + this.settings.closeTimeoutMs;
     await this.drain();
-    await this.waitWhile(() => this.client.isAwaitingReply || this.server.hasUnackedReplies, deadline);
+    await this.waitWhile(
+      () => this.client.isAwaitingReply || this.server.hasUnackedReplies || this.oneWay.hasUnacked,
+      deadline,
+    );
     this.isClosed = true;
     this.allCaller.close();
     this.client.close();

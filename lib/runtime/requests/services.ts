@@ -14,6 +14,7 @@ const MAX_ADVERTISED_BYTES = UNICAST_EXTRA_BYTES - 8_192;
 export interface Service extends Account {
   readonly handler: RequestHandler;
   readonly isAdvertised: boolean;
+  readonly isListedWhileDraining: boolean;
   readonly matches: ((service: ServiceName) => boolean) | undefined;
   /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
   replyBytes: number;
@@ -45,8 +46,9 @@ export class Services {
     if (this.cachedProfile !== undefined) return this.cachedProfile;
     const names: string[] = [];
     const patterns: string[] = [];
-    for (const [key, { isAdvertised, matches }] of this.byKey) {
-      if (isAdvertised && !this.isDraining) (matches === undefined ? names : patterns).push(key);
+    for (const [key, { isAdvertised, isListedWhileDraining, matches }] of this.byKey) {
+      if (isAdvertised && (isListedWhileDraining || !this.isDraining))
+        (matches === undefined ? names : patterns).push(key);
     }
     return (this.cachedProfile = { tags: this.tags, catalog: new Catalog(names, patterns) });
   }
@@ -54,7 +56,7 @@ export class Services {
   add(
     name: string,
     handler: RequestHandler,
-    { namespace = '', wildcards, advertise = true }: ServeOptions,
+    { namespace = '', wildcards, advertise = true, listWhileDraining = false }: ServeOptions,
   ): () => void {
     const { key } = serviceName(namespace, name);
     if (typeof handler !== 'function') throw new GwyhOptionsError('handler', handler, 'use a function.');
@@ -67,7 +69,14 @@ export class Services {
       throw new GwyhOptionsError('name', name, fix);
     }
     const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
-    const service = { handler, isAdvertised: advertise, matches, bytes: 0, replyBytes: 0 };
+    const service = {
+      handler,
+      isAdvertised: advertise,
+      isListedWhileDraining: listWhileDraining,
+      matches,
+      bytes: 0,
+      replyBytes: 0,
+    };
     this.byKey.set(key, service);
     this.advertisedBytes += bytes;
     this.changed();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { GwyhClosedError } from '../../../lib/runtime/index.js';
+import { GwyhBindError, GwyhClosedError } from '../../../lib/runtime/index.js';
 import { bytes, RequestCluster, text } from './request-cluster.js';
 
 const tagsOf = list => Object.fromEntries(list.map(({ id, tags }) => [id, tags]));
@@ -70,10 +70,44 @@ it('delivers a channel to its listeners alone, and reports its losses', async ()
 it('rejects a channel broadcast like any other, and does not take channel names for misspelled zones', async () => {
   const cluster = new RequestCluster();
   const node = cluster.create();
-  await expect(node.channel('jobs').broadcast(bytes())).rejects.toThrow(GwyhClosedError);
-  await node.start();
   await expect(node.channel('jobs').broadcast('text')).rejects.toThrow(/"payload"/);
   await node.channel('jobs').broadcast(bytes());
   await node.channel('Jobs').broadcast(bytes());
   expect(cluster.complaints).toEqual([]);
+  await cluster.outcome(node.close());
+  await expect(node.channel('jobs').broadcast(bytes())).rejects.toThrow(GwyhClosedError);
+});
+
+it('a channel broadcast starts the node, and stays ahead of later ones', async () => {
+  const cluster = new RequestCluster();
+  const received = [];
+  await cluster.add(1, node => node.channel('jobs').onBroadcast(payload => received.push(text(payload))));
+  const node = cluster.create();
+  const channel = node.channel('jobs');
+  const afterStart = node.start().then(() => channel.broadcast(bytes(3)));
+  const reused = bytes(1);
+  const early = [channel.broadcast(reused), channel.broadcast(reused.fill('2'))];
+  expect(node.isRunning).toBe(false);
+  await cluster.outcome(Promise.all([afterStart, ...early]));
+  expect(node.isRunning).toBe(true);
+  await cluster.converge();
+  expect(received).toEqual(['1', '2', '3']);
+});
+
+it('a channel broadcast rejects if the node cannot start', async () => {
+  const cluster = new RequestCluster();
+  const [{ address }] = await cluster.add(1);
+  const node = cluster.create({ bind: `${address.address}:${address.port}` });
+  await expect(node.channel('jobs').broadcast(bytes())).rejects.toThrow(GwyhBindError);
+  expect(node.metrics().broadcastsWaiting).toBe(0);
+});
+
+it('setTag() changes or removes one tag and keeps the others', async () => {
+  const cluster = new RequestCluster();
+  const [a, b] = await cluster.add([{ tags: { role: 'api', old: 'x' } }, {}]);
+  a.setTag('shard', '7');
+  a.setTag('old', undefined);
+  expect(() => a.setTag('shard', 8)).toThrow(/"tags"/);
+  await cluster.network.run(100);
+  expect(b.members()[0].tags).toEqual({ role: 'api', shard: '7' });
 });

@@ -1,18 +1,18 @@
 import { Decoder, decode, encode, ExtData } from '@msgpack/msgpack';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeEvent, encodeEvent, readData, readMetadata, readPattern } from '../../../lib/nest/event-codec.js';
+import { decodeEvent, writeEvent, readData, readMetadata, readPattern } from '../../../lib/nest/event-codec.js';
 import { EventReader } from '../../../lib/nest/codec/event-reader.js';
 import { GwyhEncodeError } from '../../../lib/nest/gwyh.errors.js';
 
 const pattern = 'cache.invalidate';
 
 function roundTrip(data: unknown): unknown {
-  return decodeEvent(encodeEvent(pattern, data))!.data;
+  return decodeEvent(writeEvent(pattern, data))!.data;
 }
 
 function emitError(data: unknown): string {
-  const error = thrownBy(() => encodeEvent(pattern, data));
+  const error = thrownBy(() => writeEvent(pattern, data));
   expect(error).toBeInstanceOf(GwyhEncodeError);
   return (error as GwyhEncodeError).message;
 }
@@ -47,17 +47,17 @@ function isWithoutProto(value: unknown): boolean {
 
 describe('event payload', () => {
   it('is a MessagePack array that any decoder reads', () => {
-    expect(decode(encodeEvent(pattern, undefined))).toEqual([pattern]);
-    expect(decode(encodeEvent(pattern, { key: 1 }))).toEqual([pattern, { key: 1 }]);
+    expect(decode(writeEvent(pattern, undefined))).toEqual([pattern]);
+    expect(decode(writeEvent(pattern, { key: 1 }))).toEqual([pattern, { key: 1 }]);
     const metadata = { trace: 'ab' };
-    expect(decode(encodeEvent(pattern, null, metadata))).toEqual([pattern, null, metadata]);
+    expect(decode(writeEvent(pattern, null, metadata))).toEqual([pattern, null, metadata]);
   });
 
   it('is written so that the decoder of @msgpack/msgpack reads all that MessagePack itself has types for', () => {
     const value = fc.anything({ withDate: true, withBigInt: false, withNullPrototype: true, maxDepth: 4 });
     fc.assert(
       fc.property(value, data => {
-        const payload = attempt(() => encodeEvent(pattern, { data }));
+        const payload = attempt(() => writeEvent(pattern, { data }));
         const expected = payload && attempt(() => encode([pattern, { data }], { ignoreUndefined: true }));
         fc.pre(expected !== undefined);
         expect(decode(payload!)).toEqual(decode(expected));
@@ -71,9 +71,9 @@ describe('event payload', () => {
       const list = Array.from({ length }, (_, i) => i);
       const object = Object.fromEntries(list.map(i => [`k${i}`, 1 - i]));
       for (const data of [list, 'é'.repeat(length / 2), 'a'.repeat(length), new Uint8Array(length)]) {
-        expect(encodeEvent(pattern, data)).toEqual(encode([pattern, data]));
+        expect(writeEvent(pattern, data)).toEqual(encode([pattern, data]));
       }
-      expect(decode(encodeEvent(pattern, object))).toEqual([pattern, object]);
+      expect(decode(writeEvent(pattern, object))).toEqual([pattern, object]);
     }
   });
 
@@ -89,7 +89,7 @@ describe('event payload', () => {
     expect(roundTrip(undefined)).toBeUndefined();
     expect(roundTrip(null)).toBeNull();
     const metadata = { trace: 'ab' };
-    expect(decodeEvent(encodeEvent(pattern, undefined, metadata))).toEqual({
+    expect(decodeEvent(writeEvent(pattern, undefined, metadata))).toEqual({
       pattern,
       data: undefined,
       metadata,
@@ -97,14 +97,14 @@ describe('event payload', () => {
   });
 
   it('tells its pattern first, from wherever it lies in other bytes', () => {
-    const payload = encodeEvent(pattern, new Map([[1, 2]]), { a: 'b' });
+    const payload = writeEvent(pattern, new Map([[1, 2]]), { a: 'b' });
     const bytes = Uint8Array.from([1, 2, 3, ...payload, 4]);
     expect(readPattern(bytes, 3, bytes.length - 1)).toBe(pattern);
     expect([readData(), readMetadata()]).toEqual([new Map([[1, 2]]), { a: 'b' }]);
   });
 
   it('ends where it is told to, though bytes follow', () => {
-    const payload = encodeEvent(pattern, 'text');
+    const payload = writeEvent(pattern, 'text');
     expect(readPattern(payload, 0, payload.length - 1)).toBe(pattern);
     expect(readData).toThrow('the message ends too early');
   });
@@ -229,7 +229,7 @@ describe('event data round trip', () => {
   });
 
   it('shares no memory with the payload', () => {
-    const payload = encodeEvent(pattern, { bytes: new Uint8Array([1, 2]), buffer: Buffer.from([3]) });
+    const payload = writeEvent(pattern, { bytes: new Uint8Array([1, 2]), buffer: Buffer.from([3]) });
     const { data } = decodeEvent(payload)!;
     payload.fill(0xff);
     expect(data).toEqual({ bytes: new Uint8Array([1, 2]), buffer: Buffer.from([3]) });
@@ -237,7 +237,7 @@ describe('event data round trip', () => {
   });
 
   it('reads a payload that is a Buffer in the middle of other bytes', () => {
-    const payload = encodeEvent(pattern, { bytes: new Uint8Array([1, 2]), text: 'é'.repeat(40) });
+    const payload = writeEvent(pattern, { bytes: new Uint8Array([1, 2]), text: 'é'.repeat(40) });
     const around = Buffer.concat([Buffer.from('before'), payload, Buffer.from('after')]);
     const read = decodeEvent(around.subarray(6, 6 + payload.length))!.data as { bytes: Uint8Array };
     expect(read).toEqual({ bytes: new Uint8Array([1, 2]), text: 'é'.repeat(40) });
@@ -246,9 +246,9 @@ describe('event data round trip', () => {
 
   it('is the same for an event emitted while another one is being written', () => {
     let inner: Uint8Array | undefined;
-    const outer = encodeEvent(pattern, {
+    const outer = writeEvent(pattern, {
       get a() {
-        inner = encodeEvent('inner', [1]);
+        inner = writeEvent('inner', [1]);
         return 'a';
       },
     });
@@ -297,7 +297,7 @@ describe('data that cannot be sent', () => {
 
   it('includes headers that are not text', () => {
     const metadata = { retries: 1 } as unknown as Record<string, string>;
-    expect(() => encodeEvent(pattern, 1, metadata)).toThrow('headers and metadata must be');
+    expect(() => writeEvent(pattern, 1, metadata)).toThrow('headers and metadata must be');
   });
 
   it('passes on what a getter throws', () => {

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { decodeEvent, encodeEvent } from '../../../lib/nest/event-codec.js';
+import { decodeEvent, writeEvent } from '../../../lib/nest/event-codec.js';
 import { list } from './generated-data.js';
 const keyed = (length, key) => Object.fromEntries(list(length, i => [key(i), i]));
 
@@ -41,7 +41,7 @@ describe('decoded data', () => {
     ['repeated strings', i => `größe${i % 3_000}`],
   ])('takes at most 3 times the memory of JSON.parse: rows with %s', (_, row) => {
     const json = JSON.stringify(list(Math.ceil(300_000 / JSON.stringify(row(999)).length), row));
-    const payload = encodeEvent('p', JSON.parse(json)).slice();
+    const payload = writeEvent('p', JSON.parse(json)).slice();
     expect(JSON.stringify(decodeEvent(payload).data) === json).toBe(true);
     const ratio = retainedBy(() => decodeEvent(payload)) / retainedBy(() => JSON.parse(json));
     expect(ratio).toBeGreaterThan(0);

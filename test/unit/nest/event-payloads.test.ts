@@ -3,13 +3,13 @@ import { encode, encodeTimeSpecToTimestamp, ExtData } from '@msgpack/msgpack';
 import * as fc from 'fast-check';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { decodeEvent, encodeEvent } from '../../../lib/nest/event-codec.js';
+import { decodeEvent, writeEvent } from '../../../lib/nest/event-codec.js';
 import { GwyhClientProxy } from '../../../lib/nest/gwyh.client.js';
 import { GwyhMessageTooLargeError } from '../../../lib/runtime/errors.js';
 import { FakeNode } from './fake-node.js';
 import { list } from './generated-data.js';
 
-const roundTrip = data => decodeEvent(encodeEvent('p', data)).data;
+const roundTrip = data => decodeEvent(writeEvent('p', data)).data;
 const errorData = (name, message, more = {}) => ({ name, message, stack: expect.any(String), ...more });
 
 describe.each([
@@ -97,7 +97,7 @@ describe('an event', () => {
   });
 
   it('refuses headers in a Map', () => {
-    expect(() => encodeEvent('p', 1, new Map([['a', 'b']]))).toThrow('plain object');
+    expect(() => writeEvent('p', 1, new Map([['a', 'b']]))).toThrow('plain object');
   });
 
   it.each([-5, 2 ** 31, 2 ** 36])('rounds a timestamp in second %d down', sec => {
@@ -118,9 +118,9 @@ describe('the size limit', () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(fc.string({ unit: 'binary' }), fc.double(), fc.uint8Array())), values => {
         for (const data of [values, new Set([new Map([[1, new Set(values)]])])]) {
-          const { length } = encodeEvent('p', data);
-          expect(encodeEvent('p', data, undefined, length)).toHaveLength(length);
-          expect(() => encodeEvent('p', data, undefined, length - 1)).toThrow(GwyhMessageTooLargeError);
+          const { length } = writeEvent('p', data);
+          expect(writeEvent('p', data, undefined, length)).toHaveLength(length);
+          expect(() => writeEvent('p', data, undefined, length - 1)).toThrow(GwyhMessageTooLargeError);
         }
       }),
     );
@@ -138,12 +138,12 @@ describe('the size limit', () => {
   it('ends data that expands exponentially', () => {
     let data = [];
     for (let i = 0; i < 60; i++) data = [data, data];
-    expect(() => encodeEvent('p', data, undefined, 10_000)).toThrow(GwyhMessageTooLargeError);
+    expect(() => writeEvent('p', data, undefined, 10_000)).toThrow(GwyhMessageTooLargeError);
   });
 
   it('does not hide a cycle', () => {
     const error = new Error('x'.repeat(5_000));
     error.cause = error;
-    expect(() => encodeEvent('p', error, undefined, 50_000)).toThrow('data.cause is a circular reference');
+    expect(() => writeEvent('p', error, undefined, 50_000)).toThrow('data.cause is a circular reference');
   });
 });

@@ -9,7 +9,7 @@ import { Packer } from '../../../../lib/engine/peers/packer.js';
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
 import { readSegment, Segment, writeSegment } from '../../../../lib/engine/wire/segment-frame.js';
-import { decodeEvent, encodeEvent } from '../../../../lib/nest/event-codec.js';
+import { decodeEvent, writeEvent } from '../../../../lib/nest/event-codec.js';
 import { CREATED_AT, sessionPair } from '../../../unit/engine/crypto/session-pair.js';
 import { EngineLab, idOf } from '../../../unit/engine/engine-lab.js';
 import { EventPath } from './event-path.js';
@@ -181,14 +181,14 @@ function structures(): Operation[] {
 }
 
 function events(): Operation[] {
-  const payload = encodeEvent('bench.load', EVENT).slice();
+  const payload = writeEvent('bench.load', EVENT).slice();
   return [
     {
       name: 'encode an event',
       what: 'pattern and four properties',
       count: COUNT,
       run() {
-        for (let i = 0; i < COUNT; i++) encodeEvent('bench.load', EVENT);
+        for (let i = 0; i < COUNT; i++) writeEvent('bench.load', EVENT);
       },
     },
     {

@@ -1,0 +1,55 @@
+import { GwyhOptionsError } from '../errors.js';
+import { boolean, delay, integer, lifetime, type Parser, timeout } from './scalars.js';
+import { isUnset } from './spelling.js';
+
+/**
+ * Converts an option's value, or throws a GwyhOptionsError for the option of that name.
+ *
+ * @publicApi
+ */
+export type OptionParser<T> = Parser<T>;
+
+/**
+ * The values that `parseOptions()` returns for a table of parsers.
+ *
+ * @publicApi
+ */
+export type ParsedOptions<Table extends Record<string, OptionParser<unknown>>> = {
+  [Name in keyof Table]?: ReturnType<Table[Name]>;
+};
+
+const string: Parser<string> = (value, name) => {
+  if (typeof value === 'string') return value;
+  throw new GwyhOptionsError(name, value, 'use a string.');
+};
+
+/**
+ * Parsers that accept what the node's options accept, such as `'true'` or `'5s'`. `delay` (from 0), `timeout` (above 0)
+ * and `lifetime` (above 0, or `Infinity`) return milliseconds. `integer(min, max)` creates a parser.
+ *
+ * @publicApi
+ */
+export const optionParsers = { boolean, delay, integer, lifetime, string, timeout } as const;
+
+/**
+ * Validates a library's options. Leaves out those that are `undefined`, `null` or empty text. Throws a GwyhOptionsError
+ * for an unknown or invalid one.
+ *
+ * @publicApi
+ */
+export function parseOptions<Table extends Record<string, OptionParser<unknown>>>(
+  options: unknown,
+  table: Table,
+): ParsedOptions<Table> {
+  const names = (): string => Object.keys(table).join(', ');
+  if (typeof options !== 'object' || options === null) {
+    throw new GwyhOptionsError('options', options, `use an object with any of ${names()}.`);
+  }
+  const parsed: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(options)) {
+    if (isUnset(value)) continue;
+    if (!Object.hasOwn(table, name)) throw new GwyhOptionsError(name, value, `it is unknown. Use ${names()}.`);
+    parsed[name] = table[name](value, name);
+  }
+  return parsed as ParsedOptions<Table>;
+}
