@@ -20,6 +20,8 @@ export const NODE: Record<Exclude<AnyNodeMetricName, `drop.${string}`> | 'ready'
   datagramsSent: ['gwyh_datagrams_sent_total', 'UDP datagrams sent.'],
   datagramsReceived: ['gwyh_datagrams_received_total', 'UDP datagrams received.'],
   bytesSent: ['gwyh_sent_bytes_total', 'UDP payload sent.'],
+  bytesSentWithinZone: ['gwyh_sent_within_zone_bytes_total', 'UDP payload sent to members of the own zone.'],
+  bytesSentAcrossZones: ['gwyh_sent_across_zones_bytes_total', 'UDP payload sent to members of other zones.'],
   bytesReceived: ['gwyh_received_bytes_total', 'UDP payload received.'],
   segmentsSent: ['gwyh_segments_sent_total', 'Segments sent or forwarded.'],
   segmentsReceived: ['gwyh_segments_received_total', 'Segments received.'],

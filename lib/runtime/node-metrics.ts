@@ -78,6 +78,8 @@ const NAMES = [
 
 /** Kept out of `GwyhNodeMetricName`, so that tables that users have keyed by it still compile. */
 const LATER_NAMES = [
+  'bytesSentWithinZone',
+  'bytesSentAcrossZones',
   'eventsTooLate',
   'eventsHeldBytes',
   'listenersLeftBehind',

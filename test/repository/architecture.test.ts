@@ -42,7 +42,8 @@ const ENGINE_LAYERS = [
 
 /** The file that may assign to each field of a `Peer` or `OriginStream`. All others call methods. */
 const OWNERS: Record<string, RegExp> = {
-  'peer-table': /^peer\.(current|attachedAt|previous|previousUntil|lastReceivedAt|zone|capabilities|wasLink|isQueued)$/,
+  'peer-table':
+    /^peer\.(current|attachedAt|previous|previousUntil|lastReceivedAt|zone|capabilities|isRemote|wasLink|isQueued)$/,
   heartbeats: /^peer\.heartbeat\./,
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,

@@ -71,6 +71,9 @@ export class Counters {
   datagramsSent = 0;
   bytesReceived = 0;
   bytesSent = 0;
+  /** The part of it that went to peers, by their zone. Handshakes are in neither. */
+  bytesSentWithinZone = 0;
+  bytesSentAcrossZones = 0;
   /** Own messages handed to the links. */
   broadcastsSent = 0;
   /** Own messages made while there was no link to send them on. */

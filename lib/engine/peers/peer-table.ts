@@ -161,6 +161,7 @@ export class PeerTable {
 
   setCapabilities(peer: Peer, capabilities: number): void {
     peer.capabilities = capabilities;
+    peer.isRemote = peer.zone !== this.context.options.zone;
   }
 
   /** Records an authentic packet. The previous session is kept for as long as the peer uses it. */

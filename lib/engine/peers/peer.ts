@@ -42,6 +42,8 @@ export class Peer {
   lastReceivedAt: number;
   /** The `Capability` bits that the peer announced in the handshake. */
   capabilities = 0;
+  /** Whether the peer is in another zone than this node. */
+  isRemote = false;
   wasLink = false;
   /** Whether the peer is in the table's queue of peers with something to send. */
   isQueued = false;

@@ -31,12 +31,16 @@ export class Transmits {
   /** The next datagram, or undefined if none is ready. */
   next(now: number): Transmit | undefined {
     const { peers } = this;
+    const { counters } = this.context;
     const first = this.offPath.shift() ?? this.handshakes.nextTransmit();
     if (first !== undefined) return this.counted(first.to, first.datagram);
     for (let peer = peers.dequeue(); peer !== undefined; peer = peers.dequeue()) {
       const datagram = this.packer.pack(peer, now);
       if (peer.outbox.hasControl || (!peer.outbox.isEmpty && !peer.paced.isSet)) peers.enqueue(peer);
-      if (datagram !== undefined) return this.counted(peer.endpoint, datagram);
+      if (datagram === undefined) continue;
+      if (peer.isRemote) counters.bytesSentAcrossZones += datagram.length;
+      else counters.bytesSentWithinZone += datagram.length;
+      return this.counted(peer.endpoint, datagram);
     }
     return undefined;
   }
