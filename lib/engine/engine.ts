@@ -237,6 +237,11 @@ export class GwyhEngine {
     return this.coordinator.readiness.isReady;
   }
 
+  /** Whether the member list has been compared with that of each link. A node can be ready before that. */
+  get areMembersInSync(): boolean {
+    return this.coordinator.membership.isInSync;
+  }
+
   /** Sequence number of this node's last segment. */
   get lastSequence(): number {
     return this.coordinator.dissemination.lastSequence;

@@ -103,6 +103,14 @@ export class AntiEntropy {
     if (now - table.differsSince >= graceMs) this.begin(peer, now);
   }
 
+  /** Whether the peer has reported a table that this node has, had or has fetched. */
+  isInSync(peer: Peer): boolean {
+    const table = this.tables.get(peer);
+    if (table === undefined) return false;
+    const isFetched = this.peer === undefined && this.fetched.has(table.digest);
+    return isFetched || table.differsSince === Infinity || table.digest === this.ownDigest();
+  }
+
   /** Starts a sync unless one is running or too recent. A later heartbeat triggers the next attempt. */
   begin(peer: Peer, now: number): void {
     if (this.peer !== undefined) return;

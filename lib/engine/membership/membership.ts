@@ -96,6 +96,10 @@ export class Membership {
     return (this.table.digest ^ this.self.hash) >>> 0;
   }
 
+  get isInSync(): boolean {
+    return this.peers.links.every(peer => this.antiEntropy.isInSync(peer));
+  }
+
   get suspects(): number {
     return this.suspicions.size;
   }

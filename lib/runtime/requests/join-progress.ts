@@ -11,6 +11,7 @@ const JOIN_MS = 5_000;
 export class JoinProgress {
   private readyAt = Infinity;
   private joinedAt = Infinity;
+  private syncUntil = -Infinity;
 
   constructor(
     private readonly engine: GwyhEngine,
@@ -19,6 +20,7 @@ export class JoinProgress {
 
   ready(now: number): void {
     this.readyAt = now;
+    this.syncUntil = now + JOIN_MS;
     this.joinedAt = now + PROPAGATION_MS;
   }
 
@@ -39,6 +41,9 @@ export class JoinProgress {
 
   /** A cluster's first node never joins, and must not wait forever. */
   knowsAllMembers(now: number): boolean {
-    return !this.isJoining(now) || (this.engine.members.length === 0 && now - this.startedAt >= JOIN_MS);
+    if (this.isJoining(now)) return this.engine.members.length === 0 && now - this.startedAt >= JOIN_MS;
+    // If a datagram of the first sync is lost, the member list arrives up to half a second later.
+    if (now < this.syncUntil && this.engine.areMembersInSync) this.syncUntil = -Infinity;
+    return now >= this.syncUntil;
   }
 }

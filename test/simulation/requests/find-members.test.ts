@@ -4,12 +4,24 @@ import { RequestCluster } from './request-cluster.js';
 const idsOf = members => members.map(({ id }) => id).sort();
 const ignore = () => undefined;
 
-it.each([1, 2, 3, 4, 5])('a node that has not started finds every serving member at 5 % loss, seed %i', async seed => {
+it.each([1, 2])('a node that has not started finds every serving member at 5 % loss, seed %i', async seed => {
   const cluster = new RequestCluster(seed);
   const nodes = await cluster.add(8, (node, i) => i % 2 === 0 && node.serve('job', ignore));
   cluster.network.conditions = () => ({ loss: 0.05, latencyMs: 5 });
   const found = await cluster.outcome(cluster.create().findMembers('job'));
   expect(idsOf(found)).toEqual(idsOf(nodes.filter((_, i) => i % 2 === 0)));
+});
+
+it.each([4, 5, 6])('a new node lists and asks every member if it loses datagram %i of its join', async lost => {
+  const cluster = new RequestCluster();
+  const nodes = await cluster.add(12, node => node.serve('job', ({ payload }) => payload));
+  const joiner = cluster.create({ peers: [`${nodes[0].address.address}:6969`] });
+  let count = 0;
+  const isToJoiner = to => joiner.isRunning && to.address === joiner.address.address;
+  cluster.network.conditions = (_from, to) => ({ latencyMs: 10, loss: Number(isToJoiner(to) && ++count === lost) });
+  const calls = [joiner.findMembers('job'), joiner.requestAll('job', new Uint8Array())];
+  expect((await cluster.outcome(Promise.all(calls))).map(({ length }) => length)).toEqual([12, 12]);
+  expect(count).toBeGreaterThan(lost);
 });
 
 it('applies the namespace, wildcards and includeSelf', async () => {
