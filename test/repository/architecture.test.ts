@@ -7,6 +7,10 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   engine: { parts: [], packages: /^$/ },
   runtime: { parts: ['engine'], packages: /^node:/ },
   cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(crypto|events))$/ },
+  adapters: {
+    parts: ['index.ts'],
+    packages: /^(@nestjs\/(common|platform-socket\.io)|socket\.io-adapter|graphql-subscriptions|node:(crypto|util))$/,
+  },
   metrics: {
     parts: ['index.ts', 'runtime', 'cache'],
     packages: /^(prom-client|@opentelemetry\/api|@nestjs\/microservices|rxjs(\/operators)?)$/,

@@ -95,11 +95,11 @@ describe('the package', () => {
     expect(stderr).not.toContain('prebuilds');
   });
 
-  it('loads no exporter from its main entry', () => {
+  it('loads no exporter and no adapter from its main entry', () => {
     const program = `require('./dist/cjs'); Object.keys(require.cache).join()`;
     const loaded = execFileSync(process.execPath, ['-p', program], { cwd: ROOT, encoding: 'utf8' });
     expect(loaded).toContain('gwyh-node.js');
-    expect(loaded).not.toMatch(/prom-client|opentelemetry|prometheus/);
+    expect(loaded).not.toMatch(/prom-client|opentelemetry|prometheus|socket\.io|graphql|adapters.error-log/);
   });
 
   it('has an entry that loads nothing of Nest', () => {

@@ -1,10 +1,6 @@
 // Needs redis-server on the PATH.
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createKeyv } from '@keyv/redis';
 import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
@@ -12,23 +8,10 @@ import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
+import { startRedis } from './fixtures/redis-server.js';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `row:${i}`);
 const logger = { log() {}, warn() {}, error() {} };
-
-/** Returns the path of its socket. */
-async function startRedis() {
-  const directory = mkdtempSync(join(tmpdir(), 'gwyh-redis-'));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const path = join(directory, 'socket');
-  const redis = spawn('redis-server', ['--port', '0', '--unixsocket', path, '--save', ''], { cwd: directory });
-  onTestFinished(() => void redis.kill('SIGKILL'));
-  let output = '';
-  redis.stdout.on('data', chunk => (output += chunk));
-  await once(redis, 'spawn');
-  await expect.poll(() => output, { timeout: 30_000 }).toMatch(/ready to accept connections/i);
-  return path;
-}
 
 /** Returns the URL of a loopback proxy that delays each direction. */
 async function startProxy(path, delayMs) {
@@ -52,7 +35,7 @@ async function startProxy(path, delayMs) {
 
 /** A writer that is 150 ms from Redis, and two readers that are 1 ms from it. */
 async function startCaches(options) {
-  const redis = await startRedis();
+  const redis = await startRedis(onTestFinished);
   const nodes = [];
   const caches = [];
   for (const delayMs of [150, 1, 1]) {

@@ -1,0 +1,26 @@
+import { createHash } from 'node:crypto';
+import { type GwyhNode, GwyhOptionsError } from '../index.js';
+
+/** Keeps one user of a channel per node and key, for as long as the node exists. */
+export class SharedByKey<T> {
+  private readonly byNode = new WeakMap<GwyhNode, Map<string, T>>();
+
+  /** @param create gets a channel name for the key, which may itself be too long for one. */
+  constructor(
+    private readonly prefix: string,
+    private readonly create: (node: GwyhNode, channelName: string, key: string) => T,
+  ) {}
+
+  /** Throws a GwyhOptionsError unless the node can use a channel. */
+  get(node: GwyhNode, key: string): T {
+    if (typeof node?.channel !== 'function') throw new GwyhOptionsError('node', node, 'pass a GwyhNode.');
+    if (node.isObserver)
+      throw new GwyhOptionsError('observer', true, 'an observer gets no broadcasts. Remove the option.');
+    const byKey = this.byNode.get(node) ?? new Map<string, T>();
+    if (!byKey.has(key)) {
+      const digest = createHash('sha256').update(key).digest('base64url').slice(0, 12);
+      this.byNode.set(node, byKey.set(key, this.create(node, this.prefix + digest, key)));
+    }
+    return byKey.get(key)!;
+  }
+}

@@ -1,0 +1,6 @@
+/** Entry point `nestjs-gwyh/socket.io`. Needs `@nestjs/websockets` and `@nestjs/platform-socket.io`. */
+export { createAdapter } from './create-adapter.js';
+export type { GwyhAdapterOptions } from './create-adapter.js';
+export { GwyhIoAdapter } from './gwyh-io.adapter.js';
+export type { GwyhIoAdapterOptions } from './gwyh-io.adapter.js';
+export type { GwyhAdapter } from './namespace-adapter.js';

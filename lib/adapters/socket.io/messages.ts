@@ -1,0 +1,41 @@
+import { types } from 'node:util';
+import { encodeEvent } from '../../index.js';
+
+export type MemberId = string;
+
+/** What one server has the others do. Named after socket.io's methods, because errors show the name. */
+export type OperationName =
+  | 'emit'
+  | 'emitWithAck'
+  | 'socketsJoin'
+  | 'socketsLeave'
+  | 'disconnectSockets'
+  | 'fetchSockets'
+  | 'allRooms'
+  | 'serverSideEmit'
+  | 'serverSideEmitWithAck';
+
+/** The data of an operation. Each server numbers its own from 1. A question is an operation that is answered. */
+export type OperationData = [id: number, isQuestion: boolean, namespace: string, args: unknown[]];
+
+/** An answer is a `count`, and then that many of `item` or `error`. The data of each is the question's id and a value. */
+export type AnswerName = 'count' | 'item' | 'error';
+
+/** Sends one server's answer to a question. */
+export interface Answer {
+  count(count: number): void;
+  item(value: unknown): void;
+}
+
+export function encodeMessage(name: OperationName | AnswerName, data: unknown[], maxBytes: number): Uint8Array {
+  return encodeEvent(name, data, undefined, { maxBytes, payloads: 'lenient', replace: asClientsSeeIt });
+}
+
+/** Clients of other instances must get what local ones get: every kind of binary data, and no stack traces. */
+function asClientsSeeIt(instance: object): unknown {
+  if (types.isUint8Array(instance)) return undefined;
+  if (ArrayBuffer.isView(instance)) return Buffer.from(instance.buffer, instance.byteOffset, instance.byteLength);
+  if (types.isArrayBuffer(instance)) return Buffer.from(instance);
+  const isError = instance instanceof Error || types.isNativeError(instance);
+  return isError || types.isRegExp(instance) ? { ...instance } : undefined;
+}

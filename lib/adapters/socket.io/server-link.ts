@@ -1,0 +1,195 @@
+import {
+  decodeEvent,
+  type GwyhChannel,
+  GwyhClosedError,
+  type GwyhNode,
+  GwyhOptionsError,
+  GwyhQueueFullError,
+  type MissedInfo,
+} from '../../index.js';
+import { ErrorLog } from '../error-log.js';
+import {
+  type Answer,
+  type AnswerName,
+  encodeMessage,
+  type MemberId,
+  type OperationData,
+  type OperationName,
+} from './messages.js';
+import { Newcomers } from './newcomers.js';
+import { Question, type QuestionObserver } from './question.js';
+
+const NAMESPACE = 'gwyh:socket.io';
+
+/** A server that has never answered gets a question again after this many ms. See `Newcomers`. */
+const REPEAT_MS = 250;
+
+const MAX_QUESTIONS = 100_000;
+
+/** One namespace of this node's server. */
+export interface LinkedNamespace {
+  readonly nsp: { readonly name: string; readonly server: object };
+  /** Applies another server's operation. Only a question has an `answer`. */
+  run(name: OperationName, args: unknown[], answer: Answer | undefined): void;
+  emit(event: 'missed', info: MissedInfo): unknown;
+}
+
+/**
+ * Connects the namespaces of one socket.io server to the other servers with its key. All operations share one ordered
+ * channel, and answers come back as one-way messages. The link outlives its server, to answer questions still in flight.
+ */
+export class ServerLink {
+  readonly errors: ErrorLog;
+  private readonly channel: GwyhChannel;
+  private readonly namespaces = new Map<string, LinkedNamespace>();
+  private readonly questions = new Map<number, Question>();
+  private readonly newcomers = new Newcomers();
+  private lastId = 0;
+  private finding: Promise<MemberId[]> | undefined;
+  private stopServing: (() => void) | undefined;
+
+  /** @param name of the channel, and the name that the node serves. */
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly name: string,
+    private readonly key: string,
+  ) {
+    this.errors = new ErrorLog(node);
+    const onMissed = (info: MissedInfo): void => this.namespaces.forEach(each => each.emit('missed', info));
+    this.channel = node.channel(this.name, { ordered: true, onMissed });
+    this.channel.onBroadcast((payload, { origin }) => this.receiveBroadcast(payload, origin.id));
+    for (const event of ['down', 'left'] as const)
+      node.on(event, ({ id }) => this.questions.forEach(each => each.giveUp(id)));
+    node.on('unready', () => {
+      if (node.isClosed) this.questions.forEach(each => each.end(new GwyhClosedError('The node was closed.')));
+    });
+    this.serve(false);
+  }
+
+  /** Throws a GwyhOptionsError if another server uses the link. */
+  add(namespace: LinkedNamespace): void {
+    const [other] = this.namespaces.values();
+    if (other === undefined) this.serve(true);
+    else if (other.nsp.server !== namespace.nsp.server) {
+      throw new GwyhOptionsError('key', this.key, 'another socket.io server on this node has it. Give each its own.');
+    }
+    this.namespaces.set(namespace.nsp.name, namespace);
+  }
+
+  remove(namespace: LinkedNamespace): void {
+    if (this.namespaces.get(namespace.nsp.name) !== namespace) return;
+    this.namespaces.delete(namespace.nsp.name);
+    if (this.namespaces.size === 0) this.serve(false);
+  }
+
+  /** The other members that have a server with this key. Calls in one turn get the same list. */
+  findServers(): Promise<MemberId[]> {
+    return (this.finding ??= this.node
+      .findMembers(this.name, { namespace: NAMESPACE, includeSelf: false })
+      .then(members => members.map(({ id }) => id))
+      .finally(() => (this.finding = undefined)));
+  }
+
+  /** Has the other servers run an operation. */
+  tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): void {
+    try {
+      this.channel.broadcast(this.encode(name, [++this.lastId, false, namespace, args])).catch(onError);
+    } catch (error) {
+      onError(error as Error);
+    }
+  }
+
+  /** The same for an operation that they answer. The observer also gets the errors. */
+  ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void {
+    const id = ++this.lastId;
+    const question = new Question(this.node, name, timeoutMs, {
+      item: observer.item,
+      end: (error, total) => {
+        this.questions.delete(id);
+        observer.end(error, total);
+      },
+    });
+    const fail = (error: Error): void => question.end(error);
+    try {
+      if (this.questions.size >= MAX_QUESTIONS) throw new GwyhQueueFullError('request');
+      const payload = this.encode(name, [id, true, namespace, args]);
+      this.questions.set(id, question);
+      this.channel.broadcast(payload).catch(fail);
+      this.findServers().then(servers => {
+        question.expect(servers);
+        this.repeatToNewcomers(id, question, payload, servers);
+      }, fail);
+    } catch (error) {
+      fail(error as Error);
+    }
+  }
+
+  /** A closed server is not waited for, but may still ask. An open one has clients until it closes, also while the node drains. */
+  private serve(advertise: boolean): void {
+    this.stopServing?.();
+    const options = { namespace: NAMESPACE, advertise, listWhileDraining: true };
+    this.stopServing = this.node.serve(this.name, ({ payload, from }) => this.receiveDirect(payload, from.id), options);
+  }
+
+  private repeatToNewcomers(id: number, question: Question, payload: Uint8Array, servers: readonly MemberId[]): void {
+    const newcomers = servers.filter(server => this.newcomers.mayMiss(server, id));
+    if (newcomers.length === 0) return;
+    const { clock } = this.node;
+    clock.schedule(clock.now() + REPEAT_MS, () => {
+      for (const server of newcomers) {
+        if (question.hasCountOf(server)) this.newcomers.recordAnswer(server, id);
+        else if (this.questions.has(id)) this.sendTo(server, payload);
+      }
+    });
+  }
+
+  private receiveBroadcast(payload: Uint8Array, from: MemberId): void {
+    const { pattern, data } = decodeEvent(payload);
+    const [id, isQuestion] = data as OperationData;
+    if (this.newcomers.acceptBroadcast(from, id, isQuestion))
+      this.run(pattern as OperationName, data as OperationData, from);
+  }
+
+  private receiveDirect(payload: Uint8Array, from: MemberId): void {
+    const { pattern, data } = decodeEvent(payload);
+    const [id, value] = data as [number, unknown];
+    if (pattern === 'count' || pattern === 'item' || pattern === 'error') {
+      return this.questions.get(id)?.receive(from, pattern, value);
+    }
+    const verdict = this.newcomers.judgeRepeat(from, id);
+    if (verdict === 'run') this.run(pattern as OperationName, data as OperationData, from);
+    else if (verdict === 'before-join') this.answer(from, id, 'count', 0);
+  }
+
+  private run(name: OperationName, [id, isQuestion, namespace, args]: OperationData, from: MemberId): void {
+    const answer = isQuestion
+      ? {
+          count: (count: number) => this.answer(from, id, 'count', count),
+          item: (value: unknown) => this.answer(from, id, 'item', value),
+        }
+      : undefined;
+    const target = this.namespaces.get(namespace);
+    if (target === undefined) answer?.count(0);
+    else target.run(name, args, answer);
+  }
+
+  private answer(to: MemberId, id: number, name: AnswerName, value: unknown): void {
+    try {
+      this.sendTo(to, this.encode(name, [id, value]));
+    } catch (error) {
+      this.sendTo(to, this.encode('error', [id, (error as Error).message.slice(0, 250)]));
+    }
+  }
+
+  /** If the message is not sent, the question times out where it was asked. */
+  private sendTo(to: MemberId, payload: Uint8Array): void {
+    this.node.sendTo(to, this.name, payload, { namespace: NAMESPACE }).catch((error: Error) => {
+      if (error instanceof GwyhQueueFullError)
+        this.errors.add(`An answer to node ${to} was not sent. ${error.message}`);
+    });
+  }
+
+  private encode(name: OperationName | AnswerName, data: unknown[]): Uint8Array {
+    return encodeMessage(name, data, this.node.maxMessageBytes);
+  }
+}
