@@ -96,8 +96,8 @@ export async function createApplication(
   console.log("  compiled README.md's example");
 }
 
-export async function compile(directory) {
-  await run(process.execPath, [join('node_modules', 'typescript', 'bin', 'tsc')], { cwd: directory });
+export async function compile(directory, ...flags) {
+  await run(process.execPath, [join('node_modules', 'typescript', 'bin', 'tsc'), ...flags], { cwd: directory });
 }
 
 export function writeExample(directory, example) {

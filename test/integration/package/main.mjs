@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { checkEntryPoints, createApplication } from './application.mjs';
 import { install, installWithPnpm, killAll, run } from './commands.mjs';
 import { checkGossip } from './gossip-check.mjs';
-import { checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
+import { checkAdapters, checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
 import { checkJest, createStockApplication } from './stock-application.mjs';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -22,11 +22,11 @@ const PACKED =
 
 const NODES = process.argv.length > 2 ? process.argv.slice(2).map(path => resolve(path)) : [process.execPath];
 /** These need optional peers, which the other entry points must do without. */
-const EXPORTERS = [`${name}/prometheus`, `${name}/opentelemetry`];
+const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql'].map(entry => `${name}/${entry}`);
 const ENTRY_POINTS = Object.keys(exports)
   .filter(path => !path.endsWith('.json'))
   .map(path => name + path.slice(1))
-  .filter(entry => !EXPORTERS.includes(entry));
+  .filter(entry => !WITH_PEERS.includes(entry));
 const NEWEST = { type: 'module', peers: selectPeers(manifest, 'newest'), typescript: own.typescript };
 const OLDEST = {
   type: 'commonjs',
@@ -62,6 +62,7 @@ try {
   await check(modern);
   await checkPeers(modern);
   await checkKeyv6(modern, NODES.at(-1));
+  await checkAdapters(modern, installWithPnpm, 12, own);
 
   console.log('The oldest peers, CommonJS: npm, tarball');
   await createApplication(oldest, { ...common, ...OLDEST, install });
@@ -72,7 +73,8 @@ try {
   console.log("The same after README.md's install line, which updates Nest");
   await install(oldest, [tarball, ...readPackages('11')]);
   await check(oldest);
-  await checkEntryPoints(oldest, process.execPath, EXPORTERS);
+  await checkEntryPoints(oldest, process.execPath, WITH_PEERS);
+  await checkAdapters(oldest, install, 11, own);
 
   console.log('"nest new" of Nest 11: npm, git URL');
   await createStockApplication(stock, { root: ROOT, packages: [gitUrl, ...readPackages('11')], example });

@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { compile } from './application.mjs';
 import { run } from './commands.mjs';
@@ -16,12 +16,27 @@ export function selectPeers({ peerDependencies, peerDependenciesMeta }, end) {
 
 export const specifiers = versions => Object.entries(versions).map(([name, version]) => `${name}@${version}`);
 
-/** Compiles and runs events, requests, metrics and tracing. The optional peers must be installed. */
+/** Compiles and runs events, requests, metrics, tracing and the adapters. The optional peers must be installed. */
 export async function checkPeers(directory) {
   cpSync(join(import.meta.dirname, 'checks/peers.ts'), join(directory, 'src/peers.ts'));
   await compile(directory);
   await run(process.execPath, ['dist/peers.js'], { cwd: directory });
-  console.log('  requests, metrics and tracing work');
+  console.log('  requests, metrics, tracing and the adapters work');
+}
+
+/** Runs gateways and Apollo subscriptions in two processes. Installs what they need for this major version of Nest. */
+export async function checkAdapters(directory, install, major, own) {
+  const nest = ['platform-express', 'platform-socket.io', 'websockets'].map(name => `@nestjs/${name}@${major}`);
+  const graphql = ['graphql', 'apollo'].map(name => `@nestjs/${name}@${major + 2}`);
+  const others = ['@apollo/server', '@as-integrations/express5', 'graphql', 'graphql-subscriptions', 'graphql-ws'];
+  const pinned = [...others, 'socket.io-client'].map(name => `${name}@${own[name]}`);
+  await install(directory, [...nest, ...graphql, ...pinned, 'socket.io@4', 'ws@8', '@types/ws@8']);
+  cpSync(join(import.meta.dirname, 'checks/adapters.ts'), join(directory, 'src/adapters.ts'));
+  // The types of Apollo's dependencies are not ours to check.
+  await compile(directory, '--skipLibCheck');
+  rmSync(join(directory, 'src/adapters.ts'));
+  await run(process.execPath, ['dist/adapters.js'], { cwd: directory });
+  console.log('  gateways and GraphQL subscriptions span two processes');
 }
 
 export async function checkKeyv6(directory, node) {

@@ -6,8 +6,10 @@ import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern } from '@nestjs/microservices';
 import { trace, type Tracer } from '@opentelemetry/api';
 import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhServer } from 'nestjs-gwyh';
+import { GwyhPubSub } from 'nestjs-gwyh/graphql';
 import { traceGwyh } from 'nestjs-gwyh/opentelemetry';
 import { registerGwyhMetrics } from 'nestjs-gwyh/prometheus';
+import { GwyhIoAdapter } from 'nestjs-gwyh/socket.io';
 import { Registry } from 'prom-client';
 import { firstValueFrom, interval, lastValueFrom, Subject } from 'rxjs';
 
@@ -69,6 +71,14 @@ async function main(): Promise<void> {
   assert.match(metrics, /^gwyh_members\{.*\} 0$/m);
   assert.match(metrics, /^gwyh_send_errors_total\{.*\} 0$/m);
   assert.match(metrics, /^gwyh_emits_accepted_total\{.*\} 1$/m);
+
+  const pubSub = new GwyhPubSub<{ added: Date }>(app.get(GwyhNode));
+  const dates: Date[] = [];
+  await pubSub.subscribe('added', date => dates.push(date));
+  await pubSub.publish('added', new Date(1));
+  assert.deepEqual(dates, [new Date(1)]);
+  const io = new GwyhIoAdapter(app).createIOServer(undefined as never);
+  assert.deepEqual(await io.serverSideEmitWithAck('ping'), []);
   await app.close();
 }
 
