@@ -78,7 +78,10 @@ async function endlessRounds(neighbourhood: Neighbourhood, homies: Homie[], { si
   try {
     const url = await map.open();
     for (let turn = 0; ; turn++) {
-      if (turn % (2 * homies.length) === 0) print('', `Live map: ${url}`, '', ...headLines(homies));
+      if (turn % (2 * homies.length) === 0) {
+        const pages = `${homies[0]!.url} and ${homies.at(-1)!.url}`;
+        print('', `Live map: ${url}`, `Live products: ${pages}`, '', ...headLines(homies));
+      }
       await map.exclusively(async () => {
         if (homies[turn % homies.length]!.process.state !== 'running') return;
         print(...problemsOf(await takeTurn(homies, turn, signal)).map(problem => `  ${problem}`));

@@ -1,6 +1,6 @@
 import { Injectable } from '@nestjs/common';
 import { randomUUID } from 'node:crypto';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Product, ProductChange } from './product.js';
@@ -22,6 +22,15 @@ export class ProductStore {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       return STARTING_CATALOGUE.get(id);
     }
+  }
+
+  async all(): Promise<Product[]> {
+    await mkdir(this.directory, { recursive: true });
+    const stored = (await readdir(this.directory)).flatMap(file => /^(.+)\.json$/.exec(file)?.[1] ?? []);
+    const products = await Promise.all(
+      [...new Set([...STARTING_CATALOGUE.keys(), ...stored])].map(id => this.find(id)),
+    );
+    return products.filter(product => product !== undefined);
   }
 
   async replace(id: string, { name, priceCents }: ProductChange): Promise<Product> {

@@ -5,6 +5,7 @@ import { lastValueFrom } from 'rxjs';
 import { CACHE_INVALIDATE, type CacheInvalidation, EMITTED_AT } from './cache-invalidation.js';
 import { ProductStore } from './product-store.js';
 import type { Product, ProductChange, ProductView } from './product.js';
+import { ProductsGateway } from './products.gateway.js';
 
 /** Reads products through the cache, and notifies the other instances of changes. */
 @Injectable()
@@ -13,6 +14,7 @@ export class ProductsService {
     private readonly store: ProductStore,
     private readonly cache: GwyhCache,
     private readonly gossip: GwyhClientProxy,
+    private readonly gateway: ProductsGateway,
   ) {}
 
   async find(id: string): Promise<ProductView> {
@@ -28,6 +30,7 @@ export class ProductsService {
     await this.cache.invalidate(id);
     // GwyhCache needs no more than that. The event shows how to reach handlers of your own.
     await this.emitChange({ productId: id, revision: product.revision });
+    this.gateway.announce(product);
     return product;
   }
 
