@@ -15,6 +15,7 @@ import { requests } from './requests/requests.js';
 import { scale } from './scale/scale.js';
 import { ordering } from './transports/ordering.js';
 import { transports } from './transports/transports.js';
+import { websockets } from './websockets/websockets.js';
 import { wire } from './wire/wire.js';
 import { zones } from './zones/zones.js';
 
@@ -32,6 +33,7 @@ const BENCHES = {
   peers,
   dashboard,
   cache,
+  websockets,
   guard,
 } as unknown as Record<string, Bench>;
 
@@ -48,7 +50,7 @@ ${Object.entries(BENCHES)
 Options:
   --json                print JSON instead of a table; progress goes to stderr
   --quick               do a short run, too noisy to cite
-  --loopback            transports, bare: use 127.0.0.1 instead of network namespaces, which need root
+  --loopback            transports, bare, websockets: use 127.0.0.1 instead of network namespaces, which need root
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
@@ -56,6 +58,7 @@ Options:
   --markdown            faults: also print the table for the docs
   --verbose             faults: print the applications' warnings
   --nodes <n,...>       scale: cluster sizes (default: 10,100,1000); peers: one size (default: 20)
+  --clients <n>         websockets: clients per server (default: 1)
   --install             peers, dashboard, cache: install the other library first
   --garbage             guard: check allocation only, for machines whose speed varies
   --update              guard: rewrite the baseline for this Node.js version and processor

@@ -1,0 +1,108 @@
+import { UsageError } from '../../../support/processes/program.js';
+import type { Bench, BenchOptions } from '../bench.js';
+import { type Hosts, type NetworkPath, pathText, withHosts } from '../hosts.js';
+import { Worker } from '../processes.js';
+import { median, medians, rounded } from '../statistics.js';
+import { textTable } from '../text-table.js';
+import { type Broker, missingBroker, startBroker } from '../transports/broker.js';
+import type { Arrivals } from './clients.js';
+import type { ServerHello, ServerSetup } from './server.js';
+
+const SERVERS = 3;
+const REDIS_HOST = SERVERS;
+const CLIENT_HOST = SERVERS + 1;
+const RUNS = 5;
+const ROUNDS = 5;
+const WARM_UP_MS = 4_000;
+const ROUND_SECONDS = 0.5;
+const UNLOADED = { count: 150, intervalMs: 2 };
+const FIGURES = { perSecond: 'broadcasts/s', p50Ms: 'unloaded p50, ms', p99Ms: 'p99, ms' };
+
+type Run = Record<'gwyh' | 'redis', Arrivals>;
+
+export interface WebSocketsResult {
+  readonly path: NetworkPath;
+  readonly perServer: number;
+  readonly redisVersion: string;
+  readonly runs: Run[];
+}
+
+export const websockets: Bench<WebSocketsResult> = {
+  summary: 'socket.io broadcasts across three servers, beside @socket.io/redis-adapter',
+
+  run(options) {
+    if (missingBroker('redis') !== undefined) throw new UsageError('Redis is missing: apt-get install redis-server');
+    const at = options.args.indexOf('--clients');
+    const perServer = at < 0 ? 1 : Number(options.args[at + 1]);
+    if (!Number.isInteger(perServer) || perServer < 1) throw new UsageError('--clients takes a whole number above 0.');
+    return withHosts(CLIENT_HOST + 1, options.args, hosts => compare(hosts, perServer, options));
+  },
+
+  table({ path, perServer, redisVersion, runs }) {
+    const names = Object.keys(FIGURES) as (keyof Arrivals)[];
+    const { gwyh, redis } = medians(runs);
+    const ratio = (name: keyof Arrivals): string => {
+      const ratios = runs.map(run => run.gwyh[name] / run.redis[name]);
+      return `${median(ratios).toFixed(2)}x (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;
+    };
+    const rows = [
+      ['gwyh', ...names.map(name => `${rounded(gwyh[name])}`)],
+      [`Redis ${redisVersion}`, ...names.map(name => `${rounded(redis[name])}`)],
+      ['gwyh / Redis', ...names.map(ratio)],
+    ];
+    return `${SERVERS} servers with ${perServer} client(s) each, ${pathText(path)}\n${textTable(['', ...Object.values(FIGURES)], rows)}`;
+  },
+};
+
+/** Each run has new processes, and alternates between the two sides. */
+async function compare(hosts: Hosts, perServer: number, options: BenchOptions): Promise<WebSocketsResult> {
+  const broker = await startBroker('redis', hosts.at(REDIS_HOST).address, hosts.at(REDIS_HOST).prefix);
+  const runs: Run[] = [];
+  for (let run = 0; run < (options.isQuick ? 1 : RUNS); run++) {
+    const pair = [await startSide(hosts, perServer), await startSide(hosts, perServer, broker)] as const;
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const side of (run + round) % 2 === 0 ? pair : pair.toReversed()) await side.measure();
+    }
+    runs.push({ gwyh: await pair[0].end(), redis: await pair[1].end() });
+    options.progress(
+      `run ${run + 1}: ${JSON.stringify(runs.at(-1), (_, value) => (value > 0 ? rounded(value) : value))}`,
+    );
+  }
+  await broker.end();
+  return { path: hosts.path, perServer, redisVersion: broker.version, runs };
+}
+
+async function startSide(hosts: Hosts, perServer: number, broker?: Broker) {
+  const start = <Hello>(file: string, host: number, setup: object): Promise<[Worker, Hello]> =>
+    Worker.start<Hello>(new URL(file, import.meta.url), [JSON.stringify(setup)], { prefix: hosts.at(host).prefix });
+  const redis = broker && { host: hosts.at(REDIS_HOST).address, port: broker.port };
+  const servers: [Worker, ServerHello][] = [];
+  for (let i = 0; i < SERVERS; i++) {
+    const setup: ServerSetup = { address: hosts.at(i).address, redis, peers: servers.map(([, { peer }]) => peer) };
+    servers.push(await start<ServerHello>('server.js', i, setup));
+  }
+  for (const [server] of servers) await server.ask({ servers: SERVERS });
+  const [clients] = await start('clients.js', CLIENT_HOST, { urls: servers.map(([, { url }]) => url), perServer });
+
+  async function broadcast(load: { count: number }): Promise<Arrivals> {
+    await servers[0]![0].ask(load);
+    return clients.ask<Arrivals>(load);
+  }
+  let perSecond = 1_000;
+  const flood = async (): Promise<void> => {
+    ({ perSecond } = await broadcast({ count: Math.ceil(perSecond * ROUND_SECONDS) }));
+  };
+  for (const end = performance.now() + WARM_UP_MS; performance.now() < end;) await flood();
+
+  const rounds: Arrivals[] = [];
+  return {
+    async measure(): Promise<void> {
+      await flood();
+      rounds.push({ ...(await broadcast(UNLOADED)), perSecond });
+    },
+    async end(): Promise<Arrivals> {
+      await Promise.all([clients, ...servers.map(([server]) => server)].map(worker => worker.end()));
+      return medians(rounds);
+    },
+  };
+}
