@@ -29,7 +29,7 @@ export async function checkAdapters(directory, install, major, own) {
   const nest = ['platform-express', 'platform-socket.io', 'websockets'].map(name => `@nestjs/${name}@${major}`);
   const graphql = ['graphql', 'apollo'].map(name => `@nestjs/${name}@${major + 2}`);
   const others = ['@apollo/server', '@as-integrations/express5', 'graphql', 'graphql-subscriptions', 'graphql-ws'];
-  const pinned = [...others, 'socket.io-client'].map(name => `${name}@${own[name]}`);
+  const pinned = [...others, 'reflect-metadata', 'socket.io-client'].map(name => `${name}@${own[name]}`);
   await install(directory, [...nest, ...graphql, ...pinned, 'socket.io@4', 'ws@8', '@types/ws@8']);
   cpSync(join(import.meta.dirname, 'checks/adapters.ts'), join(directory, 'src/adapters.ts'));
   // The types of Apollo's dependencies are not ours to check.
