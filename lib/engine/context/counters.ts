@@ -71,7 +71,7 @@ export class Counters {
   datagramsSent = 0;
   bytesReceived = 0;
   bytesSent = 0;
-  /** The part of it that went to peers, by their zone. Handshakes are in neither. */
+  /** The part of it that went to peers, by their zone. Handshakes, and tools in a zone of their own, are in neither. */
   bytesSentWithinZone = 0;
   bytesSentAcrossZones = 0;
   /** Own messages handed to the links. */

@@ -38,8 +38,8 @@ export class Transmits {
       const datagram = this.packer.pack(peer, now);
       if (peer.outbox.hasControl || (!peer.outbox.isEmpty && !peer.paced.isSet)) peers.enqueue(peer);
       if (datagram === undefined) continue;
-      if (peer.isRemote) counters.bytesSentAcrossZones += datagram.length;
-      else counters.bytesSentWithinZone += datagram.length;
+      if (!peer.isRemote) counters.bytesSentWithinZone += datagram.length;
+      else if (!peer.isObserver) counters.bytesSentAcrossZones += datagram.length;
       return this.counted(peer.endpoint, datagram);
     }
     return undefined;
