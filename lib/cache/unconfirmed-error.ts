@@ -9,7 +9,13 @@ export class GwyhUnconfirmedError extends Error {
   override readonly name = 'GwyhUnconfirmedError';
 
   constructor(readonly unconfirmed: readonly { readonly member: MemberInfo; readonly error: Error }[]) {
-    const members = unconfirmed.map(({ member, error }) => `node ${member.id} (${error.name})`).join(', ');
+    const members = unconfirmed
+      .map(({ member, error }) => `node ${member.id} (${nameOf(member)}${error.name})`)
+      .join(', ');
     super(`The invalidation was not confirmed by ${members}. Reads there may be stale until it arrives.`);
   }
+}
+
+function nameOf({ service, host }: MemberInfo): string {
+  return service === undefined ? '' : `${JSON.stringify(service)} on ${JSON.stringify(host)}, `;
 }

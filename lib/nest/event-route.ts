@@ -1,6 +1,7 @@
 import type { MessageHandler } from '@nestjs/microservices';
 import { isObservable, lastValueFrom } from 'rxjs';
 import { isPromise } from '../runtime/is-promise.js';
+import type { Listing } from '../runtime/statistics/meters.js';
 import type { GwyhContext } from './gwyh.context.js';
 import type { HandlerQueue } from './handler-queue.js';
 import type { InFlight } from './in-flight.js';
@@ -16,63 +17,83 @@ export interface EventRouteHost {
 
 /**
  * Calls one handler, as wrapped by Nest with guards, pipes, interceptors and filters, and counts the calls in flight.
- * Callbacks are allocated once per route, not per event.
+ * Callbacks are allocated once per route, and again only for the few events that are timed.
  */
 export class EventRoute {
+  private readonly outcomes = this.outcomesWith(undefined);
+
   constructor(
     private readonly pattern: string,
     private readonly handler: MessageHandler,
     private readonly host: EventRouteHost,
     /** Shared by all handlers of the pattern. */
     readonly queue: HandlerQueue,
+    readonly listing: Listing,
   ) {}
 
   /** Calls the handler synchronously, and occupies a slot of the queue until it has finished. */
   run(data: unknown, context: GwyhContext): void {
     this.queue.begin();
-    this.host.inFlight.begin();
+    const stopTimer = this.begin();
+    const outcomes = stopTimer === undefined ? this.outcomes : this.outcomesWith(stopTimer);
     let result: unknown;
     try {
       result = this.handler(data, context);
     } catch (error) {
-      return this.rejected(error);
+      return outcomes.rejected(error);
     }
-    if (isPromise(result)) result.then(this.returned, this.rejected);
-    else this.returned(result);
+    if (isPromise(result)) result.then(outcomes.returned, outcomes.rejected);
+    else outcomes.returned(result);
   }
 
   /** Resolves when the handler has finished or failed. Allocates promises, and leaves the queue to the caller. */
   async runToEnd(data: unknown, context: GwyhContext): Promise<void> {
-    const { host, pattern } = this;
-    host.inFlight.begin();
+    const stopTimer = this.begin();
     try {
       const result: unknown = await this.handler(data, context);
       if (!isObservable(result)) return;
-      await lastValueFrom(result, { defaultValue: undefined }).catch(error => host.streamFailed(pattern, error));
+      await lastValueFrom(result, { defaultValue: undefined }).catch(error => this.fail('streamFailed', error));
     } catch (error) {
-      host.handlerRejected(pattern, error);
+      this.fail('handlerRejected', error);
     } finally {
-      host.inFlight.end();
+      this.end(stopTimer);
     }
   }
 
-  private readonly returned = (result: unknown): void => {
-    if (isObservable(result)) result.subscribe({ error: this.streamFailed, complete: this.ended });
-    else this.ended();
-  };
+  private begin(): (() => void) | undefined {
+    const { meter, isFirst } = this.listing;
+    this.host.inFlight.begin();
+    if (isFirst) meter.count++;
+    meter.open++;
+    return meter.sample();
+  }
 
-  private readonly rejected = (error: unknown): void => {
-    this.ended();
-    this.host.handlerRejected(this.pattern, error);
-  };
-
-  private readonly streamFailed = (error: unknown): void => {
-    this.ended();
-    this.host.streamFailed(this.pattern, error);
-  };
-
-  private readonly ended = (): void => {
+  private end(stopTimer: (() => void) | undefined): void {
+    stopTimer?.();
+    this.listing.meter.open--;
     this.host.inFlight.end();
-    this.queue.end();
-  };
+  }
+
+  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): void {
+    this.listing.meter.errors++;
+    this.host[how](this.pattern, error);
+  }
+
+  private outcomesWith(stopTimer: (() => void) | undefined): Record<'returned' | 'rejected', (value: unknown) => void> {
+    const ended = (): void => {
+      this.end(stopTimer);
+      this.queue.end();
+    };
+    const streamFailed = (error: unknown): void => {
+      ended();
+      this.fail('streamFailed', error);
+    };
+    return {
+      returned: result => (isObservable(result) ? result.subscribe({ error: streamFailed, complete: ended }) : ended()),
+      rejected: error => {
+        ended();
+        this.fail('handlerRejected', error);
+      },
+    };
+  }
 }

@@ -450,8 +450,20 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     return (node as Partial<GwyhNode>).emitEvent?.(route, payload, options) ?? node.broadcast(payload, options);
   }
 
+  /** The node counts only the events that it has taken. */
+  private countInStatistics(pattern: unknown): void {
+    try {
+      const meter = this.current!.meters.emitted(this.routeOf(pattern, 'emit'));
+      meter.count++;
+      meter.errors++;
+    } catch {
+      // The pattern itself was invalid, or there is no node.
+    }
+  }
+
   private countFailure(pattern: unknown, error: unknown, isObserved: boolean): void {
     this.counters.emitsFailed++;
+    this.countInStatistics(pattern);
     if (isObserved) return;
     this.counters.emitsLost++;
     const reason = isError(error) ? error.message : String(error);

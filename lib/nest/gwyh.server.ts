@@ -18,6 +18,7 @@ import type { GwyhLogger } from '../runtime/logger.js';
 import type { GwyhMetrics } from '../runtime/node-metrics.js';
 import { createNode, nodeScope } from '../runtime/node-scope.js';
 import { hasWildcards } from '../runtime/requests/wildcards.js';
+import { type Listing, Meters } from '../runtime/statistics/meters.js';
 import { type EventMetadata, type GossipEvent, isRouted, readData, readMetadata, readPattern } from './event-codec.js';
 import { EventRoute, type EventRouteHost } from './event-route.js';
 import { EventRouter } from './event-router.js';
@@ -107,6 +108,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   /** Those outside queue groups. */
   private plainRouter = new EventRouter();
   private readonly groupHandlers: GroupHandlers;
+  private readonly meters: Meters;
+  private readonly listings: Listing[] = [];
   private readonly defaultQueue: string | false;
   private readonly wildcards: boolean;
   /** Patterns that look like wildcards while the option is off. */
@@ -182,6 +185,9 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.undecodable = new ThrottledWarning(this.logger);
     // A test may replace the node with a mock.
     this.ignoreEvents = (node as Partial<GwyhNode>).onBroadcastEvent?.(event => this.receive(event));
+    this.meters = node.meters instanceof Meters ? node.meters : new Meters(performance);
+    // A deserializer may change the pattern.
+    if (options.deserializer !== undefined) this.meters.catchAlls.add(this);
     (node as Partial<GwyhNode>).setHandlerLoad?.(origin => ({
       ...this.backlog.loadOf(origin),
       ...this.tally.of(origin),
@@ -251,8 +257,12 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     const queue = first?.queue ?? this.backlog.createQueue(`the handler of "${wanted}"`, this.concurrency);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
-    const route = new EventRoute(wanted, handler, this.routeHost, queue);
     const wildcards = isWildcard && this.wildcards;
+    const info = { pattern: wanted, queue: group || undefined, wildcards: wildcards || undefined };
+    const listing = this.meters.addHandler({ kind: 'event', ...info });
+    this.listings.push(listing);
+    queue.meter ??= listing.meter;
+    const route = new EventRoute(wanted, handler, this.routeHost, queue, listing);
     this.router.add(wanted, wildcards, route, extras);
     if (group === false) this.plainRouter.add(wanted, wildcards, route, extras);
     else this.groupHandlers.add(group, wanted, wildcards, route, extras);
@@ -331,6 +341,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.router = new EventRouter();
     this.plainRouter = new EventRouter();
     this.groupHandlers.clear();
+    for (const listing of this.listings.splice(0)) listing.remove();
     this.literalPatterns.clear();
     this.requestHandlers.clear();
     this.messageHandlers.clear();
@@ -543,8 +554,9 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.counters.eventsUndecodable++;
     this.node.reportMissed({ reason: 'undecodable', origin: meta.origin, count: 1 });
     const reason = isError(error) ? error.message : String(error);
+    const origin = (this.node as Partial<GwyhNode>).labels?.labelOf(meta.origin.id) ?? meta.origin.id;
     this.undecodable.warn(
-      `Dropped an event from node ${meta.origin.id} that cannot be decoded: ${reason}. Check that the sender uses emit(), not a raw broadcast().`,
+      `Dropped an event from node ${origin} that cannot be decoded: ${reason}. Check that the sender uses emit(), not a raw broadcast().`,
     );
   }
 

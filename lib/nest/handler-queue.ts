@@ -1,6 +1,7 @@
 import { Fifo } from '../engine/index.js';
 import { runInCleanContext } from '../runtime/async-context.js';
 import type { BroadcastMeta } from '../runtime/gwyh-node.js';
+import type { Meter } from '../runtime/statistics/meter.js';
 
 /** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */
 export const DEFAULT_CONCURRENCY = 10_000;
@@ -28,6 +29,8 @@ export interface WaitingEvent {
 /** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */
 export class HandlerQueue {
   bytes = 0;
+  /** Shows the waiting events in the statistics of their pattern. */
+  meter: Meter | undefined;
   private readonly waiting = new Fifo<WaitingEvent>();
   private limit: number;
   private running = 0;
@@ -95,12 +98,14 @@ export class HandlerQueue {
     if (this.length === 0) this.progressAt = now;
     this.waiting.push(event);
     this.bytes += event.bytes;
+    if (this.meter !== undefined) this.meter.backlog++;
     this.unreportedSince = Math.min(this.unreportedSince, event.since);
   }
 
   shift(): WaitingEvent {
     const event = this.waiting.shift()!;
     this.bytes -= event.bytes;
+    if (this.meter !== undefined) this.meter.backlog--;
     return event;
   }
 

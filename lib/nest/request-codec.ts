@@ -1,8 +1,7 @@
 import type { WriteRules } from './codec/event-writer.js';
 import { decodeEvent, writeEvent } from './event-codec.js';
 
-/** Keeps Nest patterns apart from other names served on the same node. */
-export const NAMESPACE = 'nest';
+export { NEST_NAMESPACE as NAMESPACE } from '../runtime/requests/messages.js';
 
 // A request is encoded like an event. So is a reply, with one of these in place of the pattern.
 const VALUE = 'reply';

@@ -175,6 +175,7 @@ export class RequestHandlers {
   private stream(values: Observable<unknown>, pipeline: HandlerPipeline, request: IncomingRequest): Promise<void> {
     const send = (value: unknown, isError: boolean): void => {
       if (pipeline.isAbandoned) return;
+      (request as ServedRequest).hasFailed = isError;
       try {
         if (isError) request.end(this.host.encoder.encodeError(value, this.node.maxMessageBytes));
         else request.write(this.encode(request, value));

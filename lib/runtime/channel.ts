@@ -2,6 +2,8 @@ import { MAX_ZONE_BYTES, type MissedInfo } from '../engine/index.js';
 import { GwyhOptionsError } from './errors.js';
 import type { MissedNotifier } from './missed-notifier.js';
 import type { BroadcastListener, NodeListeners } from './node-listeners.js';
+import type { Meters } from './statistics/meters.js';
+import { PROBE_CHANNEL } from './status/status-types.js';
 
 /**
  * Broadcasts of a library, separate from the application's. A loss also raises the node's `missed` event.
@@ -46,6 +48,7 @@ export class Channels {
     private readonly isOrderedByDefault: boolean,
     private readonly listeners: NodeListeners,
     private readonly missed: MissedNotifier,
+    private readonly meters: Meters,
     private readonly broadcast: (payload: Uint8Array, zones: readonly string[]) => Promise<void>,
   ) {}
 
@@ -64,9 +67,31 @@ export class Channels {
     const zones = [zone];
     if (ordered) this.ordered.add(zone);
     if (onMissed) this.listeners.onMissed(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
-    return {
+    const channel: GwyhChannel = {
       broadcast: payload => this.broadcast(payload, zones),
       onBroadcast: listener => this.listeners.onChannel(zone, listener),
     };
+    return name === PROBE_CHANNEL ? channel : meteredChannel(channel, `channel:${name}`, this.meters);
   }
+}
+
+/** Counts the channel's messages in the statistics, as events of the pattern. */
+function meteredChannel(channel: GwyhChannel, pattern: string, meters: Meters): GwyhChannel {
+  return {
+    broadcast(payload) {
+      meters.emitted(pattern).count++;
+      return channel.broadcast(payload);
+    },
+    onBroadcast(listener) {
+      const listing = meters.addHandler({ kind: 'event', pattern });
+      const remove = channel.onBroadcast((payload, meta) => {
+        if (listing.isFirst) listing.meter.count++;
+        return listener(payload, meta);
+      });
+      return () => {
+        listing.remove();
+        remove();
+      };
+    },
+  };
 }

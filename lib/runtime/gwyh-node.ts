@@ -31,6 +31,7 @@ import { parseZones, ZoneSpellings } from './config/zones.js';
 import { KeyFileWatcher } from './key-file-watcher.js';
 import { LeftBehindWarnings } from './left-behind-warnings.js';
 import { describeLink, type LinkInfo } from './link-info.js';
+import { MemberLabels } from './logging/member-labels.js';
 import { warnOfOtherProjects } from './logging/project-warning.js';
 import type { GwyhLogger } from './logger.js';
 import { describeMember } from './member-info.js';
@@ -64,7 +65,12 @@ import type {
 } from './requests/request-types.js';
 import { Requests } from './requests/requests.js';
 import { Services } from './requests/services.js';
+import { Meters } from './statistics/meters.js';
+import { patternOfKey } from './statistics/pattern-of-key.js';
+import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.js';
+import { describeInstance } from './status/instance.js';
 import { StatusService } from './status/status-service.js';
+import type { InstanceInfo } from './status/status-types.js';
 import { UndeliveredWarnings } from './undelivered-warnings.js';
 import { untilReady } from './until-ready.js';
 
@@ -89,6 +95,12 @@ export class GwyhNode {
   readonly id: NodeId;
   readonly zone: string;
   readonly cluster: string;
+  /** The service, host, process and versions that this node reports. */
+  readonly instance: InstanceInfo;
+  /** @internal */
+  readonly meters: Meters;
+  /** @internal */
+  readonly labels: MemberLabels;
 
   private readonly settings: NodeSettings;
   private state: NodeState = 'new';
@@ -119,12 +131,20 @@ export class GwyhNode {
   /** Throws a GwyhOptionsError that names the option, its value and the fix. */
   constructor(options: GwyhNodeOptionsInput = {}) {
     this.settings = resolveSettings(options, process.env);
+    this.instance = describeInstance(this.settings);
+    this.meters = new Meters(this.settings.network);
+    this.labels = new MemberLabels(this.settings, {
+      nameOf: id => this.requests?.directory.nameOf(id),
+      addressOf: id => {
+        const member = this.engine?.member(id);
+        return member && formatEndpoint(member.endpoint);
+      },
+      fetchName: id => this.isRunning && this.requests!.directory.fetch(id),
+    });
     this.listeners = new NodeListeners(this.settings.logger);
-    this.missed = new MissedNotifier(this.settings.network, this.settings.logger, info =>
-      this.listeners.emitMissed(info),
-    );
+    this.missed = new MissedNotifier(this.settings.network, this.labels, info => this.listeners.emitMissed(info));
     this.undelivered = new UndeliveredWarnings(this.settings.logger);
-    this.leftBehind = new LeftBehindWarnings(this.settings.network, this.settings.logger);
+    this.leftBehind = new LeftBehindWarnings(this.settings.network, this.labels);
     const { network } = this.settings;
     this.queue = new BroadcastQueue(
       (payload, zones, isEvent, isForced) => this.send(payload, zones, isEvent, isForced),
@@ -133,10 +153,13 @@ export class GwyhNode {
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
       this.settings.maxMessageBytes,
     );
-    this.channels = new Channels(this.settings.ordered, this.listeners, this.missed, (payload, zones) =>
+    this.channels = new Channels(this.settings.ordered, this.listeners, this.missed, this.meters, (payload, zones) =>
       this.broadcastOnChannel(payload, zones),
     );
-    this.services = new Services(this.settings.tags, () => this.requests?.servicesChanged());
+    const { service, host } = this.instance;
+    this.services = new Services({ service, host }, this.settings.tags, this.meters, () =>
+      this.requests?.servicesChanged(),
+    );
     this.queries = new QueryParser(this.settings);
     this.zone = this.settings.zone;
     this.cluster = this.settings.cluster;
@@ -196,7 +219,12 @@ export class GwyhNode {
 
   /** Adds a broadcast listener. Returns a function that removes it. */
   onBroadcast(listener: BroadcastListener): () => void {
-    return this.listeners.onBroadcast(listener);
+    const remove = this.listeners.onBroadcast(listener);
+    this.meters.catchAlls.add(remove);
+    return () => {
+      this.meters.catchAlls.delete(remove);
+      remove();
+    };
   }
 
   /**
@@ -261,6 +289,7 @@ export class GwyhNode {
     const taken = this.queue.taken;
     const sending = this.broadcast(payload, options);
     if (this.queue.taken === taken) return sending;
+    this.meters.emitted(pattern).count++;
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
     const pressure = this.requests!.groups.emitter.emit(pattern, payload, zones);
     return pressure === undefined ? sending : Promise.all([sending, pressure]).then(() => undefined);
@@ -466,6 +495,22 @@ export class GwyhNode {
     };
   }
 
+  /** Figures per pattern, and the members that this node's requests avoid. See docs/metrics.md for the limits. */
+  statistics(): NodeStatistics {
+    const { meters } = this;
+    return { patterns: meters.read(), takesAnyEvent: meters.catchAlls.size > 0, avoided: this.requests?.avoided ?? [] };
+  }
+
+  /**
+   * The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0.
+   *
+   * @internal
+   */
+  advertisedBy(id: NodeId): PatternInfo[] {
+    const keys = this.requests?.directory.profileOf(id).catalog.keysIn('') ?? [];
+    return keys.flatMap(({ key, isPattern }) => patternOfKey(key, isPattern) ?? []);
+  }
+
   /**
    * Replaces the pre-shared keys at run time. The first starts handshakes; all are accepted. To rotate, add the new key
    * on every node, then move it first on every node, then remove the old key. If calls overlap, the last one wins.
@@ -544,7 +589,13 @@ export class GwyhNode {
   }
 
   private describe(member: Parameters<typeof describeMember>[0]): MemberInfo {
-    return describeMember(member, this.engine!.peer(member.id), this.requests!.tagsOf(member.id));
+    const { id } = member;
+    return describeMember(
+      member,
+      this.engine!.peer(id),
+      this.requests!.tagsOf(id),
+      this.requests!.directory.nameOf(id),
+    );
   }
 
   private get hasPeers(): boolean {
@@ -572,6 +623,7 @@ export class GwyhNode {
         () => this.portMoveDelayMs(),
       );
       this.socket = socket;
+      this.statusService.receiveBufferBytes = socket.receiveBufferBytes;
       if (this.isClosed) return await socket.close();
       const engine = makeEngine(this.id, settings, keyring, socket, {
         isChannelOpen: this.listeners.isChannelOpen,
@@ -591,6 +643,7 @@ export class GwyhNode {
       const self = Object.freeze({ id: this.id, zone: this.zone });
       const requests: Requests = new Requests(self, settings, engine, pump, this.services, {
         describe: id => this.describe(engine.member(id) ?? { ...self, endpoint: socket.address, state: 'up' }),
+        labels: this.labels,
         tagsChanged: id => this.listeners.emitMember('tags', this.describe(engine.member(id)!)),
         explainIsolation: () => this.connectionWarnings!.explainIsolation(),
         onListenerError: error => this.listeners.failed(error),
@@ -648,6 +701,7 @@ export class GwyhNode {
     this.seeds?.stop();
     this.undelivered.flush((this.engine?.discardUnconfirmed() ?? 0) + this.queue.length);
     this.missed.flush();
+    this.labels.flush();
     this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
     this.requests?.stop();
     this.pump?.stop();
@@ -688,8 +742,8 @@ export class GwyhNode {
       case 'clock_skew':
         return this.connectionWarnings?.clockSkew(event.endpoint, event.skewMs);
       case 'narrow_path':
-        return this.settings.logger.warn(
-          `The path to node ${event.id} at ${formatEndpoint(event.endpoint)} drops UDP datagrams above ${event.maxBytes} bytes. ` +
+        return this.labels.warn(
+          `The path to node ${event.id} drops UDP datagrams above ${event.maxBytes} bytes. ` +
             'Small events still pass, but those that do not fit one such datagram cannot use this path. ' +
             'Raise the MTU of the network or tunnel to 1280 or more.',
         );

@@ -47,6 +47,9 @@ export type {
   ServeOptions,
 } from './requests/request-types.js';
 export { matchesPattern } from './requests/wildcards.js';
+export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './statistics/statistics-types.js';
+export type { AvoidedMember, NodeStatistics, PatternInfo, PatternStatistics } from './statistics/statistics-types.js';
 export { GwyhInspector } from './status/inspector.js';
-export type { NodeStatus, PathState, ProbeArrival } from './status/status-types.js';
+export { UNKNOWN_SERVICE } from './status/status-types.js';
+export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status/status-types.js';
 export { GWYH_VISITOR, isVisitor } from './status/visitor.js';

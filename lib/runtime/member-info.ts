@@ -1,5 +1,6 @@
 import { formatEndpoint, type Member, type NodeId, type Peer } from '../engine/index.js';
 import type { Tags } from './config/tags.js';
+import type { MemberName } from './requests/profile.js';
 
 /**
  * A snapshot of another cluster member.
@@ -13,6 +14,9 @@ export interface MemberInfo {
   readonly zone: string;
   /** Empty until they arrive, shortly after the member's `up` event. */
   readonly tags: Tags;
+  /** Service and host arrive with the tags, from members that have tags, serve requests or are in a queue group. */
+  readonly service?: string;
+  readonly host?: string;
   readonly state: 'up' | 'suspect' | 'down' | 'left';
   /** Whether this node subscribes to the member. `subscriber` is the reverse. */
   readonly feed: boolean;
@@ -25,12 +29,14 @@ export function describeMember(
   member: Pick<Member, 'id' | 'endpoint' | 'zone' | 'state'>,
   peer: Peer | undefined,
   tags: Tags,
+  name: MemberName | undefined,
 ): MemberInfo {
   return {
     id: member.id,
     address: formatEndpoint(member.endpoint),
     zone: member.zone,
     tags,
+    ...name,
     state: member.state,
     feed: peer?.roles.isFeedActive ?? false,
     subscriber: peer?.roles.isSubscriber ?? false,

@@ -87,6 +87,10 @@ export class PathLimit {
     private readonly host: PathLimitHost,
   ) {}
 
+  get isChecking(): boolean {
+    return this.trial !== undefined;
+  }
+
   /** Forgets the path and stops probing. */
   reset(): void {
     this.endCheck(-Infinity);

@@ -182,7 +182,8 @@ export class GroupHandlers {
     }
   }
 
-  private count(backlog: Backlog, { message }: Job, sign: 1 | -1): void {
+  private count(backlog: Backlog, { message, routes }: Job, sign: 1 | -1): void {
+    routes[0]!.listing.meter.backlog += sign;
     backlog.bytes += sign * bytesOf(message);
     this.counters.waitingBytes += sign * bytesOf(message);
     this.counters.waiting += sign;

@@ -28,6 +28,11 @@ export interface GwyhNodeOptions {
   zone?: string;
   /** Cluster name, 1 to 255 bytes of UTF-8. Nodes with different names never connect. Default: `default`. */
   cluster?: string;
+  /**
+   * Names the application in logs, metrics and tools, 1 to 214 bytes. Replicas share it. It has no effect on routing.
+   * Default: the `name` in the application's package.json.
+   */
+  service?: string;
   /** How feeds are chosen. Default: `nearest`. */
   strategy?: Strategy;
   /** Number of feeds that this node receives broadcasts from, 1 to 32. Default: 5. */

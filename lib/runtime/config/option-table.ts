@@ -1,5 +1,6 @@
 import { ENGINE_DEFAULTS, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES, STRATEGIES } from '../../engine/index.js';
 import { parseAdvertise } from './addresses.js';
+import { parseService } from './application.js';
 import { parseQueue } from './queue.js';
 import { boolean, BYTES, delay, integer, MILLISECONDS, oneOf } from './scalars.js';
 import { NO_TAGS, parseTags } from './tags.js';
@@ -9,6 +10,8 @@ import { NO_TAGS, parseTags } from './tags.js';
 
 /** Scalar options that become fields of `NodeSettings`. */
 export const NODE_OPTIONS = {
+  // The default is read from package.json.
+  service: { parse: parseService, default: undefined },
   advertise: { parse: parseAdvertise, default: undefined },
   strategy: { parse: oneOf(STRATEGIES), default: ENGINE_DEFAULTS.strategy },
   subscriptions: { parse: integer(1, 32), default: ENGINE_DEFAULTS.subscriptions },

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { DEFAULT_PORT } from '../config/addresses.js';
+import { foldersAbove, manifestOf } from '../config/application.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import type { MemberInfo } from '../member-info.js';
@@ -59,8 +60,7 @@ export function warnOfOtherProjects(node: ProjectHost, settings: NodeSettings): 
 
 /** The name and folder of the enclosing repository or workspace, whose services belong together, or else of the package. */
 export function describeProject(workingDirectory: string): string {
-  const folders = [workingDirectory];
-  while (dirname(folders.at(-1)!) !== folders.at(-1)) folders.push(dirname(folders.at(-1)!));
+  const folders = foldersAbove(workingDirectory);
   const root = folders.find(isRoot) ?? folders.find(folder => manifestOf(folder) !== undefined) ?? workingDirectory;
   const name = manifestOf(root)?.name;
   return typeof name === 'string' ? `${name} in ${root}` : root;
@@ -69,12 +69,4 @@ export function describeProject(workingDirectory: string): string {
 function isRoot(folder: string): boolean {
   const hasMarker = ['.git', 'pnpm-workspace.yaml'].some(marker => existsSync(join(folder, marker)));
   return hasMarker || manifestOf(folder)?.workspaces !== undefined;
-}
-
-function manifestOf(folder: string): { name?: unknown; workspaces?: unknown } | undefined {
-  try {
-    return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as object;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,10 +1,14 @@
 import type { NodeId } from '../../engine/index.js';
+import type { AvoidedMember } from '../statistics/statistics-types.js';
 import { blend, Candidate, type Outcome, SLACK_MS } from './candidate.js';
 import type { MemberHealth } from './reachability.js';
 import type { MemberIdentity } from './request-types.js';
 
 /** Members that are expected to be within this factor of the quickest count as equally quick. */
 const TOLERANCE = 2;
+
+/** A member that always fails is tried again whenever its failure rate has decayed to a half. */
+const AVOIDED_FAILURES = 0.4;
 
 /** Members that one choice compares. */
 const SAMPLE_SIZE = 8;
@@ -74,6 +78,26 @@ export class Balancer {
   /** Undefined if no member responds, other than the excluded ones. Suspects come last. */
   choose(excluded: readonly NodeId[] | undefined, now: number): Candidate | undefined {
     return this.chooseZone(excluded, false, now) ?? this.chooseZone(excluded, true, now);
+  }
+
+  /** The members that do not answer, or do much worse than another one of their zone. */
+  *avoided(now: number): Iterable<[NodeId, AvoidedMember['reason']]> {
+    const { candidates } = this;
+    const best = new Map<string, { ms: number; failures: number }>();
+    for (const candidate of candidates) {
+      const { ms = Infinity, failures = 1 } = best.get(candidate.member.zone) ?? {};
+      best.set(candidate.member.zone, {
+        ms: Math.min(ms, candidate.measuredMs),
+        failures: Math.min(failures, candidate.recentFailures(now)),
+      });
+    }
+    for (const candidate of candidates) {
+      const { id, zone } = candidate.member;
+      const { ms, failures } = best.get(zone)!;
+      if (candidate.health.path !== 'responsive') yield [id, 'unreachable'];
+      else if (candidate.recentFailures(now) > Math.max(AVOIDED_FAILURES, 2 * failures)) yield [id, 'failing'];
+      else if (candidate.sustainedMs(now) > 2 * TOLERANCE * ms) yield [id, 'slow'];
+    }
   }
 
   assign(candidate: Candidate, now: number): Assignment {

@@ -1,4 +1,5 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
+import type { Meter } from '../statistics/meter.js';
 import type { Assignment, Balancer } from './balancer.js';
 import type { Query } from './query.js';
 import {
@@ -26,9 +27,9 @@ const FAILURES = {
 
 export type Failure = keyof typeof FAILURES;
 
-export function failureError(failure: Failure, name: string, member: NodeId | undefined): Error {
+export function failureError(failure: Failure, name: string, member: NodeId | undefined, label = member): Error {
   const [ErrorClass, problem] = FAILURES[failure];
-  return new ErrorClass(name, member, problem);
+  return new ErrorClass(name, member, problem, label);
 }
 
 /** `first` ends with the first reply. `each` is one member's part of a `requestAll()`. */
@@ -54,6 +55,7 @@ export function isWritten({ queued }: Attempt): boolean {
 export interface CallHost {
   route(call: Call, now: number): number | undefined;
   timeOut(call: Call, now: number): void;
+  describe(member: NodeId): string;
 }
 
 /** An open request of this node. */
@@ -69,6 +71,9 @@ export class Call implements Waiter {
   lostAttempts = 0;
   /** Set while the call is on the wait list. */
   waitKey: string | undefined;
+  /** Where the call is counted, and whether as backlog. Owned by `CallStatistics`. */
+  meter: Meter | undefined;
+  isWaiting = false;
   hasReply = false;
   isOver = false;
 
@@ -93,6 +98,11 @@ export class Call implements Waiter {
 
   errorOf(failure: Failure, member = this.query.member ?? this.excluded?.at(-1)): Error {
     // The other failures promise that no handler ran.
-    return failureError(this.lostAttempts > 0 ? 'lost' : failure, this.query.service.name, member);
+    return failureError(
+      this.lostAttempts > 0 ? 'lost' : failure,
+      this.query.service.name,
+      member,
+      member && this.host.describe(member),
+    );
   }
 }

@@ -11,6 +11,9 @@ const FAILURE_GAIN = 1 / 8;
 const DECAY_RATIO = 4;
 const MAX_DECAY_MS = 8_000;
 
+/** Measurements older than this no longer show that a member is avoided. */
+const EVIDENCE_MS = 60_000;
+
 const FAILURE_DECAY_MS = 5_000;
 const MIN_SUCCESS_RATE = 0.001;
 
@@ -37,6 +40,9 @@ export class Candidate {
   private ratedAt = 0;
   /** The last reply, or the first request after a pause. */
   private progressAt = 0;
+  /** The last latency, and the lower of the last two. */
+  private lastMs = 0;
+  private repeatedMs = 0;
 
   constructor(
     readonly member: MemberIdentity,
@@ -47,6 +53,17 @@ export class Candidate {
   /** The latency as it was last measured. Infinity if the member has not replied, or mostly with errors. */
   get measuredMs(): number {
     return this.depth === 0 || this.failureRate > 0.5 ? Infinity : this.latencyMs;
+  }
+
+  /** The failure rate as it was last measured. It decays until the member is tried again. */
+  recentFailures(now: number): number {
+    return now - this.ratedAt < EVIDENCE_MS ? this.failureRate : 0;
+  }
+
+  /** A latency that the member has not undercut of late. Unlike the average, one slow reply does not raise it. */
+  sustainedMs(now: number): number {
+    const stuckMs = this.open > 1 ? now - this.progressAt : 0;
+    return Math.max(stuckMs, now - this.measuredAt < EVIDENCE_MS ? this.repeatedMs : 0);
   }
 
   successRate(now: number): number {
@@ -88,6 +105,9 @@ export class Candidate {
       this.ratedAt = now;
     }
     if (outcome !== 'replied' && ms <= this.latencyMs) return;
+    // After an unanswered request, the next try may be a minute away.
+    this.repeatedMs = outcome === 'unanswered' ? ms : Math.min(ms, this.lastMs);
+    this.lastMs = ms;
     if (outcome === 'unanswered' || this.depth === 0) {
       this.latencyMs = ms;
       // A request that is never answered may have had no queue before it.

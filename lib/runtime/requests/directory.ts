@@ -6,6 +6,7 @@ import {
   EMPTY_PROFILE,
   encodeProfiles,
   encodeReferences,
+  type MemberName,
   type Profile,
   ProfileDecoder,
   type ProfileRecord,
@@ -77,12 +78,17 @@ export class Directory {
     private readonly onChange: (id: NodeId, haveTagsChanged: boolean) => void,
   ) {
     const { id } = messenger.self;
-    this.entries.set(id, { record: profileRecord(id, 0, EMPTY_PROFILE), change: 0, source: undefined });
+    this.entries.set(id, { record: profileRecord(id, 0, EMPTY_PROFILE, services.name), change: 0, source: undefined });
     this.updateOwnEntry();
   }
 
   profileOf(id: NodeId): Profile {
     return id === this.messenger.self.id ? this.services.profile : (this.entries.get(id)?.record ?? EMPTY_PROFILE);
+  }
+
+  /** Travels with the profile, so it is unknown for a member without tags or advertised names until `fetch()`. */
+  nameOf(id: NodeId): MemberName | undefined {
+    return this.entries.get(id)?.record.name;
   }
 
   /** Whether the member is known to run a version without unicast. */
@@ -92,9 +98,12 @@ export class Directory {
 
   /** Returns whether the member's profile may still be on its way. If so, asks the member for it. */
   fetchIfUnknown(id: NodeId, now: number): boolean {
-    if (this.entries.has(id) || this.isUnsupported(id)) return false;
-    const member = this.engine.member(id);
-    if (member?.state !== 'up' || now - member.changedAt >= SPREAD_MS) return false;
+    return now - (this.engine.member(id)?.changedAt ?? -Infinity) < SPREAD_MS && this.fetch(id);
+  }
+
+  /** Asks a member for its profile, even an empty one. Returns false if it is known, or no answer is to be expected. */
+  fetch(id: NodeId): boolean {
+    if (this.entries.has(id) || this.isUnsupported(id) || this.engine.member(id)?.state !== 'up') return false;
     if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ owner: id, version: 0 }]));
     this.queried.add(id);
     return true;
@@ -208,7 +217,7 @@ export class Directory {
     const { version, tags, catalog } = this.entries.get(id)!.record;
     if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
     this.entries.set(id, {
-      record: profileRecord(id, version + 1, profile),
+      record: profileRecord(id, version + 1, profile, this.services.name),
       change: ++this.changes,
       source: undefined,
     });

@@ -33,6 +33,9 @@ export const Kind = {
   groupRegistered: 42,
 } as const;
 
+/** Keeps Nest patterns apart from other names served on the same node. */
+export const NEST_NAMESPACE = 'nest';
+
 /** Interval at which a caller confirms its open requests. */
 export const KEEP_ALIVE_MS = 2_500;
 

@@ -5,7 +5,7 @@ import type { Directory } from './directory.js';
 import { Kind } from './messages.js';
 import type { Messenger } from './messenger.js';
 import type { Query } from './query.js';
-import type { Reachability } from './reachability.js';
+import type { ClientParts } from './request-client.js';
 
 /** Above every request id, which has six bytes. */
 const FIRST_LANE = 2 ** 48;
@@ -19,7 +19,7 @@ export class OneWaySender {
     private readonly engine: GwyhEngine,
     private readonly messenger: Messenger,
     private readonly directory: Directory,
-    private readonly reachability: Reachability,
+    private readonly parts: ClientParts,
   ) {}
 
   /** Ignores members that are down or unknown. */
@@ -28,13 +28,14 @@ export class OneWaySender {
   }
 
   /** A member that is not known yet is accepted: its broadcast may arrive before the news of its join. */
-  send(to: NodeId, { service, body }: Query): void {
-    const isGone = this.engine.member(to) !== undefined && !this.isLive(to) && !this.reachability.isLingering(to);
-    if (isGone) throw failureError('absent', service.name, to);
-    if (this.directory.isUnsupported(to)) throw failureError('unsupported', service.name, to);
+  send(to: NodeId, { service, pattern, body }: Query): void {
+    const isGone = this.engine.member(to) !== undefined && !this.isLive(to) && !this.parts.reachability.isLingering(to);
+    if (isGone) throw failureError('absent', service.name, to, this.parts.describe(to));
+    if (this.directory.isUnsupported(to)) throw failureError('unsupported', service.name, to, this.parts.describe(to));
     if (this.messenger.isCrowded(to)) throw new GwyhQueueFullError('message');
     const lane = FIRST_LANE + service.prefix.reduce((hash, byte) => (Math.imul(hash, 31) + byte) >>> 0, 0);
     this.messenger.send(to, Kind.oneWay, 0, body, lane);
+    this.parts.statistics.sentOneWay(pattern, to);
     this.sentAt.set(to, this.engine.now);
   }
 

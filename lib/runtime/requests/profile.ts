@@ -53,13 +53,26 @@ export interface ProfileReference {
   readonly version: number;
 }
 
+/** What logs and errors call a member. */
+export interface MemberName {
+  readonly service: string;
+  readonly host: string;
+}
+
 export interface ProfileRecord extends Profile, ProfileReference {
-  /** Owner, version and tags as encoded, with any elements of a later version. */
+  /** Undefined for a member of release 0.2.0. */
+  readonly name: MemberName | undefined;
+  /** Owner, version, tags and name as encoded, with any elements of a later version. */
   readonly json: string;
 }
 
-export function profileRecord(owner: NodeId, version: number, { tags, catalog }: Profile): ProfileRecord {
-  return { owner, version, tags, catalog, json: JSON.stringify([owner, version, tags]) };
+export function profileRecord(
+  owner: NodeId,
+  version: number,
+  { tags, catalog }: Profile,
+  name: MemberName,
+): ProfileRecord {
+  return { owner, version, tags, catalog, name, json: JSON.stringify([owner, version, tags, name.service, name.host]) };
 }
 
 /** Returns a test for the names that a pattern matches within its namespace. */
@@ -156,12 +169,13 @@ export class ProfileDecoder {
 function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined {
   const fields = parse(json);
   if (!Array.isArray(fields)) return undefined;
-  const [owner, version, tags] = fields as unknown[];
+  const [owner, version, tags, service, host] = fields as unknown[];
   if (typeof owner !== 'string' || !/^[0-9a-f]{32}$/.test(owner) || !isTags(tags)) return undefined;
   if (typeof version !== 'number' || !Number.isInteger(version) || version < 0 || version >= 256 ** VERSION_BYTES) {
     return undefined;
   }
-  return { owner, version, tags: Object.freeze(tags), catalog, json };
+  const name = typeof service === 'string' && typeof host === 'string' ? { service, host } : undefined;
+  return { owner, version, tags: Object.freeze(tags), catalog, name, json };
 }
 
 function parse(json: string): unknown {

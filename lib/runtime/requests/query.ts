@@ -4,6 +4,7 @@ import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhOptionsError } from '../errors.js';
+import { patternOfKey } from '../statistics/pattern-of-key.js';
 import type { Account } from './memory-budget.js';
 import { encodeRequest, isBytes, type ServiceName, serviceName } from './messages.js';
 import type { RequestOptions } from './request-types.js';
@@ -21,6 +22,8 @@ export interface CallOptions extends RequestOptions {
 /** The validated arguments of a request. */
 export interface Query {
   readonly service: ServiceName;
+  /** Its name in the statistics, if it is counted there. */
+  readonly pattern: string | undefined;
   readonly body: Uint8Array;
   readonly startedAt: number;
   readonly timeoutMs: number;
@@ -36,8 +39,10 @@ export interface Query {
   readonly routeKey: string;
 }
 
+type KnownName = ServiceName & Account & Pick<Query, 'pattern'>;
+
 export class QueryParser {
-  private readonly names = new Map<string, ServiceName & Account>();
+  private readonly names = new Map<string, KnownName>();
 
   constructor(private readonly settings: NodeSettings) {}
 
@@ -61,6 +66,7 @@ export class QueryParser {
     const isPlain = advertised && zones === undefined && tags === undefined;
     return {
       service,
+      pattern: service.pattern,
       body: encodeRequest(service, payload),
       startedAt: network.now(),
       timeoutMs: options.timeoutMs === undefined ? requestTimeoutMs : delay(options.timeoutMs, 'timeoutMs'),
@@ -76,10 +82,11 @@ export class QueryParser {
     };
   }
 
-  private serviceOf(namespace: string, name: string): ServiceName & Account {
+  private serviceOf(namespace: string, name: string): KnownName {
     let service = this.names.get(name);
     if (service?.namespace === namespace) return service;
-    service = { ...serviceName(namespace, name), bytes: 0 };
+    const parsed = serviceName(namespace, name);
+    service = { ...parsed, bytes: 0, pattern: patternOfKey(parsed.key)?.pattern };
     if (this.names.size >= MAX_CACHED_NAMES) this.names.clear();
     this.names.set(name, service);
     return service;

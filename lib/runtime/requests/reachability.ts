@@ -1,5 +1,4 @@
 import {
-  formatEndpoint,
   type GwyhEngine,
   isLive,
   type MemberEvent,
@@ -9,6 +8,7 @@ import {
   UNREACHABLE_MS,
 } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
+import type { GwyhLogger } from '../logger.js';
 import type { Scheduler } from './scheduler.js';
 
 /** What this node knows of a member as a target of requests, whatever their name. */
@@ -33,7 +33,8 @@ export class Reachability {
 
   /** @param onGone called when a member has left, or has lingered in vain. */
   constructor(
-    private readonly settings: NodeSettings,
+    settings: NodeSettings,
+    private readonly logger: GwyhLogger,
     private readonly engine: GwyhEngine,
     private readonly scheduler: Scheduler,
     private readonly onGone: (id: NodeId) => void,
@@ -84,10 +85,10 @@ export class Reachability {
     if (health.path !== 'lost' || path === 'responsive') health.path = path;
     if (path === 'silent' || health.isCutLogged === (path === 'cut')) return;
     health.isCutLogged = path === 'cut';
-    const { logger } = this.settings;
+    const { logger } = this;
     if (path === 'responsive') return logger.log(`Node ${id} answers this node again.`);
     logger.warn(
-      `Node ${id} at ${formatEndpoint(this.engine.member(id)!.endpoint)} answers other members, but not this node. ` +
+      `Node ${id} answers other members, but not this node. ` +
         'Requests avoid it until it does. Allow UDP between the two in both directions.',
     );
   }

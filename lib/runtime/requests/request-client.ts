@@ -3,6 +3,7 @@ import { runInCleanContext } from '../async-context.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../errors.js';
 import { Attempts } from './attempts.js';
+import type { CallStatistics } from './call-statistics.js';
 import { type Attempt, Call, type CallHost, type CallMode, type Failure, isWritten } from './call.js';
 import { PROPAGATION_MS } from './join-progress.js';
 import { MemoryBudget } from './memory-budget.js';
@@ -22,6 +23,9 @@ export interface ClientParts {
   readonly router: Router;
   readonly reachability: Reachability;
   readonly waitList: WaitList;
+  readonly statistics: CallStatistics;
+  /** A member's id, with its service and host if they are known. */
+  describe(id: NodeId): string;
   /** The error of a request that needs a cluster which this node has not joined. */
   joinError(query: Query): Error;
   onListenerError(error: unknown): void;
@@ -102,21 +106,28 @@ export class RequestClient implements CallHost {
     }
     switch (kind) {
       case Kind.reply:
+        this.parts.statistics.replied(call);
         this.attempts.recordReply(attempt, body);
         if (call.mode === 'first') this.cancel(call);
         else if (call.mode === 'stream') this.parts.scheduler.cancel(call.timer);
         return this.notify(call, member, body, call.mode === 'first');
       case Kind.lastReply:
       case Kind.complete:
+        this.parts.statistics.replied(call);
         this.attempts.recordReply(attempt, body);
         this.attempts.end(attempt, 'replied');
-        this.finish(call);
+        this.finish(call, undefined, call.query.isFailure?.(body));
         return this.notify(call, member, kind === Kind.lastReply ? body : undefined, true);
       case Kind.failed:
         this.attempts.end(attempt, 'failed');
         return this.cancel(
           call,
-          new GwyhRemoteError(call.query.service.name, from, describeValue(Buffer.from(body).toString())),
+          new GwyhRemoteError(
+            call.query.service.name,
+            from,
+            describeValue(Buffer.from(body).toString()),
+            this.describe(from),
+          ),
         );
       case Kind.tooLarge:
         this.attempts.end(attempt, 'failed');
@@ -191,8 +202,13 @@ export class RequestClient implements CallHost {
     if (call.waitKey === undefined && this.waiting.size > 0 && waitList.has(waitKeyOf(call)))
       return this.wait(call, now);
     this.stopWaiting(call);
+    this.parts.statistics.moved(call, choice.member.id);
     this.attempts.begin(call, choice, now);
     return undefined;
+  }
+
+  describe(member: NodeId): string {
+    return this.parts.describe(member);
   }
 
   timeOut(call: Call, now: number): void {
@@ -211,12 +227,15 @@ export class RequestClient implements CallHost {
       }
     }
     const problem = `no reply within ${query.timeoutMs} ms. If the handler needs longer, raise "timeoutMs".`;
-    this.cancel(call, new GwyhTimeoutError(query.service.name, attempt?.member.id ?? query.member, problem));
+    const member = attempt?.member.id ?? query.member;
+    this.cancel(call, new GwyhTimeoutError(query.service.name, member, problem, member && this.describe(member)));
   }
 
   private wait(call: Call, retryAt: number): number {
     if (call.waitKey !== undefined) return retryAt;
     this.waiting.add(call);
+    // A call that a member has refused or lost still counts for that member's service.
+    if (call.meter === undefined) this.parts.statistics.moved(call, undefined);
     this.parts.waitList.add((call.waitKey = waitKeyOf(call)), call, retryAt);
     return retryAt;
   }
@@ -278,8 +297,9 @@ export class RequestClient implements CallHost {
     }
   }
 
-  private finish(call: Call, error?: Error): void {
+  private finish(call: Call, error?: Error, hasFailed = error !== undefined): void {
     call.isOver = true;
+    this.parts.statistics.ended(call, hasFailed);
     this.size--;
     this.stopWaiting(call);
     this.parts.scheduler.cancel(call.timer);

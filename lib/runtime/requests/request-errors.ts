@@ -12,10 +12,10 @@ export class GwyhRequestError extends Error {
     /** The member that was asked, if one was chosen. */
     readonly member: NodeId | undefined,
     problem: string,
+    /** What the message calls the member. */
+    label: string | undefined = member,
   ) {
-    super(
-      `Request ${describeValue(requestName)}${member === undefined ? '' : ` to node ${member}`} failed: ${problem}`,
-    );
+    super(`Request ${describeValue(requestName)}${label === undefined ? '' : ` to node ${label}`} failed: ${problem}`);
   }
 }
 

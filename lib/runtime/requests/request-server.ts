@@ -137,8 +137,10 @@ export class RequestServer implements ReplySink {
   send(request: ServedRequest, kind: number, body: Uint8Array): void {
     if (!request.hasReplied && (kind === Kind.reply || kind === Kind.lastReply)) {
       request.hasReplied = true;
+      request.service.meter?.countRequest(request.startedAt!);
       this.replies.firstReplied(request, body.length);
     }
+    if (kind === Kind.failed || kind === Kind.tooLarge) request.hasFailed = true;
     const caller = this.callers.get(request.from.id);
     if (caller !== undefined) this.reply(caller, kind, request.id, body);
   }
@@ -153,6 +155,12 @@ export class RequestServer implements ReplySink {
     this.size--;
     if (!request.isAwaited) this.charge(request, -request.heldBytes);
     this.replies.remove(request);
+    const { meter } = request.service;
+    if (meter === undefined) return;
+    if (request.startedAt === undefined) return void meter.backlog--;
+    meter.open--;
+    if (!request.hasReplied) meter.countRequest(request.startedAt);
+    if (request.hasFailed) meter.errors++;
   }
 
   private addCaller(id: NodeId): Caller {
@@ -183,6 +191,7 @@ export class RequestServer implements ReplySink {
     this.size++;
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
     this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
+    if (service.meter !== undefined) service.meter.backlog++;
     this.replies.start(request);
   }
 
@@ -196,6 +205,7 @@ export class RequestServer implements ReplySink {
     const payload = body!.subarray(name!.prefix.length);
     const request = new ServedRequest(this, service, 0, this.messenger.identify(from), name!.name, payload);
     request.isOver = true;
+    if (service.meter !== undefined) service.meter.count++;
     this.counters.requestsServed++;
     try {
       const result = runInCleanContext(service.handler, request);
@@ -206,8 +216,13 @@ export class RequestServer implements ReplySink {
   }
 
   private run(request: ServedRequest): void {
-    const { handler } = request.service;
+    const { handler, meter } = request.service;
     this.counters.requestsServed++;
+    if (meter !== undefined) {
+      meter.backlog--;
+      meter.open++;
+      request.startedAt = this.scheduler.now();
+    }
     try {
       const result = runInCleanContext(handler, request);
       if (!isPromise(result)) return endWith(request, result);

@@ -3,8 +3,11 @@ import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import type { EnginePump } from '../engine-pump.js';
 import { GwyhClosedError } from '../errors.js';
+import type { MemberLabels } from '../logging/member-labels.js';
 import type { MemberInfo } from '../member-info.js';
+import type { AvoidedMember } from '../statistics/statistics-types.js';
 import { AllCaller } from './call-all.js';
+import { CallStatistics } from './call-statistics.js';
 import type { CallMode } from './call.js';
 import { Directory } from './directory.js';
 import { QueueGroups } from './groups/queue-groups.js';
@@ -35,6 +38,7 @@ const DRAIN_POLL_MS = 5;
 export interface RequestsHost {
   /** Describes a live member, or the node itself. */
   describe(id: NodeId): MemberInfo;
+  readonly labels: MemberLabels;
   tagsChanged(id: NodeId): void;
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
@@ -44,9 +48,9 @@ export interface RequestsHost {
 /** Connects the parts that implement requests, queue groups and tags on a running node. */
 export class Requests {
   readonly groups: QueueGroups;
+  readonly directory: Directory;
   private readonly scheduler: Scheduler;
   private readonly messenger: Messenger;
-  private readonly directory: Directory;
   private readonly reachability: Reachability;
   private readonly join: JoinProgress;
   private readonly router: Router;
@@ -73,7 +77,7 @@ export class Requests {
       this.groups.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     });
-    const reachability = (this.reachability = new Reachability(settings, engine, scheduler, id =>
+    const reachability = (this.reachability = new Reachability(settings, host.labels, engine, scheduler, id =>
       this.abandon(id, false),
     ));
     const join = (this.join = new JoinProgress(engine, scheduler.now()));
@@ -87,6 +91,8 @@ export class Requests {
       reachability,
       router: this.router,
       waitList: this.waitList,
+      statistics: new CallStatistics(services.meters, this.directory),
+      describe: id => host.labels.labelOf(id),
       joinError: ({ service }) =>
         new GwyhTimeoutError(service.name, undefined, `this node has not joined a cluster. ${host.explainIsolation()}`),
       onListenerError: host.onListenerError,
@@ -104,13 +110,17 @@ export class Requests {
       services,
       host.onListenerError,
     );
-    this.oneWay = new OneWaySender(engine, messenger, this.directory, reachability);
-    this.groups = new QueueGroups(settings, { ...parts, engine, join, directory: this.directory }, services.groups);
+    this.oneWay = new OneWaySender(engine, messenger, this.directory, parts);
+    this.groups = new QueueGroups(settings, { ...parts, engine, join, directory: this.directory }, services);
   }
 
   get metrics(): Record<string, number> {
     const { client, server } = this;
     return { ...client.counters, ...server.counters, requestsPending: client.size, requestsRunning: server.size };
+  }
+
+  get avoided(): AvoidedMember[] {
+    return this.router.avoided(this.scheduler.now());
   }
 
   tagsOf(id: NodeId): Tags {

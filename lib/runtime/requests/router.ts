@@ -1,4 +1,5 @@
 import { type GwyhEngine, isLive, type NodeId } from '../../engine/index.js';
+import type { AvoidedMember } from '../statistics/statistics-types.js';
 import { Balancer } from './balancer.js';
 import type { Candidate } from './candidate.js';
 import type { Directory } from './directory.js';
@@ -11,6 +12,7 @@ import type { MemberIdentity } from './request-types.js';
 const MAX_FETCHES = 16;
 
 const MAX_ROUTES = 1_024;
+const MAX_AVOIDED = 32;
 
 /** What decides the members that may be chosen. */
 export type RouteQuery = Pick<
@@ -88,6 +90,15 @@ export class Router {
     if (member === undefined) return 'absent';
     if (this.matches(query, member)) return { id, zone: member.zone };
     return isInZones(query, member) && this.directory.fetchIfUnknown(id, now) ? 'unknown' : 'none';
+  }
+
+  /** The live members that any balancer avoids. */
+  avoided(now: number): AvoidedMember[] {
+    const reasons = new Map([...this.routes.values()].flatMap(({ balancer }) => [...balancer.avoided(now)]));
+    return [...reasons]
+      .filter(([id]) => id === this.self.id || isLive(this.engine.member(id)?.state ?? 'down'))
+      .slice(0, MAX_AVOIDED)
+      .map(([id, reason]) => ({ id, ...this.directory.nameOf(id), reason }));
   }
 
   private chooseNamed(query: RouteQuery, id: NodeId, now: number): Target | Delay | NoTarget {

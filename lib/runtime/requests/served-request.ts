@@ -29,6 +29,10 @@ export class ServedRequest implements IncomingRequest {
   /** Keep-alive intervals since the caller last confirmed the request. */
   silentIntervals = 0;
   hasReplied = false;
+  /** Whether it ended with an error. A layer that encodes errors as replies sets it before `end()`. */
+  hasFailed = false;
+  /** When its handler was called, on the node's clock. */
+  startedAt: number | undefined;
   /** What it counts against the memory limit, and the room that is set aside for its reply. */
   heldBytes = 0;
   reservedBytes = 0;

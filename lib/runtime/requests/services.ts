@@ -1,10 +1,13 @@
 import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import { GwyhOptionsError } from '../errors.js';
+import type { Meter } from '../statistics/meter.js';
+import type { Meters } from '../statistics/meters.js';
+import { patternOfKey } from '../statistics/pattern-of-key.js';
 import { OwnGroups } from './groups/own-groups.js';
 import type { Account } from './memory-budget.js';
 import { type ServiceName, serviceName } from './messages.js';
-import { Catalog, compileKey, type Profile } from './profile.js';
+import { Catalog, compileKey, type MemberName, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from './request-types.js';
 import { hasWildcards } from './wildcards.js';
 
@@ -16,6 +19,7 @@ export interface Service extends Account {
   readonly isAdvertised: boolean;
   readonly isListedWhileDraining: boolean;
   readonly matches: ((service: ServiceName) => boolean) | undefined;
+  readonly meter: Meter | undefined;
   /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
   replyBytes: number;
 }
@@ -29,7 +33,9 @@ export class Services {
   private cachedProfile: Profile | undefined;
 
   constructor(
+    readonly name: MemberName,
     public tags: Tags,
+    readonly meters: Meters,
     private readonly onChange: () => void,
   ) {}
 
@@ -69,11 +75,15 @@ export class Services {
       throw new GwyhOptionsError('name', name, fix);
     }
     const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
+    const pattern = patternOfKey(key, matches !== undefined);
+    // The handlers of a queue group are listed by the layer that runs them.
+    const listing = pattern?.kind === 'request' ? this.meters.addHandler(pattern) : undefined;
     const service = {
       handler,
       isAdvertised: advertise,
       isListedWhileDraining: listWhileDraining,
       matches,
+      meter: listing?.meter,
       bytes: 0,
       replyBytes: 0,
     };
@@ -83,6 +93,7 @@ export class Services {
     return () => {
       if (this.byKey.get(key) !== service) return;
       this.byKey.delete(key);
+      listing?.remove();
       this.advertisedBytes -= bytes;
       this.changed();
     };

@@ -13,7 +13,15 @@ import type { LinkInfo } from '../link-info.js';
 import { NO_BYTES } from '../requests/messages.js';
 import { GwyhNoHandlerError, GwyhTimeoutError, GwyhUnsupportedError } from '../requests/request-errors.js';
 import type { IncomingRequest, RequestHandler, RequestOptions, ServeOptions } from '../requests/request-types.js';
-import { NAMESPACE, type NodeStatus, type PathState, type ProbeArrival } from './status-types.js';
+import type { NodeStatistics } from '../statistics/statistics-types.js';
+import {
+  type InstanceInfo,
+  NAMESPACE,
+  type NodeStatus,
+  type PathState,
+  PROBE_CHANNEL,
+  type ProbeArrival,
+} from './status-types.js';
 
 /** Fits the smallest `maxMessageBytes`. */
 const CHUNK_BYTES = 1_024;
@@ -30,6 +38,8 @@ interface StatusHost {
   readonly id: NodeId;
   readonly isReady: boolean;
   readonly tags: Tags;
+  readonly instance: InstanceInfo;
+  statistics(): NodeStatistics;
   links(): LinkInfo[];
   metrics(): NodeStatus['metrics'];
   channel(name: string): GwyhChannel;
@@ -40,6 +50,7 @@ interface StatusHost {
 /** Answers a `GwyhInspector`. It is not advertised, and sends nothing until it is asked. */
 export class StatusService {
   seeds: readonly Endpoint[] = [];
+  receiveBufferBytes: number | undefined;
   private keyFingerprints: readonly string[] = [];
   private readonly probes: ProbeArrival[] = [];
   private probesSent = 0;
@@ -52,7 +63,7 @@ export class StatusService {
     private readonly peerOf: GwyhEngine['peer'],
   ) {
     this.createdAt = settings.network.now();
-    this.channel = node.channel('gwyh.probe');
+    this.channel = node.channel(PROBE_CHANNEL);
     this.channel.onBroadcast((payload, { receivedFrom, hops }) => {
       const id = Buffer.from(payload.subarray(0, MAX_PROBE_ID_BYTES)).toString();
       if (this.probes.push({ id, receivedFrom, hops }) > MAX_PROBES) this.probes.shift();
@@ -91,6 +102,9 @@ export class StatusService {
       metrics: node.metrics(),
       links: node.links(),
       probes,
+      instance: node.instance,
+      statistics: node.statistics(),
+      receiveBufferBytes: this.receiveBufferBytes,
     };
   }
 
@@ -124,7 +138,9 @@ export class StatusService {
     pathLimit.suspect(Infinity, network.now());
     await ping(0);
     const waitMs = Math.min(options.timeoutMs, SIZE_ROUNDS * (SIZE_ROUND_MS + (peer.roundTrip.smoothedMs ?? 0)));
-    await new Promise<void>(resolve => network.schedule(network.now() + waitMs, resolve));
+    for (const until = network.now() + waitMs; pathLimit.isChecking && network.now() < until;) {
+      await new Promise<void>(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
+    }
     return pathLimit.failedBytes <= NETWORK_DATAGRAM_BYTES ? 'narrow' : 'ok';
   }
 }

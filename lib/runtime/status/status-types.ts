@@ -1,9 +1,37 @@
 import type { NodeId } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import type { LinkInfo } from '../link-info.js';
+import type { NodeStatistics } from '../statistics/statistics-types.js';
 
 /** Request namespace of the status service. */
 export const NAMESPACE = 'gwyh';
+
+export const PROBE_CHANNEL = 'gwyh.probe';
+
+/**
+ * Stands for the service of a member that has not named one: it has no package.json, or runs an older release.
+ *
+ * @publicApi
+ */
+export const UNKNOWN_SERVICE = '(unknown)';
+
+/**
+ * Where and what a node runs.
+ *
+ * @publicApi
+ */
+export interface InstanceInfo {
+  readonly service: string;
+  /** The operating system's host name. On Kubernetes, the name of the pod. */
+  readonly host: string;
+  readonly pid: number;
+  /** The `version` in the application's package.json. */
+  readonly version?: string;
+  /** The version of nestjs-gwyh. */
+  readonly libraryVersion: string;
+  /** When the node was created, in milliseconds since 1970. */
+  readonly startedAt: number;
+}
 
 /**
  * What a running node reports about itself. Contains neither keys nor payloads.
@@ -26,6 +54,11 @@ export interface NodeStatus {
   readonly links: readonly LinkInfo[];
   /** The latest probes that arrived. */
   readonly probes: readonly ProbeArrival[];
+  /** This field and the next two are absent from the status of release 0.2.0. */
+  readonly instance?: InstanceInfo;
+  readonly statistics?: NodeStatistics;
+  /** The size of the socket's receive buffer as the operating system reports it. Absent on a virtual network. */
+  readonly receiveBufferBytes?: number;
 }
 
 /** @publicApi */

@@ -67,7 +67,7 @@ it('the warning names the peer and the size', async () => {
   await nodes[0].broadcast(new Uint8Array(1_050));
   await network.run(10_000);
   expect(warnings).toContainEqual(
-    expect.stringContaining(`${nodes[1].id} at 127.0.0.1:7002 drops UDP datagrams above 1000 bytes`),
+    expect.stringMatching(`${nodes[1].id} .*127.0.0.1:7002. drops UDP datagrams above 1000 bytes`),
   );
   await network.until(Promise.all(nodes.map(node => node.close())));
 });

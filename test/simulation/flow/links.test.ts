@@ -26,7 +26,7 @@ it('an emitter leaves a listener at a twentieth of the rate behind, and both say
   expect(listeners.slice(0, 2).map(({ received }) => received)).toEqual([sent, sent]);
   expect(sent).toBeGreaterThan(2_500);
   expect(emitter.warnings).toEqual([
-    expect.stringContaining(`${listeners[2].node.id} keeps up with less than a quarter`),
+    expect.stringMatching(`${listeners[2].node.id} .* keeps up with less than a quarter`),
   ]);
   expect(listeners[2].warnings).toContainEqual(
     expect.stringContaining(`does not keep up with node ${emitter.node.id}`),

@@ -1,21 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Router } from '../../../lib/runtime/requests/router.js';
 import { bytes, RequestCluster } from './request-cluster.js';
-import { startLab, tally } from './request-lab.js';
-
-/** Gives every sender a link of this rate with a queue of 50 ms. */
-function limitRate(network, bitsPerSecond: number) {
-  const freeAt = new Map<string, number>();
-  let bits = 0;
-  network.onDatagram = (_from, _to, datagram) => void (bits = 8 * (datagram.length + 28));
-  network.conditions = ({ address }) => {
-    const waitMs = Math.max(0, (freeAt.get(address) ?? 0) - network.now());
-    if (waitMs > 50) return { loss: 1 };
-    const ms = waitMs + (1_000 * bits) / bitsPerSecond;
-    freeAt.set(address, network.now() + ms);
-    return { latencyMs: 1 + ms };
-  };
-}
+import { limitRate, startLab, tally } from './request-lab.js';
 
 /** A server whose send queue holds about two replies for one caller. */
 async function crowded() {

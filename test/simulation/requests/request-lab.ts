@@ -21,6 +21,20 @@ export function freezable(network) {
   };
 }
 
+/** Gives every sender a link of this rate with a queue of 50 ms. */
+export function limitRate(network, bitsPerSecond: number) {
+  const freeAt = new Map<string, number>();
+  let bits = 0;
+  network.onDatagram = (_from, _to, datagram) => void (bits = 8 * (datagram.length + 28));
+  network.conditions = ({ address }) => {
+    const waitMs = Math.max(0, (freeAt.get(address) ?? 0) - network.now());
+    if (waitMs > 50) return { loss: 1 };
+    const ms = waitMs + (1_000 * bits) / bitsPerSecond;
+    freeAt.set(address, network.now() + ms);
+    return { latencyMs: 1 + ms };
+  };
+}
+
 /** One node of a lab. By default its `job` handler replies after `handlerMs()`; assign `handle` to change that. */
 export function labNode(cluster: RequestCluster, { serves = true, ...options }) {
   const { network, freeze } = freezable(cluster.network);

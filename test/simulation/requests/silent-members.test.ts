@@ -76,7 +76,7 @@ describe('a cut path', () => {
     network.heal();
     network.advance(3_000);
     expect((await failures()).failed).toEqual([]);
-    expect(caller.logs.at(-1)).toBe(`Node ${server.node.id} answers this node again.`);
+    expect(caller.logs.at(-1)).toMatch(new RegExp(`^Node ${server.node.id} .* answers this node again.$`));
   });
 
   it('makes a confirmed invalidation name the member within seconds', async () => {

@@ -1,6 +1,7 @@
 import { Timer } from '../../../engine/index.js';
 import { describeValue } from '../../errors.js';
 import type { GwyhLogger } from '../../logger.js';
+import type { Meters } from '../../statistics/meters.js';
 import type { Scheduler } from '../scheduler.js';
 
 const LOG_INTERVAL_MS = 10_000;
@@ -31,10 +32,12 @@ export class LostEvents {
   constructor(
     private readonly logger: GwyhLogger,
     private readonly scheduler: Scheduler,
+    private readonly meters: Meters,
   ) {}
 
   add(group: string, pattern: string, reason: LossReason, count = 1): void {
     this.count += count;
+    this.meters.emitted(pattern).errors += count;
     const key = `${reason} ${group}`;
     const entry = this.unlogged.get(key);
     if (entry !== undefined) entry.count += count;

@@ -1,12 +1,12 @@
 import type { MemberEvent, NodeId, PathState, UnicastEvent } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { Kind, NO_BYTES } from '../messages.js';
+import type { Services } from '../services.js';
 import { type EmitterParts, GroupEmitter } from './group-emitter.js';
 import { EVENT_LANE } from './group-messages.js';
 import { GroupReceiver } from './group-receiver.js';
 import { GroupSender } from './group-sender.js';
 import { LostEvents } from './lost-events.js';
-import type { OwnGroups } from './own-groups.js';
 
 /** Connects the parts that implement queue groups on a running node. See docs/protocol/queue-groups.md. */
 export class QueueGroups {
@@ -18,10 +18,10 @@ export class QueueGroups {
   constructor(
     settings: NodeSettings,
     private readonly parts: EmitterParts,
-    own: OwnGroups,
+    { groups: own, meters }: Services,
   ) {
     const { engine, messenger, scheduler } = parts;
-    this.lost = new LostEvents(settings.logger, scheduler);
+    this.lost = new LostEvents(settings.logger, scheduler, meters);
     this.sender = new GroupSender(parts, this.lost, settings.requestTimeoutMs);
     this.emitter = new GroupEmitter(settings, parts, this.sender, this.lost);
     this.receiver = new GroupReceiver(engine, messenger, own, settings.maxMessageBytes);

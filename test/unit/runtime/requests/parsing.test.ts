@@ -18,6 +18,7 @@ import {
 } from '../../../../lib/runtime/requests/profile.js';
 import { matchesPattern } from '../../../../lib/runtime/requests/wildcards.js';
 
+const NAME = { service: 'users', host: 'users-0' };
 const OWNER = 'ab'.repeat(16);
 const name = fc.string({ unit: 'grapheme', minLength: 1 });
 
@@ -30,7 +31,7 @@ it('reads names and profiles as written', () => {
     (space, served, payload, tags) => {
       const service = serviceName(space, served);
       expect(decodeServiceName(encodeRequest(service, payload), serviceName(space, `${served}x`))).toEqual(service);
-      const [body] = encodeProfiles([profileRecord(OWNER, 7, { tags, catalog: new Catalog([service.key], []) })]);
+      const [body] = encodeProfiles([profileRecord(OWNER, 7, { tags, catalog: new Catalog([service.key], []) }, NAME)]);
       const [record] = new ProfileDecoder().decode(body);
       expect([record.owner, record.version, record.tags, record.catalog.serves(service)]).toEqual([
         OWNER,
@@ -46,10 +47,15 @@ it('reads names and profiles as written', () => {
 it('splits many profiles into messages that every node accepts, and shares their catalogs', () => {
   const catalogs = [10, 60_000, 120_000].map(length => new Catalog(['x'.repeat(length)], []));
   const records = Array.from({ length: 600 }, (_, i) =>
-    profileRecord(i.toString(16).padStart(32, '0'), 2 ** 48 - 1 - i, {
-      tags: { n: 'é'.repeat(i) },
-      catalog: catalogs[i % 3],
-    }),
+    profileRecord(
+      i.toString(16).padStart(32, '0'),
+      2 ** 48 - 1 - i,
+      {
+        tags: { n: 'é'.repeat(i) },
+        catalog: catalogs[i % 3],
+      },
+      NAME,
+    ),
   );
   const decoder = new ProfileDecoder();
   const bodies = [...encodeProfiles(records)];

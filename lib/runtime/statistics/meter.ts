@@ -1,0 +1,66 @@
+import { LATENCY_BOUNDS_MS, type PatternStatistics } from './statistics-types.js';
+
+/** Events of one pattern are timed about once per this many ms, and at least every `MAX_STRIDE`th. */
+const SAMPLE_MS = 1;
+
+/** A prime, so that no regular mix of quick and slow events hides one sort. */
+const MAX_STRIDE = 127;
+
+export type MeterLabels = Pick<PatternStatistics, 'kind' | 'direction' | 'pattern' | 'queue' | 'wildcards' | 'to'>;
+
+export interface Clock {
+  now(): number;
+}
+
+/** The figures of one pattern in one direction. */
+export class Meter {
+  count = 0;
+  errors = 0;
+  open = 0;
+  backlog = 0;
+  private buckets: number[] | undefined;
+  private sumMs = 0;
+  private untimed = 0;
+  private stride = 1;
+  private sampledAt = -Infinity;
+
+  constructor(
+    readonly labels: MeterLabels,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Counts a request at its first reply, or at its end if it had none. */
+  countRequest(startedAt: number): void {
+    this.count++;
+    this.observe(this.clock.now() - startedAt, 1);
+  }
+
+  /** Returns a function to call when the event's handler has ended, if this event is to be timed. Most are not. */
+  sample(): (() => void) | undefined {
+    return ++this.untimed < this.stride ? undefined : this.startSample();
+  }
+
+  read(): PatternStatistics {
+    // The end of a burst must not leave a slow trickle untimed.
+    this.stride = 1;
+    const { labels, count, errors, open, backlog, buckets, sumMs } = this;
+    return { ...labels, count, errors, open, backlog, ...(buckets && { latency: { buckets: [...buckets], sumMs } }) };
+  }
+
+  /** The sample also stands for the untimed events before it. */
+  private startSample(): () => void {
+    const now = this.clock.now();
+    const weight = this.untimed;
+    this.stride = Math.ceil(Math.min(MAX_STRIDE, 2 * weight, (weight * SAMPLE_MS) / (now - this.sampledAt)));
+    this.sampledAt = now;
+    this.untimed = 0;
+    return () => this.observe(this.clock.now() - now, weight);
+  }
+
+  private observe(ms: number, weight: number): void {
+    let index = 0;
+    while (index < LATENCY_BOUNDS_MS.length && ms > LATENCY_BOUNDS_MS[index]!) index++;
+    (this.buckets ??= [0, ...LATENCY_BOUNDS_MS.map(() => 0)])[index]! += weight;
+    this.sumMs += weight * ms;
+  }
+}

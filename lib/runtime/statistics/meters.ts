@@ -1,0 +1,126 @@
+import { type Clock, Meter, type MeterLabels } from './meter.js';
+import { OTHER_PATTERNS, type PatternInfo, type PatternStatistics } from './statistics-types.js';
+
+const MAX_HANDLED = 500;
+const MAX_SENT = 200;
+
+/** Services whose requests are still told apart once the patterns are not. */
+const MAX_OTHERS = 64;
+
+/** Of the labels in each table, as JSON. Keeps a status far below the 1 MiB that an inspector accepts. */
+const MAX_LABEL_BYTES = 131_072;
+
+/** A handler's entry in the statistics. Handlers of the same pattern and group share a meter. */
+export interface Listing {
+  readonly meter: Meter;
+  /** Whether this handler counts the events for all of them. */
+  isFirst: boolean;
+  remove(): void;
+}
+
+/** Meters by key. Once it is full, new keys share a meter. Nothing is evicted, so labels do not churn. */
+class MeterTable {
+  private readonly meters = new Map<string, Meter>();
+  private readonly others = new Map<string, Meter>();
+  private bytes = 0;
+
+  constructor(
+    private readonly maxSize: number,
+    private readonly clock: Clock,
+  ) {}
+
+  get all(): Meter[] {
+    return [...this.meters.values(), ...this.others.values()];
+  }
+
+  get(key: string): Meter | undefined {
+    return this.meters.get(key);
+  }
+
+  add(key: string, labels: MeterLabels): Meter {
+    const hasRoom = this.meters.size < this.maxSize && this.bytes + bytesOf(labels) <= MAX_LABEL_BYTES;
+    if (!hasRoom || labels.pattern === OTHER_PATTERNS) return this.otherOf(labels);
+    // A copy, because a sliced string would keep its whole parent in memory.
+    const meter = new Meter(JSON.parse(JSON.stringify(labels)) as MeterLabels, this.clock);
+    this.meters.set(key === labels.pattern ? meter.labels.pattern : key, meter);
+    this.bytes += bytesOf(labels);
+    return meter;
+  }
+
+  delete(key: string): void {
+    const meter = this.meters.get(key);
+    if (this.meters.delete(key)) this.bytes -= bytesOf(meter!.labels);
+  }
+
+  private otherOf({ kind, direction, to }: MeterLabels): Meter {
+    const { others } = this;
+    if (to !== undefined && others.size >= MAX_OTHERS && !others.has(`to ${to}`)) to = OTHER_PATTERNS;
+    const key = to === undefined ? kind : `to ${to}`;
+    if (!others.has(key)) others.set(key, new Meter({ kind, direction, pattern: OTHER_PATTERNS, to }, this.clock));
+    return others.get(key)!;
+  }
+}
+
+function bytesOf(labels: MeterLabels): number {
+  return Buffer.byteLength(JSON.stringify(labels));
+}
+
+/** A node's statistics per pattern. The tables are separate, so that a flood of patterns fills only its own. */
+export class Meters {
+  /** Listeners that get events whatever their pattern. */
+  readonly catchAlls = new Set<object>();
+  private readonly handled: MeterTable;
+  private readonly events: MeterTable;
+  private readonly requests: MeterTable;
+  private readonly listings = new Map<string, Listing[]>();
+  /** Spares most requests the building of a key: the meters of `requests` by pattern, then by service. */
+  private readonly requestIndex = new Map<string, Map<string | undefined, Meter>>();
+
+  constructor(clock: Clock) {
+    this.handled = new MeterTable(MAX_HANDLED, clock);
+    this.events = new MeterTable(MAX_SENT, clock);
+    // A pattern takes one meter for its backlog, and one per service.
+    this.requests = new MeterTable(2 * MAX_SENT, clock);
+  }
+
+  addHandler(info: PatternInfo): Listing {
+    const { handled, listings } = this;
+    const key = JSON.stringify([info.kind, info.pattern, info.queue]);
+    const siblings = listings.get(key) ?? [];
+    const remove = (): void => {
+      if (!siblings.includes(listing)) return;
+      siblings.splice(siblings.indexOf(listing), 1);
+      if (siblings.length > 0) return void (siblings[0]!.isFirst = true);
+      listings.delete(key);
+      handled.delete(key);
+    };
+    const meter = handled.get(key) ?? handled.add(key, { ...info, direction: 'handled' });
+    const listing: Listing = { meter, isFirst: siblings.length === 0, remove };
+    siblings.push(listing);
+    listings.set(key, siblings);
+    return listing;
+  }
+
+  emitted(pattern: string): Meter {
+    return this.events.get(pattern) ?? this.events.add(pattern, { kind: 'event', direction: 'sent', pattern });
+  }
+
+  /** @param to the service of the member that was chosen, if any. */
+  requested(pattern: string, to: string | undefined): Meter {
+    const { requests, requestIndex } = this;
+    const known = requestIndex.get(pattern)?.get(to);
+    if (known !== undefined) return known;
+    const meter = requests.add(JSON.stringify([pattern, to]), { kind: 'request', direction: 'sent', pattern, to });
+    if (meter.labels.pattern !== OTHER_PATTERNS) {
+      requestIndex.set(meter.labels.pattern, (requestIndex.get(pattern) ?? new Map<string, Meter>()).set(to, meter));
+    }
+    return meter;
+  }
+
+  read(): PatternStatistics[] {
+    const sent = [...this.events.all, ...this.requests.all].filter(
+      ({ count, open, backlog }) => count + open + backlog > 0,
+    );
+    return [...this.handled.all, ...sent].map(meter => meter.read());
+  }
+}

@@ -1,0 +1,17 @@
+import { GROUP_NAMESPACE } from '../requests/groups/group-messages.js';
+import { NEST_NAMESPACE } from '../requests/messages.js';
+import { NAMESPACE as STATUS_NAMESPACE } from '../status/status-types.js';
+import type { PatternInfo } from './statistics-types.js';
+
+/** How a served or requested name is listed. Undefined for the node's own services, which are not listed. */
+export function patternOfKey(key: string, hasWildcards = false): PatternInfo | undefined {
+  const split = key.indexOf('\0');
+  const [namespace, name] = [key.slice(0, split), key.slice(split + 1)];
+  const wildcards = hasWildcards || undefined;
+  if (namespace === STATUS_NAMESPACE) return undefined;
+  if (namespace.startsWith(GROUP_NAMESPACE)) {
+    return { kind: 'event', pattern: name, queue: namespace.slice(GROUP_NAMESPACE.length), wildcards };
+  }
+  const isPlain = namespace === '' || namespace === NEST_NAMESPACE;
+  return { kind: 'request', pattern: isPlain ? name : `${namespace}:${name}`, wildcards };
+}
