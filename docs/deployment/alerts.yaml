@@ -31,3 +31,26 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} cannot reload its key file.'
+      - alert: GwyhServiceFailing
+        # As its callers count them, so that timeouts and lost members are included.
+        expr: |
+          sum by (gwyh_cluster, to_service) (rate(gwyh_pattern_errors_total{to_service!=""}[5m]))
+          > 0.05 * sum by (gwyh_cluster, to_service) (rate(gwyh_pattern_messages_total{to_service!=""}[5m]))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Over 5 % of the requests to {{ $labels.to_service }} fail.'
+      - alert: GwyhRequestsUnserved
+        expr: |
+          sum by (gwyh_cluster, pattern)
+            (rate(gwyh_pattern_errors_total{kind="request", direction="sent", to_service=""}[2m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Requests for {{ $labels.pattern }} find no member.'
+      - alert: GwyhMemberAvoided
+        expr: count by (gwyh_cluster, member, member_service, member_host) (gwyh_member_avoided) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Callers avoid {{ $labels.member_service }} on {{ $labels.member_host }}.'

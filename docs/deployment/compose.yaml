@@ -7,7 +7,10 @@ services:
     deploy:
       replicas: 3
     environment:
-      # The service name resolves to all replicas. The UDP port need not be published.
+      # One cluster name for all services that talk to each other, and one service name for the replicas of each.
+      GWYH_CLUSTER: shop
+      GWYH_SERVICE: app
+      # Compose's name for the service resolves to all replicas. The UDP port need not be published.
       GWYH_PEERS: app:6969
       GWYH_KEYS_FILE: /run/secrets/gwyh-keys
     secrets: [gwyh-keys]

@@ -12,6 +12,9 @@ module.exports = {
       listen_timeout: 30_000,
       kill_timeout: 60_000,
       env: {
+        // One cluster name for all services that talk to each other, and one service name for the replicas of each.
+        GWYH_CLUSTER: 'shop',
+        GWYH_SERVICE: 'app',
         GWYH_KEYS_FILE: `${__dirname}/gwyh-keys`,
         // Open UDP 6969-6974 between the hosts: two ports per instance.
         GWYH_BIND: '0.0.0.0:6969',

@@ -36,6 +36,10 @@ spec:
             - { name: http, containerPort: 3000 }
             - { name: gossip, containerPort: 6969, protocol: UDP }
           env:
+            - name: GWYH_CLUSTER
+              value: shop # The same for all services that talk to each other.
+            - name: GWYH_SERVICE
+              value: app
             - name: GWYH_PEERS
               value: app-gossip:6969
             - name: GWYH_BIND

@@ -1,8 +1,9 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Metric, type Registry } from 'prom-client';
 import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
 import { CACHE, CLIENT, type Definition, NODE, SERVER } from './prometheus-names.js';
+import { FAMILIES, type Family, type Reading } from './prometheus-patterns.js';
 
 /** @publicApi */
 export interface GwyhMetricSources {
@@ -17,7 +18,7 @@ export type MetricRegistry = Pick<Registry, 'registerMetric' | 'getSingleMetric'
 
 type Part = keyof GwyhMetricSources;
 type Values = Record<string, number>;
-type Snapshot = Record<Part, Values | undefined> & { name: string };
+type Snapshot = Record<Part, Values | undefined> & Reading & { name: string };
 type Sample = [value: number, labels?: Record<string, string>];
 
 /** Not `cluster`, which Prometheus setups commonly use for the Kubernetes cluster. */
@@ -42,6 +43,7 @@ export class Collector {
         .filter(([key]) => key.startsWith(DROP_PREFIX))
         .map(([key, value]) => [value, { reason: key.slice(DROP_PREFIX.length) }]),
     );
+    for (const family of FAMILIES) this.defineFamily(family);
   }
 
   /** False after the registry was cleared. */
@@ -95,6 +97,23 @@ export class Collector {
     this.registry.registerMetric(metric);
   }
 
+  /** Not an instance of prom-client's classes, because its Histogram cannot take buckets that are counted elsewhere. */
+  private defineFamily({ seriesOf, ...description }: Family): void {
+    const metric = {
+      ...description,
+      reset: () => undefined,
+      get: async () => ({
+        ...description,
+        // An OpenMetrics registry removes `_total` from it.
+        name: metric.name,
+        values: this.read().flatMap(snapshot =>
+          seriesOf(snapshot).map(series => ({ ...series, labels: { [LABEL]: snapshot.name, ...series.labels } })),
+        ),
+      }),
+    };
+    this.registry.registerMetric(metric as unknown as Metric);
+  }
+
   /** A scrape collects all metrics synchronously, so they share one reading. */
   private read(): Snapshot[] {
     if (this.snapshots !== undefined) return this.snapshots;
@@ -102,6 +121,8 @@ export class Collector {
     this.removeClosed();
     return (this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => ({
       name,
+      instance: node.instance,
+      statistics: node.statistics(),
       node: {
         ...node.metrics(),
         ready: Number(node.isReady),

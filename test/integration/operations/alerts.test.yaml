@@ -13,6 +13,16 @@ tests:
       - { series: 'gwyh_key_file_invalid{job="app"}', values: '0+0x5 1+0x14' }
       - { series: 'gwyh_members{job="single"}', values: '0+0x20' }
       - { series: 'gwyh_broadcasts_undelivered_total{job="single"}', values: '0+1x20' }
+      # "users" begins to fail, "orders" stays below 5 %, and one pattern loses its last member.
+      - { series: 'gwyh_pattern_messages_total{to_service="users"}', values: '0+100x20' }
+      - { series: 'gwyh_pattern_errors_total{to_service="users"}', values: '0+0x5 10+10x14' }
+      - { series: 'gwyh_pattern_messages_total{to_service="orders"}', values: '0+100x20' }
+      - { series: 'gwyh_pattern_errors_total{to_service="orders",kind="request",direction="sent"}', values: '0+2x20' }
+      - { series: 'gwyh_pattern_errors_total{kind="request",direction="sent",pattern="a"}', values: '0+0x5 1+1x14' }
+      # Two callers avoid one member for good, and another member for a moment.
+      - { series: 'gwyh_member_avoided{instance="a",member="1",reason="slow"}', values: '_x5 1+0x15' }
+      - { series: 'gwyh_member_avoided{instance="b",member="1",reason="failing"}', values: '_x5 1+0x15' }
+      - { series: 'gwyh_member_avoided{instance="a",member="2",reason="slow"}', values: '_x18 1+0x2' }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 5m, exp_samples: [] }
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -23,3 +33,6 @@ tests:
           - { labels: '{alertname="GwyhEventsNotSent"}', value: 2 }
           - { labels: '{alertname="GwyhHandlersFailing"}', value: 1 }
           - { labels: '{alertname="GwyhKeyFileInvalid"}', value: 1 }
+          - { labels: '{alertname="GwyhServiceFailing"}', value: 1 }
+          - { labels: '{alertname="GwyhRequestsUnserved"}', value: 1 }
+          - { labels: '{alertname="GwyhMemberAvoided"}', value: 1 }

@@ -1,7 +1,7 @@
 // A Nest application on the built package, configured by GWYH_* variables and controlled over HTTP.
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { EventPattern, MessagePattern } from '@nestjs/microservices';
+import { EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
 import { trace } from '@opentelemetry/api';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhServer } from 'nestjs-gwyh';
@@ -28,9 +28,14 @@ class Handlers {
   ping() {
     return 'pong';
   }
+
+  serveMe(id) {
+    if (id !== node.id) throw new RpcException('Not mine.');
+  }
 }
 Reflect.decorate([EventPattern('tick')], Handlers.prototype, 'tick', { value: Handlers.prototype.tick });
 Reflect.decorate([MessagePattern('ping')], Handlers.prototype, 'ping', { value: Handlers.prototype.ping });
+Reflect.decorate([MessagePattern('serve "me"')], Handlers.prototype, 'serveMe', { value: Handlers.prototype.serveMe });
 Controller()(Handlers);
 
 class AppModule {}
@@ -57,6 +62,11 @@ const commands = {
       await lastValueFrom(client.send('ping', 1, { member: node.members()[0].id }));
       span.end();
     }),
+  services: () => node.members().map(({ service }) => service),
+  /** Gets the other member avoided, since only this one can serve the request. */
+  provoke: async () => {
+    for (let i = 0; i < 100; i++) await lastValueFrom(client.send('serve "me"', node.id)).catch(() => undefined);
+  },
   spans: () =>
     exporter
       .getFinishedSpans()

@@ -55,6 +55,7 @@ it('dnsmasq: a node follows SRV records that appear and change, through a search
 it('promtool accepts the metrics, which include all that the alerts use', async () => {
   const [instance] = await startCluster([{}, {}]);
   await instance('checkout');
+  await instance('provoke');
   const metrics = await instance('metrics');
   writeFileSync(file('metrics'), metrics);
   expect(await run('promtool check metrics < metrics 2>&1')).toBe('');
@@ -63,7 +64,7 @@ it('promtool accepts the metrics, which include all that the alerts use', async 
 });
 
 it('promtool accepts the alerts, and each fires when it should', async () => {
-  expect(await run('promtool check rules alerts.yaml')).toContain('5 rules found');
+  expect(await run('promtool check rules alerts.yaml')).toContain('8 rules found');
   expect(await run(`promtool test rules '${import.meta.dirname}/alerts.test.yaml'`)).toContain('SUCCESS');
 });
 
@@ -72,9 +73,10 @@ it('PM2 starts and reloads three workers, which leave gracefully', async () => {
   mkdirSync(file('dist'));
   writeFileSync(file('dist/main.js'), `import(${JSON.stringify(INSTANCE)});`);
   onTestFinished(() => run('pm2 kill'));
-  const observer = await startInstance({ GWYH_KEYS: KEY, GWYH_PEERS: 'app-1.internal' });
+  const observer = await startInstance({ GWYH_KEYS: KEY, GWYH_CLUSTER: 'shop', GWYH_PEERS: 'app-1.internal' });
   await run('pm2 start ecosystem.config.cjs');
   await untilMembers(observer, 3);
+  await eventually(async () => expect(await observer('services')).toEqual(['app', 'app', 'app']));
   await observer('start');
   await run('pm2 reload app');
   await observer('stop');

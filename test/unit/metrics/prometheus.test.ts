@@ -52,6 +52,30 @@ it('reports current values, read once per scrape', async () => {
   }
 });
 
+it('reports each pattern with escaped labels and a cumulative histogram, also across workers', async () => {
+  const name = 'say "a"\n';
+  nodes[1].serve(name, request => void network.schedule(network.now() + 30, () => request.end()));
+  registerGwyhMetrics({ node: nodes[1] }, { registry });
+  await network.until(node.request(name, new Uint8Array()));
+  const labels =
+    'gwyh_cluster="default",gwyh_service="nestjs-gwyh",kind="request",direction="handled",pattern="say \\"a\\"\\n"';
+  const worker = await registry.getMetricsAsJSON();
+  for (const [source, n] of [
+    [registry, 1],
+    [AggregatorRegistry.aggregate([worker, worker]), 2],
+  ]) {
+    expect((await source.metrics()).split('\n')).toEqual(
+      expect.arrayContaining([
+        `gwyh_pattern_messages_total{${labels}} ${n}`,
+        `gwyh_pattern_duration_seconds_bucket{${labels},le="0.025"} 0`,
+        `gwyh_pattern_duration_seconds_bucket{${labels},le="0.05"} ${n}`,
+        `gwyh_pattern_duration_seconds_bucket{${labels},le="+Inf"} ${n}`,
+        `gwyh_pattern_duration_seconds_count{${labels}} ${n}`,
+      ]),
+    );
+  }
+});
+
 it('converts to seconds and aggregates workers', async () => {
   node.metrics = () => ({ ...ZERO_METRICS, longestPathQueueMs: 250, missed: 2 });
   registerGwyhMetrics({ node }, { registry });
@@ -76,6 +100,7 @@ it('works with a cleared registry and with OpenMetrics', async () => {
   registerGwyhMetrics({ node }, { registry });
   registry.clear();
   registerGwyhMetrics({ node }, { registry });
-  expect(await registry.metrics()).toContain('gwyh_missed_total{');
+  node.serve('a', () => {});
+  expect(await registry.metrics()).toMatch(/^gwyh_missed_total\{.*^gwyh_pattern_messages_total\{/ms);
   expect(() => registerGwyhMetrics(node)).toThrow('({ node })');
 });

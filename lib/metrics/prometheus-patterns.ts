@@ -1,0 +1,94 @@
+import { type GwyhNode, LATENCY_BOUNDS_MS, type NodeStatistics, type PatternStatistics } from '../runtime/index.js';
+
+export interface Reading {
+  readonly instance: GwyhNode['instance'];
+  readonly statistics: NodeStatistics;
+}
+
+interface Series {
+  readonly value: number;
+  readonly labels: Record<string, string | number>;
+  readonly metricName?: string;
+}
+
+/** A metric whose labels come from the application. */
+export interface Family {
+  readonly name: string;
+  readonly type: 'counter' | 'gauge' | 'histogram';
+  readonly help: string;
+  readonly aggregator: 'sum' | 'max';
+  seriesOf(reading: Reading): Series[];
+}
+
+const DURATION = 'gwyh_pattern_duration_seconds';
+
+/** Not `service`, which Prometheus setups commonly use for the Kubernetes service. */
+const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }: PatternStatistics) => ({
+  gwyh_service: instance.service,
+  kind,
+  direction,
+  pattern,
+  ...(queue !== undefined && { queue }),
+  ...(to !== undefined && { to_service: to }),
+});
+
+function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string, help: string): Family {
+  return {
+    name,
+    type: name.endsWith('_total') ? 'counter' : 'gauge',
+    help,
+    aggregator: 'sum',
+    seriesOf: reading =>
+      reading.statistics.patterns.map(row => ({ value: row[field], labels: labelsOf(reading, row) })),
+  };
+}
+
+function histogramOf(reading: Reading, row: PatternStatistics): Series[] {
+  if (row.latency === undefined) return [];
+  const labels = labelsOf(reading, row);
+  let total = 0;
+  const buckets = row.latency.buckets.map((count, i) => ({
+    metricName: `${DURATION}_bucket`,
+    value: (total += count),
+    labels: { ...labels, le: i < LATENCY_BOUNDS_MS.length ? LATENCY_BOUNDS_MS[i] / 1_000 : '+Inf' },
+  }));
+  return [
+    ...buckets,
+    { metricName: `${DURATION}_sum`, value: row.latency.sumMs / 1_000, labels },
+    { metricName: `${DURATION}_count`, value: total, labels },
+  ];
+}
+
+export const FAMILIES: readonly Family[] = [
+  {
+    name: 'gwyh_info',
+    type: 'gauge',
+    help: 'Always 1. The labels name the service and its versions.',
+    aggregator: 'max',
+    seriesOf: ({ instance: { service, version = '', libraryVersion } }) => [
+      { value: 1, labels: { gwyh_service: service, version, library_version: libraryVersion } },
+    ],
+  },
+  perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
+  perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
+  perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
+  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler, or for a member.'),
+  {
+    name: DURATION,
+    type: 'histogram',
+    help: "Time until a request's first reply, or the end of an event handler.",
+    aggregator: 'sum',
+    seriesOf: reading => reading.statistics.patterns.flatMap(row => histogramOf(reading, row)),
+  },
+  {
+    name: 'gwyh_member_avoided',
+    type: 'gauge',
+    help: "1 for each member that this node's requests avoid.",
+    aggregator: 'max',
+    seriesOf: ({ statistics }) =>
+      statistics.avoided.map(({ id, service = '', host = '', reason }) => ({
+        value: 1,
+        labels: { member: id.slice(0, 8), member_service: service, member_host: host, reason },
+      })),
+  },
+];
