@@ -8,6 +8,7 @@ export interface GlobalFlags {
   readonly advertise?: string;
   /** Milliseconds. */
   readonly timeout: number;
+  readonly isTimeoutDefault?: boolean;
 }
 
 export function parseJson(text: string): unknown {

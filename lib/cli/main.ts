@@ -38,7 +38,11 @@ function command(
   const added = program.command(name).description(description);
   return added.action(async () => {
     const run = await load();
-    process.exitCode = await run(...([...added.processedArgs, added.optsWithGlobals()] as never[]));
+    const flags = {
+      ...added.optsWithGlobals(),
+      isTimeoutDefault: program.getOptionValueSource('timeout') === 'default',
+    };
+    process.exitCode = await run(...([...added.processedArgs, flags] as never[]));
   });
 }
 
@@ -52,6 +56,11 @@ function withMessage(added: Command): Command {
 
 command('keygen', 'generate a key', async () => (await import('./commands/keygen.js')).keygen);
 command('members', 'list the members', async () => (await import('./commands/members.js')).members);
+command(
+  'services',
+  'list the services, their patterns and their traffic',
+  async () => (await import('./commands/services.js')).services,
+).addOption(new Option('--window <duration>', 'how long to measure').argParser(parseDuration).default(2_000, '2s'));
 command('watch', 'print events as they arrive', async () => (await import('./commands/watch.js')).watch)
   .argument('[pattern]', 'only matching events; * and > are wildcards', parsePattern)
   .option('--zone <name>', 'also receive the events sent to this zone')
@@ -60,12 +69,12 @@ withMessage(command('emit', 'emit an event', async () => (await import('./comman
 withMessage(command('send', 'send a request', async () => (await import('./commands/messages.js')).send))
   .option('--all', 'ask every member that serves the pattern')
   .option('--tag <name=value>', 'only members with this tag (repeatable)', collectPair)
-  .option('--member <id>', 'only this member: its address, or the start of its id');
+  .option('--member <id>', 'only this member: its address, its host, or the start of its id');
 command('keys', 'show which keys each member holds and uses', async () => (await import('./commands/keys.js')).keys);
 command('doctor', 'diagnose network and configuration', async () => (await import('./commands/doctor.js')).doctor);
 command(
   'dashboard',
-  'serve a live map on loopback',
+  'serve a live view of the services on loopback',
   async () => (await import('./commands/dashboard.js')).dashboard,
 ).option('--port <port>', 'TCP port; 0 selects a free one', integerIn(0, 65_535), 6970);
 

@@ -1,3 +1,4 @@
+import { type Observation, serviceOf } from '../overview/index.js';
 import {
   GwyhInspector,
   type GwyhNode,
@@ -10,7 +11,7 @@ import {
 /** Each request may need a handshake, and a node limits how many it has pending. */
 const MAX_IN_FLIGHT = 64;
 
-export interface MemberReport {
+export interface MemberReport extends Pick<Observation, 'advertised'> {
   readonly member: MemberInfo;
   readonly answer: 'ok' | 'unsupported' | 'unreachable';
   readonly status?: NodeStatus;
@@ -27,26 +28,49 @@ export function trackLeavers(node: GwyhNode): ReadonlySet<string> {
   return left;
 }
 
-/** Asks all members except visitors for their status. Sorted by zone and address. */
-export async function survey(node: GwyhNode, timeoutMs: number): Promise<MemberReport[]> {
-  const inspector = new GwyhInspector(node, { timeoutMs });
+/**
+ * Asks all members except visitors for their status. Sorted by service, zone and address.
+ *
+ * @param next runs for each member as soon as it has answered or timed out, so that a silent one delays no other.
+ */
+export async function survey(
+  node: GwyhNode,
+  timeoutMs: number,
+  next?: (report: MemberReport) => void,
+): Promise<MemberReport[]> {
   const left = trackLeavers(node);
-  const members = node
+  const reports = await mapConcurrently(instancesOf(node), async member => {
+    const report = await askMember(node, member, timeoutMs);
+    next?.(report);
+    return report;
+  });
+  // A visitor's tag may only have arrived with its status.
+  return reports
+    .filter(({ member }) => !left.has(member.id) && !isVisitor(member))
+    .sort((a, b) => serviceOf(a).localeCompare(serviceOf(b)));
+}
+
+/** The members other than visitors, by zone and address. */
+export function instancesOf(node: GwyhNode): MemberInfo[] {
+  return node
     .members()
     .filter(member => !isVisitor(member))
     .sort((a, b) => a.zone.localeCompare(b.zone) || a.address.localeCompare(b.address, 'en', { numeric: true }));
-  const reports = await mapConcurrently(members, async (member): Promise<MemberReport> => {
-    const askedAt = Date.now();
-    try {
-      const status = await inspector.status(member.id);
-      const skewMs = { min: status.clock - Date.now(), max: status.clock - askedAt };
-      return { member: { ...member, tags: status.tags }, answer: 'ok', status, skewMs };
-    } catch (error) {
-      return { member, answer: error instanceof GwyhUnsupportedError ? 'unsupported' : 'unreachable' };
-    }
-  });
-  // A visitor's tag may only have arrived with its status.
-  return reports.filter(({ member }) => !left.has(member.id) && !isVisitor(member));
+}
+
+export async function askMember(node: GwyhNode, known: MemberInfo, timeoutMs: number): Promise<MemberReport> {
+  const { id } = known;
+  const askedAt = Date.now();
+  try {
+    const status = await new GwyhInspector(node, { timeoutMs }).status(id);
+    const skewMs = { min: status.clock - Date.now(), max: status.clock - askedAt };
+    return { member: { ...known, tags: status.tags }, advertised: node.advertisedBy(id), answer: 'ok', status, skewMs };
+  } catch (error) {
+    const answer = error instanceof GwyhUnsupportedError ? 'unsupported' : 'unreachable';
+    // Gossip may have brought its name or its state in the meantime.
+    const member = node.members().find(each => each.id === id) ?? known;
+    return { member, advertised: node.advertisedBy(id), answer };
+  }
 }
 
 export async function mapConcurrently<In, Out>(items: readonly In[], map: (item: In) => Promise<Out>): Promise<Out[]> {

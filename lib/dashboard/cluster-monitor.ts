@@ -1,19 +1,25 @@
 import {
-  GwyhInspector,
-  type GwyhNode,
-  GwyhUnsupportedError,
-  isVisitor,
-  type MemberInfo,
-  type NodeStatus,
-} from '../runtime/index.js';
+  hostOf,
+  namesOf,
+  type Observation,
+  type Rates,
+  ratesBetween,
+  serviceOf,
+  summarize,
+} from '../overview/index.js';
+import { GwyhInspector, type GwyhNode, GwyhUnsupportedError, isVisitor, type NodeStatus } from '../runtime/index.js';
+import { ServiceHistory } from './service-history.js';
 import type { MemberView, Snapshot } from './snapshot.js';
 
 /** Time between status requests to one member: at least a second, and at most 50 a second in all. */
 const MIN_POLL_MS = 1_000;
 const POLL_MS_PER_MEMBER = 20;
+/** While no page is visible, that time is this many times longer. */
+const BACKGROUND_SLOWDOWN = 5;
+const BACKGROUND_TICK_MS = 1_000;
 const MAX_IN_FLIGHT = 64;
 const STATUS_TIMEOUT_MS = 3_000;
-const RATE_WINDOW_MS = 6_000;
+const RATE_WINDOW_MS = 10_000;
 const SHOW_DEPARTED_MS = { left: 30_000, down: 600_000 };
 const MAX_DEPARTED = 200;
 
@@ -26,10 +32,13 @@ export type DashboardActions = (
   memberId: string,
 ) => Readonly<Record<string, () => string | void | Promise<string | void>>>;
 
-type Member = Pick<MemberInfo, 'id' | 'address' | 'zone' | 'tags' | 'state'>;
+type Member = Observation['member'];
 
 interface Entry {
   member: Member;
+  /** The latest status. Unlike the samples, it is kept when the member fails. */
+  status?: NodeStatus;
+  rates?: Rates[];
   readonly knownSince: number;
   askedAt: number;
   answeredAt?: number;
@@ -41,10 +50,12 @@ interface Entry {
   arrival?: MemberView['arrival'];
 }
 
-/** Collects the members' statuses. It has no timer, so it sends nothing unless a page asks for snapshots. */
+/** Collects the members' statuses. By default it sends nothing unless a page asks for snapshots. */
 export class ClusterMonitor {
   private readonly entries = new Map<string, Entry>();
   private readonly inFlight = new Set<Entry>();
+  private readonly history = new ServiceHistory();
+  private cancelTick: (() => void) | undefined;
   private readonly inspector: GwyhInspector;
   private readonly removeListeners: (() => void)[];
   private latestProbe: { probeId: string; probeOrigin: string; targets: ReadonlySet<string> } | undefined;
@@ -58,14 +69,14 @@ export class ClusterMonitor {
     this.inspector = new GwyhInspector(node, { timeoutMs: STATUS_TIMEOUT_MS });
     this.removeListeners = (['down', 'left'] as const).map(state =>
       node.on(state, member => {
-        this.track({ ...member, state }).shownUntil = performance.now() + SHOW_DEPARTED_MS[state];
+        this.track({ ...member, state }).shownUntil = this.now() + SHOW_DEPARTED_MS[state];
         this.forgetDeparted();
       }),
     );
   }
 
   /** Returns what is known, and requests the statuses that are due. */
-  snapshot(): Snapshot {
+  snapshot(slowdown = 1): Snapshot {
     const { node } = this;
     const self: Member = {
       id: node.id,
@@ -76,18 +87,33 @@ export class ClusterMonitor {
     };
     const live = [self, ...node.members()].map(member => this.track(member));
     this.forgetDeparted();
-    const dueBefore = performance.now() - Math.max(MIN_POLL_MS, POLL_MS_PER_MEMBER * live.length);
+    const pollMs = slowdown * Math.max(MIN_POLL_MS, POLL_MS_PER_MEMBER * live.length);
+    const dueBefore = this.now() - pollMs;
     const due = live.filter(
       entry => entry.askedAt <= dueBefore && entry.problem !== 'older version' && !this.inFlight.has(entry),
     );
     due.sort((a, b) => a.askedAt - b.askedAt);
-    for (const entry of due.slice(0, MAX_IN_FLIGHT - this.inFlight.size)) void this.poll(entry);
+    for (const entry of due.slice(0, MAX_IN_FLIGHT - this.inFlight.size)) void this.poll(entry, pollMs);
+    const entries = [...this.entries.values()];
+    const instances = entries.filter(({ member }) => !isVisitor(member));
+    const names = namesOf(instances);
+    const { services, flows } = summarize(instances.map(entry => this.observationOf(entry)));
     return {
       cluster: node.cluster,
       isConnected: node.isReady,
-      members: [...this.entries.values()].map(entry => this.describe(entry)),
+      members: entries.map(entry => this.describe(entry, names.get(entry.member.id) ?? 'visitor')),
       probeOrigin: this.latestProbe?.probeOrigin,
+      services: this.history.record(services, this.now()),
+      flows,
     };
+  }
+
+  recordInBackground(): void {
+    if (this.node.isClosed) return;
+    this.cancelTick = this.node.clock.schedule(this.now() + BACKGROUND_TICK_MS, () => {
+      this.snapshot(BACKGROUND_SLOWDOWN);
+      this.recordInBackground();
+    });
   }
 
   async probe(probeOrigin: string): Promise<void> {
@@ -97,13 +123,18 @@ export class ClusterMonitor {
   }
 
   stop(): void {
+    this.cancelTick?.();
     for (const remove of this.removeListeners) remove();
+  }
+
+  private now(): number {
+    return this.node.clock.now();
   }
 
   private track(member: Member): Entry {
     const entry = this.entries.get(member.id) ?? {
       member,
-      knownSince: performance.now(),
+      knownSince: this.now(),
       askedAt: -Number.MAX_VALUE,
       samples: [],
     };
@@ -115,42 +146,55 @@ export class ClusterMonitor {
     const entries = [...this.entries.values()];
     const live = entries.filter(({ shownUntil }) => shownUntil === undefined);
     let kept = 0;
-    for (const { member, shownUntil, answeredAt = Infinity } of entries.toReversed()) {
+    for (const entry of entries.toReversed()) {
+      const { member, shownUntil, answeredAt = Infinity } = entry;
       if (shownUntil === undefined) continue;
       // Replicas may share a name, so only a newcomer counts as a restart.
       const isReplaced = live.some(
-        ({ member: other, knownSince }) =>
-          other.address === member.address || (knownSince > answeredAt && nameOf(other) === nameOf(member)),
+        other =>
+          other.member.address === member.address || (other.knownSince > answeredAt && isSamePlace(other, entry)),
       );
-      const hasExpired = performance.now() > shownUntil && Object.keys(this.actions(member.id)).length === 0;
+      const hasExpired = this.now() > shownUntil && Object.keys(this.actions(member.id)).length === 0;
       if (isReplaced || hasExpired || isVisitor(member) || ++kept > MAX_DEPARTED) this.entries.delete(member.id);
     }
   }
 
-  private async poll(entry: Entry): Promise<void> {
-    entry.askedAt = performance.now();
+  private async poll(entry: Entry, pollMs: number): Promise<void> {
+    entry.askedAt = this.now();
     this.inFlight.add(entry);
     try {
       const status = await this.inspector.status(entry.member.id);
-      const windowMs = Math.max(RATE_WINDOW_MS, 2 * POLL_MS_PER_MEMBER * this.entries.size);
+      const windowMs = Math.max(RATE_WINDOW_MS, 2 * pollMs);
       entry.samples = [...entry.samples.filter(({ uptimeMs }) => status.uptimeMs - uptimeMs <= windowMs), status];
+      entry.status = status;
+      entry.rates = ratesBetween(entry.samples[0], status);
       entry.arrival ??= status.probes.find(({ id }) => id === this.latestProbe?.probeId);
       this.ownAddress ??= status.links.find(({ id }) => id === this.node.id)?.address;
       entry.problem = undefined;
-      entry.answeredAt = performance.now();
+      entry.answeredAt = this.now();
     } catch (error) {
       entry.samples = [];
+      entry.rates = undefined;
       entry.problem = error instanceof GwyhUnsupportedError ? 'older version' : 'no answer';
     } finally {
       this.inFlight.delete(entry);
     }
   }
 
-  private describe({ member, samples, problem, arrival, shownUntil }: Entry): MemberView {
+  private observationOf({ member, status, rates, problem, shownUntil }: Entry): Observation {
+    const advertised = status?.statistics === undefined ? this.node.advertisedBy(member.id) : [];
+    const isSilent = problem === 'no answer';
+    return { member, status, advertised, isSilent, rates: shownUntil === undefined ? rates : undefined };
+  }
+
+  private describe(entry: Entry, name: string): MemberView {
+    const { member, samples, problem, arrival, shownUntil } = entry;
     const { id, address, zone, tags, state } = member;
     const view = {
       id,
-      name: nameOf(member),
+      name,
+      service: serviceOf(entry),
+      facts: factsOf(entry),
       address,
       zone,
       tags,
@@ -165,18 +209,29 @@ export class ClusterMonitor {
     if (shownUntil !== undefined) return view;
     if (last === undefined) return { ...view, problem };
     const seconds = (last.uptimeMs - first.uptimeMs) / 1_000;
-    const rate = (name: string): number | undefined =>
-      seconds > 0 ? (last.metrics[name] - first.metrics[name]) / seconds : undefined;
+    const rate = (metric: string): number | undefined =>
+      seconds > 0 && metric in last.metrics ? (last.metrics[metric] - first.metrics[metric]) / seconds : undefined;
     return {
       ...view,
       sentPerSecond: rate('broadcastsSent'),
       receivedPerSecond: rate('broadcastsDelivered'),
+      sameZoneBytes: rate('bytesSentWithinZone'),
+      crossZoneBytes: rate('bytesSentAcrossZones'),
       missed: last.metrics.missed,
       links: last.links.map(({ id, roundTripMs, lossShare }) => ({ id, roundTripMs, lossShare })),
     };
   }
 }
 
-function nameOf({ tags, address }: Member): string {
-  return tags.name || address.replace(/:6969$/, '');
+function isSamePlace(a: Entry, b: Entry): boolean {
+  const [first, second] = [a, b].map(entry => entry.member.tags.name || hostOf(entry));
+  return first !== undefined && first === second && serviceOf(a) === serviceOf(b);
+}
+
+function factsOf(entry: Entry): string[] {
+  const { instance } = entry.status ?? {};
+  if (instance === undefined) return [serviceOf(entry)];
+  const { service, version = '', host, pid, libraryVersion, startedAt } = instance;
+  const started = new Date(startedAt).toJSON()?.replace(/T(.{8}).*/, ' $1 UTC');
+  return [`${service} ${version}`.trim(), host, `pid ${pid}`, `nestjs-gwyh ${libraryVersion}`, `started ${started}`];
 }

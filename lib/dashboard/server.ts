@@ -13,6 +13,11 @@ export interface DashboardOptions {
   readonly port?: number;
   /** Default: none, so that the page is read-only. */
   readonly actions?: DashboardActions;
+  /**
+   * Whether members are also asked, every 5 s, while no page is visible, so that the charts are filled when one opens.
+   * Default: false.
+   */
+  readonly background?: boolean;
 }
 
 /** @publicApi */
@@ -37,16 +42,17 @@ const HEADERS = {
 };
 
 /**
- * Serves a live map of the node's cluster on loopback. The caller starts and closes the node. Rejects with a
+ * Serves a live view of the node's cluster on loopback. The caller starts and closes the node. Rejects with a
  * GwyhOptionsError if the port cannot be used.
  *
  * @publicApi
  */
 export async function startDashboard(
   node: GwyhNode,
-  { port = 0, actions = () => ({}) }: DashboardOptions = {},
+  { port = 0, actions = () => ({}), background = false }: DashboardOptions = {},
 ): Promise<Dashboard> {
   const monitor = new ClusterMonitor(node, actions);
+  if (background) monitor.recordInBackground();
   const server = createServer(async (request, response) => {
     const [status, body, type = 'text/plain'] = await answer(request, monitor, actions).catch(
       (error: unknown): Answer => [500, String(error)],

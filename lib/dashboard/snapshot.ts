@@ -1,14 +1,36 @@
+import type { Figures, FlowView, ServiceView } from '../overview/views.js';
+
+export type { Figures, FlowView, Problem, ReplicaView } from '../overview/views.js';
+
 /** What the server sends to the page. */
 export interface Snapshot {
   readonly cluster: string;
   readonly isConnected: boolean;
   readonly members: readonly MemberView[];
   readonly probeOrigin?: string;
+  readonly services: readonly ChartedService[];
+  readonly flows: readonly FlowView[];
+}
+
+export interface ChartedService extends ServiceView {
+  /** Which of its figures stand for the service: what it handles or, if it only sends, that. */
+  readonly side: 'handled' | 'sent';
+  /** Those figures over the last five minutes, oldest first. */
+  readonly history: readonly HistoryPoint[];
+}
+
+export interface HistoryPoint extends Pick<Figures, 'perSecond' | 'errorRatio' | 'meanMs'> {
+  /** Place on the time axis, from 0 (at most five minutes ago) to 1 (now). */
+  readonly x: number;
+  readonly isAfterGap: boolean;
 }
 
 export interface MemberView {
   readonly id: string;
   readonly name: string;
+  readonly service: string;
+  /** Such as its process id and versions. */
+  readonly facts: readonly string[];
   readonly address: string;
   readonly zone: string;
   readonly tags: Readonly<Record<string, string>>;
@@ -19,6 +41,9 @@ export interface MemberView {
   readonly sentPerSecond?: number;
   readonly receivedPerSecond?: number;
   readonly missed?: number;
+  /** Bytes sent per second, within the member's zone and to others. */
+  readonly sameZoneBytes?: number;
+  readonly crossZoneBytes?: number;
   readonly links: readonly LinkView[];
   /** Whether it was a live member when the latest probe was sent. */
   readonly isProbeTarget: boolean;

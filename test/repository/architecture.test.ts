@@ -17,8 +17,9 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   },
   testing: { parts: ['runtime', 'engine'], packages: /^@nestjs\/(common|core)$/ },
   nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
-  dashboard: { parts: ['runtime'], packages: /^(node:.*|cytoscape)$/ },
-  cli: { parts: ['index.ts', 'runtime', 'dashboard'], packages: /^(node:.*|commander)$/ },
+  overview: { parts: ['runtime'], packages: /^$/ },
+  dashboard: { parts: ['runtime', 'overview'], packages: /^(node:.*|cytoscape)$/ },
+  cli: { parts: ['index.ts', 'runtime', 'overview', 'dashboard'], packages: /^(node:.*|commander)$/ },
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
 };
 
@@ -146,13 +147,23 @@ it('every file belongs to a listed part and engine layer', () => {
   expect(new Set(files.filter(file => partOf(file) === 'engine').map(posix.dirname))).toEqual(new Set(ENGINE_LAYERS));
 });
 
-it('the command line and the dashboard import only entry points', () => {
+it('the command line and the dashboard import only entry points and the spelling helpers', () => {
   const targets = importsOf(library)
     .filter(
-      ({ file, target, isPackage }) => /^(cli|dashboard)\//.test(file) && !isPackage && partOf(file) !== partOf(target),
+      ({ file, target, isPackage }) =>
+        /^(cli|dashboard|overview)\//.test(file) && !isPackage && partOf(file) !== partOf(target),
     )
     .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(new Set(['index.ts', 'runtime/index.ts', 'dashboard/index.ts']));
+  expect(new Set(targets)).toEqual(
+    new Set([
+      'index.ts',
+      'runtime/index.ts',
+      'runtime/config/spelling.ts',
+      'overview/index.ts',
+      'overview/views.ts',
+      'dashboard/index.ts',
+    ]),
+  );
 });
 
 it('the cache imports only the public entry point', () => {

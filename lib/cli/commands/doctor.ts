@@ -3,11 +3,11 @@ import { GwyhInspector } from '../../runtime/index.js';
 import type { GlobalFlags } from '../arguments.js';
 import type { Finding } from '../doctor/finding.js';
 import { checkHandshake, checkOtherSeeds, checkSeeds } from '../doctor/join-checks.js';
-import { checkPaths } from '../doctor/path-checks.js';
+import { checkPaths, PathTests } from '../doctor/path-checks.js';
 import { checkStatuses } from '../doctor/status-checks.js';
 import { Exit } from '../exit.js';
 import { print, toJson } from '../output.js';
-import { survey, trackLeavers } from '../survey.js';
+import { instancesOf, survey, trackLeavers } from '../survey.js';
 import { ASKING, join, visit } from '../visit.js';
 
 /** By this time, the node has warned of every name that DNS has not answered. */
@@ -15,6 +15,9 @@ const LOOKUP_WAIT_MS = 2_100;
 
 /** Allows for one lost handshake. */
 const SEED_WAIT_MS = 3_000;
+
+/** The wait for each answer, unless `--timeout` is given. It is what a dead member adds to the run. */
+const ANSWER_WAIT_MS = 4_000;
 
 const ignore = (): void => undefined;
 
@@ -40,23 +43,37 @@ async function diagnose(flags: GlobalFlags): Promise<Finding[]> {
     const left = trackLeavers(node);
     // The checks below explain a failure.
     await join(node, flags).catch(ignore);
+    const timeoutMs = flags.isTimeoutDefault ? ANSWER_WAIT_MS : flags.timeout;
+    const inspector = new GwyhInspector(node, { timeoutMs });
+    const paths = new PathTests(inspector, node.id, instancesOf(node));
+    const surveying = survey(node, timeoutMs, ({ member, status }) => status && paths.from(member.id));
     await lookups;
-    const inspector = new GwyhInspector(node, { timeoutMs: flags.timeout });
     const own = await inspector.status(node.id);
     const joining = checkSeeds(own, warnings);
     if (own.seeds.length > 0) joining.push(checkHandshake(own, node.cluster));
     if (own.metrics.members === 0) return { joining, cluster: [], otherSeeds: [] };
     const addresses = new Set(node.members().map(({ address }) => address));
     const seeds = [...new Set(own.seeds)];
-    const reports = await survey(node, flags.timeout);
+    // A single seed has answered, whatever its address.
+    const others = seeds.length > 1 ? seeds.filter(seed => !addresses.has(seed)) : [];
+    // A fixed port is only free again after this visit.
+    const trials = hasFixedPort(flags) ? undefined : checkOtherSeeds(others, seed => answers(seed, flags));
+    const [seedFindings, surveyed] = await Promise.all([trials, surveying]);
+    const results = await paths.results();
+    const reports = surveyed.filter(({ member }) => !left.has(member.id));
     return {
-      joining,
-      cluster: [...(await checkPaths(inspector, node.id, reports, left)), ...checkStatuses(reports)],
-      // A single seed has answered, whatever its address.
-      otherSeeds: seeds.length > 1 ? seeds.filter(seed => !addresses.has(seed)) : [],
+      joining: [...joining, ...(seedFindings ?? [])],
+      cluster: [...checkPaths(results, node.id, reports), ...checkStatuses(reports)],
+      otherSeeds: seedFindings === undefined ? others : [],
     };
   });
-  return [...joining, ...(await checkOtherSeeds(otherSeeds, seed => answers(seed, flags))), ...cluster];
+  let previous = Promise.resolve(true);
+  const inTurn = (seed: string): Promise<boolean> => (previous = previous.then(() => answers(seed, flags)));
+  return [...joining, ...(await checkOtherSeeds(otherSeeds, inTurn)), ...cluster];
+}
+
+function hasFixedPort({ bind }: GlobalFlags): boolean {
+  return bind !== undefined && !/(^|:)0$/.test(bind);
 }
 
 /** Whether a node can join through this seed alone. */

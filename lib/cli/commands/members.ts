@@ -1,3 +1,4 @@
+import { handlersOf, hostOf, serviceOf } from '../../overview/index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
 import { print, printTable, shortId, toJson } from '../output.js';
@@ -6,26 +7,38 @@ import { ASKING, join, visit } from '../visit.js';
 
 export async function members(flags: GlobalFlags): Promise<number> {
   const reports = await visit(flags, ASKING, node => join(node, flags).then(() => survey(node, flags.timeout)));
-  const rows = reports.map(({ member: { id, address, zone, state, tags }, answer, status }) => ({
-    id,
-    address,
-    zone,
-    state,
-    tags,
-    answer,
-    status,
-  }));
+  const rows = reports.map(report => {
+    const { member, answer, status } = report;
+    const { id, address, zone, state, tags } = member;
+    const handlers = handlersOf(report).map(({ kind, pattern, queue }) => ({ kind, pattern, queue }));
+    return {
+      id,
+      service: serviceOf(report),
+      host: hostOf(report),
+      address,
+      zone,
+      state,
+      tags,
+      handlers,
+      answer,
+      status,
+    };
+  });
   if (flags.json) print(toJson(rows));
   else {
     printTable(
-      ['ID', 'ADDRESS', 'ZONE', 'STATE', 'UPTIME', 'MISSED', 'TAGS'],
-      rows.map(({ id, address, zone, state, tags, answer, status }) => [
+      ['ID', 'ADDRESS', 'ZONE', 'STATE', 'UPTIME', 'MISSED', 'SERVICE', 'HOST', 'PID', 'VERSION', 'TAGS'],
+      rows.map(({ id, service, host, address, zone, state, tags, answer, status }) => [
         shortId(id),
         address,
         zone,
         status ? state : `${state} (${NO_STATUS[answer]})`,
         status ? formatUptime(status.uptimeMs) : '-',
         String(status?.metrics.missed ?? '-'),
+        service,
+        host ?? '-',
+        String(status?.instance?.pid ?? '-'),
+        status?.instance?.version ?? '-',
         Object.entries(tags)
           .map(tag => tag.join('='))
           .join(','),

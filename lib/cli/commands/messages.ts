@@ -1,7 +1,8 @@
-import { GwyhClientProxy, type GwyhNode, type GwyhRecord, GwyhRecordBuilder } from '../../index.js';
+import { GwyhClientProxy, GwyhNoHandlerError, type GwyhNode, type GwyhRecord, GwyhRecordBuilder } from '../../index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
-import { messageOf, print, shortId, toJson } from '../output.js';
+import { searchHandler } from '../handler-search.js';
+import { messageOf, print, printError, shortId, toJson } from '../output.js';
 import { ASKING, BRIEF, join, visit } from '../visit.js';
 
 interface EmitFlags extends GlobalFlags {
@@ -15,12 +16,21 @@ interface SendFlags extends EmitFlags {
   readonly member?: string;
 }
 
+/** Gives the commands Nest's own spelling of an object pattern. */
+class Client extends GwyhClientProxy {
+  nameOf(pattern: unknown): string {
+    return String(this.normalizePattern(pattern as string));
+  }
+}
+
 export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise<number> {
   const record = toRecord(data, flags);
   return visit(flags, { ...BRIEF, closeTimeoutMs: Math.min(flags.timeout, 600_000) }, async node => {
     await join(node, flags);
     checkZones(node, record.zones);
-    await new GwyhClientProxy(node).emit(pattern, record).forEach(() => undefined);
+    const client = new Client(node);
+    const missing = await searchHandler(node, { kind: 'event', pattern: client.nameOf(pattern) }, record.zones);
+    await client.emit(pattern, record).forEach(() => undefined);
     // Closing waits for a member to confirm the event.
     await node.close();
     if (node.metrics().broadcastsUndelivered > 0) {
@@ -29,6 +39,10 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
     if (node.metrics().groupEventsLost! > 0) {
       throw new CommandError('A queue group has not confirmed the event, and may not have run it.', Exit.failed);
     }
+    const hint = missing?.hint ?? 'Run "nestjs-gwyh services" for the patterns.';
+    if (missing?.isCertain) throw new CommandError(`No member handles ${toJson(pattern)}. ${hint}`, Exit.failed);
+    if (missing)
+      printError(`warning: No handler of ${toJson(pattern)} is known, but not every member lists its own. ${hint}`);
     print(flags.json ? toJson({ emitted: pattern }) : `Emitted ${toJson(pattern)}.`);
     return Exit.ok;
   });
@@ -39,28 +53,42 @@ export function send(pattern: unknown, data: unknown, flags: SendFlags): Promise
   // This node has no events to hand over, and an interrupted request is not worth waiting for.
   return visit(flags, { ...ASKING, closeTimeoutMs: 0 }, async node => {
     await join(node, flags);
-    const client = new GwyhClientProxy(node, { requests: true });
+    const client = new Client(node, { requests: true });
+    const explain = async (): Promise<string> => {
+      const missing = await searchHandler(node, { kind: 'request', pattern: client.nameOf(pattern) }, record.zones);
+      if (missing === undefined) return 'Other members do. Check --tag and --member.';
+      return missing.hint ?? 'Check the pattern, and that the application sets "requests: true".';
+    };
     const options = {
       timeoutMs: flags.timeout,
       tags: flags.tag,
       member: flags.member && findMember(node, flags.member),
     };
     if (!flags.all) {
-      await client.send(pattern, record, options).forEach(value => print(toJson(value)));
+      try {
+        await client.send(pattern, record, options).forEach(value => print(toJson(value)));
+      } catch (error) {
+        if (error instanceof GwyhNoHandlerError)
+          error.message = `No matching member serves ${toJson(pattern)}. ${await explain()}`;
+        throw error;
+      }
       return Exit.ok;
     }
     let results = 0;
     let hasFailed = false;
     await client.sendAll(pattern, record, options).forEach(result => {
-      const { id, address, zone } = result.member;
+      const { id, address, zone, service, host } = result.member;
       const text = 'error' in result ? `error: ${messageOf(result.error)}` : toJson(result.value);
-      print(flags.json ? toJson({ ...result, member: { id, address, zone } }) : `${shortId(id)}  ${address}  ${text}`);
+      print(
+        flags.json
+          ? toJson({ ...result, member: { id, address, zone, service, host } })
+          : `${shortId(id)}  ${address}  ${text}`,
+      );
       results++;
       hasFailed ||= 'error' in result;
     });
     if (results > 0) return hasFailed ? Exit.failed : Exit.ok;
-    const fix = 'Check the pattern, and that the application sets "requests: true".';
-    throw new CommandError(`No matching member serves ${toJson(pattern)}. ${fix}`, Exit.failed);
+    throw new CommandError(`No matching member serves ${toJson(pattern)}. ${await explain()}`, Exit.failed);
   });
 }
 
@@ -79,8 +107,10 @@ function checkZones(node: GwyhNode, zones: readonly string[] | undefined): void 
 }
 
 function findMember(node: GwyhNode, text: string): string {
-  const found = node.members().filter(({ id, address }) => id.startsWith(text) || address === text);
+  const found = node
+    .members()
+    .filter(({ id, address, host }) => id.startsWith(text) || address === text || host === text);
   if (found.length === 1) return found[0].id;
-  const fix = 'Use an id or address from "nestjs-gwyh members".';
+  const fix = 'Use an id, address or host from "nestjs-gwyh members".';
   throw new CommandError(`--member ${toJson(text)} matches ${found.length} members. ${fix}`, Exit.usage);
 }

@@ -1,6 +1,18 @@
+import { hostOf, serviceOf } from '../../overview/index.js';
+import type { MemberReport } from '../survey.js';
+
 export interface Finding {
   readonly check:
-    'dns' | 'handshake' | 'reachability' | 'datagrams' | 'clocks' | 'settings' | 'keys' | 'versions' | 'local';
+    | 'dns'
+    | 'handshake'
+    | 'reachability'
+    | 'datagrams'
+    | 'clocks'
+    | 'settings'
+    | 'keys'
+    | 'buffers'
+    | 'versions'
+    | 'local';
   readonly level: 'ok' | 'warn' | 'fail';
   readonly message: string;
   /** What to do, a line each. */
@@ -12,4 +24,10 @@ const MAX_LISTED = 8;
 export function list(items: readonly string[]): string {
   const rest = items.length - MAX_LISTED;
   return items.slice(0, MAX_LISTED).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
+}
+
+/** The address, with the service and host if they are known. */
+export function labelOf(report: MemberReport): string {
+  const host = hostOf(report);
+  return report.member.address + (host === undefined ? '' : ` (${serviceOf(report)} on ${host})`);
 }

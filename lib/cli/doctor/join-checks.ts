@@ -1,7 +1,7 @@
 import type { NodeStatus } from '../../runtime/index.js';
 import { type Finding, list } from './finding.js';
 
-/** Each silent seed takes a timeout. */
+/** Each trial takes a node, and a member admits eight. */
 const MAX_SEED_TRIALS = 8;
 
 /** @param warnings what the doctor's own node logged. */
@@ -62,8 +62,8 @@ export async function checkOtherSeeds(
   seeds: readonly string[],
   answers: (seed: string) => Promise<boolean>,
 ): Promise<Finding[]> {
-  const silent: string[] = [];
-  for (const seed of seeds.slice(0, MAX_SEED_TRIALS)) if (!(await answers(seed))) silent.push(seed);
+  const answered = await Promise.all(seeds.slice(0, MAX_SEED_TRIALS).map(seed => answers(seed)));
+  const silent = seeds.filter((_, i) => answered[i] === false);
   if (silent.length === 0) return [];
   const untried = seeds.length - MAX_SEED_TRIALS;
   return [

@@ -1,33 +1,54 @@
-import type { GwyhInspector } from '../../runtime/index.js';
+import type { GwyhInspector, MemberInfo } from '../../runtime/index.js';
 import { mapConcurrently, type MemberReport } from '../survey.js';
-import { type Finding, list } from './finding.js';
+import { type Finding, labelOf, list } from './finding.js';
 
 /** All paths of up to 20 members. Larger clusters are sampled. */
 const MAX_MEMBER_PATHS = 380;
 
-/** @param left the members that have left, which grows during the check. */
-export async function checkPaths(
-  inspector: GwyhInspector,
-  selfId: string,
-  reports: readonly MemberReport[],
-  left: ReadonlySet<string>,
-): Promise<Finding[]> {
-  const self = { id: selfId, address: 'this host' };
-  const members = reports.map(({ member }) => member);
-  const perMember = Math.min(members.length - 1, Math.ceil(MAX_MEMBER_PATHS / members.length));
-  const stride = Math.floor((members.length - 1) / perMember);
-  const pairs = reports.flatMap(({ member, status }, i) => {
-    const targets = Array.from({ length: perMember }, (_, k) => members[(i + (k + 1) * stride) % members.length]);
-    return [[self, member], ...(status ? [self, ...targets] : []).map(target => [member, target])];
-  });
-  const results = await mapConcurrently(pairs, async ([from, to]) => ({
-    ends: [from.id, to.id],
-    name: `${from.address} -> ${to.address}`,
-    state: await inspector.checkPath(from.id, to.id).catch(() => 'untested'),
-  }));
-  const paths = results.filter(({ ends }) => !ends.some(id => left.has(id)));
+interface Path {
+  readonly ends: readonly [from: string, to: string];
+  readonly state: string;
+}
+
+/** Starts testing the paths from this node. `from()` starts those of a member, once it has shown that it answers. */
+export class PathTests {
+  private readonly running: Promise<Path[]>[] = [];
+
+  constructor(
+    private readonly inspector: GwyhInspector,
+    private readonly selfId: string,
+    private readonly members: readonly MemberInfo[],
+  ) {
+    this.running.push(mapConcurrently(members, ({ id }) => this.test(selfId, id)));
+  }
+
+  from(id: string): void {
+    const { members } = this;
+    const index = members.findIndex(member => member.id === id);
+    const count = Math.min(members.length - 1, Math.ceil(MAX_MEMBER_PATHS / members.length));
+    const stride = Math.floor((members.length - 1) / count);
+    const targets = Array.from({ length: count }, (_, k) => members[(index + (k + 1) * stride) % members.length].id);
+    this.running.push(Promise.all([this.selfId, ...targets].map(to => this.test(id, to))));
+  }
+
+  async results(): Promise<Path[]> {
+    return (await Promise.all(this.running)).flat();
+  }
+
+  private async test(from: string, to: string): Promise<Path> {
+    return { ends: [from, to], state: await this.inspector.checkPath(from, to).catch(() => 'untested') };
+  }
+}
+
+/** @param reports of the members that are still there. Paths of the others are ignored. */
+export function checkPaths(results: readonly Path[], selfId: string, reports: readonly MemberReport[]): Finding[] {
+  const names = new Map([
+    [selfId, 'this host'],
+    ...reports.map(report => [report.member.id, labelOf(report)] as const),
+  ]);
+  const paths = results.filter(({ ends }) => ends.every(id => names.has(id)));
   const [ok, narrow, unreachable, untested] = ['ok', 'narrow', 'unreachable', 'untested'].map(state =>
-    paths.filter(path => path.state === state).map(({ name }) => name),
+    paths.filter(path => path.state === state).map(({ ends }) => ends.map(id => names.get(id)).join(' -> ')),
   );
   const findings: Finding[] = [];
   if (unreachable.length > 0) {
@@ -41,8 +62,7 @@ export async function checkPaths(
       ],
     });
   } else {
-    const count = members.filter(({ id }) => !left.has(id)).length;
-    const message = `Members that answer: ${count}, on all ${paths.length - untested.length} tested paths.`;
+    const message = `Members that answer: ${reports.length}, on all ${paths.length - untested.length} tested paths.`;
     findings.push({ check: 'reachability', level: 'ok', message });
   }
   if (untested.length > 0) {

@@ -1,17 +1,23 @@
 import type { MemberReport } from '../survey.js';
-import { type Finding, list } from './finding.js';
+import { type Finding, labelOf, list } from './finding.js';
 
 type Answered = Required<MemberReport>;
 
 /** Clocks that are further apart are not being synchronized. */
 const MAX_SKEW_MS = 2_000;
 
+/** What a node asks for. Linux reports twice what it grants, so half of this limit passes there. */
+const BUFFER_BYTES = 4_194_304;
+
 /** Compares what the members report. */
 export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
   const answered = reports.filter((report): report is Answered => report.status !== undefined);
   const older = reports.filter(({ answer }) => answer === 'unsupported');
   const silent = reports.filter(({ answer }) => answer === 'unreachable');
-  const findings = answered.length > 0 ? [checkClocks(answered), ...checkSettings(answered), checkKeys(answered)] : [];
+  const findings =
+    answered.length > 0
+      ? [checkClocks(answered), ...checkSettings(answered), checkKeys(answered), ...checkBuffers(answered)]
+      : [];
   if (older.length > 0) {
     const fix = ['Upgrade these members to check their paths, clocks, settings and keys.'];
     findings.push({ check: 'versions', level: 'warn', message: `Older version, no status: ${addresses(older)}.`, fix });
@@ -26,7 +32,7 @@ export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
 function checkClocks(reports: readonly Answered[]): Finding {
   const clocks = [
     { name: 'this host', min: 0, max: 0 },
-    ...reports.map(({ member, skewMs }) => ({ name: member.address, ...skewMs })),
+    ...reports.map(report => ({ name: labelOf(report), ...report.skewMs })),
   ];
   const ahead = clocks.reduce((a, b) => (b.min > a.min ? b : a));
   const behind = clocks.reduce((a, b) => (b.max < a.max ? b : a));
@@ -75,6 +81,26 @@ function checkKeys(reports: readonly Answered[]): Finding {
   return { check: 'keys', level: 'ok', message: 'No member lacks a key that is in use.' };
 }
 
+function checkBuffers(reports: readonly Answered[]): Finding[] {
+  const smallest = Math.min(...reports.map(({ status }) => status.receiveBufferBytes ?? Infinity));
+  if (smallest === Infinity) return [];
+  const size = `${Math.round(smallest / 1_024)} KiB`;
+  if (smallest >= BUFFER_BYTES)
+    return [{ check: 'buffers', level: 'ok', message: `Socket buffers have ${size} or more.` }];
+  const limited = reports.filter(({ status }) => (status.receiveBufferBytes ?? Infinity) < BUFFER_BYTES);
+  return [
+    {
+      check: 'buffers',
+      level: 'warn',
+      message: `The system limits the socket buffer to as little as ${size}, which slows bursts: ${addresses(limited)}.`,
+      fix: [
+        `On Linux, run "sysctl -w net.core.rmem_max=${BUFFER_BYTES} net.core.wmem_max=${BUFFER_BYTES}" and restart the instances.`,
+        'A container cannot raise the limit: set it on its host.',
+      ],
+    },
+  ];
+}
+
 function addresses(reports: readonly MemberReport[]): string {
-  return list(reports.map(({ member }) => member.address));
+  return list(reports.map(labelOf));
 }

@@ -1,14 +1,12 @@
 import type Cytoscape from 'cytoscape';
 import type { MemberView } from '../snapshot.js';
-import { formatLoss, formatMs, markOf } from './format.js';
-import { layOut } from './layout.js';
+import { formatMs, formatRatio, markOf, shorten } from './format.js';
+import { type Density, densityOf, layOut } from './layout.js';
 import { mapStyle } from './map-style.js';
 import { routeTo } from './route.js';
 
 declare const cytoscape: typeof Cytoscape;
 
-const MAX_LABELLED_MEMBERS = 24;
-const MAX_NAMED_TROUBLED = 8;
 const LOSSY = 0.01;
 const MAX_FIT_ZOOM = 1.3;
 
@@ -16,14 +14,14 @@ export class ClusterMap {
   private readonly graph: Cytoscape.Core;
   /** The definition that each element was last drawn from, as JSON. */
   private drawn = new Map<string, string>();
-  private isCompact = false;
+  private density: Density = 'ring';
   /** False once the user has zoomed or panned, so that a joining member does not reset the view. */
   private isFitted = true;
 
   constructor(container: HTMLElement, onSelect: (id: string) => void) {
     this.graph = cytoscape({
       container,
-      style: mapStyle(false),
+      style: mapStyle('ring'),
       autoungrabify: true,
       autounselectify: true,
       minZoom: 0.05,
@@ -33,15 +31,17 @@ export class ClusterMap {
     this.graph.on('scrollzoom pinchzoom dragpan', () => void (this.isFitted = false));
     this.graph.on('resize', () => this.isFitted && this.fit());
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () =>
-      this.graph.style(mapStyle(this.isCompact)),
+      this.graph.style(mapStyle(this.density)),
     );
   }
 
   draw(members: readonly MemberView[], selectedId: string | undefined, originId: string | undefined): void {
     const { graph } = this;
-    const isCompact = members.length > MAX_LABELLED_MEMBERS;
-    if (isCompact !== this.isCompact) graph.style(mapStyle((this.isCompact = isCompact)));
-    const elements = [...nodesOf(members, selectedId, originId, isCompact), ...edgesOf(members, selectedId)];
+    const density = densityOf(members.length);
+    if (density !== this.density) graph.style(mapStyle((this.density = density)));
+    // The map has no size while the other view is shown.
+    if (graph.width() !== graph.container()!.clientWidth) graph.resize();
+    const elements = [...nodesOf(members, selectedId, originId, density), ...edgesOf(members, selectedId)];
     const wanted = new Map(elements.map(element => [element.data.id!, JSON.stringify(element)]));
     const nodesBefore = graph.nodes().length;
     graph.batch(() => {
@@ -77,32 +77,31 @@ function nodesOf(
   members: readonly MemberView[],
   selectedId: string | undefined,
   originId: string | undefined,
-  isCompact: boolean,
+  density: Density,
 ): Cytoscape.ElementDefinition[] {
   const instances = members.filter(({ isVisitor }) => !isVisitor);
   const zones = [...new Set(instances.map(({ zone }) => zone))];
   const groups = zones.map(zone => instances.filter(member => member.zone === zone));
   const positions = layOut(
     groups.map(group => group.length),
-    isCompact,
+    density,
   );
-  const troubled = instances.filter(({ state }) => state === 'suspect' || state === 'down');
-  const named = new Set([originId, ...(troubled.length <= MAX_NAMED_TROUBLED ? troubled.map(({ id }) => id) : [])]);
+  const isRing = density === 'ring';
   return [
     ...zones.map((zone, z) => ({
       data: { id: `zone ${zone}`, label: `${zone} (${groups[z].length})` },
       // Labels face outwards, away from the links.
-      classes: `zone ${positions[z].every(({ y }) => y > 0) ? 'below' : ''}`,
+      classes: `zone ${isRing && positions[z].every(({ y }) => y > 0) ? 'below' : ''}`,
     })),
     ...groups.flatMap((group, z) =>
       group.map((member, i) => ({
-        data: { id: member.id, parent: `zone ${member.zone}`, label: member.name },
+        data: { id: member.id, parent: `zone ${member.zone}`, label: labelOf(member, density) },
         position: positions[z][i],
         classes: [
           'member',
           markOf(member),
           positions[z][i].y < 0 ? 'above' : '',
-          named.has(member.id) ? 'named' : '',
+          member.id === originId ? 'origin' : '',
           member.id === selectedId ? 'chosen' : '',
         ].join(' '),
       })),
@@ -111,10 +110,22 @@ function nodesOf(
       .filter(({ isVisitor }) => isVisitor)
       .map(({ id }, i) => ({
         data: { id, label: 'visitor' },
-        position: { x: 0, y: 60 * i },
+        position: { x: isRing ? 0 : -100, y: 60 * i },
         classes: 'member visitor',
       })),
   ];
+}
+
+/** Short enough for the member's cell. */
+function labelOf({ name, service }: MemberView, density: Density): string {
+  if (density === 'ring') return shorten(name, 18);
+  return density === 'grid' ? `${shorten(service, 11)}\n${endOf(name, 11)}` : endOf(name, 6);
+}
+
+/** The last whole parts of a name that fit, such as the suffix of a pod or the end of an address. */
+function endOf(name: string, maxLength: number): string {
+  if (name.length <= maxLength) return name;
+  return /(?<=[-.:]).+/.exec(name.slice(-maxLength - 1))?.[0] ?? name.slice(-maxLength);
 }
 
 /** One edge per pair of members. `probe` edges point the way the probe went, and `route` to the selected member. */
@@ -128,7 +139,7 @@ function edgesOf(members: readonly MemberView[], selectedId: string | undefined)
     const ends = [...near.links.filter(({ id }) => id === far.id), ...far.links.filter(({ id }) => id === near.id)];
     const loss = Math.max(0, ...ends.map(({ lossShare }) => lossShare));
     const isChosen = near.id === selectedId && ends.length > 0;
-    const label = isChosen ? formatMs(ends[0].roundTripMs) + (loss >= LOSSY ? `, ${formatLoss(loss)} loss` : '') : '';
+    const label = isChosen ? formatMs(ends[0].roundTripMs) + (loss >= LOSSY ? `, ${formatRatio(loss)} loss` : '') : '';
     edges.set(pair, {
       data: { id: `${source.id} ${target.id}`, source: source.id, target: target.id, label },
       classes: `${kind} ${isChosen ? 'chosen' : ''} ${loss >= LOSSY ? 'lossy' : ''}`,

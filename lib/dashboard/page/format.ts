@@ -1,4 +1,4 @@
-import type { MemberView } from '../snapshot.js';
+import type { Figures, MemberView } from '../snapshot.js';
 
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
@@ -7,11 +7,33 @@ export function formatNumber(value: number | undefined): string {
 }
 
 export function formatMs(ms: number | undefined): string {
-  return ms === undefined ? '–' : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
+  if (ms === undefined) return '–';
+  return ms >= 1_000 ? `${(ms / 1_000).toFixed(1)} s` : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
 }
 
-export function formatLoss(ratio: number): string {
-  return `${formatNumber(100 * ratio)} %`;
+export function formatRatio(ratio: number | undefined): string {
+  return ratio === undefined ? '–' : `${formatNumber(100 * ratio)} %`;
+}
+
+export function formatBytes(bytes: number | undefined): string {
+  if (bytes === undefined) return '–';
+  const power = Math.min(3, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  const value = bytes / 1_000 ** power;
+  return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)} ${['B', 'kB', 'MB', 'GB'][power]}`;
+}
+
+/** Two lines, such as `20/s · 3.5 ms` and `2 % errors`. */
+export function formatTraffic({ perSecond, meanMs, errorRatio }: Figures): string[] {
+  const latency = meanMs === undefined ? '' : ` · ${formatMs(meanMs)}`;
+  return [`${formatNumber(perSecond)}/s${latency}`, errorRatio > 0 ? `${formatRatio(errorRatio)} errors` : ''];
+}
+
+/** Cuts the middle, because the names of pods and hosts differ at their end. */
+export function shorten(name: string, maxLength: number): string {
+  const characters = [...name];
+  if (characters.length <= maxLength) return name;
+  const tail = /[-:]\w{3,7}$/.exec(name)?.[0].length ?? maxLength >> 1;
+  return `${characters.slice(0, maxLength - 1 - tail).join('')}…${characters.slice(-tail).join('')}`;
 }
 
 export function plural(count: number, noun: string): string {

@@ -1,25 +1,30 @@
 import type { StylesheetJson } from 'cytoscape';
+import type { Density } from './layout.js';
 
 /** Takes the colours from the page's current theme. */
-export function mapStyle(isCompact: boolean): StylesheetJson {
+export function mapStyle(density: Density): StylesheetJson {
+  const isCompact = density !== 'ring';
   const css = getComputedStyle(document.body);
   const color = (name: string): string => css.getPropertyValue(`--${name}`).trim();
-  const size = isCompact ? 18 : 30;
-  const text = { color: color('text'), 'font-family': css.fontFamily, 'font-size': isCompact ? 19 : 13 };
+  const size = { ring: 30, grid: 18, dense: 13 }[density];
+  const text = { color: color('text'), 'font-family': css.fontFamily, 'font-size': isCompact ? 11.5 : 13 };
   const plate = {
     'text-background-color': color('zone'),
     'text-background-opacity': 1,
-    'text-background-padding': '2px',
+    'text-background-padding': isCompact ? '0px' : '2px',
     'text-background-shape': 'roundrectangle',
   } as const;
   return [
-    { selector: 'node', style: { ...text, 'text-wrap': 'ellipsis', 'text-max-width': '260px' } },
+    { selector: 'node', style: { ...text, 'text-wrap': 'wrap' } },
     {
       selector: '.zone',
       style: {
         label: 'data(label)',
         shape: 'round-rectangle',
-        padding: '20px',
+        padding: isCompact ? '8px' : '20px',
+        'font-size': 13,
+        'text-wrap': 'ellipsis',
+        'text-max-width': '260px',
         color: color('muted'),
         'font-weight': 600,
         'text-margin-y': -6,
@@ -33,11 +38,11 @@ export function mapStyle(isCompact: boolean): StylesheetJson {
       selector: '.member',
       style: {
         ...plate,
-        label: isCompact ? '' : 'data(label)',
+        label: 'data(label)',
         width: size,
         height: size,
         'text-valign': 'bottom',
-        'text-margin-y': 7,
+        'text-margin-y': isCompact ? 5 : 7,
         'background-color': color('link'),
       },
     },
@@ -47,13 +52,12 @@ export function mapStyle(isCompact: boolean): StylesheetJson {
     { selector: '.suspect', style: { 'background-color': color('suspect'), shape: 'triangle' } },
     { selector: '.down', style: { 'background-color': color('down'), shape: 'rectangle' } },
     { selector: '.visitor', style: { 'background-color': color('link'), shape: 'diamond' } },
-    { selector: '.named', style: { label: 'data(label)', 'z-index': 8 } },
+    { selector: '.origin', style: { 'border-width': 3, 'border-color': color('accent') } },
     {
       selector: 'node.chosen',
       style: {
-        label: 'data(label)',
-        'outline-width': 3,
-        'outline-offset': 4,
+        'outline-width': isCompact ? 2 : 3,
+        'outline-offset': isCompact ? 2 : 4,
         'outline-color': color('accent'),
         'z-index': 9,
       },
@@ -67,7 +71,7 @@ export function mapStyle(isCompact: boolean): StylesheetJson {
         width: 1,
         'curve-style': 'straight',
         'line-color': color('link'),
-        'line-opacity': isCompact ? 0.16 : 0.6,
+        'line-opacity': { ring: 0.6, grid: 0.25, dense: 0.08 }[density],
         events: 'no',
       },
     },
@@ -96,6 +100,6 @@ export function mapStyle(isCompact: boolean): StylesheetJson {
         'z-index': 2,
       },
     },
-    { selector: '.route', style: { width: isCompact ? 6 : 4, 'line-opacity': 1, 'z-index': 4 } },
+    { selector: '.route', style: { width: 4, 'line-opacity': 1, 'z-index': 4 } },
   ];
 }

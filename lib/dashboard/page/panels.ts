@@ -1,7 +1,10 @@
 import type { MemberView } from '../snapshot.js';
 import { byId, setChildren, setText, syncChildren } from './elements.js';
-import { formatLoss, formatMs, formatNumber, markOf, plural } from './format.js';
+import { formatBytes, formatMs, formatNumber, formatRatio, markOf, plural, shorten } from './format.js';
 import { routeTo } from './route.js';
+
+/** The worst first. */
+const MARKS = ['down', 'suspect', 'unknown', 'up', 'left'];
 
 export function drawTotals(members: readonly MemberView[]): void {
   const totals: Record<string, (member: MemberView) => number | boolean | undefined> = {
@@ -10,6 +13,8 @@ export function drawTotals(members: readonly MemberView[]): void {
     down: member => member.state === 'down',
     sent: member => member.sentPerSecond,
     received: member => member.receivedPerSecond,
+    'within-zones': member => member.sameZoneBytes,
+    'across-zones': member => member.crossZoneBytes,
     missed: member => member.missed,
   };
   for (const [id, valueOf] of Object.entries(totals)) {
@@ -17,7 +22,8 @@ export function drawTotals(members: readonly MemberView[]): void {
     // Rates take two polls, and some members cannot report.
     const isPartial = members.some(member => isLive(member) && valueOf(member) === undefined);
     const isUnknown = isPartial && members.every(member => valueOf(member) === undefined);
-    setText(byId(id), isUnknown ? '–' : `${isPartial ? '≥ ' : ''}${formatNumber(total)}`);
+    const format = id.endsWith('zones') ? formatBytes : formatNumber;
+    setText(byId(id), isUnknown ? '–' : `${isPartial ? '≥ ' : ''}${format(total)}`);
     byId(id).classList.toggle('raised', total > 0);
   }
 }
@@ -40,15 +46,18 @@ export function drawProbe(members: readonly MemberView[], originId: string | und
 
 export function drawMembers(members: readonly MemberView[], selected: MemberView | undefined): void {
   const filter = byId<HTMLInputElement>('filter').value.trim().toLowerCase();
-  const shown = members.filter(member =>
-    [member.name, stateOf(member), ...factsOf(member)].join(' ').toLowerCase().includes(filter),
-  );
+  const shown = members
+    .filter(member => [member.name, stateOf(member), ...factsOf(member)].join(' ').toLowerCase().includes(filter))
+    .sort((a, b) => MARKS.indexOf(markOf(a)) - MARKS.indexOf(markOf(b)));
   const tabStop = shown.find(member => member === selected) ?? shown[0];
   const ids = shown.map(({ id }) => id);
   syncChildren(byId('members'), 'tr', ids).forEach((row, i) => {
     const member = shown[i];
     const figures = [member.sentPerSecond, member.receivedPerSecond, member.missed].map(formatNumber);
-    const [, , state] = setChildren(row, 'td', [member.name, member.zone, stateOf(member), ...figures]);
+    const bytes = [member.sameZoneBytes, member.crossZoneBytes].map(formatBytes);
+    const texts = [shorten(member.name, 18), member.zone, stateOf(member), ...figures, ...bytes];
+    const [name, , state] = setChildren(row, 'td', texts);
+    name.title = `${member.name}\n${member.service}`;
     state.dataset.state = markOf(member);
     row.tabIndex = member === tabStop ? 0 : -1;
     row.setAttribute('aria-current', String(member === selected));
@@ -68,7 +77,7 @@ export function drawDetails(members: readonly MemberView[], selected: MemberView
     let probe = '';
     if (peer.arrival?.receivedFrom === selected.id) probe = 'sent';
     if (selected.arrival?.receivedFrom === peer.id) probe = 'received';
-    return [[peer.name, peer.zone, probe, formatMs(link.roundTripMs), formatLoss(link.lossShare)]];
+    return [[shorten(peer.name, 22), peer.zone, probe, formatMs(link.roundTripMs), formatRatio(link.lossShare)]];
   });
   syncChildren(byId('links'), 'tr', Object.keys(rows)).forEach((row, i) => setChildren(row, 'td', rows[i]));
 }
@@ -81,6 +90,6 @@ function stateOf({ state, problem }: MemberView): string {
   return state === 'up' && problem !== undefined ? `up, ${problem}` : state;
 }
 
-function factsOf({ id, address, zone, tags }: MemberView): string[] {
-  return [id.slice(0, 8), address, zone, ...Object.entries(tags).map(tag => tag.join('='))];
+function factsOf({ id, address, zone, tags, facts }: MemberView): string[] {
+  return [...facts, id.slice(0, 8), address, zone, ...Object.entries(tags).map(tag => tag.join('='))];
 }

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
@@ -34,6 +35,10 @@ it.each([
   [['send', 'fail'], 1, 'broken\\u009b'],
   [['send', '--all', 'fail'], 1, 'broken\\u009b'],
   [['send', '--all', 'unknown'], 1, 'No matching member serves'],
+  [['send', 'repaet'], 1, 'No matching member serves "repaet". Did you mean "repeat"?'],
+  [['send', 'mail'], 1, 'It is an event: use "emit".'],
+  [['emit', 'cache.dorp'], 1, 'No member handles "cache.dorp". Did you mean "cache.drop"?'],
+  [['emit', '{ "cmd": "count" }'], 1, 'It is a request: use "send".'],
 ])('%j exits with %i', async (args, code, text) => {
   const run = await cli(...args);
   expect([run.code, run.stdout + run.stderr]).toEqual([code, expect.stringContaining(text)]);
@@ -47,6 +52,12 @@ it("members works in an instance's environment, and escapes remote text", async 
   expect(plain.stdout + json.stdout).toMatch(/^[ -~\n]+$/);
 });
 
+it('members names the service, host, process and handlers without configuration', async () => {
+  const [plain, json] = await Promise.all([cli('members'), cli('members', '--json')]);
+  expect(plain.stdout.replace(/ +/g, ' ')).toContain(` shop-api ${hostname()} ${eu.child.pid} 4.5.6 `);
+  expect(json.values[0][0].handlers).toContainEqual({ kind: 'event', pattern: 'mail', queue: 'mailers' });
+});
+
 it('emit reaches one member of a queue group', async () => {
   expect((await cli('emit', 'mail', '1')).code).toBe(0);
   await expect.poll(() => [...eu.values, ...us.values].filter(({ mail }) => mail)).toEqual([{ mail: 1 }]);
@@ -57,7 +68,10 @@ it('emit reaches handlers, and watch shows the matching events', async () => {
   const [all, piped] = [site.cli(['watch']), site.cli(['watch'])];
   for (const watcher of [filtered, all, piped]) await watcher.prints(/Watching/);
   piped.child.stdout.destroy();
-  expect((await cli('emit', 'other\u001b', '1')).code).toBe(0);
+  expect(await cli('emit', 'other\u001b', '1')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('No handler'),
+  });
   expect((await cli('emit', 'cache.drop', '{"key":"a"}', '--zones', 'eu', '--header', 'by=me')).code).toBe(0);
   const event = { data: { key: 'a' }, headers: { by: 'me' } };
   expect((await filtered.ended).values).toMatchObject([{ pattern: 'cache.drop', ...event }]);
@@ -120,7 +134,7 @@ it('keys shows the fingerprints that the members log', async () => {
 
 it('doctor passes a healthy cluster', async () => {
   const { code, stdout } = await cli('doctor');
-  expect(stdout).toMatch(/^(OK .*\n){7}$/);
+  expect(stdout).toMatch(/^(OK .*\n){7}\w+ +buffers /);
   expect(code).toBe(0);
 });
 

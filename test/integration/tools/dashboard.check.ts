@@ -1,69 +1,35 @@
-import { execSync } from 'node:child_process';
 import { join } from 'node:path';
-import { chromium } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { installVersions, packageDirectory } from '../compat/installations.mjs';
-import { Site } from './site.js';
+import { DIST, errors, page, screenshots, site, text, unreadableLabels } from './browser.js';
 
-const DIST = join(import.meta.dirname, '../../../dist');
-let browser, page, site, errors;
-
-beforeAll(async () => {
-  browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM ?? execSync('command -v chromium', { encoding: 'utf8' }).trim(),
-    args: [
-      '--disable-gpu',
-      '--disable-quic',
-      '--no-first-run',
-      '--disable-background-networking',
-      '--disable-component-update',
-      '--disable-sync',
-    ],
-  });
-});
-afterAll(() => browser.close());
-
-beforeEach(async () => {
-  site = new Site();
-  errors = [];
-  page = await browser.newPage({ viewport: { width: 1360, height: 800 } });
-  page.on('pageerror', error => errors.push(error.message));
-  page.on('console', message => ['error', 'warning'].includes(message.type()) && errors.push(message.text()));
-});
-afterEach(async () => {
-  await page.close();
-  await site.close();
-});
-
-const text = selector => () => page.textContent(selector);
+const open = async url => page.goto(`${await url}#network`);
 const column = n => page.locator(`#members td:nth-child(${n})`).allTextContents();
 const press = name => page.getByRole('button', { name }).press('Enter');
 /** How many elements of the graph match. */
 const drawn = selector => page.evaluate(`document.getElementById('map')._cyreg.cy.$('${selector}').length`);
 const zoom = () => page.evaluate(`document.getElementById('map')._cyreg.cy.zoom()`);
 
-async function screenshots(name) {
-  for (const colorScheme of ['light', 'dark']) {
-    await page.emulateMedia({ colorScheme });
-    await page.waitForTimeout(700);
-    await page.screenshot({ path: join(DIST, `screenshots/${name}-${colorScheme}.png`) });
-  }
-}
-
 it('shows six processes, their events, a probe and a crash, and keeps remote text as text', async () => {
   const html = '<img src=x onerror=alert(1)>';
   const instances = await site.start(...['eu', 'eu', 'eu', 'us', 'us', html].map(GWYH_ZONE => ({ GWYH_ZONE })));
   const dashboard = site.cli(['dashboard', '--port', '0']);
-  await page.goto(await dashboard.prints(/http:\S+/));
+  await open(dashboard.prints(/http:\S+/));
   await expect.poll(() => column(5)).toEqual(Array(6).fill('0'));
   expect(await drawn('.up')).toBe(6);
   expect(await column(2)).toContain(html);
   expect(await page.locator('img, #actions button').count()).toBe(0);
 
+  for (const id of ['#within-zones', '#across-zones']) await expect.poll(text(id)).toMatch(/^[1-9][\d.]* k?B$/);
+  // The member that is alone in its zone sends nothing within it.
+  await expect
+    .poll(async () => [(await column(7))[0], (await column(8))[0]])
+    .toEqual(['0 B', expect.stringMatching(/^[1-9]/)]);
+
   const emitting = site.cli(['emit', 'a', '"private payload"']);
   await expect.poll(() => column(5)).not.toContain('0');
   await emitting.ended;
-  expect(await (await fetch(`${page.url()}snapshot`)).text()).not.toContain('private');
+  expect(await (await fetch(`${page.url().split('#')[0]}snapshot`)).text()).not.toContain('private');
 
   await page.focus('#filter');
   for (const key of ['Tab', 'Home', 'ArrowDown', 'Tab', 'Enter']) await page.keyboard.press(key);
@@ -75,6 +41,7 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
   instances[0].child.kill('SIGKILL');
   await expect.poll(text(`[data-key="${instances[0].id}"] [data-state]`)).toBe('down');
   expect(await drawn('.down')).toBe(1);
+  expect((await column(3))[0]).toBe('down');
   await screenshots('crash');
 
   // A newcomer neither resets the view nor counts as missed by the earlier probe.
@@ -92,7 +59,7 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
 
 it('lets the demo change a product, and pause, kill and restart an instance', async () => {
   const demo = site.run([process.execPath, join(DIST, 'sample-app/demo/main.js')]);
-  await page.goto(await demo.prints(/(?<=Live map: )\S+/));
+  await open(demo.prints(/(?<=Live map: )\S+/));
   await page.locator('#members').getByText('ash').click();
   await press('Change product');
   await expect.poll(text('#outcome')).toContain('5 of 5 others');
@@ -122,23 +89,45 @@ it('marks a node of the released version, as the other commands do', async () =>
     const run = await site.cli([command]).ended;
     expect([run.code, run.stdout]).toEqual([code, expect.stringMatching(/older version, no status/i)]);
   }
-  await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
+  await open(site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
   await expect.poll(async () => (await column(3)).sort()).toEqual(['up', 'up, older version']);
   await expect.poll(text('#missed')).toBe('≥ 0');
 });
 
+it('lists a member of release 0.2.0 with the patterns that it advertises, and the requests to it', async () => {
+  await installVersions(['0.2.0']);
+  await site.startFleet([[{ service: 'gateway', host: 'gateway-0', sends: { 'legacy.find': 20 } }]]);
+  site.startTraffic();
+  const entry = JSON.stringify(join(packageDirectory('0.2.0'), 'dist/lib/runtime/index.js'));
+  const program = `import(${entry}).then(async ({ GwyhNode }) => {
+    const node = new GwyhNode();
+    node.serve('legacy.find', request => request.end(), { namespace: 'nest' });
+    await node.ready();
+    console.log('joined');
+  })`;
+  await site.run([process.execPath, '-e', program]).prints(/^joined/m);
+  expect((await site.cli(['services']).ended).stdout).toMatch(/^\(unknown\) +serves +legacy.find +- +-/m);
+  const emit = await site.cli(['emit', 'anything']).ended;
+  expect([emit.code, emit.stderr]).toEqual([0, expect.stringContaining('not every member lists')]);
+  await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
+  await expect.poll(text('#flows [title^="gateway → (unknown)"]')).toMatch(/^legacy.find(19|20)/);
+  expect(await page.textContent('#boxes [data-key="(unknown)"]')).toContain('1 of 1 healthyno figures');
+  expect(errors).toEqual([]);
+});
+
 it('shows 200 nodes', async () => {
-  await page.goto(await site.run([process.execPath, 'large-cluster.mjs']).prints(/http:\S+/));
+  await open(site.run([process.execPath, 'large-cluster.mjs']).prints(/http:\S+/));
   await expect.poll(text('#up')).toBe('200');
   await press('Send probe');
   await expect.poll(text('#probe')).toContain('reached 199 of 199');
   expect(await drawn('.probe')).toBe(199);
   await page.locator('#members tr').nth(150).click();
   expect(await drawn('.route')).toBeGreaterThan(0);
-  expect(await drawn('.named')).toBe(1);
+  expect(await drawn('.origin')).toBe(1);
   expect(await page.textContent('#route')).toMatch(new RegExp(`: 10.0.0.1 → .*${(await column(1))[150]}$`));
   await expect.poll(text('#received')).toMatch(/^[\d.]+$/);
-  await screenshots('large');
+  expect(await unreadableLabels()).toEqual([]);
+  await screenshots('network-200');
   await page.fill('#filter', 'eu-west');
   expect(await column(2)).toEqual(Array(40).fill('eu-west'));
   expect(errors).toEqual([]);

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { KEY, OTHER_KEY, Site } from './site.js';
 
@@ -8,12 +9,14 @@ afterEach(() => site.close());
 const start = (seed = {}) =>
   site.start({ GWYH_BIND: '10.9.0.1', ...seed }, { GWYH_BIND: '10.9.0.2' }, { GWYH_BIND: '10.9.0.3' });
 
-/** The text of each failed check. */
+const textOf = ({ message, fix }) => [message.replaceAll(` (shop-api on ${hostname()})`, ''), ...fix].join(' ');
+
+/** The text of each failed check, with members named by address alone. */
 async function failures(timeout, env = {}) {
   const { code, values } = await site.cli(['doctor', '--json', '--timeout', timeout], env).ended;
   expect(code).toBe(1);
   const failed = values[0].findings.filter(({ level }) => level === 'fail');
-  return Object.fromEntries(failed.map(({ check, message, fix }) => [check, [message, ...fix].join(' ')]));
+  return Object.fromEntries(failed.map(finding => [finding.check, textOf(finding)]));
 }
 
 it('says that a wrong key and a firewall look alike', async () => {
@@ -41,7 +44,7 @@ it('warns of a seed with a wrong key and of an unanswered name, but not of a sec
   await site.start({ GWYH_BIND: '10.9.0.2', GWYH_KEYS: OTHER_KEY });
   const GWYH_PEERS = '10.9.0.1:7000,10.9.0.4:7000,10.9.0.2,seed.test';
   const { code, values } = await site.cli(['doctor', '--json'], { GWYH_PEERS }).ended;
-  const problems = values[0].findings.filter(({ level }) => level !== 'ok');
+  const problems = values[0].findings.filter(({ level, check }) => level !== 'ok' && check !== 'buffers');
   expect(new Set(problems.map(({ check }) => check))).toEqual(new Set(['dns', 'handshake']));
   expect(problems[0].message).toContain('seed.test');
   expect([code, problems.at(-1).message]).toEqual([0, 'Seeds that do not answer: 10.9.0.2:6969.']);
@@ -75,4 +78,11 @@ it('finds clock skew, a differing setting and a key that was promoted too early'
     settings: expect.stringMatching(/maxMessageBytes" is 1024 on 10.9.0.1/),
     keys: expect.stringContaining('missing on 10.9.0.2:6969, 10.9.0.3:6969'),
   });
+});
+
+it('warns of a small socket buffer, and names the member', async () => {
+  await site.start({ GWYH_BIND: '10.9.0.1', BUFFER_BYTES: '100000' });
+  const { code, stdout } = await site.cli(['doctor']).ended;
+  expect(stdout).toMatch(/WARN +buffers .* 195 KiB.*: 10.9.0.1:6969 \(shop-api on .*\n.*net.core.rmem_max=4194304/);
+  expect(code).toBe(0);
 });

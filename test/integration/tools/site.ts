@@ -70,6 +70,21 @@ export class Site {
     return [seed, ...(await Promise.all(others.map(start)))];
   }
 
+  /** Starts one process of fleet.mjs per list of members. Their traffic begins with `startTraffic()`. */
+  async startFleet([first, ...others]) {
+    const start = async members => {
+      const program = this.run([process.execPath, 'fleet.mjs', JSON.stringify(members)]);
+      return Object.assign(program, { nodes: JSON.parse(await program.prints(/^\[\{"id".*\n/m)) });
+    };
+    const seed = await start(first);
+    this.env.GWYH_PEERS = seed.nodes[0].address;
+    return [seed, ...(await Promise.all(others.map(start)))];
+  }
+
+  startTraffic() {
+    for (const { child, nodes } of this.programs) if (nodes) child.stdin.write('go\n');
+  }
+
   cli(args, env = {}) {
     return this.run([join(inject('app'), 'nestjs-gwyh'), ...args], env);
   }

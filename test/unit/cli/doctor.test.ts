@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { checkHandshake } from '../../../lib/cli/doctor/join-checks.js';
-import { checkPaths } from '../../../lib/cli/doctor/path-checks.js';
-import { survey, trackLeavers } from '../../../lib/cli/survey.js';
+import { checkPaths, PathTests } from '../../../lib/cli/doctor/path-checks.js';
+import { instancesOf, survey } from '../../../lib/cli/survey.js';
 import { ASKING } from '../../../lib/cli/visit.js';
 import { GWYH_VISITOR, GwyhInspector, GwyhNode } from '../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
@@ -31,10 +31,10 @@ it('does not report a member that leaves during the survey as silent', async () 
 
 it('does not blame a firewall for a member that leaves during the path checks', async () => {
   const { nodes, visitor, settle } = await visitCluster();
-  const left = trackLeavers(visitor);
-  const reports = await settle(survey(visitor, 1_000));
+  const paths = new PathTests(new GwyhInspector(visitor), visitor.id, instancesOf(visitor));
   await settle(nodes[2].close());
-  const findings = await settle(checkPaths(new GwyhInspector(visitor), visitor.id, reports, left));
+  const reports = await settle(survey(visitor, 1_000, ({ member }) => paths.from(member.id)));
+  const findings = checkPaths(await settle(paths.results()), visitor.id, reports);
   expect(findings).toMatchObject([
     { level: 'ok', message: 'Members that answer: 2, on all 6 tested paths.' },
     { level: 'ok' },

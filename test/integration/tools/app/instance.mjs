@@ -3,6 +3,15 @@ const say = value => console.log(JSON.stringify(value));
 const { now } = Date;
 Date.now = () => now() + Number(process.env.SKEW_MS ?? 0);
 
+if (process.env.BUFFER_BYTES) {
+  // The system's limit holds for all namespaces, so a test cannot lower it.
+  const { prototype } = (await import('node:dgram')).Socket;
+  const { setRecvBufferSize } = prototype;
+  prototype.setRecvBufferSize = function () {
+    setRecvBufferSize.call(this, Number(process.env.BUFFER_BYTES));
+  };
+}
+
 const { GwyhNode } = await import('nestjs-gwyh/node');
 const node = new GwyhNode();
 for (const alarm of ['suspect', 'down', 'missed']) node.on(alarm, about => say({ alarm, about }));

@@ -1,0 +1,102 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import {
+  type Figures,
+  type Observation,
+  type Overview,
+  type PatternView,
+  ratesBetween,
+  summarize,
+} from '../../overview/index.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import type { GlobalFlags } from '../arguments.js';
+import { Exit } from '../exit.js';
+import { print, printTable, toJson } from '../output.js';
+import { askMember, type MemberReport, survey } from '../survey.js';
+import { ASKING, join, visit } from '../visit.js';
+
+interface ServicesFlags extends GlobalFlags {
+  /** Milliseconds. */
+  readonly window: number;
+}
+
+const VERBS = { handled: { event: 'handles', request: 'serves' }, sent: { event: 'emits', request: 'sends' } };
+
+export async function services(flags: ServicesFlags): Promise<number> {
+  const overview = await visit(flags, ASKING, async node => {
+    await join(node, flags);
+    const measuring = new Map<MemberReport, Promise<Observation>>();
+    const reports = await survey(node, flags.timeout, report => measuring.set(report, measure(node, report, flags)));
+    return summarize(await Promise.all(reports.map(report => measuring.get(report)!)));
+  });
+  if (flags.json) print(toJson(overview));
+  else printOverview(overview);
+  return Exit.ok;
+}
+
+/** Rates need a second status. */
+async function measure(node: GwyhNode, first: MemberReport, flags: ServicesFlags): Promise<Observation> {
+  if (first.status?.statistics === undefined) return { ...first, isSilent: first.answer === 'unreachable' };
+  let hasLeft = false;
+  node.on('left', ({ id }) => void (hasLeft ||= id === first.member.id));
+  await delay(flags.window, undefined, { ref: false });
+  const last = await askMember(node, first.member, flags.timeout);
+  if (hasLeft) return { ...first, member: { ...first.member, state: 'left' } };
+  if (last.status === undefined) return { ...last, status: first.status, isSilent: true };
+  return { ...last, rates: ratesBetween(first.status, last.status) };
+}
+
+function printOverview(overview: Overview): void {
+  printTable(
+    ['SERVICE', 'HEALTHY', 'IN/S', 'OUT/S', 'ERRORS', 'MEAN', 'P99', 'PROBLEMS'],
+    overview.services.map(({ name, healthy, replicas, handled, sent, problems }) => [
+      name,
+      `${healthy}/${replicas.length}`,
+      formatRate(handled),
+      formatRate(sent),
+      ...formatOutcome(handled?.perSecond ? handled : sent),
+      problems.map(({ text }) => text).join(', '),
+    ]),
+  );
+  printSection(
+    ['SERVICE', 'REPLICA', 'PROBLEM', 'IN/S', 'ERRORS', 'MEAN', 'P99'],
+    overview.services.flatMap(({ name, replicas }) =>
+      replicas.flatMap(({ name: replica, problem, handled }) =>
+        problem ? [[name, replica, problem.text, formatRate(handled), ...formatOutcome(handled)]] : [],
+      ),
+    ),
+  );
+  printSection(
+    ['SERVICE', 'PATTERN', 'QUEUE', 'PER S', 'ERRORS', 'MEAN', 'P99', 'OPEN', 'BACKLOG'],
+    overview.services.flatMap(({ name, patterns }) => patterns.map(pattern => [name, ...formatPattern(pattern)])),
+  );
+}
+
+function printSection(head: readonly string[], rows: readonly (readonly string[])[]): void {
+  if (rows.length === 0) return;
+  print('');
+  printTable(head, rows);
+}
+
+function formatPattern({ kind, direction, pattern, queue = '-', figures }: PatternView): string[] {
+  const gauges = [figures?.open, figures?.backlog].map(gauge => String(gauge ?? '-'));
+  return [
+    `${VERBS[direction][kind].padEnd(7)} ${pattern}`,
+    queue,
+    formatRate(figures),
+    ...formatOutcome(figures),
+    ...gauges,
+  ];
+}
+
+function formatRate(figures: Figures | undefined): string {
+  return figures === undefined ? '-' : formatNumber(figures.perSecond);
+}
+
+function formatOutcome(figures: Figures | undefined): string[] {
+  const times = [figures?.meanMs, figures?.p99Ms].map(ms => (ms === undefined ? '-' : `${formatNumber(ms)}ms`));
+  return [figures === undefined ? '-' : `${formatNumber(100 * figures.errorRatio)}%`, ...times];
+}
+
+function formatNumber(value: number): string {
+  return String(Number(value.toFixed(value < 10 ? 1 : 0)));
+}

@@ -1,0 +1,42 @@
+import { type MemberInfo, type NodeStatus, type PatternInfo, UNKNOWN_SERVICE } from '../runtime/index.js';
+import { groupBy } from './group-by.js';
+import type { Rates } from './rates.js';
+
+/** What a tool has learned of one member. */
+export interface Observation {
+  readonly member: Pick<MemberInfo, 'id' | 'address' | 'zone' | 'tags' | 'state' | 'service' | 'host'>;
+  /** The latest one, however old. */
+  readonly status?: NodeStatus;
+  /** Whether the latest question went unanswered. */
+  readonly isSilent?: boolean;
+  readonly rates?: readonly Rates[];
+  /** What gossip tells of its handlers. */
+  readonly advertised: readonly PatternInfo[];
+}
+
+type Known = Pick<Observation, 'member' | 'status'>;
+
+export function serviceOf({ member, status }: Known): string {
+  return status?.instance?.service ?? member.service ?? UNKNOWN_SERVICE;
+}
+
+export function hostOf({ member, status }: Known): string | undefined {
+  return status?.instance?.host ?? member.host;
+}
+
+export function handlersOf({ status, advertised }: Observation): readonly PatternInfo[] {
+  return status?.statistics?.patterns.filter(({ direction }) => direction === 'handled') ?? advertised;
+}
+
+/** By id: the `name` tag, or the host, or the address. Members that share a host are told apart by their ports. */
+export function namesOf(observations: readonly Known[]): Map<string, string> {
+  const byHost = groupBy(observations, each => hostOf(each) ?? '');
+  return new Map(
+    observations.map(each => {
+      const { id, tags, address } = each.member;
+      const host = hostOf(each);
+      const port = host && byHost.get(host)!.length > 1 ? address.slice(address.lastIndexOf(':')) : '';
+      return [id, tags.name || (host ? host + port : address.replace(/:6969$/, ''))];
+    }),
+  );
+}

@@ -1,0 +1,95 @@
+import type { AvoidedMember } from '../runtime/index.js';
+import { findFlows } from './flows.js';
+import { groupBy } from './group-by.js';
+import { handlersOf, namesOf, type Observation, serviceOf } from './observation.js';
+import { FAILING, figuresOf, type Rates } from './rates.js';
+import { findAvoided, findReplicaProblems } from './replica-problems.js';
+import type { Figures, Overview, PatternView, Problem, ReplicaView, ServiceView } from './views.js';
+
+const { compare } = new Intl.Collator('en', { numeric: true });
+
+/** Groups members into services. Those that left gracefully are no longer replicas. */
+export function summarize(members: readonly Observation[]): Overview {
+  const names = namesOf(members);
+  const groups = groupBy(
+    members.filter(({ member }) => member.state !== 'left'),
+    serviceOf,
+  );
+  const avoided = findAvoided(members);
+  const incoming = groupBy(
+    members.flatMap(({ rates }) => rates ?? []),
+    row => row.to ?? '',
+  );
+  const services = [...groups].map(([name, replicas]): ServiceView => {
+    const views = describeReplicas(replicas, names, avoided);
+    const rates = replicas.some(each => each.rates) ? replicas.flatMap(each => each.rates ?? []) : undefined;
+    const problems = [...trafficProblems(rates ?? [], incoming.get(name) ?? []), ...countProblems(views)];
+    return {
+      name,
+      replicas: views,
+      healthy: views.filter(({ problem }) => problem === undefined).length,
+      ...totalsOf(rates),
+      patterns: describePatterns(replicas, rates ?? []),
+      problems: problems.sort((a, b) => rankOf(a) - rankOf(b)),
+    };
+  });
+  services.sort((a, b) => rankOf(a.problems[0]) - rankOf(b.problems[0]) || compare(a.name, b.name));
+  return { services, flows: findFlows(groups) };
+}
+
+function describeReplicas(
+  replicas: readonly Observation[],
+  names: ReadonlyMap<string, string>,
+  avoided: ReadonlyMap<string, AvoidedMember['reason']>,
+): ReplicaView[] {
+  const problems = findReplicaProblems(replicas, avoided);
+  return replicas
+    .map(({ member: { id, zone }, status, rates }, i) => ({
+      id,
+      name: names.get(id)!,
+      zone,
+      version: status?.instance?.version,
+      problem: problems[i],
+      ...totalsOf(rates),
+    }))
+    .sort((a, b) => rankOf(a.problem) - rankOf(b.problem) || compare(a.name, b.name));
+}
+
+const keyOf = (row: PatternView): string => JSON.stringify([row.direction, row.pattern, row.kind, row.queue]);
+
+function describePatterns(replicas: readonly Observation[], rates: readonly Rates[]): PatternView[] {
+  const measured = groupBy(rates, keyOf);
+  const handlers = replicas.flatMap(handlersOf).map((row): PatternView => ({ ...row, direction: 'handled' }));
+  return [...groupBy([...handlers, ...rates], keyOf)]
+    .sort(([a], [b]) => compare(a, b))
+    .map(([key, [{ kind, direction, pattern, queue }]]) => {
+      const rows = measured.get(key);
+      return { kind, direction, pattern, queue, figures: rows && figuresOf(rows) };
+    });
+}
+
+function totalsOf(rates: readonly Rates[] | undefined): { handled?: Figures; sent?: Figures } {
+  const of = (direction: string) => rates && figuresOf(rates.filter(row => row.direction === direction));
+  return { handled: of('handled'), sent: of('sent') };
+}
+
+/** @param incoming the requests to the service as their callers count them, which includes timeouts. */
+function trafficProblems(own: readonly Rates[], incoming: readonly Rates[]): Problem[] {
+  const errorRatio = Math.max(figuresOf(incoming).errorRatio, totalsOf(own).handled!.errorRatio);
+  const unsent = own.filter(({ direction, to, errors }) => direction === 'sent' && to === undefined && errors > 0);
+  const texts = unsent.map(({ kind, pattern }) => `${kind === 'event' ? 'loses' : 'no member for'} ${pattern}`);
+  if (errorRatio > FAILING) texts.unshift(`${Math.round(100 * errorRatio)} % errors`);
+  return [...new Set(texts)].slice(0, 3).map(text => ({ level: 'fail', text }));
+}
+
+function countProblems(replicas: readonly ReplicaView[]): Problem[] {
+  const problems = replicas.flatMap(({ problem }) => problem ?? []);
+  return [...groupBy(problems, ({ text }) => text)].map(([text, alike]) => ({
+    level: alike[0].level,
+    text: `${alike.length} ${text}`,
+  }));
+}
+
+function rankOf(problem: Problem | undefined): number {
+  return ['fail', 'warn', undefined].indexOf(problem?.level);
+}

@@ -1,0 +1,90 @@
+import { expect, it } from 'vitest';
+import { errors, page, screenshots, site, text, unreadableLabels } from './browser.js';
+import { HTML, largeShop, smallShop } from './shop.js';
+
+const openDashboard = async () =>
+  page.goto(await site.cli(['dashboard', '--port', '0', '--timeout', '60s']).prints(/http:\S+/));
+
+/** The rate on each arrow, by its description. */
+async function arrows() {
+  const labels = await page.$$eval('#flows p', all => all.map(label => [label.title, label.children[1].textContent]));
+  return Object.fromEntries(labels.map(([title, traffic]) => [title, parseFloat(traffic)]));
+}
+
+const about = rate => expect.toSatisfy(shown => Math.abs(shown - rate) <= 0.1 * rate, `within 10 % of ${rate}`);
+
+/** The cells of the first replica of the selected service. */
+async function firstReplica() {
+  const cells = page.locator('#replicas tr:first-child td');
+  const [, state, , , , latency] = await cells.allTextContents();
+  return { name: (await cells.first().getAttribute('title')).split('\n')[0], state, ms: parseFloat(latency) };
+}
+
+it('shows the traffic of ten processes, and a slow and a killed replica one click away', async () => {
+  const members = smallShop(HTML);
+  const processes = await site.startFleet(members.map(member => [member]));
+  site.startTraffic();
+  await openDashboard();
+  await expect.poll(arrows).toEqual({
+    'gateway → orders: orders.create': about(30),
+    'gateway → users: users.find': about(60),
+    'orders → users: users.find': about(15),
+    [`orders → ${HTML}: order.created`]: about(30),
+  });
+  await expect.poll(text('#flows .failing')).toMatch(/ms(9|10)(\.\d)? % errors$/);
+  expect(await page.locator('#arrows path').count()).toBe(4);
+  expect(await page.textContent('#service-name')).toBe(HTML);
+  expect(await page.locator('img').count()).toBe(0);
+  expect(await (await fetch(`${page.url()}snapshot`)).text()).not.toContain('private');
+
+  await expect.poll(text('#boxes [data-key=orders] .problems')).toBe('1 slow');
+  await page.click('#boxes [data-key=orders]');
+  await expect
+    .poll(firstReplica)
+    .toEqual({ name: members[5].host, state: 'slow', ms: expect.toSatisfy(ms => ms >= 200) });
+  expect(await page.getAttribute('#charts .curve', 'd')).toMatch(/^M[\d. ]+L/);
+  await screenshots('services-10');
+
+  const [plain, json] = await Promise.all(
+    [[], ['--json']].map(flags => site.cli(['services', '--window', '4s', ...flags]).ended),
+  );
+  expect(plain.stdout).toMatch(new RegExp(`^orders +${members[5].host} +slow`, 'm'));
+  expect(plain.stdout).toMatch(/ handles order.created +billing +\d\d +\d+(\.\d)?% +\d+ms/);
+  expect(json.values[0].services.find(({ name }) => name === 'users').handled.perSecond).toEqual(about(75));
+
+  processes[2].child.kill('SIGKILL');
+  await expect.poll(text('#boxes [data-key=users] .problems')).toContain('1 down');
+  await page.click('#boxes [data-key=users]');
+  expect(await firstReplica()).toMatchObject({ name: members[2].host, state: 'down' });
+  expect(await page.textContent('#boxes [data-key=users] .health')).toBe('2 of 3 healthy');
+  expect(await page.textContent('#services tr:last-child td')).toBe('gateway');
+  await page.click('#to-network');
+  await screenshots('network-10');
+  expect(errors).toEqual([]);
+});
+
+it('stays readable at 60 members, where doctor still finds a frozen one', async () => {
+  const members = largeShop();
+  const [frozen] = members.splice(20, 1);
+  const groups = [0, 1, 2].map(group => members.filter((_, i) => i % 3 === group));
+  const { child } = (await site.startFleet([...groups, [frozen]])).at(-1);
+  await openDashboard();
+  await expect.poll(text('#up')).toBe('60');
+  site.startTraffic();
+  await expect.poll(arrows).toMatchObject({ 'gateway → catalog: catalog.list': about(24) });
+  child.kill('SIGSTOP');
+  try {
+    const { code, stdout } = await site.cli(['doctor']).ended;
+    expect([code, stdout]).toEqual([1, expect.stringContaining(`(orders on ${frozen.host})`)]);
+    await expect.poll(text('#down')).toBe('1');
+    await expect.poll(firstReplica).toMatchObject({ name: frozen.host, state: 'down' });
+    await screenshots('services-60');
+    await page.click('#to-network');
+    await expect.poll(text('#members tr:first-child')).toMatch(new RegExp(`^orders.*${frozen.host.slice(-6)}.*down`));
+    await screenshots('network-60');
+    expect(await unreadableLabels()).toEqual([]);
+  } finally {
+    child.kill('SIGKILL');
+  }
+  expect(errors).toEqual([]);
+});
