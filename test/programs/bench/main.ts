@@ -10,6 +10,7 @@ import { engine } from './engine/engine.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
+import { patternStatistics } from './pattern-statistics/pattern-statistics.js';
 import { peers } from './peers/peers.js';
 import { requests } from './requests/requests.js';
 import { scale } from './scale/scale.js';
@@ -32,6 +33,7 @@ const BENCHES = {
   scale,
   peers,
   dashboard,
+  statistics: patternStatistics,
   cache,
   websockets,
   guard,
