@@ -10,7 +10,7 @@ export const LABEL: Size = { width: 112, height: 52 };
 
 const GAP = 14;
 /** Between a row of boxes and a row of labels, along the arrows. */
-const RANK_GAP = 26;
+const RANK_GAP = 34;
 const SWEEPS = 6;
 
 export interface GraphLayout extends Size {

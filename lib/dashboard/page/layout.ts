@@ -7,7 +7,7 @@ export interface Point {
 export type Density = 'ring' | 'grid' | 'dense';
 
 /** The room of one member and its label. */
-const CELLS = { grid: { x: 84, y: 64 }, dense: { x: 47, y: 37 } };
+const CELLS = { grid: { x: 84, y: 72 }, dense: { x: 47, y: 37 } };
 const ZONE_GAP = { x: 30, y: 52 };
 
 /** The shape of the map, width to height. */

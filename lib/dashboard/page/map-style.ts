@@ -15,7 +15,7 @@ export function mapStyle(density: Density): StylesheetJson {
     'text-background-shape': 'roundrectangle',
   } as const;
   return [
-    { selector: 'node', style: { ...text, 'text-wrap': 'wrap' } },
+    { selector: 'node', style: { ...text, 'text-wrap': 'wrap', 'line-height': 1.15 } },
     {
       selector: '.zone',
       style: {
