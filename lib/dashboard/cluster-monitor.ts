@@ -42,6 +42,8 @@ interface Entry {
   readonly knownSince: number;
   askedAt: number;
   answeredAt?: number;
+  /** Whether it has taken the place of a departed member. */
+  isRestart?: boolean;
   /** Set while the member is down or has left. */
   shownUntil?: number;
   /** Statuses within the rate window, oldest first. */
@@ -149,13 +151,13 @@ export class ClusterMonitor {
     for (const entry of entries.toReversed()) {
       const { member, shownUntil, answeredAt = Infinity } = entry;
       if (shownUntil === undefined) continue;
-      // Replicas may share a name, so only a newcomer counts as a restart.
-      const isReplaced = live.some(
-        other =>
-          other.member.address === member.address || (other.knownSince > answeredAt && isSamePlace(other, entry)),
-      );
+      // Replicas may share a host, so only a newcomer counts as a restart, and of one member.
+      const successor =
+        live.find(other => other.member.address === member.address) ??
+        live.find(other => other.knownSince > answeredAt && !other.isRestart && isSamePlace(other, entry));
+      if (successor !== undefined) successor.isRestart = true;
       const hasExpired = this.now() > shownUntil && Object.keys(this.actions(member.id)).length === 0;
-      if (isReplaced || hasExpired || isVisitor(member) || ++kept > MAX_DEPARTED) this.entries.delete(member.id);
+      if (successor || hasExpired || isVisitor(member) || ++kept > MAX_DEPARTED) this.entries.delete(member.id);
     }
   }
 

@@ -47,7 +47,7 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
   // A newcomer neither resets the view nor counts as missed by the earlier probe.
   await press('Zoom in');
   const [zoomed, summary] = [await zoom(), await page.textContent('#probe')];
-  await site.start({ GWYH_PEERS: instances[1].address });
+  await site.start({ GWYH_PEERS: instances[1].address, GWYH_SERVICE: 'other' });
   await expect.poll(text('#up')).toBe('6');
   expect([await zoom(), await page.textContent('#probe')]).toEqual([zoomed, summary]);
   expect(errors).toEqual([]);

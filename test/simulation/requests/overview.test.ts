@@ -29,7 +29,7 @@ async function startShop(zones = ['a', 'a', 'a']) {
     }
     return monitor.snapshot();
   };
-  return { network, gateway, users, monitor, run };
+  return { cluster, network, gateway, users, monitor, run };
 }
 
 const problemsOf = ({ services }) =>
@@ -82,6 +82,20 @@ it('a replica is healthy again after it has recovered, and one slow request does
   users[0].handlerMs = () => (users[0].runs % 20 === 0 ? 300 : 0);
   await run(12);
   for (let i = 0; i < 10; i++) expect(problemsOf(await run(0.5))).toEqual([]);
+});
+
+it('a restart on the same host replaces one dead replica', async () => {
+  const { cluster, users, run } = await startShop();
+  for (const { node } of users) node.setTags({ name: 'host' });
+  await run(2);
+  for (const each of users.slice(1)) each.kill();
+  await run(10);
+  await labNode(cluster, {
+    service: 'users',
+    tags: { name: 'host' },
+    peers: users[0].node.toJSON().address,
+  }).node.start();
+  expect((await run(5)).services[0]).toMatchObject({ healthy: 2, problems: [{ text: '1 down' }] });
 });
 
 it('names a pattern that no member serves', async () => {
