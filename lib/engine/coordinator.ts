@@ -3,6 +3,7 @@ import type { Member } from './base/member.js';
 import type { NodeId } from './base/node-id.js';
 import { Dissemination } from './broadcast/dissemination.js';
 import type { EngineContext } from './context/engine-context.js';
+import { usesBridges } from './context/engine-options.js';
 import { SessionTable } from './crypto/session-table.js';
 import type { Session } from './crypto/session.js';
 import { FlowControl } from './flow/flow-control.js';
@@ -136,7 +137,8 @@ export class Coordinator
         Capability.fragments |
         (this.context.options.isObserver
           ? Capability.observer
-          : Capability.positions | Capability.batches | Capability.flow),
+          : Capability.positions | Capability.batches | Capability.flow | Capability.markers) |
+        (usesBridges(this.context.options.strategy) ? Capability.bridges : 0),
     };
   }
 

@@ -87,8 +87,12 @@ export class FrameDispatch {
         case Frame.ihave:
           dissemination.onIhave(peer, reader, length, now);
           break;
-        case Frame.nack: {
-          const expired = dissemination.retransmission.onNack(peer, reader, length);
+        case Frame.marker:
+          dissemination.onMarker(peer, reader, length, now);
+          break;
+        case Frame.nack:
+        case Frame.relayRequest: {
+          const expired = dissemination.cacheServer.onNack(peer, reader, length, type === Frame.relayRequest, now);
           if (expired !== undefined) reconciliation.retransmissionFailed(peer, expired, now);
           break;
         }

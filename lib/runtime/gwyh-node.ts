@@ -165,7 +165,7 @@ export class GwyhNode {
     this.cluster = this.settings.cluster;
     this.zoneSpellings = new ZoneSpellings(this.settings.logger);
     this.zoneSpellings.note(this.zone);
-    this.id = randomNodeId(this.settings.network.random);
+    this.id = randomNodeId(this.settings.network.random, this.settings.observer);
     this.statusService = new StatusService(this, this.settings, id => this.engine?.peer(id));
     warnOfOtherProjects(this, this.settings);
   }

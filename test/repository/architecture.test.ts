@@ -48,13 +48,14 @@ const ENGINE_LAYERS = [
 /** The file that may assign to each field of a `Peer` or `OriginStream`. All others call methods. */
 const OWNERS: Record<string, RegExp> = {
   'peer-table':
-    /^peer\.(current|attachedAt|previous|previousUntil|lastReceivedAt|zone|capabilities|isRemote|wasLink|isQueued)$/,
+    /^peer\.(current|attachedAt|previous|previousUntil|lastReceivedAt|zone|capabilities|isRemote|isBorder|getsMarkers|wasLink|isQueued)$/,
   heartbeats: /^peer\.heartbeat\./,
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,
   connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
-  streams: /^stream\.(position|memberUntil)/,
+  streams: /^stream\.(position|memberUntil|zone|isLocal)/,
+  markers: /^stream\.scopes$/,
   backfill: /^stream\.isBackfilling$/,
   ordering: /^stream\.order\./,
   'segment-cache': /^stream\.cached$/,

@@ -7,10 +7,19 @@ export type NodeId = string;
 /** Bytes of a node id on the wire. */
 export const NODE_ID_BYTES = 16;
 
-export function randomNodeId(random: RandomFill): NodeId {
+/** Ends the id of an observer, so that the member list alone shows which members cannot be hubs. */
+const OBSERVER_SUFFIX = 'ffffffff';
+
+export function randomNodeId(random: RandomFill, isObserver = false): NodeId {
   const bytes = new Uint8Array(NODE_ID_BYTES);
   random(bytes);
-  return nodeIdFromBytes(bytes);
+  const id = nodeIdFromBytes(bytes);
+  return isObserver ? id.slice(0, -OBSERVER_SUFFIX.length) + OBSERVER_SUFFIX : id;
+}
+
+/** False for the observers of release 0.2.0, which only a handshake reveals. */
+export function isObserverId(id: NodeId): boolean {
+  return id.endsWith(OBSERVER_SUFFIX);
 }
 
 export function nodeIdFromBytes(bytes: Uint8Array): NodeId {

@@ -2,6 +2,7 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { ForwardingMode } from '../wire/frame.js';
 import type { OriginStream } from './stream/origin-stream.js';
+import { sendModeOf } from './stream/send-mode.js';
 
 /**
  * A link accepts local messages while its outbox holds less than this, in ms at its rate, clamped in bytes. A smaller
@@ -44,7 +45,7 @@ export class Backpressure {
     let open = 0;
     let full = 0;
     for (const peer of this.peers.broadcastLinks) {
-      const mode = modeOf(peer, own);
+      const mode = sendModeOf(own, peer, now);
       if (mode > ForwardingMode.eager) continue;
       // A link without a mode gets only the offer of a large message.
       if ((isLarge && mode === ForwardingMode.unset) || hasCapacity(peer)) {
@@ -61,7 +62,7 @@ export class Backpressure {
   private isWaiting(own: OriginStream, isLarge: boolean, isBounded: boolean, now: number): boolean {
     let isWaiting = false;
     for (const peer of this.peers.broadcastLinks) {
-      const mode = modeOf(peer, own);
+      const mode = sendModeOf(own, peer, now);
       if (
         mode > ForwardingMode.eager ||
         (isLarge && mode === ForwardingMode.unset) ||
@@ -96,11 +97,6 @@ export class Backpressure {
  */
 function isStarting({ flow }: Peer, now: number): boolean {
   return flow.control.mode === 'start' && flow.silentFor(now) <= STARTING_ROUND_TRIPS * flow.path.roundTripMs;
-}
-
-/** The forwarding mode that the peer requested for the local stream. */
-function modeOf(peer: Peer, own: OriginStream): ForwardingMode {
-  return own.routing.hasModes ? (own.links.get(peer)?.sendMode ?? ForwardingMode.unset) : ForwardingMode.unset;
 }
 
 function hasCapacity({ outbox, flow }: Peer): boolean {

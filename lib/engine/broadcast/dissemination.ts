@@ -3,7 +3,6 @@ import { NODE_ID_BYTES, nodeIdToBytes } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
-import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { splitBatch } from '../wire/batch-frame.js';
@@ -17,6 +16,7 @@ import {
   MAX_SEGMENT_COUNT,
   readBatch,
   readContinuation,
+  readMarker,
   readSegment,
   Segment,
 } from '../wire/segment-frame.js';
@@ -26,17 +26,22 @@ import { type EarlyMessage, EarlyMessages } from './message/early-messages.js';
 import { Handover } from './message/handover.js';
 import { Segmentation } from './message/segmentation.js';
 import { Backfill } from './repair/backfill.js';
+import { CacheServer } from './repair/cache-server.js';
 import { Retransmission } from './repair/retransmission.js';
+import { BridgeFailover } from './routing/bridge-failover.js';
 import { BroadcastTree, isQueuedForUs } from './routing/broadcast-tree.js';
-import { haveFeedsFailed, needsRedundancy } from './routing/flooding.js';
+import { isFlooded } from './routing/flooding.js';
+import { Forwarder } from './routing/forwarder.js';
 import { ForwardingRequests } from './routing/forwarding-requests.js';
 import { IhaveSender } from './routing/ihave-sender.js';
 import { LargeMessages } from './routing/large-messages.js';
+import { Markers } from './routing/markers.js';
 import { StreamStarts } from './routing/stream-starts.js';
 import { FLOOD_SEGMENTS } from './stream/large-message.js';
-import { OriginStream } from './stream/origin-stream.js';
+import { OriginStream, type StreamLink } from './stream/origin-stream.js';
 import { sendDelayMs } from './stream/queued-segments.js';
 import { SegmentCache } from './stream/segment-cache.js';
+import { sendModeOf } from './stream/send-mode.js';
 import { Streams } from './stream/streams.js';
 
 /** How often caches and idle streams are swept, ms. */
@@ -54,7 +59,11 @@ export class Dissemination {
   readonly cache: SegmentCache;
   private readonly delivery: Delivery;
   readonly retransmission: Retransmission;
+  readonly cacheServer: CacheServer;
   readonly backfill: Backfill;
+  readonly markers: Markers;
+  private readonly failover: BridgeFailover;
+  private readonly forwarder: Forwarder;
   private readonly ihaves: IhaveSender;
   readonly streamStarts: StreamStarts;
   readonly tree: BroadcastTree;
@@ -83,14 +92,26 @@ export class Dissemination {
     this.cache = new SegmentCache(context.options.repairCache);
     this.segmentation = new Segmentation(context, own, peers, this.cache);
     this.delivery = new Delivery(context, peers, members, this.cache);
-    this.retransmission = new Retransmission(context, peers, table, this.cache);
+    this.retransmission = new Retransmission(context, peers);
+    this.cacheServer = new CacheServer(context, peers, table, this.cache);
+    this.failover = new BridgeFailover(context, peers, this.retransmission);
     this.backfill = new Backfill(context, peers, this.streams, this.cache, this.retransmission);
     this.ihaves = new IhaveSender(context, peers, this.cache, (stream, at) => this.tree.paused(stream, at));
+    this.markers = new Markers(
+      context,
+      peers,
+      this.streams,
+      this.cache,
+      this.retransmission,
+      this.delivery.ordering,
+      this.ihaves,
+    );
     this.streamStarts = new StreamStarts(context, peers, own);
     this.tree = new BroadcastTree(context, peers, this.retransmission);
     this.backpressure = new Backpressure(peers);
     this.large = new LargeMessages(context, peers, this.tree, this.retransmission);
-    this.forwarding = new ForwardingRequests(context, peers, table, this.cache, this.large, this.ihaves);
+    this.forwarding = new ForwardingRequests(context, table, this.cacheServer, this.large, this.ihaves);
+    this.forwarder = new Forwarder(context, peers, this.ihaves, this.large);
     context.timers.set(this.sweepTimer, now + SWEEP_MS);
   }
 
@@ -183,7 +204,7 @@ export class Dissemination {
     const stream = this.streams.own;
     stream.window.addRange(segment.sequence, segment.last, now);
     this.note(segment, slab, end - frame.length, end, stream, now);
-    this.forward(frame, 0, frame.length, segment, undefined, stream, now);
+    this.forwarder.forward(frame, 0, frame.length, segment, undefined, stream, now);
   }
 
   /** Sequence of the last segment of our own. */
@@ -224,6 +245,19 @@ export class Dissemination {
     if (!readContinuation(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
     const stream = this.streams.ofTag(this.segment.tag);
     if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
+  }
+
+  /** `[26, hops, origin, boot, sequence, span, zones]` */
+  onMarker(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
+    const { segment, streams } = this;
+    if (!readMarker(reader, length, segment)) return;
+    // A marker may reach back to before the join, so it must not decide from where this node expects messages.
+    const isAddressed = segment.zones!.includes(this.context.options.zone);
+    if (isAddressed && streams.table.find(segment.origin)?.boot !== segment.boot) return;
+    const stream = streams.ofSegment(segment, now);
+    if (stream === undefined) return;
+    streams.locate(stream);
+    this.markers.received(stream, peer, segment, now);
   }
 
   /** `[19, origin, boot, before, count]` */
@@ -268,22 +302,31 @@ export class Dissemination {
       return counters.drop('old_segment', span);
     }
     if (verdict === 'duplicate') {
+      if (stream.scopes !== undefined && now < stream.scopes.relaysUntil && this.cache.isSkipped(stream, sequence)) {
+        const frame = plaintext.slice(start, end);
+        this.cache.add(stream, sequence, now, frame, 0, frame.length, span);
+        return this.forwarder.relay(frame, segment, peer, stream, now);
+      }
       counters.segmentsDuplicate += span;
-      if (!isLarge && link.isOrigin) link.brought(last);
+      if (peer.isBorder || (!isLarge && link.isOrigin)) link.brought(last);
       this.retransmission.duplicateReceived(stream, peer, sequence, now);
-      if (isLarge) this.large.duplicateReceived(stream, link, now);
+      if (peer.isBorder) this.failover.duplicateReceived(link, span, now);
+      else if (isLarge) this.large.duplicateReceived(stream, link, now);
       else this.tree.duplicateReceived(stream, link, last, now, span);
       return;
     }
     if (window.lost > lost) counters.drop('segment_lost', window.lost - lost);
-    if (!wasKnown) stream.upstream = peer;
+    if (!wasKnown) stream.receivedFirstFrom(peer);
+    const isDetour = peer.isBorder && peer !== stream.upstream && sequence > stream.newest;
     if (segment.hops < MAX_HOPS) plaintext[start + HOPS_OFFSET] = segment.hops + 1;
     // The sender gets no copy back. If it is the origin or normally gets one, acknowledge by IHAVE instead.
-    if (link.isOrigin || this.isFlooded(stream, peer, peer)) link.brought(last);
+    if (link.isOrigin || isFlooded(stream, peer, peer, this.context.options.subscriptions)) link.brought(last);
     this.note(segment, plaintext, start, end, stream, now);
-    if (segment.hops < MAX_HOPS) this.forward(plaintext, start, end, segment, peer, stream, now);
-    else counters.drop('hop_limit', span);
+    if (segment.hops >= MAX_HOPS) counters.drop('hop_limit', span);
+    else if (this.forwarder.forward(plaintext, start, end, segment, peer, stream, now))
+      this.delivery.isForwarded = true;
     const wasRetransmitted = this.retransmission.arrived(stream, peer, sequence, wasKnown, now);
+    if (isDetour && wasRetransmitted) this.failover.repaired(link, now);
     if (isLarge) this.large.arrived(link);
     else this.tree.arrived(stream, link, last, wasRetransmitted, now, span);
     this.delivery.arrived(stream, segment, peer, plaintext, start, end, now);
@@ -319,13 +362,19 @@ export class Dissemination {
       }
       if (newest === link.ihaveSequence) this.ihaves.ihaveRepeated(link, newest, now);
       // Everything after the origin's own IHAVE is expected, even if later segments arrived first.
-      if (peer.id === stream.id) this.retransmission.expectFrom(stream, newest + 1, now);
-      else if (this.tree.awaitFromOrigin(stream, newest, now)) continue;
-      if (!link.isEager && isQueuedForUs(stream, now)) continue;
-      this.tree.ihaveReceived(stream, link, newest, now - ageMs, now);
-      this.expect(stream, newest, now);
+      if (link.isOrigin) this.retransmission.expectFrom(stream, newest + 1, now);
+      if (!peer.isBorder) this.treeAnnounced(stream, link, newest, now - ageMs, now);
+      else if (peer === stream.upstream) this.expect(stream, newest, now);
+      else this.failover.announced(link, newest, now);
     }
     for (let i = length - ((length - 1) % 4); i < length; i++) reader.skip();
+  }
+
+  private treeAnnounced(stream: OriginStream, link: StreamLink, newest: number, at: number, now: number): void {
+    if (!link.isOrigin && this.tree.awaitFromOrigin(stream, newest, now)) return;
+    if (!link.isEager && isQueuedForUs(stream, now)) return;
+    this.tree.ihaveReceived(stream, link, newest, at, now);
+    this.expect(stream, newest, now);
   }
 
   /** The stream goes up to this sequence: what has not arrived is requested. */
@@ -358,6 +407,7 @@ export class Dissemination {
 
   /** Call when a peer becomes a link, stops being one or is removed. The last two visit every stream. */
   linkChanged(peer: Peer, now: number): void {
+    if (peer.isBorder && peer.roles.bridgeClasses !== 0) this.announceRecent(peer, now);
     if (peer.isLink) return this.streamStarts.linked(peer, now);
     const isGone = this.peers.get(peer.id) !== peer;
     if (isGone) {
@@ -367,6 +417,14 @@ export class Dissemination {
     for (const stream of this.streams.table) {
       if (isGone && stream.upstream === peer) stream.upstream = undefined;
       this.tree.linkEnded(stream, peer, isGone, now);
+    }
+  }
+
+  /** Between two bridges, no link may have carried these streams. */
+  private announceRecent(bridge: Peer, now: number): void {
+    for (const stream of this.streams.table) {
+      if (stream.cached !== undefined && sendModeOf(stream, bridge, now) !== ForwardingMode.silent)
+        this.ihaves.schedule(stream.link(bridge), now);
     }
   }
 
@@ -404,64 +462,7 @@ export class Dissemination {
     this.backfill.forget(stream);
     this.ihaves.forget(stream);
     this.large.forget(stream);
-  }
-
-  /** Sends the segment to eager links and schedules IHAVEs for lazy ones, skipping the sender and the origin. */
-  private forward(
-    bytes: Uint8Array,
-    start: number,
-    end: number,
-    segment: Segment,
-    from: Peer | undefined,
-    stream: OriginStream,
-    now: number,
-  ): void {
-    let frame: Uint8Array | undefined;
-    let parts: Uint8Array[] | undefined;
-    const { peers, ihaves } = this;
-    const { counters } = this.context;
-    const isLarge = segment.count > FLOOD_SEGMENTS;
-    const priority = segment.count > 1 ? Priority.bulk : Priority.event;
-    const links = peers.broadcastLinks;
-    for (let i = 0; i < links.length; i++) {
-      const peer = links[i]!;
-      if (from !== undefined && (peer === from || peer.id === stream.id)) continue;
-      const link = stream.routing.hasModes ? stream.links.get(peer) : undefined;
-      const mode = link?.sendMode ?? ForwardingMode.unset;
-      if (
-        mode === ForwardingMode.eager ||
-        (mode === ForwardingMode.unset && !isLarge && this.isFlooded(stream, peer, from))
-      ) {
-        frame ??= end - start === bytes.length ? bytes : bytes.subarray(start, end);
-        if (segment.span === 1 || takesBatch(peer, frame)) {
-          if (peers.send(peer, priority, frame, stream.lane)) counters.segmentsSent += segment.span;
-        } else {
-          parts ??= splitBatch(frame);
-          for (const part of parts) {
-            if (peers.send(peer, priority, part, stream.lane)) counters.segmentsSent++;
-          }
-        }
-      } else if (mode === ForwardingMode.lazy && !isLarge) ihaves.schedule(link!, now);
-    }
-    if (frame !== undefined && from !== undefined) this.delivery.isForwarded = true;
-    if (isLarge) this.large.forwarded(stream, segment, from, now);
-  }
-
-  /**
-   * Whether a peer without a forwarding mode gets a small segment. Quiet remote streams normally go to subscribers
-   * only. The local stream goes to all links, as the first hop dominates latency, and so do busy streams, so that nodes
-   * can compare their links.
-   */
-  private isFlooded(stream: OriginStream, peer: Peer, from: Peer | undefined): boolean {
-    if (
-      peer.roles.isSubscriber ||
-      from === undefined ||
-      stream.routing.hasModes ||
-      stream.routing.arrivalTimes !== undefined
-    )
-      return true;
-    const { subscriptions } = this.context.options;
-    return needsRedundancy(peer, subscriptions) || (from.id !== stream.id && haveFeedsFailed(from, subscriptions));
+    this.failover.forget(stream);
   }
 
   /** Notes a new segment, before it is passed on. */
@@ -473,6 +474,8 @@ export class Dissemination {
     stream: OriginStream,
     now: number,
   ): void {
+    this.streams.locate(stream);
+    this.markers.record(stream, segment, now);
     this.cache.add(stream, segment.sequence, now, bytes, start, end, segment.span);
     if (segment.count > FLOOD_SEGMENTS) this.tree.recordLargeActivity(stream, now);
     else this.tree.recordActivity(stream, now, segment.span);
@@ -494,8 +497,4 @@ export class Dissemination {
     if (now - this.streams.own.activeAt > SWEEP_MS) this.segmentation.rest();
     this.context.timers.set(this.sweepTimer, now + SWEEP_MS);
   }
-}
-
-function takesBatch(peer: Peer, frame: Uint8Array): boolean {
-  return peer.supports(Capability.batches) && frame.length <= peer.datagramSize.frameBytes;
 }

@@ -16,6 +16,11 @@ export type Strategy = 'uniform' | 'hub-and-spoke' | 'prefer-local' | 'prefer-re
 
 export const STRATEGIES: readonly Strategy[] = ['uniform', 'hub-and-spoke', 'prefer-local', 'prefer-remote', 'nearest'];
 
+/** Whether the strategy sends broadcasts to other zones over bridges only. */
+export function usesBridges(strategy: Strategy): boolean {
+  return strategy === 'hub-and-spoke' || strategy === 'prefer-local';
+}
+
 /** Limits on the segments kept for retransmission. */
 export interface SegmentCacheLimits {
   readonly maxBytes: number;

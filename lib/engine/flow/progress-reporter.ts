@@ -2,6 +2,7 @@ import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { BroadcastTree } from '../broadcast/routing/broadcast-tree.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
+import { isWithheld, sendModeOf } from '../broadcast/stream/send-mode.js';
 import type { Streams } from '../broadcast/stream/streams.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -70,11 +71,13 @@ export class ProgressReporter {
     watch.round = poll.round;
     watch.parent = peer;
     watch.polledAt = now;
-    this.passOn(poll, peer, stream);
+    this.passOn(poll, peer, stream, now);
     if (poll.leftBehind.includes(this.context.options.id)) {
       watch.leftBehindAt = now;
       this.context.events.push({ type: 'left_behind', origin });
     }
+    // A node that only relays the poll lacks the marker, and would seem to be behind.
+    if (poll.zones?.includes(this.context.options.zone) === false && stream?.isLocal !== true) return;
     const progress = this.sample(origin, watch, now);
     progress?.polled(poll.sequence);
     const isAwaited = watch.reportedAt > -Infinity && now - watch.reportedAt >= this.reportMs;
@@ -106,12 +109,15 @@ export class ProgressReporter {
   }
 
   /** Subscribers get it to spread it, and links that take the stream from this node to learn how far it is. */
-  private passOn(poll: Poll, from: Peer, stream: OriginStream | undefined): void {
+  private passOn(poll: Poll, from: Peer, stream: OriginStream | undefined, now: number): void {
     const frame = writePoll(this.context.writer, { ...poll, held: stream?.newest ?? 0 });
     for (const peer of this.peers.broadcastLinks) {
       if (peer.id === poll.origin || !peer.supports(Capability.flow)) continue;
-      const isFed = stream?.routing.hasModes && (stream.links.get(peer)?.sendMode ?? 0) <= ForwardingMode.eager;
-      if (isFed || (peer !== from && peer.roles.isSubscriber)) this.peers.send(peer, Priority.control, frame);
+      if (stream !== undefined && isWithheld(stream, peer, poll.zones, now)) continue;
+      const hasMode = stream !== undefined && (stream.routing.hasModes || peer.isBorder);
+      const isFed = hasMode && sendModeOf(stream, peer, now) <= ForwardingMode.eager;
+      if (isFed || (peer !== from && peer.roles.isSubscriber && !peer.isBorder))
+        this.peers.send(peer, Priority.control, frame);
     }
   }
 

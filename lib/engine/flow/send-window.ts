@@ -2,12 +2,14 @@ import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { Dissemination } from '../broadcast/dissemination.js';
 import { CACHE_SEGMENTS } from '../broadcast/stream/segment-cache.js';
+import { commonZones, isWithheld, sendModeOf } from '../broadcast/stream/send-mode.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { LeftBehindReason } from '../context/engine-event.js';
 import type { MemberTable } from '../membership/member-table.js';
 import { outboxCapacity, Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import { MAX_LEFT_BEHIND, type Progress, writePoll } from '../wire/flow-frames.js';
+import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
 import { FollowedListeners, type SenderState } from './followed-listeners.js';
 import { costOf, KEPT_SEQUENCES, RecentRate } from './recent-rate.js';
@@ -35,6 +37,8 @@ export class SendWindow {
   private round = 0;
   private polledAt: number;
   private polledSequence = 0;
+  /** The first of the sequences that the last poll added. */
+  private polledFrom = 1;
   private unpolledBytes = 0;
   private bytesPerSequence = 1;
   /** The time in which the origin did not wait, and what it sent. */
@@ -62,7 +66,7 @@ export class SendWindow {
     this.maxLeadBytes = LEAD_SHARE * Math.min(outboxCapacity(maxMessageBytes), repairCache.maxBytes);
     this.polledAt = now;
     this.listeners = new FollowedListeners(
-      id => members.isLive(id),
+      id => members.isLive(id) && this.isPolled(members.get(id)!.zone),
       (id, reason) => this.leftBehind(id, reason),
     );
   }
@@ -156,14 +160,21 @@ export class SendWindow {
   }
 
   private poll(now: number): void {
-    const { lastSequence, hasJoined } = this.dissemination;
-    if (lastSequence > this.polledSequence)
+    const { lastSequence, hasJoined, streams, markers } = this.dissemination;
+    if (lastSequence > this.polledSequence) {
       this.bytesPerSequence = this.unpolledBytes / (lastSequence - this.polledSequence);
+      this.polledFrom = this.polledSequence + 1;
+    }
+    // The zones of an open batch are not recorded yet.
+    if (streams.own.scopes !== undefined) this.dissemination.flush(now);
+    const zones = commonZones(streams.own, this.polledFrom, lastSequence);
     this.polledAt = now;
     this.polledSequence = lastSequence;
     this.unpolledBytes = 0;
     this.isNoticeDue = false;
     if (!hasJoined) return;
+    // Or other zones would seem to be behind.
+    if (zones === undefined) markers.flush(now);
     this.listeners.polled(now);
     this.isStale = this.listeners.size > 0;
     const all = this.listeners.leftBehind;
@@ -176,10 +187,19 @@ export class SendWindow {
       sequence: lastSequence,
       held: lastSequence,
       leftBehind,
+      zones,
     });
     for (const link of this.peers.broadcastLinks) {
-      if (link.supports(Capability.flow)) this.peers.send(link, Priority.control, frame);
+      if (!link.supports(Capability.flow) || isWithheld(streams.own, link, zones, now)) continue;
+      if (!link.isBorder || sendModeOf(streams.own, link, now) === ForwardingMode.eager)
+        this.peers.send(link, Priority.control, frame);
     }
+  }
+
+  /** A listener that gets no polls must not hold the origin up. */
+  private isPolled(zone: string): boolean {
+    const { own } = this.dissemination.streams;
+    return zone === own.zone || (commonZones(own, this.polledFrom, own.newest)?.includes(zone) ?? true);
   }
 
   private leftBehind(listener: NodeId, reason: LeftBehindReason): void {

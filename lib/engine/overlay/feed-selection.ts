@@ -1,6 +1,6 @@
 import type { NodeId } from '../base/node-id.js';
 import type { Strategy } from '../context/engine-options.js';
-import { best, type Candidate, isBetter } from './candidate.js';
+import { best, type Candidate } from './candidate.js';
 import { chooseNearest } from './nearest.js';
 import { rendezvousUnit } from './rendezvous.js';
 
@@ -65,7 +65,7 @@ type Chooser = <T extends Candidate>(selection: Selection, slots: number, candid
 
 const CHOOSERS: Record<Strategy, Chooser> = {
   uniform: (_selection, slots, candidates, ring) => best(slots, candidates, member => member !== ring),
-  'hub-and-spoke': chooseHubAndSpoke,
+  'hub-and-spoke': chooseLocal,
   'prefer-local': (selection, slots, candidates, ring) =>
     choosePreferred(selection, slots, candidates, ring, PREFERRED_RATIO),
   'prefer-remote': (selection, slots, candidates, ring) =>
@@ -75,35 +75,10 @@ const CHOOSERS: Record<Strategy, Chooser> = {
 
 const NONE: ReadonlySet<NodeId> = new Set();
 
-/**
- * One feed in each other zone, the rest in our own. With more zones than slots each node covers some of them, chosen by
- * rendezvous, and the nodes of a zone cover them together; one slot stays local.
- */
-function chooseHubAndSpoke<T extends Candidate>(
-  selection: Selection,
-  slots: number,
-  candidates: readonly T[],
-  ring: T,
-): T[] {
-  const bestOfZone = new Map<string, T>();
-  for (const member of candidates) {
-    if (member === ring || member.zone === selection.zone) continue;
-    const leader = bestOfZone.get(member.zone);
-    if (leader === undefined || isBetter(member, leader)) bestOfZone.set(member.zone, member);
-  }
-  const local = best(slots, candidates, member => member !== ring && member.zone === selection.zone);
-  const zones = [...bestOfZone.keys()].sort(
-    (a, b) =>
-      rendezvousUnit(selection.self, `zone ${b}`) - rendezvousUnit(selection.self, `zone ${a}`) || (a < b ? -1 : 1),
-  );
-  const remoteSlots = Math.min(zones.length, slots - (local.length > 0 && slots > 1 ? 1 : 0));
-  const chosen = zones.slice(0, remoteSlots).map(zone => bestOfZone.get(zone)!);
-  chosen.push(...local.slice(0, slots - chosen.length));
-  if (chosen.length < slots) {
-    const taken = new Set(chosen);
-    chosen.push(...best(slots - chosen.length, candidates, member => member !== ring && !taken.has(member)));
-  }
-  return chosen;
+/** Feeds of the own zone, and others only if it has too few. Bridges replace some of them on the hubs. */
+function chooseLocal<T extends Candidate>({ zone }: Selection, slots: number, candidates: readonly T[], ring: T): T[] {
+  const local = best(slots, candidates, member => member !== ring && member.zone === zone);
+  return [...local, ...best(slots - local.length, candidates, member => member !== ring && member.zone !== zone)];
 }
 
 /** Each slot picks local or remote by a fixed draw, and falls back to the other side if none is left. */

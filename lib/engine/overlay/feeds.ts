@@ -17,6 +17,7 @@ import { leastUseful, REPLACED_MS, REVIEW_MS } from './feed-review.js';
 import { ringSuccessor, selectFeeds } from './feed-selection.js';
 import { isClearlyNearer, nearSlots } from './nearest.js';
 import { rendezvousScore } from './rendezvous.js';
+import { chooseZoneFeeds, NO_ZONE_FEEDS, withRequired, type ZoneFeeds } from './zone-feeds.js';
 
 /** Membership changes come in bursts; one choice is made for all changes within this time, ms. */
 export const SELECTION_DELAY_MS = 50;
@@ -45,6 +46,9 @@ export const DIAL_TIMEOUT_FACTOR = 2;
  */
 export const UNWANTED_MS = 5_000;
 
+/** A node that stops being a hub keeps its bridge for this long, ms, so that the new hub has time to connect. */
+export const HANDOVER_MS = 2_000;
+
 export interface FeedsListener {
   /** A role of the peer changed. */
   linkChanged(peer: Peer, now: number): void;
@@ -54,6 +58,9 @@ export interface FeedsListener {
 export class Feeds {
   private chosen: readonly Member[] = [];
   private chosenIds: ReadonlySet<NodeId> = new Set();
+  private zoneFeeds: ZoneFeeds<Member> = NO_ZONE_FEEDS;
+  /** Until then bridges keep carrying the origins that they carried before. */
+  private handoverUntil = 0;
   /** When dialling began, for each chosen feed without a session. */
   private readonly dialledSince = new Map<NodeId, number>();
   /** The chosen feeds in the near slots of `nearest`. */
@@ -179,7 +186,9 @@ export class Feeds {
       const next = nextEnd(live, now);
       if (next < Infinity) this.context.timers.setEarlier(this.selectTimer, next);
     }
-    this.chosen = selectFeeds({ self, zone, strategy, count, near: this.nearHeld }, candidates, forSlots);
+    const byStrategy = selectFeeds({ self, zone, strategy, count, near: this.nearHeld }, candidates, forSlots);
+    if (!this.context.options.isObserver) this.selectZoneFeeds(forSlots, now);
+    this.chosen = withRequired(byStrategy, this.zoneFeeds.required, zone);
     this.chosenIds = new Set(this.chosen.map(member => member.id));
     for (const id of this.dialledSince.keys()) if (!this.chosenIds.has(id)) this.dialledSince.delete(id);
     if (this.exploration !== undefined) {
@@ -191,6 +200,18 @@ export class Feeds {
       if (!this.reviewTimer.isSet) this.context.timers.set(this.reviewTimer, now + this.reviewDelay());
     }
     this.connect(now);
+  }
+
+  private selectZoneFeeds(available: readonly Member[], now: number): void {
+    const { options } = this.context;
+    const before = this.zoneFeeds.bridges;
+    const { hasOtherZones, isBridged, bridges } = (this.zoneFeeds = chooseZoneFeeds(
+      options,
+      this.table.live,
+      available,
+    ));
+    for (const [id, classes] of before) if (bridges.get(id) !== classes) this.handoverUntil = now + HANDOVER_MS;
+    this.peers.setZones(hasOtherZones, isBridged);
   }
 
   /** Subscribes to the chosen feeds, and releases the others once all chosen ones are active. */
@@ -218,9 +239,11 @@ export class Feeds {
     const isDegraded = this.hasConnected && this.addFallbackFeeds(now);
     const isComplete = active === this.chosen.length && !isDegraded;
     this.hasConnected ||= active > 0 && isComplete;
-    if (isComplete) for (const link of this.unchosen()) this.release(link, now);
+    const isHandingOver = now < this.handoverUntil;
+    if (isComplete)
+      for (const link of this.unchosen()) if (!isHandingOver || link.roles.ownBridge === 0) this.release(link, now);
     const isWanted = active === 0 || this.context.options.isObserver || this.seekSubscriber(now);
-    if (!isComplete || !isWanted) this.context.timers.setEarlier(this.retryTimer, now + FEED_RETRY_MS);
+    if (!isComplete || !isWanted || isHandingOver) this.context.timers.setEarlier(this.retryTimer, now + FEED_RETRY_MS);
   }
 
   /** Dials the ring successor after `UNWANTED_MS` without a subscriber. Returns whether there is a subscriber. */
@@ -245,7 +268,10 @@ export class Feeds {
 
   /** Requests the feed role if needed. Returns whether the feed is active. */
   private subscribe(peer: Peer, isRingFeed: boolean, now: number): boolean {
-    if (peer.roles.isFeed && peer.roles.isRingFeed === isRingFeed) return peer.roles.isFeedActive;
+    const { ownBridge } = peer.roles;
+    const bridge = (this.zoneFeeds.bridges.get(peer.id) ?? 0) | (now < this.handoverUntil ? ownBridge : 0);
+    if (peer.roles.isFeed && peer.roles.isRingFeed === isRingFeed && bridge === ownBridge)
+      return peer.roles.isFeedActive;
     if (!peer.roles.isFeed) {
       this.makeRoom(now);
       // The peer may have dropped the unused session. A new one carries the roles over.
@@ -253,7 +279,9 @@ export class Feeds {
         this.dialer.dial(now, peer.endpoint, peer.id);
     }
     peer.roles.requestFeed(isRingFeed);
+    peer.roles.requestBridge(bridge);
     this.peers.refreshLink(peer);
+    if (bridge !== ownBridge) this.listener.linkChanged(peer, now);
     this.heartbeats.ping(peer, now);
     return peer.roles.isFeedActive;
   }
@@ -326,7 +354,9 @@ export class Feeds {
     // A small cluster may have no replacement.
     if (this.table.live.length <= 2 * this.context.options.subscriptions) return;
     const feeds = this.peers.links.filter(link => link.roles.isFeedActive && this.chosenIds.has(link.id));
-    const far = feeds.filter(feed => !feed.roles.isRingFeed && !this.near.has(feed.id));
+    const isRequired = (feed: Peer) =>
+      feed.roles.isRingFeed || this.zoneFeeds.required.some(({ id }) => id === feed.id);
+    const far = feeds.filter(feed => !isRequired(feed) && !this.near.has(feed.id));
     const worst = leastUseful(far, feeds);
     if (worst === undefined) return;
     const member = this.table.get(worst.id)!;

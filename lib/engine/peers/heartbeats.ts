@@ -3,7 +3,7 @@ import type { EngineContext } from '../context/engine-context.js';
 import type { HeartbeatOptions } from '../context/engine-options.js';
 import { PREVIOUS_SESSION_MS } from '../crypto/session-limits.js';
 import type { Session } from '../crypto/session.js';
-import { Frame, Role } from '../wire/frame.js';
+import { BRIDGE_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { type Admission, admit } from './link-limits.js';
 import { Priority } from './outbox.js';
@@ -188,6 +188,14 @@ export class Heartbeats {
       peer.roles.setReady(isReady);
       this.listener.peerReadinessChanged(now);
     }
+    this.applySubscription(peer, roles, now);
+    const bridge = peer.roles.isSubscriber ? (roles >> BRIDGE_SHIFT) & (2 ** ORIGIN_CLASSES - 1) : 0;
+    if (bridge === peer.roles.peerBridge) return;
+    peer.roles.setPeerBridge(bridge);
+    this.listener.linkChanged(peer, now);
+  }
+
+  private applySubscription(peer: Peer, roles: number, now: number): void {
     const wants = (roles & Role.feed) !== 0;
     const isRingClaim = wants && (roles & Role.ring) !== 0;
     if (wants === peer.roles.isSubscriber && isRingClaim === peer.roles.isRingSubscriber) return;
@@ -226,7 +234,7 @@ export class Heartbeats {
 
   private encode(type: number, token: number, peer: Peer): Uint8Array {
     const { writer } = this.context;
-    let roles = 0;
+    let roles = peer.roles.ownBridge << BRIDGE_SHIFT;
     if (peer.roles.isFeed) roles |= Role.feed;
     if (peer.roles.isRingFeed) roles |= Role.ring;
     if (peer.roles.isSubscriber) roles |= Role.subscribed;

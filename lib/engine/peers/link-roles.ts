@@ -11,6 +11,21 @@ export class LinkRoles {
   isRingSubscriber = false;
   /** The peer reports that it is ready. */
   isReady = false;
+  /** The origin classes that the link carries as a bridge, as bits: by this node's request, and by the peer's. */
+  ownBridge = 0;
+  peerBridge = 0;
+
+  get bridgeClasses(): number {
+    return this.ownBridge | this.peerBridge;
+  }
+
+  requestBridge(classes: number): void {
+    this.ownBridge = classes;
+  }
+
+  setPeerBridge(classes: number): void {
+    this.peerBridge = classes;
+  }
 
   requestFeed(isRing: boolean): void {
     this.isFeed = true;
@@ -23,11 +38,13 @@ export class LinkRoles {
 
   releaseFeed(): void {
     this.isFeed = this.isFeedActive = this.isRingFeed = false;
+    this.ownBridge = 0;
   }
 
   setSubscriber(isSubscriber: boolean, isRing: boolean): void {
     this.isSubscriber = isSubscriber;
     this.isRingSubscriber = isRing;
+    if (!isSubscriber) this.peerBridge = 0;
   }
 
   setReady(isReady: boolean): void {

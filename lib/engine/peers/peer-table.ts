@@ -4,10 +4,12 @@ import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { usesBridges } from '../context/engine-options.js';
 import type { Keyring } from '../crypto/keyring.js';
 import { PREVIOUS_SESSION_MS } from '../crypto/session-limits.js';
 import type { SessionTable } from '../crypto/session-table.js';
 import type { Session } from '../crypto/session.js';
+import { Capability } from '../wire/hello-payload.js';
 import { DatagramSize } from './datagram-size.js';
 import { LINKS_PER_FEED } from './link-limits.js';
 import { Priority } from './outbox.js';
@@ -35,6 +37,9 @@ export class PeerTable {
   readonly links: Peer[] = [];
   /** The links that carry broadcasts. Not to be changed from outside. */
   readonly broadcastLinks: Peer[] = [];
+  /** Whether the cluster has members in other zones, and whether every two zones have a bridge. */
+  hasOtherZones = false;
+  private isBridged = false;
   private readonly sendQueue = new Fifo<Peer>();
 
   constructor(
@@ -191,21 +196,28 @@ export class PeerTable {
     this.byId.delete(peer.id);
   }
 
+  setZones(hasOtherZones: boolean, isBridged: boolean): void {
+    this.hasOtherZones = hasOtherZones;
+    this.isBridged = isBridged;
+    this.refreshZoneRoles();
+  }
+
   /** Puts the peer on or off the list of links, after its roles changed. */
   refreshLink(peer: Peer): void {
     const position = this.links.indexOf(peer);
-    if (peer.isLink && position < 0) {
+    const isAdded = peer.isLink && position < 0;
+    if (isAdded) {
       this.links.push(peer);
       peer.wasLink = true;
-      if (!this.carriesBroadcasts(peer)) return;
-      this.broadcastLinks.push(peer);
-      this.listener.linkAdded();
+      if (this.carriesBroadcasts(peer)) this.broadcastLinks.push(peer);
     }
     if (!peer.isLink && position >= 0) {
       this.links.splice(position, 1);
       const index = this.broadcastLinks.indexOf(peer);
       if (index >= 0) this.broadcastLinks.splice(index, 1);
     }
+    this.refreshZoneRoles();
+    if (isAdded && this.carriesBroadcasts(peer)) this.listener.linkAdded();
   }
 
   /** Whether a link to this peer carries broadcasts: neither end is an observer. */
@@ -257,6 +269,21 @@ export class PeerTable {
     if (this.broadcastLinks.length > LINKS_PER_FEED * this.context.options.subscriptions)
       throw new Error('too many links');
     if (this.bySession.size > 2 * this.byId.size) throw new Error('sessions without a peer');
+  }
+
+  private refreshZoneRoles(): void {
+    const { isBridged, broadcastLinks: links } = this;
+    // A node without a bridge or a link into its own zone floods, or its broadcasts would reach no one.
+    const hasBorders =
+      isBridged &&
+      usesBridges(this.context.options.strategy) &&
+      links.some(peer => !peer.isRemote || peer.roles.bridgeClasses !== 0);
+    // Earlier releases do not link their zones, so a restricted message may need any path.
+    const sendsMarkers = isBridged && links.every(peer => peer.supports(Capability.markers));
+    for (const peer of links) {
+      peer.isBorder = hasBorders && peer.isRemote && peer.supports(Capability.bridges);
+      peer.getsMarkers = sendsMarkers && peer.isRemote;
+    }
   }
 
   private create(session: Session, endpoint: Endpoint, zone: string, now: number): Peer {

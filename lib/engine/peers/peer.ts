@@ -44,6 +44,10 @@ export class Peer {
   capabilities = 0;
   /** Whether the peer is in another zone than this node. */
   isRemote = false;
+  /** Whether it is a link to another zone that carries only the streams that bridges assign to it, or that it asks for. */
+  isBorder = false;
+  /** Whether it is a link to another zone that gets markers instead of the messages for third zones. */
+  getsMarkers = false;
   wasLink = false;
   /** Whether the peer is in the table's queue of peers with something to send. */
   isQueued = false;

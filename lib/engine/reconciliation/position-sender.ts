@@ -1,6 +1,7 @@
 import { Timer } from '../base/timer-heap.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { rendezvousScore } from '../overlay/rendezvous.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
@@ -17,12 +18,19 @@ const MAX_PAGES_IN_FLIGHT = 20;
 const MAX_RING_DELAY_MS = 3_000;
 const MAX_DELAY_MS = 30_000;
 
+/**
+ * Border links carry routine changes at intervals of this many ms per member, within the two delays above. So the bytes
+ * between zones do not grow with the cluster, and some link still reports about every second.
+ */
+const BORDER_MS_PER_MEMBER = 500;
+
 /** The retransmission timeout is three round trips, and at least a time that grows between these bounds, in ms. */
 const MIN_RETRANSMIT_MS = 150;
 const MAX_RETRANSMIT_MS = 1_000;
 const RETRANSMIT_BACKOFF = 1.3;
 
 export interface PositionSource {
+  readonly memberCount: number;
   /**
    * The record for a peer; undefined if the peer does not need it.
    * @param joinedAt a lower bound of when the peer joined, monotonic ms.
@@ -46,6 +54,9 @@ interface Page {
 export class PositionSender {
   /** Positions to send, and whether the change was routine. */
   private readonly pending = new Map<StreamPosition, boolean>();
+  /** Routine changes that wait for the turn of a border link. */
+  private readonly deferred = new Set<StreamPosition>();
+  private readonly deferTimer = new Timer(now => this.sendDeferred(now));
   private readonly inFlight = new Map<number, Page>();
   /** Undefined until the first acknowledgement, which an empty page asks for. */
   private peerJoinedAt: number | undefined;
@@ -66,6 +77,7 @@ export class PositionSender {
 
   /** Sends the position with the next heartbeat. */
   queue(position: StreamPosition, isRoutine: boolean, now: number): void {
+    if (isRoutine && this.peer.isBorder) return this.defer(position, now);
     this.pending.set(position, isRoutine && this.pending.get(position) !== false);
     const isRing = this.peer.roles.isRingFeed || this.peer.roles.isRingSubscriber;
     this.context.timers.setEarlier(this.flushTimer, now + (isRing ? MAX_RING_DELAY_MS : MAX_DELAY_MS));
@@ -85,6 +97,7 @@ export class PositionSender {
   /** The peer has shown that it does not need the position. */
   cancel(position: StreamPosition): void {
     this.pending.delete(position);
+    this.deferred.delete(position);
   }
 
   flush(now: number): void {
@@ -116,6 +129,25 @@ export class PositionSender {
   close(): void {
     this.context.timers.cancel(this.flushTimer);
     this.context.timers.cancel(this.retransmitTimer);
+    this.context.timers.cancel(this.deferTimer);
+  }
+
+  private defer(position: StreamPosition, now: number): void {
+    this.deferred.add(position);
+    if (this.deferTimer.isSet) return;
+    const intervalMs = Math.min(
+      MAX_DELAY_MS,
+      Math.max(MAX_RING_DELAY_MS, BORDER_MS_PER_MEMBER * this.source.memberCount),
+    );
+    // Each link has a phase of its own.
+    const phaseMs = intervalMs * rendezvousScore(this.context.options.id, this.peer.id);
+    this.context.timers.set(this.deferTimer, now + intervalMs - ((now + phaseMs) % intervalMs));
+  }
+
+  private sendDeferred(now: number): void {
+    for (const position of this.deferred) if (!this.pending.has(position)) this.pending.set(position, true);
+    this.deferred.clear();
+    this.flush(now);
   }
 
   private takeRecords(joinedAt: number, now: number): PositionRecord[] {

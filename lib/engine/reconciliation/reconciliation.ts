@@ -1,6 +1,7 @@
 import { Timer } from '../base/timer-heap.js';
 import type { Dissemination } from '../broadcast/dissemination.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
+import { commonZones, isWithheld } from '../broadcast/stream/send-mode.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -47,11 +48,15 @@ export class Reconciliation implements PositionSource {
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
-    members: MemberTable,
+    private readonly members: MemberTable,
     private readonly dissemination: Dissemination,
   ) {
     this.detector = new LossDetector(context, peers, members, dissemination);
     dissemination.streams.positions.onChange = now => this.tickSoon(now);
+  }
+
+  get memberCount(): number {
+    return this.members.live.length + 1;
   }
 
   /** The node is ready. It expects every event emitted after the first call. */
@@ -218,13 +223,20 @@ export class Reconciliation implements PositionSource {
   }
 
   private tick(now: number): void {
-    const { positions, own } = this.dissemination.streams;
+    const { streams } = this.dissemination;
+    const { positions, own } = streams;
     for (const position of positions.takeChanged()) {
       if (position !== own.position) this.detector.watch(position);
       // The own position asks for a confirmation, and a new one carries a baseline that the link may lack.
-      const isRoutine = position !== own.position && position.wasReported;
-      position.wasReported = position.highest > 0;
-      for (const sender of this.senders.values()) sender.queue(position, isRoutine, now);
+      const { reported, highest } = position;
+      const isRoutine = position !== own.position && reported > 0;
+      position.reported = highest;
+      const stream = reported > 0 ? streams.ofPosition(position) : undefined;
+      // Other zones have no use for a position that only restricted messages have moved.
+      const zones = stream && commonZones(stream, Math.min(reported + 1, highest), highest);
+      for (const [peer, sender] of this.senders) {
+        if (zones === undefined || !isWithheld(stream!, peer, zones, now)) sender.queue(position, isRoutine, now);
+      }
     }
     this.detector.tick(now, position => {
       for (const sender of this.senders.values()) sender.sendBy(position, now + BATCH_MS);

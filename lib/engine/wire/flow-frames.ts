@@ -2,6 +2,7 @@ import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../b
 import { Frame } from './frame.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
+import { readZones, writeZones } from './segment-frame.js';
 
 /** Listeners that one poll can name. */
 export const MAX_LEFT_BEHIND = 16;
@@ -18,6 +19,8 @@ export interface Poll {
   readonly held: number;
   /** Listeners that the origin no longer waits for. */
   readonly leftBehind: readonly NodeId[];
+  /** Set if every message since the previous poll was restricted to these zones. The poll then stays in them too. */
+  readonly zones?: readonly string[] | undefined;
 }
 
 /** A listener's progress in one stream. Limits are sequences, and Infinity where there is none. */
@@ -41,9 +44,10 @@ export interface Progress {
   readonly isHandling: boolean;
 }
 
-export function writePoll(writer: MessagePackWriter, { origin, round, sequence, held, leftBehind }: Poll): Uint8Array {
+export function writePoll(writer: MessagePackWriter, poll: Poll): Uint8Array {
+  const { origin, round, sequence, held, leftBehind, zones } = poll;
   writer.reset();
-  writer.array(6);
+  writer.array(7);
   writer.uint(Frame.poll);
   writer.bytes(nodeIdToBytes(origin));
   writer.uint(round);
@@ -51,6 +55,8 @@ export function writePoll(writer: MessagePackWriter, { origin, round, sequence, 
   writer.uint(held);
   writer.array(leftBehind.length);
   for (const id of leftBehind) writer.bytes(nodeIdToBytes(id));
+  if (zones === undefined) writer.nil();
+  else writeZones(writer, zones);
   return writer.take();
 }
 
@@ -64,7 +70,8 @@ export function readPoll(reader: MessagePackReader): Poll | undefined {
   if (length > MAX_LEFT_BEHIND) reader.fail();
   const leftBehind: NodeId[] = [];
   while (leftBehind.length < length && !reader.failed) leftBehind.push(readId(reader));
-  return reader.failed ? undefined : { origin, round, sequence, held, leftBehind };
+  const zones = reader.nil() ? undefined : readZones(reader);
+  return reader.failed ? undefined : { origin, round, sequence, held, leftBehind, zones };
 }
 
 export function writeProgress(writer: MessagePackWriter, progress: Progress): Uint8Array {

@@ -35,7 +35,7 @@ export const Frame = {
   reportRequest: 15,
   /** `[16, session, counter, received, arrived, window]`: what arrived up to the request, and its arrival time, µs. */
   report: 16,
-  /** `[17, hops, tag, sequence, index, count, payload]`: a later segment of a message in a known stream. */
+  /** `[17, hops, tag, sequence, index, count, payload, zones?]`: a later segment of a message in a known stream. */
   continuation: 17,
   /** `[18, origin, boot, before, age]`: asks how many segments before `before` arrived in the last `age` ms. */
   backfillRequest: 18,
@@ -51,10 +51,14 @@ export const Frame = {
   unicastData: 22,
   /** `[23, number, offset, [gap, length, ...]]`: what has arrived of that stream. */
   unicastAck: 23,
-  /** `[24, origin, round, sequence, held, [leftBehind...]]`: a busy origin's position, passed on to all nodes. */
+  /** `[24, origin, round, sequence, held, [leftBehind...], zones]`: a busy origin's position, passed on to all nodes. */
   poll: 24,
   /** `[25, hops, origin, listener, settled, arrived, limit, eventLimit, busy, done, flags]`: passed on towards the origin. */
   progress: 25,
+  /** `[26, hops, origin, boot, sequence, span, zones]`: stands for messages that are restricted to other zones. */
+  marker: 26,
+  /** `[27, hops, origin, boot, first, length, ...]`: a NACK for restricted segments, which the receiver may have to fetch. */
+  relayRequest: 27,
   /** `[40, hops, origin, boot, sequence, payloads, zones]`: consecutive single-segment messages with one header. */
   batch: 40,
 } as const;
@@ -70,6 +74,12 @@ export const Role = {
   /** The sender is ready. */
   ready: 8,
 } as const;
+
+/** Origins fall into this many classes by their id, so that one, two or three bridges can share them evenly. */
+export const ORIGIN_CLASSES = 6;
+
+/** The roles hold a bit for each class that the link carries as a bridge, from this bit on. */
+export const BRIDGE_SHIFT = 4;
 
 /** Elements of the frames of a fixed shape, their type included. */
 export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
@@ -90,7 +100,7 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.positionsAck]: 4,
   [Frame.unicastData]: 5,
   [Frame.unicastAck]: 4,
-  [Frame.poll]: 6,
+  [Frame.poll]: 7,
   [Frame.progress]: 11,
 };
 
@@ -111,6 +121,8 @@ export const BROADCAST_FRAMES: ReadonlySet<number> = new Set([
   Frame.positionsAck,
   Frame.poll,
   Frame.progress,
+  Frame.marker,
+  Frame.relayRequest,
 ]);
 
 /** What the receiving side of a link wants of a stream. */

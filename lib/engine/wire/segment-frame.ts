@@ -24,6 +24,9 @@ export const MAX_SEGMENT_COUNT = 65_536;
 /** Max messages per batch. Must stay below the smallest dedupe window. */
 export const MAX_BATCH_SPAN = 256;
 
+/** Max sequences per marker. Bounds the work that one frame causes. */
+export const MAX_MARKER_SPAN = 4_096;
+
 const NO_KEY = new Uint8Array(16);
 
 /**
@@ -83,14 +86,19 @@ export function messageOfSegment(frame: Uint8Array): number {
   return segment === undefined ? NaN : segment.sequence - segment.index;
 }
 
-/** Decodes a segment, continuation or batch frame into a shared object. Returns undefined if it is malformed. */
+/** Decodes a segment, continuation, batch or marker into a shared object. Returns undefined if it is malformed. */
 export function segmentOf(frame: Uint8Array): Readonly<Segment> | undefined {
   reader.reset(frame);
   const length = reader.array();
-  const type = reader.uint();
-  const read = type === Frame.segment ? readSegment : type === Frame.batch ? readBatch : readContinuation;
+  const read = READERS[reader.uint()] ?? readContinuation;
   return read(reader, length, scratch) ? scratch : undefined;
 }
+
+const READERS: Readonly<Record<number, typeof readSegment>> = {
+  [Frame.segment]: readSegment,
+  [Frame.batch]: readBatch,
+  [Frame.marker]: readMarker,
+};
 
 export interface StreamIdentity {
   readonly idBytes: Uint8Array;
@@ -112,7 +120,9 @@ export function segmentOverhead(segment: Readonly<Segment>): number {
 
 /** Bytes of a continuation frame around a payload. */
 export function continuationOverhead(segment: Segment): number {
-  return 1 + 1 + 1 + uintSize(segment.tag) + placeSize(segment);
+  // A UTF-16 code unit takes at most three bytes.
+  const zoneBytes = segment.zones?.reduce((sum, zone) => sum + 2 + Math.min(MAX_ZONE_BYTES, 3 * zone.length), 1) ?? 0;
+  return 1 + 1 + 1 + uintSize(segment.tag) + placeSize(segment) + zoneBytes;
 }
 
 function placeSize({ sequence, index, count }: Readonly<Segment>): number {
@@ -145,11 +155,12 @@ export function writeHead(
 }
 
 export function writeContinuation(writer: MessagePackWriter, segment: Segment): void {
-  writer.array(7);
+  writer.array(segment.zones === undefined ? 7 : 8);
   writer.uint(Frame.continuation);
   writer.uint(segment.hops);
   writer.uint(segment.tag);
   writePlace(writer, segment);
+  writeZones(writer, segment.zones);
 }
 
 /** Writes the sequence, index, count and payload. */
@@ -187,13 +198,27 @@ export function readBatch(reader: MessagePackReader, length: number, segment: Se
   return !reader.failed;
 }
 
+/** Like `readSegment`, for a marker, which is like a batch without payloads. */
+export function readMarker(reader: MessagePackReader, length: number, segment: Segment): boolean {
+  readHead(reader, segment);
+  segment.sequence = reader.uint();
+  segment.span = reader.uint();
+  segment.index = 0;
+  segment.count = 1;
+  segment.zones = readZones(reader);
+  for (let i = 7; i < length; i++) reader.skip();
+  const hasSpan = segment.span >= 1 && segment.span <= MAX_MARKER_SPAN;
+  if (!isSane(segment) || !hasSpan || segment.last >= Number.MAX_SAFE_INTEGER || length < 7) reader.fail();
+  return !reader.failed;
+}
+
 /** Like `readSegment`, for a continuation. Leaves `origin` and `boot` unchanged. */
 export function readContinuation(reader: MessagePackReader, length: number, segment: Segment): boolean {
   segment.hops = reader.uint();
   segment.tag = reader.uint();
   readPlace(reader, segment);
-  segment.zones = undefined;
-  for (let i = 7; i < length; i++) reader.skip();
+  segment.zones = length > 7 && !reader.nil() ? readZones(reader) : undefined;
+  for (let i = 8; i < length; i++) reader.skip();
   if (!isSane(segment) || segment.index === 0 || length < 7) reader.fail();
   return !reader.failed;
 }
@@ -237,7 +262,19 @@ export function isCanonical(bytes: Uint8Array, start: number, segment: Segment):
   return isFrame && bytes[start + HOPS_OFFSET] === segment.hops;
 }
 
-function readZones(reader: MessagePackReader): string[] {
+/** The zones, unless they name a channel: a reserved zone, starting with a null character, that any node may listen to. */
+export function restrictionOf(zones: readonly string[] | undefined): readonly string[] | undefined {
+  return zones !== undefined && zones.length > 0 && zones[0]!.charCodeAt(0) !== 0 ? zones : undefined;
+}
+
+export function sameZones(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+export function readZones(reader: MessagePackReader): string[] {
   const count = reader.array();
   const zones: string[] = [];
   if (count > MAX_SCOPE_ZONES) reader.fail();

@@ -33,7 +33,7 @@ export interface GwyhNodeOptions {
    * Default: the `name` in the application's package.json.
    */
   service?: string;
-  /** How feeds are chosen. Default: `nearest`. */
+  /** How events travel: `nearest` has the lowest latency, `hub-and-spoke` the fewest bytes between zones. Default: `nearest`. */
   strategy?: Strategy;
   /** Number of feeds that this node receives broadcasts from, 1 to 32. Default: 5. */
   subscriptions?: number;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MAX_FRAME_BYTES, NETWORK_DATAGRAM_BYTES } from '../../../lib/engine/base/limits.js';
 import { MAX_INCARNATION, MAX_SUSPECTERS, MEMBER_STATES } from '../../../lib/engine/base/member.js';
 import { MIN_SEGMENT_BYTES } from '../../../lib/engine/broadcast/message/reassembly.js';
-import { REPAIR_SEGMENTS } from '../../../lib/engine/broadcast/repair/retransmission.js';
+import { REPAIR_SEGMENTS } from '../../../lib/engine/wire/nack-frame.js';
 import { COOKIE_LIFETIME_MS } from '../../../lib/engine/crypto/handshake/cookie.js';
 import { MAX_HANDSHAKE_DATAGRAM, MIN_HANDSHAKE_DATAGRAM } from '../../../lib/engine/crypto/handshake/envelope.js';
 import {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ORIGIN_IDLE_MS } from '../../../lib/engine/broadcast/stream/origin-stream.js';
 import { ForwardingMode, Frame } from '../../../lib/engine/wire/frame.js';
+import { MAX_MARKER_SPAN } from '../../../lib/engine/wire/segment-frame.js';
 import type { VirtualNode } from '../../../lib/testing/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../unit/engine/insider.js';
 
@@ -42,6 +43,16 @@ describe('a datagram of an insider', () => {
     // The first message was muted, and the second waits until that is reported.
     cluster.advance(15_000);
     expect(second.arrivals.at(-1)!.payload[0]).toBe(2);
+  });
+
+  it.each([
+    ['no span', 1, 0],
+    ['too long a span', 1, MAX_MARKER_SPAN + 1],
+    ['the largest safe sequence', 2 ** 53 - 1, 1],
+  ])('with a marker of %s is malformed', (_, sequence, span) => {
+    const { first, second } = startPair();
+    sendRaw(first, second, pack([Frame.marker, 1, origin(1), 7, sequence, span, ['elsewhere']]));
+    expect(second.engine.metrics()['drop.malformed']).toBe(1);
   });
 
   it('with forwarding requests does not make a node search a full queue again and again', () => {

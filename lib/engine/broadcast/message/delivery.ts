@@ -139,8 +139,9 @@ export class Delivery {
     return zones === undefined || zones.includes(zone) || (zones.length === 1 && isChannelOpen?.(zones[0]!) === true);
   }
 
-  private lost({ stream, zones, ...message }: IncompleteMessage): void {
+  private lost({ stream, zones: received, ...message }: IncompleteMessage): void {
     const { events } = this.context;
+    const zones = received ?? stream.scopes?.find(message.sequence)?.zones;
     if (!this.isAddressed(zones)) return;
     events.push({ type: 'message_lost', message: { origin: this.originOf(stream), ...message } });
     if (message.sequence <= stream.window.excused) return;

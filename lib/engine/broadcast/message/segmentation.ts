@@ -8,6 +8,8 @@ import {
   continuationOverhead,
   MAX_BATCH_SPAN,
   MAX_SEGMENT_COUNT,
+  restrictionOf,
+  sameZones,
   Segment,
   segmentOverhead,
   writeContinuation,
@@ -33,6 +35,8 @@ export class Segmentation {
   /** Payload bytes that fit into the first segment of a message, and into each that follows. */
   private firstBytes = 0;
   private restBytes = 0;
+  /** A restriction is repeated in each segment, because a relay may have to forward one before the first arrives. */
+  private restZones: readonly string[] | undefined;
   /** The encoded payloads of the open batch, which `segment` describes. */
   private readonly payloads = new MessagePackWriter(MAX_FRAME_BYTES);
   /** Max bytes in `payloads`. */
@@ -70,7 +74,12 @@ export class Segmentation {
     segment.sequence = this.sequence + MAX_SEGMENT_COUNT;
     segment.count = segment.index = MAX_SEGMENT_COUNT;
     this.firstBytes = MAX_FRAME_BYTES - segmentOverhead(segment);
+    // The largest messages have no room to repeat their zones.
+    segment.zones = restrictionOf(zones);
+    if (bytes > (MAX_SEGMENT_COUNT - 1) * (MAX_FRAME_BYTES - continuationOverhead(segment))) segment.zones = undefined;
+    this.restZones = segment.zones;
     this.restBytes = MAX_FRAME_BYTES - continuationOverhead(segment);
+    segment.zones = zones;
     segment.index = 0;
     segment.count = 1 + Math.max(0, Math.ceil((bytes - this.firstBytes) / this.restBytes));
     return segment.count <= MAX_SEGMENT_COUNT;
@@ -111,14 +120,12 @@ export class Segmentation {
   next(message: Uint8Array): Uint8Array | undefined {
     const { segment, cutAt } = this;
     const isFirst = cutAt === 0;
-    if (!isFirst) {
+    if (!isFirst && ++segment.index === segment.count) {
       // Release the payload after the last segment.
-      if (++segment.index === segment.count) {
-        segment.payload = NOTHING;
-        return undefined;
-      }
-      segment.zones = undefined;
+      segment.payload = NOTHING;
+      return undefined;
     }
+    if (!isFirst) segment.zones = this.restZones;
     this.cutAt = isFirst ? this.firstBytes : cutAt + this.restBytes;
     segment.sequence = ++this.sequence;
     segment.payload = message.subarray(cutAt, this.cutAt);
@@ -162,13 +169,6 @@ export class Segmentation {
     this.cache.settle();
     return this.slabs.take();
   };
-}
-
-function sameZones(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
 }
 
 const NOTHING = new Uint8Array(0);

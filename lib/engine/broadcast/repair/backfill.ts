@@ -9,6 +9,7 @@ import type { MessagePackReader } from '../../wire/message-pack-reader.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import type { Streams } from '../stream/streams.js';
+import { chooseHolder } from './holder-selection.js';
 import { REPAIR_RETRY_ROUND_TRIPS, type Retransmission } from './retransmission.js';
 
 /**
@@ -94,7 +95,8 @@ export class Backfill {
     const query = this.queries.get(stream)!;
     const { expectedFrom } = stream.window;
     if (expectedFrom <= 1 || query.attempts >= BACKFILL_ATTEMPTS) return this.forget(stream);
-    const peer = this.retransmission.holderFor(stream, expectedFrom - 1, query.attempts++);
+    const wanted = { upTo: expectedFrom - 1, isOverdue: query.attempts > 0 };
+    const peer = chooseHolder(this.peers.broadcastLinks, stream, wanted, query.attempts++);
     if (peer !== undefined) {
       this.send(peer, Frame.backfillRequest, stream, expectedFrom, Math.floor(this.streams.expectedSpanMs(now)));
       this.context.counters.backfillsRequested++;

@@ -1,18 +1,14 @@
-import { NODE_ID_BYTES } from '../../base/node-id.js';
 import { Timer } from '../../base/timer-heap.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { Frame } from '../../wire/frame.js';
-import type { MessagePackReader } from '../../wire/message-pack-reader.js';
-import { uintSize } from '../../wire/message-pack-writer.js';
+import { Capability } from '../../wire/hello-payload.js';
+import { fittingRanges, REPAIR_SEGMENTS, writeNack } from '../../wire/nack-frame.js';
 import { Gap, Nack, REPAIR_HORIZON_MS } from '../stream/gap.js';
 import { FLOOD_SEGMENTS, type LargeMessage } from '../stream/large-message.js';
 import type { OriginStream } from '../stream/origin-stream.js';
-import type { OriginTable } from '../stream/origin-table.js';
-import { isQueued, queuedRangeOf, queuedRepairsOf } from '../stream/queued-segments.js';
-import type { SegmentCache } from '../stream/segment-cache.js';
+import { chooseHolder, roundTripMs, UNKNOWN_ROUND_TRIP_MS } from './holder-selection.js';
 
 /**
  * An unanswered NACK is retried with the next peer, with backoff. A retry within one round trip would duplicate the
@@ -23,33 +19,26 @@ export const REPAIR_RETRY_ROUND_TRIPS = 1.5;
 export const REPAIR_BACKOFF = 1.2;
 export const MAX_REPAIR_RETRY_MS = 1_000;
 
-/** Max segments per NACK, and max retransmissions queued per peer. More would crowd out new segments. */
-export const REPAIR_SEGMENTS = 512;
-
 /** With fewer segments missing, a NACK is retried even while its answer is arriving. */
 const COMING_SEGMENTS = 8;
 
 /** A gap with progress within this time is still being filled, ms. */
 const PROGRESS_MS = 5_000;
 
-/** The first attempts go to this many of the quickest links in turn, the later ones to all. */
-const FIRST_HOLDERS = 3;
-const FIRST_ATTEMPTS = 6;
+/**
+ * The usual holders have this long before a request takes a detour through another zone, ms. The node at which the
+ * stream enters the zone needs round trips to the other zone to repair it.
+ */
+export const DETOUR_MS = 250;
+const DETOUR_ROUND_TRIPS = 4;
 
-/** Ranking penalties for a link not known to hold the segments, and for one that depends on this node, ms. */
-const UNPROVED_COST_MS = 20;
-const DEPENDENT_COST_MS = 10_000;
+/** The same for a relay request, after which restricted messages flow through the other zone for a while. */
+export const RELAY_MS = 1_000;
 
 /** How long a peer needs to send one segment, ms: at the pace of a link and full segments. */
 const REPAIR_SEGMENT_MS = 0.3;
 
-/** Round trip of a link before it was measured, ms. */
-const UNKNOWN_ROUND_TRIP_MS = 100;
-
-/** Array header, type, origin and boot. */
-const NACK_HEADER_BYTES = 3 + 1 + (2 + NODE_ID_BYTES) + 9;
-
-/** Sends NACKs for gaps and answers peers' NACKs from the cache. */
+/** Sends NACKs for gaps. */
 export class Retransmission {
   /** The streams with a gap. */
   private readonly open = new Set<OriginStream>();
@@ -57,8 +46,6 @@ export class Retransmission {
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
-    private readonly origins: OriginTable,
-    private readonly cache: SegmentCache,
   ) {}
 
   /** How many streams have a gap. */
@@ -122,35 +109,6 @@ export class Retransmission {
     this.context.timers.cancel(stream.gap.timer);
     stream.gap = undefined;
     this.open.delete(stream);
-  }
-
-  /** `[8, origin, boot, first, length, ...]`. Returns the stream if the request names segments that have expired. */
-  onNack(peer: Peer, reader: MessagePackReader, length: number): OriginStream | undefined {
-    let hasExpired = false;
-    const stream = this.origins.find(reader.bytesOf(NODE_ID_BYTES));
-    const boot = reader.uint();
-    // Queued retransmissions count against the limit, so repeated NACKs cannot fill the outbox.
-    let capacity = REPAIR_SEGMENTS - peer.outbox.waitingRepairs;
-    const waiting = stream === undefined ? undefined : queuedRangeOf(stream, peer);
-    const repairs = stream === undefined ? undefined : queuedRepairsOf(stream, peer);
-    for (let i = 3; i + 1 < length && !reader.failed; i += 2) {
-      const first = reader.uint();
-      const wanted = Math.min(reader.uint(), capacity);
-      if (stream === undefined || stream.boot !== boot) continue;
-      hasExpired ||= first <= stream.position.expired;
-      capacity -= Math.max(0, wanted);
-      // Not beyond the stream: near 2^53 a sequence plus one is itself, and the loop would not end.
-      const end = Math.min(first + wanted, stream.window.highest + 1);
-      for (let sequence = first; sequence < end; sequence++) {
-        if (repairs!.has(sequence)) continue;
-        const frame = this.cache.get(stream, sequence);
-        if (frame === undefined || isQueued(frame, waiting!)) continue;
-        if (!this.peers.send(peer, Priority.repair, frame, stream.lane)) continue;
-        this.context.counters.segmentsRepaired++;
-      }
-    }
-    if (length > 3 && length % 2 === 0) reader.skip();
-    return hasExpired ? stream : undefined;
   }
 
   /** Estimated delay of a lost segment, ms: the reordering window plus two round trips to the nearest link. */
@@ -226,8 +184,9 @@ export class Retransmission {
     }
     const timeoutMs = Math.min(MAX_REPAIR_RETRY_MS, REPAIR_RETRY_MS * REPAIR_BACKOFF ** request.attempts);
     let wanted = large === undefined ? ranges : notComing(ranges, large, now);
+    if (isFlowingFromHub(stream, now)) wanted = below(wanted, stream.newest);
     if (wanted.length === 0) {
-      // A small message has overtaken a large one that is on its way.
+      // A small message has overtaken a large one that is on its way, or the bridge has a backlog.
       request.retryAt = now + timeoutMs;
       return;
     }
@@ -244,11 +203,15 @@ export class Retransmission {
       this.context.counters.drop('segment_lost', window.lost - lost);
       return;
     }
-    const peer = this.holderFor(stream, first + ranges[1]! - 1, request.attempts);
+    const scope = stream.scopes?.find(first);
+    const zones = scope?.zones.includes(this.context.options.zone) === true ? scope.zones : undefined;
+    const isOverdue = this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : RELAY_MS, now);
+    const upTo = first + ranges[1]! - 1;
+    const peer = chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
     if (peer !== undefined) {
-      const rangeBytes = uintSize(window.highest) + uintSize(REPAIR_SEGMENTS);
-      wanted = wanted.slice(0, 2 * Math.floor((peer.datagramSize.frameBytes - NACK_HEADER_BYTES) / rangeBytes));
-      this.peers.send(peer, Priority.control, this.encodeNack(stream, wanted));
+      wanted = fittingRanges(wanted, window.highest, peer.datagramSize.frameBytes);
+      const isRelay = isOverdue && zones !== undefined && peer.supports(Capability.markers);
+      this.peers.send(peer, Priority.control, writeNack(this.context.writer, stream, wanted, isRelay ? 1 : undefined));
       this.context.counters.repairsRequested++;
     }
     const roundTrips = peer === undefined ? 0 : REPAIR_RETRY_ROUND_TRIPS * roundTripMs(peer);
@@ -256,35 +219,26 @@ export class Retransmission {
     request.sentTo(peer, wanted.at(-2)! + wanted.at(-1)! - 1, now);
   }
 
-  /**
-   * Picks the peer for an attempt: the best few in turn, then all. A near peer may hold the segments without having
-   * proved it. A peer that gets the stream from this node has the same gaps and ranks last.
-   */
-  holderFor(stream: OriginStream, upTo: number, attempt: number): Peer | undefined {
-    const cost = (peer: Peer) => {
-      const link = stream.links.get(peer);
-      const isProved = link !== undefined && link.held >= upTo;
-      const isDependent = link !== undefined && !link.isEager && !link.isIndependent;
-      return roundTripMs(peer) + (isProved ? 0 : UNPROVED_COST_MS) + (isDependent ? DEPENDENT_COST_MS : 0);
-    };
-    const responsive = this.peers.broadcastLinks.filter(peer => !peer.isUnresponsive);
-    const links = (responsive.length > 0 ? responsive : [...this.peers.broadcastLinks]).sort(
-      (a, b) => cost(a) - cost(b),
-    );
-    const max = attempt < FIRST_ATTEMPTS ? Math.min(FIRST_HOLDERS, links.length) : links.length;
-    return links[attempt % max];
+  /** The end of a stream that keeps arriving is only queued somewhere, and a detour would bring copies. */
+  private isOverdue(stream: OriginStream, { first, progressAt }: Nack, minMs: number, now: number): boolean {
+    if (!this.peers.hasOtherZones) return false;
+    let longestMs = 0;
+    for (const peer of this.peers.broadcastLinks) longestMs = Math.max(longestMs, roundTripMs(peer));
+    const since = first < stream.newest ? progressAt : Math.max(progressAt, stream.activeAt);
+    return now - since >= minMs + DETOUR_ROUND_TRIPS * longestMs;
   }
+}
 
-  private encodeNack(stream: OriginStream, ranges: readonly number[]): Uint8Array {
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(3 + ranges.length);
-    writer.uint(Frame.nack);
-    writer.bytes(stream.idBytes);
-    writer.uint(stream.boot);
-    for (const value of ranges) writer.uint(value);
-    return writer.take();
-  }
+/** Whether the stream keeps arriving over a bridge, so that its end is queued there rather than lost. */
+function isFlowingFromHub({ upstream, activeAt }: OriginStream, now: number): boolean {
+  return (
+    upstream?.isBorder === true && now - activeAt < REPAIR_RETRY_MS + REPAIR_RETRY_ROUND_TRIPS * roundTripMs(upstream)
+  );
+}
+
+/** The pairs of first and length that lie below a sequence which has arrived. */
+function below(ranges: readonly number[], sequence: number): readonly number[] {
+  return ranges.filter((_, i) => ranges[i - (i % 2)]! < sequence);
 }
 
 /** The request that a sequence was part of; the last one is remembered when its gap has closed. */
@@ -320,8 +274,4 @@ function notComing(ranges: readonly number[], large: LargeMessage, now: number):
     if (behind > 0 && behind <= FLOOD_SEGMENTS) left.push(end - behind, behind);
   }
   return left;
-}
-
-function roundTripMs(peer: Peer): number {
-  return peer.roundTrip.smoothedMs ?? UNKNOWN_ROUND_TRIP_MS;
 }

@@ -3,11 +3,14 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { ForwardingMode, Frame } from '../../wire/frame.js';
+import { writeForwardingMode } from '../../wire/forwarding-mode-frame.js';
+import { ForwardingMode } from '../../wire/frame.js';
+import { mayHold } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import { ArrivalTimes, MIN_COMPARISONS } from '../stream/arrival-times.js';
 import { LARGE_TREE_IDLE_MS, type OriginStream, type StreamLink } from '../stream/origin-stream.js';
 import { isLargeInFlight } from '../stream/queued-segments.js';
+import { sendModeOf } from '../stream/send-mode.js';
 import { chooseEagerPeers, chooseLazyPeers } from './peer-selection.js';
 
 /**
@@ -242,7 +245,8 @@ export class BroadcastTree {
     if (isGone ? stream.links.delete(peer) : stream.links.has(peer)) this.ensureEagerPeer(stream, now);
     // The remaining links got local messages through that peer. Flood again, or messages would reach no one and meet no
     // backpressure until a graft arrives.
-    const isUnwanted = stream.isOwn && !this.peers.broadcastLinks.some(link => isWanted(stream, link));
+    const isUnwanted =
+      stream.isOwn && !this.peers.broadcastLinks.some(link => sendModeOf(stream, link, now) <= ForwardingMode.eager);
     if (isUnwanted && !isLargeInFlight(stream)) stream.resetTree();
   }
 
@@ -291,10 +295,7 @@ export class BroadcastTree {
     stream.routing.choices++;
     const eager: StreamLink[] = [];
     const pruned: StreamLink[] = [];
-    for (const peer of this.peers.broadcastLinks) {
-      const link = stream.link(peer);
-      (link.isEager ? eager : pruned).push(link);
-    }
+    for (const link of this.treeLinks(stream)) (link.isEager ? eager : pruned).push(link);
     // An overloaded node causes its own delay, and duplicates add to it: keep one eager peer and do not graft.
     const isBehind = this.context.overload.isBehind(now) || now < stream.routing.saturatedUntil;
     if (now < stream.routing.directUntil) {
@@ -353,7 +354,7 @@ export class BroadcastTree {
   }
 
   private updateLazyPeers(stream: OriginStream, now: number): void {
-    const pruned = this.peers.broadcastLinks.map(peer => stream.link(peer)).filter(link => !link.isEager);
+    const pruned = this.treeLinks(stream).filter(link => !link.isEager);
     for (const [link, mode] of chooseLazyPeers(
       pruned,
       stream.routing.choices,
@@ -368,8 +369,7 @@ export class BroadcastTree {
   private ensureEagerPeer(stream: OriginStream, now: number): void {
     if (!stream.routing.hasModes) return;
     let next: StreamLink | undefined;
-    for (const peer of this.peers.broadcastLinks) {
-      const link = stream.link(peer);
+    for (const link of this.treeLinks(stream)) {
       if (link.isEager) return;
       if (next === undefined || behindMs(link) < behindMs(next)) next = link;
     }
@@ -385,29 +385,24 @@ export class BroadcastTree {
 
   private requestMode(link: StreamLink, mode: ForwardingMode, now: number, from = 0): void {
     const { stream, peer } = link;
-    const { writer } = this.context;
+    if (peer.isBorder) return;
     link.receiveMode = mode;
     link.modeSentAt = now;
     stream.routing.modeRequested();
-    writer.reset();
-    writer.array(5);
-    writer.uint(Frame.forwardingMode);
-    writer.bytes(stream.idBytes);
-    writer.uint(stream.boot);
-    writer.uint(mode);
-    writer.uint(from);
-    this.peers.send(peer, Priority.control, writer.take());
+    this.peers.send(peer, Priority.control, writeForwardingMode(this.context.writer, stream, mode, from));
+  }
+
+  /** The links that can be sources. While the messages are restricted, those of other zones have nothing to offer. */
+  private treeLinks(stream: OriginStream): StreamLink[] {
+    const zones = stream.scopes?.find(stream.newest)?.zones;
+    const isSource = (peer: Peer) => !peer.isBorder && (zones === undefined || mayHold(stream, peer, zones));
+    return this.peers.broadcastLinks.filter(isSource).map(peer => stream.link(peer));
   }
 }
 
 /** Whether the stream's next segments wait in the queue of its source, so that requesting them would only fetch copies. */
 export function isQueuedForUs({ routing, activeAt }: OriginStream, now: number): boolean {
   return now < routing.saturatedUntil && now - activeAt < SATURATED_GAP_MS;
-}
-
-/** Whether the peer takes the segments of the stream from us. */
-function isWanted(stream: OriginStream, peer: Peer): boolean {
-  return (stream.links.get(peer)?.sendMode ?? ForwardingMode.unset) <= ForwardingMode.eager;
 }
 
 /** Margin by which a pruned link exceeds a graft threshold, ms; 0 or less if it does not. */

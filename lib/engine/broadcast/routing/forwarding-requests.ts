@@ -1,14 +1,12 @@
 import { NODE_ID_BYTES } from '../../base/node-id.js';
 import type { EngineContext } from '../../context/engine-context.js';
-import { Priority } from '../../peers/outbox.js';
-import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode } from '../../wire/frame.js';
 import type { MessagePackReader } from '../../wire/message-pack-reader.js';
+import type { CacheServer } from '../repair/cache-server.js';
 import type { StreamLink } from '../stream/origin-stream.js';
 import type { OriginTable } from '../stream/origin-table.js';
-import { isQueued, queuedRangeOf } from '../stream/queued-segments.js';
-import type { SegmentCache } from '../stream/segment-cache.js';
+import { LEASE_MS, sendModeOf } from '../stream/send-mode.js';
 import type { IhaveSender } from './ihave-sender.js';
 import type { LargeMessages } from './large-messages.js';
 
@@ -29,9 +27,8 @@ export class ForwardingRequests {
 
   constructor(
     private readonly context: EngineContext,
-    private readonly peers: PeerTable,
     private readonly origins: OriginTable,
-    private readonly cache: SegmentCache,
+    private readonly cacheServer: CacheServer,
     private readonly large: LargeMessages,
     private readonly ihaves: IhaveSender,
   ) {}
@@ -44,9 +41,12 @@ export class ForwardingRequests {
     const from = reader.uint();
     if (reader.failed || stream?.boot !== boot || mode > ForwardingMode.silent) return;
     const link = stream.link(peer);
-    const before = link.sendMode;
-    link.sendMode = mode as ForwardingMode;
-    stream.routing.modeRequested();
+    const before = sendModeOf(stream, peer, now);
+    if (peer.isBorder) link.lease(mode <= ForwardingMode.eager, now + LEASE_MS);
+    else {
+      link.sendMode = mode as ForwardingMode;
+      stream.routing.modeRequested();
+    }
     // A link that was already pruned has nothing to retract.
     if (mode === ForwardingMode.eager && from > 0) this.serve(link, from, now);
     else if (mode > ForwardingMode.eager && before <= ForwardingMode.eager) this.retract(link, now);
@@ -57,13 +57,7 @@ export class ForwardingRequests {
     if (stream.isOwn) this.large.claimed();
     if (now - (link.servedAt ?? -Infinity) < MIN_SERVICE_MS) return;
     link.servedAt = now;
-    const waiting = queuedRangeOf(stream, peer);
-    for (const frame of this.cache.from(stream, from)) {
-      if (isQueued(frame, waiting)) continue;
-      // The peer will NACK what does not fit.
-      if (!this.peers.send(peer, Priority.bulk, frame, stream.lane)) return;
-      this.context.counters.segmentsSent++;
-    }
+    this.cacheServer.sendFrom(stream, peer, from, now);
   }
 
   /** Removes queued segments that would be duplicates. A lazy peer gets an IHAVE instead. */
@@ -76,6 +70,6 @@ export class ForwardingRequests {
     const retracted = peer.outbox.retract(stream, stream.lane);
     if (retracted === 0) return;
     this.context.counters.segmentsRetracted += retracted;
-    if (link.sendMode === ForwardingMode.lazy) this.ihaves.schedule(link, now);
+    if (sendModeOf(stream, peer, now) === ForwardingMode.lazy) this.ihaves.schedule(link, now);
   }
 }

@@ -4,9 +4,11 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
+import { ForwardingMode } from '../../wire/frame.js';
 import { writeIhaves } from '../../wire/ihave-frame.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
+import { isWithheld, sendModeOf } from '../stream/send-mode.js';
 import { needsRedundancy } from './flooding.js';
 
 /**
@@ -24,6 +26,10 @@ export const IHAVE_PAUSE_MS = 20;
  * longer one detects the failure of all eager peers later.
  */
 export const FAST_IHAVE_PAUSE_MS = 50;
+
+/** A standby bridge announces a segment after this delay, with this pause between its IHAVEs, ms. These bytes leave the zone. */
+export const STANDBY_DELAY_MS = 50;
+export const STANDBY_PAUSE_MS = 200;
 
 /**
  * Times after a stream's last segment at which IHAVEs are sent, ms, since no later segment reveals tail loss. They span
@@ -72,6 +78,7 @@ export class IhaveSender {
   /** Schedules an IHAVE, which is skipped if the peer proves to hold the segment first. */
   schedule(link: StreamLink, now: number): void {
     if (link.isIhaveQueued) return;
+    if (link.peer.isBorder) return this.queue(link, now + STANDBY_DELAY_MS, STANDBY_PAUSE_MS);
     const roundTripMs = link.peer.roundTrip.smoothedMs ?? MAX_IHAVE_DELAY_MS;
     const delay = Math.min(MAX_IHAVE_DELAY_MS, Math.max(MIN_IHAVE_DELAY_MS, roundTripMs));
     const pauseMs = link.stream.routing.intervalMs < IHAVE_PAUSE_MS ? FAST_IHAVE_PAUSE_MS : IHAVE_PAUSE_MS;
@@ -136,7 +143,7 @@ export class IhaveSender {
     for (const peer of this.peers.broadcastLinks) {
       const link = stream.links.get(peer);
       const isAnswer = link?.unanswered === stream.newest;
-      if (!isAnswer && !(needsIhave(stream, peer, link) && this.isExpected(stream, peer))) continue;
+      if (!isAnswer && !(needsIhave(stream, peer, link) && this.isExpected(stream, peer, now))) continue;
       isAnyPending = true;
       // An IHAVE now would make the peer NACK segments that are still queued for it.
       if (stream.isBulk && peer.outbox.hasBulk && !isLast) continue;
@@ -150,7 +157,9 @@ export class IhaveSender {
    * Whether the peer should have confirmed the newest segment by now. For a quiet remote stream only peers that send
    * copies do. That suffices: a node that missed it forwards nothing, which its subscribers notice.
    */
-  private isExpected(stream: OriginStream, peer: Peer): boolean {
+  private isExpected(stream: OriginStream, peer: Peer, now: number): boolean {
+    if (isNewestWithheld(stream, peer, now)) return false;
+    if (peer.isBorder) return sendModeOf(stream, peer, now) === ForwardingMode.eager;
     if (stream.isOwn || stream.routing.hasModes || peer.roles.isFeedActive) return true;
     return needsRedundancy(peer, this.context.options.subscriptions);
   }
@@ -159,7 +168,9 @@ export class IhaveSender {
   private replyTimeoutMs(stream: OriginStream, peer: Peer, lateMs: number): number {
     const spread = PAUSE_SPREAD_MS * randomUnit(this.context.options.random);
     // On a quiet stream the peer's copy may be in flight, or its own pause may have begun later.
-    return stream.routing.hasModes ? spread : PAUSE_ROUND_TRIPS * ((peer.roundTrip.smoothedMs ?? 0) + lateMs) + spread;
+    return stream.routing.hasModes && !peer.isBorder
+      ? spread
+      : PAUSE_ROUND_TRIPS * ((peer.roundTrip.smoothedMs ?? 0) + lateMs) + spread;
   }
 
   private queue(link: StreamLink, at: number, pauseMs: number = IHAVE_PAUSE_MS): void {
@@ -204,6 +215,7 @@ export class IhaveSender {
    */
   private copyLate({ stream, peer, held }: StreamLink, now: number): void {
     if (stream.isOwn || stream.routing.hasModes || stream.isBulk || held >= stream.newest) return;
+    if (peer.isBorder || isNewestWithheld(stream, peer, now)) return;
     const wasSpared = !peer.roles.isSubscriber && !needsRedundancy(peer, this.context.options.subscriptions);
     if (!wasSpared || peer.connectedAt > stream.newestAt || now - stream.newestAt >= LATE_COPY_MS) return;
     const frame = this.cache.get(stream, stream.newest);
@@ -226,4 +238,8 @@ function firstRound({ routing: { heat, intervalMs } }: OriginStream): number {
 function needsIhave(stream: OriginStream, peer: Peer, link: StreamLink | undefined): boolean {
   if (link === undefined) return peer.id !== stream.id;
   return link.unanswered === stream.newest || (link.held < stream.newest && peer.id !== stream.id);
+}
+
+function isNewestWithheld(stream: OriginStream, peer: Peer, now: number): boolean {
+  return isWithheld(stream, peer, stream.scopes?.find(stream.newest)?.zones, now);
 }

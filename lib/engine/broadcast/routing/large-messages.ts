@@ -8,6 +8,7 @@ import { MAX_SEGMENT_COUNT, type Segment } from '../../wire/segment-frame.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import { LargeMessage } from '../stream/large-message.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
+import { isWithheld, sendModeOf } from '../stream/send-mode.js';
 import type { BroadcastTree } from './broadcast-tree.js';
 
 /**
@@ -47,7 +48,7 @@ export class LargeMessages {
     const message = this.messageOf(stream, first, segment.count);
     if (message === undefined) {
       // A later message overtook this one. Offer it anyway, or a peer new to the stream would not expect it.
-      if (segment.index === 0) this.offer(stream, first, segment.count, from);
+      if (segment.index === 0) this.offer(stream, first, segment.count, from, now);
       return;
     }
     message.arrived(segment.sequence, now);
@@ -57,13 +58,13 @@ export class LargeMessages {
     if (message.isOffered) return;
     message.isOffered = true;
     if (stream.isOwn) this.offered(stream, segment.count * segment.payload.length, now);
-    this.offer(stream, first, segment.count, from);
+    this.offer(stream, first, segment.count, from, now);
   }
 
   /** Whether a local message fits an eager link's outbox or, without eager links, can wait to be claimed. */
   hasCapacityFor(own: OriginStream, bytes: number, now: number): boolean {
     const links = this.peers.broadcastLinks;
-    const takers = links.filter(peer => own.links.get(peer)?.sendMode === ForwardingMode.eager);
+    const takers = links.filter(peer => sendModeOf(own, peer, now) === ForwardingMode.eager);
     if (takers.length > 0) return takers.some(peer => peer.outbox.hasCapacityFor(bytes));
     const unclaimed = this.unclaimedBytes(now);
     // Links pull from the cache, so do not evict unclaimed messages.
@@ -122,10 +123,11 @@ export class LargeMessages {
   }
 
   /** Offers the message to the non-eager links that may lack it. */
-  private offer(stream: OriginStream, first: number, count: number, from: Peer | undefined): void {
+  private offer(stream: OriginStream, first: number, count: number, from: Peer | undefined, now: number): void {
+    const zones = stream.scopes?.find(first)?.zones;
     const frame = this.encode(stream, first, count);
     for (const peer of this.peers.broadcastLinks) {
-      if (peer === from || peer.id === stream.id) continue;
+      if (peer === from || peer.id === stream.id || peer.isBorder || isWithheld(stream, peer, zones, now)) continue;
       const link = stream.links.get(peer);
       // A peer with a later sequence may still lack this message, because small ones overtake it.
       const isHeld = link !== undefined && link.held >= first && link.held < first + count;
@@ -135,7 +137,7 @@ export class LargeMessages {
   }
 
   private offered(own: OriginStream, bytes: number, now: number): void {
-    const isTaken = this.peers.broadcastLinks.some(peer => own.links.get(peer)?.sendMode === ForwardingMode.eager);
+    const isTaken = this.peers.broadcastLinks.some(peer => sendModeOf(own, peer, now) === ForwardingMode.eager);
     this.unclaimed = isTaken ? 0 : this.unclaimedBytes(now) + bytes;
     this.offeredAt = now;
   }

@@ -3,7 +3,7 @@ import type { Timer } from '../../base/timer-heap.js';
 import type { BroadcastOrigin } from '../../context/engine-event.js';
 import { LANES } from '../../peers/fair-queue.js';
 import type { Peer } from '../../peers/peer.js';
-import { ForwardingMode } from '../../wire/frame.js';
+import { ForwardingMode, ORIGIN_CLASSES } from '../../wire/frame.js';
 import { MAX_HOPS, streamTag } from '../../wire/segment-frame.js';
 import { Comparison, TIMED_SEGMENTS } from './arrival-times.js';
 import { DedupeWindow } from './dedupe-window.js';
@@ -11,6 +11,7 @@ import type { Gap, Nack } from './gap.js';
 import type { LargeMessage } from './large-message.js';
 import { ReorderingWindow } from './reordering-window.js';
 import { RoutingState } from './routing-state.js';
+import type { ScopeLog } from './scope-log.js';
 import type { SegmentIndex } from './segment-index.js';
 import { StreamPosition } from './stream-position.js';
 
@@ -65,6 +66,13 @@ export class OriginStream {
   order = new StreamOrder();
   /** Whether this node is the origin. */
   isOwn = false;
+  /** The origin's zone, and whether it is this node's. An origin that is not yet a member counts as local. */
+  zone: string | undefined = undefined;
+  isLocal = true;
+  /** The bit of the origin's class, which decides the bridge that carries the stream. */
+  readonly originClass: number;
+  /** Undefined until a message was restricted to zones. */
+  scopes: ScopeLog | undefined = undefined;
   /** Its newest segment belongs to a large message, and so waits for the pacers of the links. */
   isBulk = false;
   /** The peer that brought the newest segment first, and so the way towards the origin. */
@@ -96,6 +104,7 @@ export class OriginStream {
     this.tag = streamTag(idBytes, boot);
     this.position = new StreamPosition(this.id, boot);
     this.lane = idPrefix(idBytes) & (LANES - 1);
+    this.originClass = 1 << (idBytes[4]! % ORIGIN_CLASSES);
     this.window = new DedupeWindow(expectedFrom, now);
     this.activeAt = now;
     this.newest = expectedFrom - 1;
@@ -117,6 +126,7 @@ export class OriginStream {
     this.links.clear();
     this.routing = new RoutingState();
     this.lastRequest = undefined;
+    this.scopes = undefined;
     return lost + window.lost;
   }
 
@@ -145,6 +155,10 @@ export class OriginStream {
     let link = this.links.get(peer);
     if (link === undefined) this.links.set(peer, (link = new StreamLink(this, peer)));
     return link;
+  }
+
+  receivedFirstFrom(peer: Peer): void {
+    this.upstream = peer;
   }
 
   /** A segment was dropped as too old, or as one of an earlier boot. */
@@ -185,7 +199,7 @@ export class StreamLink {
   ihaveAt: number | undefined;
   /** Undefined until an IHAVE was compared with an arrival. */
   comparison: Comparison | undefined;
-  /** Duplicates minus first copies. Counted for large messages and during overload. */
+  /** Duplicates minus first copies. Counted for large messages, on border links and during overload. */
   excessDuplicates = 0;
   /** Duplicates received during a burst, before the link was pruned. */
   burstDuplicates = 0;
@@ -193,6 +207,11 @@ export class StreamLink {
   minHops = MAX_HOPS;
   /** When the peer's graft was last served from the cache. */
   servedAt: number | undefined;
+  /** On a border link: whether the peer's last request was a graft or a prune, and until when it holds. */
+  isLeasedEager = false;
+  leasedUntil = 0;
+  /** Until when the peer gets the restricted messages whatever their zones. */
+  relayedUntil = 0;
   /** Saves comparing two ids for each segment. */
   readonly isOrigin: boolean;
 
@@ -203,14 +222,23 @@ export class StreamLink {
     this.isOrigin = peer.id === stream.id;
   }
 
-  /** Whether the peer should send segments of small messages at once. */
+  /** Whether the peer should send segments of small messages at once. A border link is no part of the tree. */
   get isEager(): boolean {
-    return this.receiveMode <= ForwardingMode.eager;
+    return this.receiveMode <= ForwardingMode.eager && !this.peer.isBorder;
   }
 
   /** Whether the peer has another source: it has pruned this link, or is the origin. */
   get isIndependent(): boolean {
     return this.sendMode > ForwardingMode.eager || this.isOrigin;
+  }
+
+  lease(isEager: boolean, until: number): void {
+    this.isLeasedEager = isEager;
+    this.leasedUntil = Math.ceil(until);
+  }
+
+  relay(until: number): void {
+    this.relayedUntil = Math.ceil(until);
   }
 
   provedToHold(sequence: number): void {

@@ -72,6 +72,17 @@ export class SegmentCache {
     this.append(stream, sequence, span, now, place, size);
   }
 
+  /** Records when sequences were skipped by a marker, which backfill and baselines need. `add()` may supply them later. */
+  addSkipped(stream: OriginStream, sequence: number, span: number, now: number): void {
+    this.add(stream, sequence, now, PLACEHOLDER, 0, PLACEHOLDER.length, span);
+    this.entries.markSkipped(this.oldest + this.count - 1);
+  }
+
+  isSkipped(stream: OriginStream, sequence: number): boolean {
+    const number = this.find(stream, sequence);
+    return number !== undefined && this.entries.isSkipped(number);
+  }
+
   /** Performs the deferred copy. */
   settle(): void {
     if (this.run === undefined) return;
@@ -82,7 +93,7 @@ export class SegmentCache {
   /** A segment's frame, to send; undefined when it is not held. */
   get(stream: OriginStream, sequence: number): Uint8Array | undefined {
     const number = this.find(stream, sequence);
-    if (number === undefined) return undefined;
+    if (number === undefined || this.entries.isSkipped(number)) return undefined;
     return this.entries.spanOf(number) > 1 ? this.split(number, sequence, sequence)[0] : this.frameOf(number);
   }
 
@@ -121,7 +132,12 @@ export class SegmentCache {
     for (let i = 0; i < count; i++) {
       const number = (oldest + i) | 0;
       const { entries } = this;
-      if (entries.streamOf(number) !== stream || entries.bootOf(number) !== stream.boot) continue;
+      if (
+        entries.streamOf(number) !== stream ||
+        entries.bootOf(number) !== stream.boot ||
+        this.entries.isSkipped(number)
+      )
+        continue;
       if (entries.spanOf(number) > 1) yield* this.split(number, first);
       else if (entries.sequenceOf(number) >= first) yield this.frameOf(number);
     }
@@ -295,3 +311,6 @@ export class SegmentCache {
 }
 
 const NOTHING = new Uint8Array(0);
+
+/** Stands in the store for skipped sequences, because the ring cannot hold an empty entry. */
+const PLACEHOLDER = new Uint8Array(1);

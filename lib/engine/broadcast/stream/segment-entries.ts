@@ -8,9 +8,10 @@ const BOOT = 0;
 const SEQUENCE = 1;
 const TIME = 2;
 const PLACE = 6;
-/** The frame's bytes, and above `SPAN_SHIFT` how many sequences follow its first. */
+/** The frame's bytes, the flag `SKIPPED`, and above `SPAN_SHIFT` how many sequences follow its first. */
 const SIZE = 7;
 const SPAN_SHIFT = 24;
+const SKIPPED = 1 << 23;
 
 /**
  * Ring buffer of cache metadata, indexed by entry number modulo capacity. An entry's fields are adjacent, because one
@@ -75,7 +76,16 @@ export class SegmentEntries {
   }
 
   sizeOf(number: number): number {
-    return this.words[WORDS * (number & (this.capacity - 1)) + SIZE]! & ((1 << SPAN_SHIFT) - 1);
+    return this.words[WORDS * (number & (this.capacity - 1)) + SIZE]! & (SKIPPED - 1);
+  }
+
+  /** Whether the entry only records that a marker skipped its sequences. */
+  isSkipped(number: number): boolean {
+    return (this.words[WORDS * (number & (this.capacity - 1)) + SIZE]! & SKIPPED) !== 0;
+  }
+
+  markSkipped(number: number): void {
+    this.words[WORDS * (number & (this.capacity - 1)) + SIZE]! |= SKIPPED;
   }
 
   /** How many sequences the frame covers. */

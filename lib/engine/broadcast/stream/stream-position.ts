@@ -28,8 +28,8 @@ export class StreamPosition {
   presentAt = -Infinity;
   /** Whether it is in the table's list of changes. */
   isChanged = false;
-  /** Whether it was ever queued for all links. */
-  wasReported = false;
+  /** What `highest` was when the position was last queued for the links. */
+  reported = 0;
 
   constructor(
     readonly id: NodeId,

@@ -36,6 +36,14 @@ export class Streams {
     own.position.isTracked = true;
   }
 
+  /** Looks up the origin's zone, unless it is known. */
+  locate(stream: OriginStream): void {
+    if (stream.zone !== undefined) return;
+    const { zone } = this.context.options;
+    stream.zone = stream.isOwn ? zone : this.members.get(stream.id)?.zone;
+    stream.isLocal = (stream.zone ?? zone) === zone;
+  }
+
   ofOrigin(id: NodeId): OriginStream | undefined {
     return this.byId.get(id);
   }
@@ -159,6 +167,7 @@ export class Streams {
 
   private register(stream: OriginStream, position: StreamPosition): void {
     stream.position = position;
+    this.locate(stream);
     this.byId.set(stream.id, stream);
     this.byTag.set(stream.tag, stream);
   }

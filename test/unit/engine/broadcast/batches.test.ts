@@ -105,7 +105,7 @@ describe('a received batch', () => {
     for (let first = 1; first < 200; first += 40) receive(lab, from, first, first + 39);
     framesTo(to);
     const { reader, length } = frameReader([Frame.nack, ORIGIN, BOOT, 1, 1, 39, 4, 200, 2]);
-    lab.dissemination.retransmission.onNack(to, reader, length);
+    lab.dissemination.cacheServer.onNack(to, reader, length, false, 0);
     expect(framesTo(to).map(frame => [frame[4], frame[7]])).toEqual(
       [1, 39, 40, 41, 42, 200].map(sequence => [sequence, Uint8Array.of(sequence)]),
     );

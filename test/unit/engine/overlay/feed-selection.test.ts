@@ -175,26 +175,10 @@ describe('uniform', () => {
 });
 
 describe('hub-and-spoke', () => {
-  it('takes one feed of each other zone and the rest of its own', () => {
+  it('takes feeds of its own zone', () => {
     const cluster = clusterOf({ a: 20, b: 20, c: 20 });
-    for (const self of cluster) {
-      const zones = zonesOf(choose(self, cluster, 'hub-and-spoke'));
-      const others = ['a', 'b', 'c'].filter(zone => zone !== self.zone);
-      expect(zones.toSorted()).toEqual([self.zone, self.zone, ...others].toSorted());
-    }
-  });
-
-  it('keeps one slot local and covers all zones together when there are more zones than slots', () => {
-    const names = Array.from({ length: 12 }, (_, i) => `zone-${i}`);
-    const cluster = clusterOf(Object.fromEntries(names.map(name => [name, 15])));
-    const covered = new Set<string>();
-    for (const self of cluster.filter(node => node.zone === 'zone-0')) {
-      const zones = zonesOf(choose(self, cluster, 'hub-and-spoke'));
-      expect(zones.filter(zone => zone === 'zone-0').length).toBe(1);
-      expect(new Set(zones).size).toBe(4);
-      for (const zone of zones) covered.add(zone);
-    }
-    expect([...covered].toSorted()).toEqual(names.toSorted());
+    for (const self of cluster)
+      expect(zonesOf(choose(self, cluster, 'hub-and-spoke'))).toEqual(Array(4).fill(self.zone));
   });
 
   it('uses other zones when the local one is empty', () => {
@@ -202,7 +186,7 @@ describe('hub-and-spoke', () => {
     const self = cluster.find(node => node.zone === 'alone')!;
     const zones = zonesOf(choose(self, cluster, 'hub-and-spoke'));
     expect(zones.length).toBe(4);
-    expect(new Set(zones)).toEqual(new Set(['b', 'c']));
+    expect(zones).not.toContain('alone');
   });
 });
 

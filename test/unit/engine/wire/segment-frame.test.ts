@@ -192,7 +192,7 @@ describe('a continuation', () => {
   });
 
   it('may have further elements', () => {
-    expect(readContinuationIn(continuationWith({ 7: { later: true } }, 8))).toMatchObject({
+    expect(readContinuationIn(continuationWith({ 7: null, 8: { later: true } }, 9))).toMatchObject({
       tag: 77,
       index: 2,
       count: 4,

@@ -62,11 +62,12 @@ describe('cutting a message', () => {
     expect(sizes).toEqual([1_128, 1_146, 1_146, 4_000 - 1_128 - 2 * 1_146]);
   });
 
-  it('names the zones in the first segment, and leaves it enough bytes of the message', () => {
+  it('names the zones in every segment, and leaves each enough bytes of the message', () => {
     const zones = Array.from({ length: MAX_SCOPE_ZONES }, (_, i) => `${i}`.padEnd(MAX_ZONE_BYTES, 'z'));
     const frames = framesOf(segmentation(), new Uint8Array(4_000), zones);
-    expect(frames.map(frame => segmentOf(frame)!.zones)).toEqual([zones, ...frames.slice(1).map(() => undefined)]);
-    expect(payloadIn(frames[0]!).length).toBeGreaterThanOrEqual(MIN_SEGMENT_BYTES);
+    expect(frames.map(frame => segmentOf(frame)!.zones)).toEqual(Array(7).fill(zones));
+    for (const frame of frames.slice(0, -1)) expect(payloadIn(frame).length).toBeGreaterThanOrEqual(MIN_SEGMENT_BYTES);
+    expect(segmentation().begin(64 * 2 ** 20, zones)).toBe(true);
   });
 
   it('refuses what takes more segments than a message may have', () => {

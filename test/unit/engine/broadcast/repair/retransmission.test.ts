@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
+import { CacheServer } from '../../../../../lib/engine/broadcast/repair/cache-server.js';
 import {
   MAX_REPAIR_RETRY_MS,
   REPAIR_BACKOFF,
   REPAIR_RETRY_MS,
   REPAIR_RETRY_ROUND_TRIPS,
-  REPAIR_SEGMENTS,
   Retransmission,
 } from '../../../../../lib/engine/broadcast/repair/retransmission.js';
 import { REPAIR_HORIZON_MS } from '../../../../../lib/engine/broadcast/stream/gap.js';
@@ -17,6 +17,7 @@ import { CACHE_MS } from '../../../../../lib/engine/context/engine-options.js';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
+import { REPAIR_SEGMENTS } from '../../../../../lib/engine/wire/nack-frame.js';
 import { MessagePackWriter } from '../../../../../lib/engine/wire/message-pack-writer.js';
 import { Segment, writeSegment } from '../../../../../lib/engine/wire/segment-frame.js';
 import { EngineLab, frameReader, framesTo, idOf } from '../../engine-lab.js';
@@ -28,6 +29,7 @@ let lab: EngineLab;
 let origins: OriginTable;
 let cache: SegmentCache;
 let repair: Retransmission;
+let server: CacheServer;
 let stream: OriginStream;
 let peer: Peer;
 
@@ -35,7 +37,8 @@ beforeEach(() => {
   lab = new EngineLab();
   origins = new OriginTable();
   cache = new SegmentCache();
-  repair = new Retransmission(lab.context, lab.peers, origins, cache);
+  repair = new Retransmission(lab.context, lab.peers);
+  server = new CacheServer(lab.context, lab.peers, origins, cache);
   stream = new OriginStream(ORIGIN, BOOT, 1, 0);
   origins.add(stream);
   peer = linkWith(1, 4);
@@ -61,7 +64,7 @@ function arrive(sequences: number[], now: number, from = peer): number[] {
 
 function request(from: Peer, ranges: number[], boot = BOOT, origin = ORIGIN): void {
   const { reader, length } = frameReader([Frame.nack, origin, boot, ...ranges]);
-  repair.onNack(from, reader, length);
+  server.onNack(from, reader, length, false, 0);
 }
 
 /** Any frame of one byte of content. */
@@ -495,7 +498,7 @@ describe('a request from a peer', () => {
 
   it('is malformed without an id', () => {
     const { reader, length } = frameReader([Frame.nack, 'text', BOOT, 1, 1]);
-    repair.onNack(peer, reader, length);
+    server.onNack(peer, reader, length, false, 0);
     expect(reader.failed).toBe(true);
   });
 });

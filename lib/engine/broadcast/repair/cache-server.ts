@@ -1,0 +1,129 @@
+import { NODE_ID_BYTES } from '../../base/node-id.js';
+import { randomUint32 } from '../../base/random.js';
+import type { EngineContext } from '../../context/engine-context.js';
+import { Priority } from '../../peers/outbox.js';
+import type { PeerTable } from '../../peers/peer-table.js';
+import type { Peer } from '../../peers/peer.js';
+import { Capability } from '../../wire/hello-payload.js';
+import { type Scope, writeMarker } from '../../wire/marker-frame.js';
+import type { MessagePackReader } from '../../wire/message-pack-reader.js';
+import { fittingRanges, REPAIR_SEGMENTS, writeNack } from '../../wire/nack-frame.js';
+import { MAX_MARKER_SPAN, segmentOf } from '../../wire/segment-frame.js';
+import type { OriginStream } from '../stream/origin-stream.js';
+import type { OriginTable } from '../stream/origin-table.js';
+import { isQueued, queuedRangeOf, queuedRepairsOf } from '../stream/queued-segments.js';
+import type { SegmentCache } from '../stream/segment-cache.js';
+import { isRelayedTo, isWithheld, LEASE_MS } from '../stream/send-mode.js';
+import { mayHold } from './holder-selection.js';
+
+/** Max links that a relay request crosses in search of a node that holds the segments. */
+export const MAX_RELAY_HOPS = 8;
+
+/** Answers peers' NACKs, relay requests and grafts from the cache. */
+export class CacheServer {
+  constructor(
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly origins: OriginTable,
+    private readonly cache: SegmentCache,
+  ) {}
+
+  /** `[8, origin, boot, first, length, ...]`, or a relay request. Returns the stream if some segments have expired. */
+  onNack(
+    peer: Peer,
+    reader: MessagePackReader,
+    length: number,
+    isRelay: boolean,
+    now: number,
+  ): OriginStream | undefined {
+    const hops = isRelay ? reader.uint() : 0;
+    const stream = this.origins.find(reader.bytesOf(NODE_ID_BYTES));
+    const boot = reader.uint();
+    const ranges: number[] = [];
+    let left = length - (isRelay ? 4 : 3);
+    for (; left >= 2 && !reader.failed; left -= 2) ranges.push(reader.uint(), reader.uint());
+    if (left > 0) reader.skip();
+    if (reader.failed || stream?.boot !== boot) return undefined;
+    if (isRelay) stream.link(peer).relay(now + LEASE_MS);
+    const skipped = this.retransmit(stream, peer, ranges, now);
+    // Earlier releases cannot skip a sequence, so their NACKs count as relay requests.
+    if (skipped.length > 0 && (isRelayedTo(stream, peer, now) || !peer.supports(Capability.markers)))
+      this.fetch(stream, peer, skipped, hops + 1, now);
+    return ranges.some((first, i) => i % 2 === 0 && first <= stream.position.expired) ? stream : undefined;
+  }
+
+  /** Sends the cached segments from `first` on. The peer will NACK what is withheld or does not fit. */
+  sendFrom(stream: OriginStream, peer: Peer, first: number, now: number): void {
+    const waiting = queuedRangeOf(stream, peer);
+    for (const frame of this.cache.from(stream, first)) {
+      const scope = stream.scopes?.find(segmentOf(frame)!.sequence);
+      if (isQueued(frame, waiting) || isWithheld(stream, peer, scope?.zones, now)) continue;
+      if (!this.peers.send(peer, Priority.bulk, frame, stream.lane)) return;
+      this.context.counters.segmentsSent++;
+    }
+  }
+
+  /** Sends the segments, or markers in their place. Returns the ranges for which this node has only markers itself. */
+  private retransmit(stream: OriginStream, peer: Peer, ranges: readonly number[], now: number): number[] {
+    const skipped: number[] = [];
+    // Queued retransmissions count against the limit, so repeated NACKs cannot fill the outbox.
+    let capacity = REPAIR_SEGMENTS - peer.outbox.waitingRepairs;
+    const waiting = queuedRangeOf(stream, peer);
+    const repairs = queuedRepairsOf(stream, peer);
+    let marked = 0;
+    for (let i = 0; i < ranges.length && capacity > 0; i += 2) {
+      const wanted = Math.min(ranges[i + 1]!, capacity);
+      capacity -= wanted;
+      // Not beyond the stream: near 2^53 a sequence plus one is itself, and the loop would not end.
+      const end = Math.min(ranges[i]! + wanted, stream.window.highest + 1);
+      for (let sequence = ranges[i]!; sequence < end; sequence++) {
+        if (repairs.has(sequence)) continue;
+        const scope = stream.scopes?.find(sequence);
+        const frame = isWithheld(stream, peer, scope?.zones, now) ? undefined : this.cache.get(stream, sequence);
+        if (frame !== undefined) {
+          if (!isQueued(frame, waiting) && this.peers.send(peer, Priority.repair, frame, stream.lane))
+            this.context.counters.segmentsRepaired++;
+        } else if (scope !== undefined) {
+          if (sequence > marked) marked = this.sendMarker(stream, peer, scope, sequence);
+          if (this.cache.isSkipped(stream, sequence)) append(skipped, sequence);
+        }
+      }
+    }
+    return skipped;
+  }
+
+  /** Covers as much of the scope as possible, so that a long outage takes few round trips. Returns the last sequence. */
+  private sendMarker(stream: OriginStream, peer: Peer, scope: Scope, first: number): number {
+    const last = Math.min(scope.last, first + MAX_MARKER_SPAN - 1);
+    if (peer.supports(Capability.markers)) {
+      const frame = writeMarker(this.context.writer, stream, { first, last, zones: scope.zones }, 1);
+      this.peers.send(peer, Priority.repair, frame, stream.lane);
+    }
+    return last;
+  }
+
+  /** Asks a link nearer to the origin for segments that this node skipped. They are passed on when they arrive. */
+  private fetch(stream: OriginStream, requester: Peer, ranges: readonly number[], hops: number, now: number): void {
+    if (hops > MAX_RELAY_HOPS) return this.context.counters.drop('hop_limit');
+    const scopes = stream.scopes!;
+    const { zones } = scopes.find(ranges[0]!)!;
+    const others = this.peers.broadcastLinks.filter(peer => peer !== requester && !peer.isUnresponsive);
+    const holders = others.filter(peer => peer.zone !== requester.zone && mayHold(stream, peer, zones));
+    const upstream = others.filter(peer => peer === stream.upstream);
+    const choices = [holders, upstream, others].find(each => each.length > 0);
+    if (choices === undefined) return;
+    const peer = choices[randomUint32(this.context.options.random) % choices.length]!;
+    scopes.relaysUntil = now + LEASE_MS;
+    if (!requester.supports(Capability.markers)) stream.link(requester).relay(now + LEASE_MS);
+    const fitting = fittingRanges(ranges, stream.window.highest, peer.datagramSize.frameBytes);
+    const frame = writeNack(this.context.writer, stream, fitting, peer.supports(Capability.markers) ? hops : undefined);
+    this.peers.send(peer, Priority.control, frame);
+    this.context.counters.repairsRequested++;
+  }
+}
+
+/** Adds a sequence to pairs of first and length. */
+function append(ranges: number[], sequence: number): void {
+  if (ranges.length > 0 && sequence === ranges.at(-2)! + ranges.at(-1)!) ranges[ranges.length - 1]!++;
+  else ranges.push(sequence, 1);
+}

@@ -1,0 +1,87 @@
+import type { EngineContext } from '../../context/engine-context.js';
+import { Priority } from '../../peers/outbox.js';
+import type { PeerTable } from '../../peers/peer-table.js';
+import type { Peer } from '../../peers/peer.js';
+import { splitBatch } from '../../wire/batch-frame.js';
+import { ForwardingMode } from '../../wire/frame.js';
+import { Capability } from '../../wire/hello-payload.js';
+import type { Segment } from '../../wire/segment-frame.js';
+import { FLOOD_SEGMENTS } from '../stream/large-message.js';
+import type { OriginStream } from '../stream/origin-stream.js';
+import { isRelayedTo, isWithheld, sendModeOf } from '../stream/send-mode.js';
+import { isFlooded } from './flooding.js';
+import type { IhaveSender } from './ihave-sender.js';
+import type { LargeMessages } from './large-messages.js';
+
+/** Passes new segments on to the links that should get them. */
+export class Forwarder {
+  constructor(
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly ihaves: IhaveSender,
+    private readonly large: LargeMessages,
+  ) {}
+
+  /**
+   * Sends the frame between `start` and `end` to eager links and schedules IHAVEs for lazy ones, skipping the sender
+   * and the origin. Returns whether an outbox references the bytes.
+   */
+  forward(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    segment: Segment,
+    from: Peer | undefined,
+    stream: OriginStream,
+    now: number,
+  ): boolean {
+    let frame: Uint8Array | undefined;
+    let parts: Uint8Array[] | undefined;
+    const { subscriptions } = this.context.options;
+    const isLarge = segment.count > FLOOD_SEGMENTS;
+    const zones = stream.scopes?.find(segment.sequence)?.zones;
+    const links = this.peers.broadcastLinks;
+    for (let i = 0; i < links.length; i++) {
+      const peer = links[i]!;
+      if (from !== undefined && (peer === from || peer.id === stream.id)) continue;
+      if (isWithheld(stream, peer, zones, now)) continue;
+      const isRelayed = zones !== undefined && isRelayedTo(stream, peer, now);
+      const mode = isRelayed ? ForwardingMode.eager : sendModeOf(stream, peer, now);
+      // Fewer links carry a restricted message, so it floods each of them in both directions.
+      const floods =
+        mode === ForwardingMode.unset &&
+        !isLarge &&
+        (zones !== undefined || isFlooded(stream, peer, from, subscriptions));
+      if (mode === ForwardingMode.eager || floods) {
+        frame ??= end - start === bytes.length ? bytes : bytes.subarray(start, end);
+        if (segment.span === 1 || takesBatch(peer, frame)) this.send(peer, frame, segment, segment.span, stream);
+        else {
+          parts ??= splitBatch(frame);
+          for (const part of parts) this.send(peer, part, segment, 1, stream);
+        }
+      } else if (mode === ForwardingMode.lazy && (!isLarge || peer.isBorder))
+        this.ihaves.schedule(stream.link(peer), now);
+    }
+    if (isLarge) this.large.forwarded(stream, segment, from, now);
+    return frame !== undefined;
+  }
+
+  /** Sends a restricted segment that this node had skipped to the links that it was fetched for. */
+  relay(frame: Uint8Array, segment: Segment, from: Peer, stream: OriginStream, now: number): void {
+    for (const peer of this.peers.broadcastLinks) {
+      if (peer === from || !isRelayedTo(stream, peer, now)) continue;
+      const isWhole = segment.span === 1 || takesBatch(peer, frame);
+      for (const part of isWhole ? [frame] : splitBatch(frame))
+        this.send(peer, part, segment, isWhole ? segment.span : 1, stream);
+    }
+  }
+
+  private send(peer: Peer, frame: Uint8Array, { count }: Segment, span: number, { lane }: OriginStream): void {
+    const priority = count > 1 ? Priority.bulk : Priority.event;
+    if (this.peers.send(peer, priority, frame, lane)) this.context.counters.segmentsSent += span;
+  }
+}
+
+function takesBatch(peer: Peer, frame: Uint8Array): boolean {
+  return peer.supports(Capability.batches) && frame.length <= peer.datagramSize.frameBytes;
+}

@@ -1,0 +1,155 @@
+import { Timer } from '../../base/timer-heap.js';
+import type { EngineContext } from '../../context/engine-context.js';
+import { Priority } from '../../peers/outbox.js';
+import type { PeerTable } from '../../peers/peer-table.js';
+import type { Peer } from '../../peers/peer.js';
+import { ForwardingMode } from '../../wire/frame.js';
+import { Capability } from '../../wire/hello-payload.js';
+import { type Scope, writeMarker } from '../../wire/marker-frame.js';
+import {
+  MAX_BATCH_SPAN,
+  MAX_HOPS,
+  MAX_MARKER_SPAN,
+  restrictionOf,
+  sameZones,
+  type Segment,
+} from '../../wire/segment-frame.js';
+import type { Ordering } from '../message/ordering.js';
+import type { Retransmission } from '../repair/retransmission.js';
+import type { OriginStream } from '../stream/origin-stream.js';
+import { ScopeBudget, ScopeLog } from '../stream/scope-log.js';
+import type { SegmentCache } from '../stream/segment-cache.js';
+import { isWithheld, sendModeOf } from '../stream/send-mode.js';
+import type { Streams } from '../stream/streams.js';
+import { isFlooded } from './flooding.js';
+import type { IhaveSender } from './ihave-sender.js';
+
+/**
+ * Other zones need a marker only ahead of their next message. It is also sent after this long, ms, for the addressed
+ * nodes that no other path reaches.
+ */
+export const MARKER_DELAY_MS = 10_000;
+
+/** The origin's zone carries restricted messages to the others. It skips one only after waiting this long for it, ms. */
+const CARRY_MS = 2_000;
+
+/** How long links may pull a message that the origin had no other way to send, ms. */
+const STRANDED_MS = 1_000;
+
+/** Keeps restricted messages out of other zones. Those get a marker, which lets them skip the messages' sequences. */
+export class Markers {
+  private readonly budget = new ScopeBudget();
+  /** The own messages since the last marker. */
+  private unmarked: { first: number; last: number; zones: readonly string[] } | undefined;
+  private readonly timer = new Timer(now => this.flush(now));
+
+  constructor(
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly streams: Streams,
+    private readonly cache: SegmentCache,
+    private readonly retransmission: Retransmission,
+    private readonly ordering: Ordering,
+    private readonly ihaves: IhaveSender,
+  ) {}
+
+  /** Notes the zones of a new segment or batch. Call before it is forwarded. */
+  record(stream: OriginStream, segment: Segment, now: number): void {
+    const zones = restrictionOf(segment.zones);
+    if (stream.isOwn && !sameZones(this.unmarked?.zones, zones)) this.flush(now);
+    if (zones === undefined) return;
+    const first = segment.sequence - segment.index;
+    const last = first + (segment.count - 1) + (segment.span - 1);
+    this.scopesOf(stream).add(first, last, zones);
+    if (stream.isOwn && segment.index === 0) this.originated({ first, last, zones }, now);
+  }
+
+  /** Sends the marker for the own restricted messages so far. */
+  flush(now: number): void {
+    const { unmarked } = this;
+    if (unmarked === undefined) return;
+    this.unmarked = undefined;
+    this.context.timers.cancel(this.timer);
+    if (!this.peers.hasOtherZones) return;
+    for (let { first } = unmarked; first <= unmarked.last; first += MAX_MARKER_SPAN) {
+      const last = Math.min(unmarked.last, first + MAX_MARKER_SPAN - 1);
+      this.forward(this.streams.own, { first, last, zones: unmarked.zones }, 1, undefined, now);
+    }
+  }
+
+  /** Skips the marker's sequences unless this node needs them, and passes the marker on. */
+  received(stream: OriginStream, peer: Peer, marker: Segment, now: number): void {
+    const scope = { first: marker.sequence, last: marker.last, zones: marker.zones! };
+    const scopes = this.scopesOf(stream);
+    scopes.add(scope.first, scope.last, scope.zones);
+    const isNew = !this.isNeeded(stream, scope, now) && this.skip(stream, peer, scope, now);
+    // What is needed and has not come is requested from here on.
+    stream.position.advance(scope.last, now);
+    this.streams.positions.markChanged(stream.position, now);
+    if (!isNew && scope.last <= scopes.markedUpTo) return;
+    scopes.markedUpTo = Math.max(scopes.markedUpTo, scope.last);
+    if (marker.hops < MAX_HOPS) this.forward(stream, scope, marker.hops + 1, peer, now);
+  }
+
+  private originated(scope: Scope, now: number): void {
+    const { own } = this.streams;
+    const links = this.peers.broadcastLinks;
+    // A job that has just joined may have no link to its own zone or to those addressed.
+    if (links.every(peer => isWithheld(own, peer, scope.zones, now)))
+      for (const peer of links) own.link(peer).relay(now + STRANDED_MS);
+    if (this.unmarked !== undefined && scope.last - this.unmarked.first >= MAX_MARKER_SPAN) this.flush(now);
+    if (this.unmarked !== undefined) this.unmarked.last = scope.last;
+    else {
+      this.unmarked = { ...scope, zones: scope.zones.slice() };
+      this.context.timers.set(this.timer, now + MARKER_DELAY_MS);
+    }
+  }
+
+  private isNeeded({ isLocal, position, gap }: OriginStream, { first, zones }: Scope, now: number): boolean {
+    if (zones.includes(this.context.options.zone)) return true;
+    return isLocal && first > position.expired && now - (gap?.requests[0]?.knownAt ?? now) < CARRY_MS;
+  }
+
+  /** Marks the missing sequences as arrived. Returns whether there were any. */
+  private skip(stream: OriginStream, peer: Peer, scope: Scope, now: number): boolean {
+    const { window } = stream;
+    const { lost } = window;
+    let isNew = false;
+    for (let first = scope.first; first <= scope.last; first++) {
+      if (window.has(first)) continue;
+      let last = first;
+      while (last < scope.last && last - first + 1 < MAX_BATCH_SPAN && !window.has(last + 1)) last++;
+      const wasKnown = first <= window.highest;
+      if (!wasKnown) stream.receivedFirstFrom(peer);
+      window.addRange(first, last, now);
+      this.cache.addSkipped(stream, first, last - first + 1, now);
+      stream.arrived(first, now);
+      stream.arrived(last, now);
+      this.retransmission.arrived(stream, peer, first, wasKnown, now);
+      isNew = true;
+      first = last;
+    }
+    this.context.counters.drop('segment_lost', window.lost - lost);
+    if (!isNew) return false;
+    this.ordering.touch(stream);
+    // Earlier releases get no marker. An IHAVE makes them ask for the segments.
+    if (this.peers.broadcastLinks.some(link => !link.supports(Capability.markers))) this.ihaves.arrived(stream, now);
+    return true;
+  }
+
+  /** A marker takes the paths of a small message, so that it arrives ahead of the next one. */
+  private forward(stream: OriginStream, scope: Scope, hops: number, from: Peer | undefined, now: number): void {
+    const { writer, options } = this.context;
+    const frame = writeMarker(writer, stream, scope, hops);
+    for (const peer of this.peers.broadcastLinks) {
+      if (peer === from || peer.id === stream.id || !peer.supports(Capability.markers)) continue;
+      const mode = sendModeOf(stream, peer, now);
+      const floods = mode === ForwardingMode.unset && isFlooded(stream, peer, from, options.subscriptions);
+      if (mode === ForwardingMode.eager || floods) this.peers.send(peer, Priority.event, frame, stream.lane);
+    }
+  }
+
+  private scopesOf(stream: OriginStream): ScopeLog {
+    return (stream.scopes ??= new ScopeLog(this.budget));
+  }
+}

@@ -1,0 +1,42 @@
+import type { Peer } from '../../peers/peer.js';
+import { ForwardingMode } from '../../wire/frame.js';
+import type { OriginStream } from './origin-stream.js';
+
+/**
+ * A graft or prune of a border link, and a relay request, last this long, ms. Each expiry tries the usual path again,
+ * which delays some events if that path is still broken.
+ */
+export const LEASE_MS = 30_000;
+
+/** How the stream is sent to the peer. On a border link this follows from the bridges, unless the peer asked otherwise. */
+export function sendModeOf(stream: OriginStream, peer: Peer, now: number): ForwardingMode {
+  if (!peer.isBorder) {
+    return (stream.routing.hasModes ? stream.links.get(peer)?.sendMode : undefined) ?? ForwardingMode.unset;
+  }
+  const link = stream.links.get(peer);
+  const classes = stream.isLocal ? peer.roles.bridgeClasses : 0;
+  const isLeased = link !== undefined && now < link.leasedUntil;
+  if (isLeased ? link.isLeasedEager : (classes & stream.originClass) !== 0) return ForwardingMode.eager;
+  return classes === 0 ? ForwardingMode.silent : ForwardingMode.lazy;
+}
+
+/** Whether the peer gets a marker instead of a message that is restricted to these zones. */
+export function isWithheld(
+  stream: OriginStream,
+  peer: Peer,
+  zones: readonly string[] | undefined,
+  now: number,
+): boolean {
+  return zones !== undefined && peer.getsMarkers && !zones.includes(peer.zone) && !isRelayedTo(stream, peer, now);
+}
+
+/** The zones to which all sequences from `first` to `last` are restricted; undefined if they differ or are not. */
+export function commonZones(stream: OriginStream, first: number, last: number): readonly string[] | undefined {
+  const scope = stream.scopes?.find(last);
+  return scope !== undefined && scope.first <= first ? scope.zones : undefined;
+}
+
+/** Whether the peer has asked for the stream's restricted messages, whatever their zones. */
+export function isRelayedTo(stream: OriginStream, peer: Peer, now: number): boolean {
+  return now < (stream.links.get(peer)?.relayedUntil ?? -Infinity);
+}

@@ -1,0 +1,123 @@
+import { isObserverId, type NodeId } from '../base/node-id.js';
+import { type Strategy, usesBridges } from '../context/engine-options.js';
+import { ORIGIN_CLASSES } from '../wire/frame.js';
+import type { Candidate } from './candidate.js';
+import { ringPredecessor } from './feed-selection.js';
+
+/** Max bridges between two zones. Each carries a share of the origins, and stands by for the others. */
+export const MAX_BRIDGES = 3;
+
+/** The subscribers of a node that bridges may take up, per strategy slot. */
+const SUBSCRIBERS_PER_SLOT = 2;
+
+const ALL_CLASSES = 2 ** ORIGIN_CLASSES - 1;
+
+/** The feeds that a node needs because the cluster has several zones. */
+export interface ZoneFeeds<T> {
+  readonly hasOtherZones: boolean;
+  /** Whether every two zones have a bridge. */
+  readonly isBridged: boolean;
+  /** The predecessor within the zone, which keeps the zone connected, and the far ends of this node's bridges. */
+  readonly required: readonly T[];
+  /** The origin classes of each bridge as bits, by its far end. Empty for strategies that do not route by bridges. */
+  readonly bridges: ReadonlyMap<NodeId, number>;
+}
+
+export const NO_ZONE_FEEDS: ZoneFeeds<never> = {
+  hasOtherZones: false,
+  isBridged: false,
+  required: [],
+  bridges: new Map(),
+};
+
+interface Chooser {
+  readonly id: NodeId;
+  readonly zone: string;
+  readonly strategy: Strategy;
+  readonly subscriptions: number;
+}
+
+/**
+ * Derives this node's bridges from the member list. Of two zones, the larger subscribes to the smaller, and its members
+ * take turns as hubs in order of id. So nodes with the same list agree without an election.
+ *
+ * @param members all other live members, in order of id.
+ * @param available those that may be chosen now, in the same order.
+ */
+export function chooseZoneFeeds<T extends Candidate>(
+  self: Chooser,
+  members: readonly T[],
+  available: readonly T[],
+): ZoneFeeds<T> {
+  if (members.every(({ id, zone }) => zone === self.zone || isObserverId(id))) return NO_ZONE_FEEDS;
+  const zones = zonesBySize(self, members);
+  const capacities = zones.map(({ ids }) => capacityOf(ids.length, zones.length, self.subscriptions));
+  const isBridged = capacities.every((capacity, i) => (i === 0 ? capacity.asFeed : capacity.asSubscriber) > 0);
+  const predecessor = ringPredecessor(
+    self.id,
+    available.filter(({ zone }) => zone === self.zone),
+  );
+  const required = predecessor === undefined ? [] : [predecessor];
+  const bridges = new Map<NodeId, number>();
+  const rank = zones.findIndex(({ name }) => name === self.zone);
+  const hubs = zones[rank]!.ids;
+  let turn = 0;
+  for (const [other, { name, ids }] of zones.slice(0, isBridged ? rank : 0).entries()) {
+    const count = Math.min(MAX_BRIDGES, hubs.length, capacities[rank]!.asSubscriber, capacities[other]!.asFeed);
+    for (let index = 0; index < count; index++) {
+      // Other strategies need only one link for the events that are restricted to the other zone.
+      if (hubs[turn++ % hubs.length] !== self.id || (index > 0 && !usesBridges(self.strategy))) continue;
+      const from = ids[((rank - other - 1) * count + index) % ids.length]!;
+      const ends = available.filter(({ zone }) => zone === name);
+      const end = ends.find(({ id }) => id >= from) ?? ends[0];
+      if (end === undefined) continue;
+      required.push(end);
+      if (self.strategy === 'hub-and-spoke') bridges.set(end.id, classesOf(index, count));
+      else if (self.strategy === 'prefer-local') bridges.set(end.id, ALL_CLASSES);
+    }
+  }
+  return { hasOtherZones: true, isBridged, required, bridges };
+}
+
+/** Replaces some of the strategy's feeds by the required ones: the last of the same side, local or remote, if possible. */
+export function withRequired<T extends Candidate>(chosen: readonly T[], required: readonly T[], zone: string): T[] {
+  const feeds = [...chosen];
+  const isFree = (feed: T, slot: number) => slot > 0 && !required.includes(feed);
+  for (const member of required) {
+    if (feeds.includes(member)) continue;
+    const isLocal = member.zone === zone;
+    const alike = feeds.findLastIndex((feed, slot) => isFree(feed, slot) && (feed.zone === zone) === isLocal);
+    const slot = alike >= 0 ? alike : feeds.findLastIndex(isFree);
+    if (slot >= 0) feeds[slot] = member;
+  }
+  return feeds;
+}
+
+/** Each zone's ids in order, this node's included. The smallest zone comes first. */
+function zonesBySize(self: Chooser, members: readonly Candidate[]): { name: string; ids: NodeId[] }[] {
+  const byZone = new Map<string, NodeId[]>([[self.zone, [self.id]]]);
+  for (const { id, zone } of members) {
+    if (isObserverId(id)) continue;
+    if (!byZone.has(zone)) byZone.set(zone, []);
+    byZone.get(zone)!.push(id);
+  }
+  byZone.get(self.zone)!.sort();
+  return [...byZone]
+    .map(([name, ids]) => ({ name, ids }))
+    .sort((a, b) => a.ids.length - b.ids.length || (a.name < b.name ? -1 : 1));
+}
+
+/** How many bridges a zone of this size can keep with each other zone, at either end. */
+function capacityOf(size: number, zones: number, subscriptions: number): { asFeed: number; asSubscriber: number } {
+  const slots = subscriptions - 1;
+  return {
+    asFeed: Math.floor((size * SUBSCRIBERS_PER_SLOT * slots) / (zones - 1)),
+    asSubscriber: Math.floor((size * (size > 1 ? slots - 1 : slots)) / (zones - 1)),
+  };
+}
+
+function classesOf(index: number, count: number): number {
+  let classes = 0;
+  for (let each = index; each < ORIGIN_CLASSES; each += count) classes |= 1 << each;
+  return classes;
+}

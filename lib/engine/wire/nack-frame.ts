@@ -1,0 +1,33 @@
+import { NODE_ID_BYTES } from '../base/node-id.js';
+import { Frame } from './frame.js';
+import { type MessagePackWriter, uintSize } from './message-pack-writer.js';
+import type { StreamIdentity } from './segment-frame.js';
+
+/** Max segments per NACK, and max retransmissions queued per peer. More would crowd out new segments. */
+export const REPAIR_SEGMENTS = 512;
+
+/** Array header, type, hops, origin and boot. */
+const HEADER_BYTES = 3 + 1 + 1 + (2 + NODE_ID_BYTES) + 9;
+
+/** As many of the pairs of first and length as fit a frame of this size. */
+export function fittingRanges(ranges: readonly number[], highest: number, frameBytes: number): readonly number[] {
+  const rangeBytes = uintSize(highest) + uintSize(REPAIR_SEGMENTS);
+  return ranges.slice(0, 2 * Math.floor((frameBytes - HEADER_BYTES) / rangeBytes));
+}
+
+/** `[8, origin, boot, first, length, ...]`, or with `hops` the relay request `[27, hops, origin, boot, ...]`. */
+export function writeNack(
+  writer: MessagePackWriter,
+  { idBytes, boot }: StreamIdentity,
+  ranges: readonly number[],
+  hops?: number,
+): Uint8Array {
+  writer.reset();
+  writer.array((hops === undefined ? 3 : 4) + ranges.length);
+  writer.uint(hops === undefined ? Frame.nack : Frame.relayRequest);
+  if (hops !== undefined) writer.uint(hops);
+  writer.bytes(idBytes);
+  writer.uint(boot);
+  for (const value of ranges) writer.uint(value);
+  return writer.take();
+}
