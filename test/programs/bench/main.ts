@@ -18,6 +18,7 @@ import { ordering } from './transports/ordering.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
 import { wire } from './wire/wire.js';
+import { crossings } from './zones/crossings.js';
 import { zones } from './zones/zones.js';
 
 const BENCHES = {
@@ -26,6 +27,7 @@ const BENCHES = {
   bare,
   jumbo,
   zones,
+  crossings,
   requests,
   faults,
   wire,
@@ -55,11 +57,13 @@ Options:
   --loopback            transports, bare, websockets: use 127.0.0.1 instead of network namespaces, which need root
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
+                        zones: the strategies (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
   --runs <n>            faults: give the median and range of this many runs (default: 1)
   --markdown            faults: also print the table for the docs
   --verbose             faults: print the applications' warnings
   --nodes <n,...>       scale: cluster sizes (default: 10,100,1000); peers: one size (default: 20)
+                        zones: the nodes in each zone (default: 6,6,6)
   --clients <n>         websockets: clients per server (default: 1)
   --install             peers, dashboard, cache: install the other library first
   --garbage             guard: check allocation only, for machines whose speed varies

@@ -35,8 +35,9 @@ const GOOD: SavedRun = {
     strategies: [
       {
         strategy: 'nearest',
-        single: { ms: 1, bytes: 9, crossZoneBytes: 8 },
-        burst: { ms: 5, bytes: 7, crossZoneBytes: 6 },
+        copies: { quiet: 9, busy: 8, burst: 7 },
+        zonesMs: { p50: 1, p99: 2 },
+        regionsMs: { p50: 80, p99: 90 },
       },
     ],
   }),
