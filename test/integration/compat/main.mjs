@@ -14,6 +14,7 @@ import { requests } from './scenarios/requests.mjs';
 import { rollingUpgrade } from './scenarios/rolling-upgrade.mjs';
 import { sampleApp } from './scenarios/sample-app.mjs';
 import { settings } from './scenarios/settings.mjs';
+import { zones } from './scenarios/zones.mjs';
 
 const ALL = Object.keys(RELEASES);
 
@@ -37,6 +38,12 @@ const SCENARIOS = [
     releases: ALL,
     run: mixedCluster,
     options: { keys: ['Grüße from 2 Versions'], cluster: 'Shop' },
+  },
+  {
+    name: 'hubs and restricted events',
+    releases: ALL,
+    run: zones,
+    options: { strategy: 'hub-and-spoke', subscriptions: 3 },
   },
   {
     name: 'requests, tags and channels across old nodes',

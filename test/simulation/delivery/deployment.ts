@@ -13,9 +13,11 @@ export class Deployment {
   constructor(
     seed: number,
     conditions = {},
+    /** The options of every instance, or a function that gives them for a host. */
     private options = {},
+    paths = undefined,
   ) {
-    this.network = new VirtualNetwork({ seed, conditions });
+    this.network = new VirtualNetwork(paths ? { seed, paths } : { seed, conditions });
   }
 
   get running() {
@@ -33,7 +35,8 @@ export class Deployment {
 
   async add(options = {}) {
     const host = this.network.newAddress();
-    const instance = new Instance(this.network, host, { peers: ['app.test'], ...this.options, ...options });
+    const common = typeof this.options === 'function' ? this.options(host) : this.options;
+    const instance = new Instance(this.network, host, { peers: ['app.test'], ...common, ...options });
     this.instances.push(instance);
     this.network.names.set(
       'app.test',

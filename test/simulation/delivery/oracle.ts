@@ -21,6 +21,7 @@ export class Oracle {
   violations() {
     return this.deployment.instances.flatMap(instance => [
       ...(instance.duplicates > 0 ? [`${instance.host} handled ${instance.duplicates} events twice`] : []),
+      ...this.outOfScope(instance),
       ...this.outOfOrder(instance),
       ...this.unreportedByReceiver(instance),
       ...this.unreportedBySender(instance),
@@ -59,6 +60,13 @@ export class Oracle {
       info => info.at >= emittedAt && (info.origin?.id ?? origin.node.id) === origin.node.id,
     );
     return Math.min(instance.handledAt.get(number) ?? Infinity, told?.at ?? Infinity);
+  }
+
+  private outOfScope({ host, node, handledAt }: Instance) {
+    const foreign = this.deployment.events.find(
+      ({ number, zones }) => zones?.includes(node.zone) === false && handledAt.has(number),
+    );
+    return foreign === undefined ? [] : [`${host} handled event ${foreign.number}, which is for other zones`];
   }
 
   /** Each event follows the earlier ones of its origin, or else a `missed` that was raised after they were emitted. */

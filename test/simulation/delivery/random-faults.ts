@@ -1,18 +1,23 @@
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Deployment } from './deployment.js';
 import { Oracle } from './oracle.js';
+import { RandomZones } from './random-zones.js';
 
-/** Runs 2 to 50 nodes at 0 to 30 % loss through three rounds of overlapping faults of 1 s to 30 min. */
-export async function runRandomFaults(seed: number) {
+/**
+ * Runs 2 to 50 nodes at 0 to 30 % loss through three rounds of overlapping faults of 1 s to 30 min.
+ * `isZoned` spreads them over 2 to 5 zones, and adds restricted events and faults of hubs.
+ */
+export async function runRandomFaults(seed: number, isZoned = false) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const logUniform = (min: number, max: number) => Math.round(min * (max / min) ** random.unit());
   const size = logUniform(2, 50);
   const conditions = { loss: pick([0, 0.02, 0.1, 0.2, 0.3]), latencyMs: pick([0.3, 2, 30]), jitterMs: pick([0, 3]) };
-  const deployment = new Deployment(seed, conditions);
+  const zones = isZoned ? new RandomZones(random, seed) : undefined;
+  const deployment = new Deployment(seed, zones?.conditions(conditions) ?? conditions, zones?.options);
   const oracle = new Oracle(deployment);
   const { network } = deployment;
-  const log = [`${size} nodes, ${JSON.stringify(conditions)}`];
+  const log = [`${size} nodes, ${JSON.stringify(conditions)} ${zones ?? ''}`];
   const awake = () => deployment.running.filter(instance => !instance.isStalled);
   const some = () => [pick(awake()), ...awake().filter(() => random.unit() < 0.3)];
 
@@ -23,6 +28,7 @@ export async function runRandomFaults(seed: number) {
     mute: instance => deployment.running.forEach(other => network.block(instance.endpoint, other.endpoint)),
     oneWay: instance => some().forEach(other => network.block(other.endpoint, instance.endpoint)),
     stall: instance => awake().length > 1 && instance.stall(),
+    ...zones?.faults(deployment, awake),
   };
   const activities = {
     emit: instance => deployment.emit(instance),
@@ -44,6 +50,7 @@ export async function runRandomFaults(seed: number) {
       deployment.emit(job, 1 + random.below(5));
       job.close();
     },
+    ...zones?.activities(deployment, awake, logUniform),
   };
   async function perform(actions) {
     const [name, instance] = [pick(Object.keys(actions)), pick(awake())];

@@ -1,0 +1,93 @@
+import { describe, expect, it } from 'vitest';
+import { STRATEGIES } from '../../../lib/engine/context/engine-options.js';
+import { ZonedDeployment } from './zoned-deployment.js';
+
+describe.each(STRATEGIES)('with %s', strategy => {
+  it('events for the own zone cost the others at most 5 % of their size', async () => {
+    const deployment = await ZonedDeployment.start([3, 7, 4], { strategy });
+    const [origin] = deployment.inZone('a');
+    // Each link hears once that the stream exists.
+    await deployment.stream(origin, { events: 1, intervalMs: 30_000, zones: ['a'] });
+    const idle = await deployment.trafficInto('b', () => deployment.pass(12_000));
+    const { bytes } = await deployment.trafficInto('b', async () => {
+      await deployment.stream(origin, { events: 200, zones: ['a'] });
+      await deployment.stream(origin, { events: 2, bytes: 20_000, intervalMs: 1_000, zones: ['a'] });
+    });
+    expect((bytes - idle.bytes) / 240_000).toBeLessThan(0.05);
+    expect(Math.max(...deployment.running.map(({ node }) => node.metrics().broadcastsElsewhere))).toBe(0);
+    expect(deployment.faults).toEqual([]);
+  });
+});
+
+describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
+  it.each([
+    ['another zone', 'b', 'a'],
+    ['the origin’s zone', 'a', 'b'],
+  ])('an instance of %s raises no missed after a long outage', async (_, cutZone, target) => {
+    const deployment = await ZonedDeployment.start([3, 3], { strategy });
+    const [origin] = deployment.inZone('a');
+    await deployment.stream(origin, { events: 1 });
+    deployment.network.partition([deployment.inZone(cutZone)[1].host]);
+    await deployment.stream(origin, { events: 20, bytes: 5_000, zones: [target] });
+    await deployment.pass(90_000);
+    deployment.network.heal();
+    expect(await deployment.until(() => deployment.isWhole)).toBe(true);
+    await deployment.stream(origin, { events: 1, intervalMs: 20_000 });
+    expect(deployment.faults).toEqual([]);
+  });
+
+  it('an instance raises missed when one event of the outage was for its zone', async () => {
+    const deployment = await ZonedDeployment.start([3, 3], { strategy });
+    const [[origin], [cut]] = [deployment.inZone('a'), deployment.inZone('b')];
+    deployment.network.partition([cut.host]);
+    for (const zone of 'aabaa') await deployment.stream(origin, { events: 1, zones: [zone] });
+    await deployment.pass(90_000);
+    deployment.network.heal();
+    await deployment.until(() => cut.missed.length > 0);
+    expect(cut.missed).toMatchObject([{ reason: 'lost', count: 1 }]);
+  });
+
+  it('a third zone relays when it is the only path', async () => {
+    const deployment = await ZonedDeployment.start([3, 3, 3], { strategy });
+    deployment.sever(deployment.inZone('a'), deployment.inZone('b'));
+    const [origin] = deployment.inZone('a');
+    await deployment.stream(origin, { events: 1, bytes: 20_000, zones: ['b'] });
+    await deployment.stream(origin, { events: 150, intervalMs: 100, zones: ['b'] });
+    expect(deployment.faults).toEqual([]);
+  });
+
+  it('a burst for one zone is not slowed by a narrow link to another', async () => {
+    const deployment = await ZonedDeployment.start([2, 2], { strategy, remoteMs: 40 });
+    deployment.rates.set('a', 250);
+    const [origin] = deployment.inZone('a');
+    await deployment.stream(origin, { events: 100, intervalMs: 10 });
+    for (let i = 0; i < 20; i++) {
+      deployment.emit(origin, 500, 1_000, ['a']);
+      await deployment.pass(100);
+    }
+    await deployment.stream(origin, { events: 1, intervalMs: 200 });
+    expect(deployment.events.length).toBe(10_101);
+    expect(deployment.faults).toEqual([]);
+    expect(origin.warnings).toEqual([]);
+  });
+
+  it('a job in a zone of its own delivers its events before it closes', async () => {
+    const deployment = await ZonedDeployment.start([2, 8], { strategy });
+    const job = await deployment.add({ zone: 'jobs', peers: [`${deployment.inZone('b')[0].host}:6969`] });
+    deployment.emit(job, 3, 1_000, ['a']);
+    job.close();
+    await deployment.pass(5_000);
+    expect(deployment.inZone('a').map(({ handled }) => handled.length)).toEqual([3, 3]);
+    expect(deployment.faults).toEqual([]);
+  });
+});
+
+it.each([
+  ['one feed each', [3, 3, 3], 1],
+  ['more zones than hubs', [1, 1, 1, 1, 1, 1, 1, 1], 3],
+])('restricted events are not delayed in a cluster with %s', async (_, sizes, subscriptions) => {
+  const deployment = await ZonedDeployment.start(sizes, { strategy: 'hub-and-spoke', subscriptions });
+  for (const origin of deployment.running) await deployment.stream(origin, { events: 1, zones: ['b'] });
+  expect(deployment.faults).toEqual([]);
+  expect(deployment.worstLatencyMs).toBeLessThan(50);
+});
