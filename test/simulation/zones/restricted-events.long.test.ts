@@ -91,3 +91,12 @@ it.each([
   expect(deployment.faults).toEqual([]);
   expect(deployment.worstLatencyMs).toBeLessThan(50);
 });
+
+it('the first event for a zone does not wait when it overtakes the marker of the one before', async () => {
+  const deployment = await ZonedDeployment.start([3, 6, 12, 3], { strategy: 'nearest' });
+  for (const origin of deployment.inZone('c')) {
+    for (const zone of 'ab') await deployment.stream(origin, { events: 1, zones: [zone] });
+  }
+  await deployment.pass(1_000);
+  expect(deployment.worstLatencyMs).toBeLessThan(20);
+});

@@ -114,6 +114,8 @@ export class Markers {
   private skip(stream: OriginStream, peer: Peer, scope: Scope, now: number): boolean {
     const { window } = stream;
     const { lost } = window;
+    // A later message may have begun the stream here, and waits to learn what precedes it.
+    if (scope.last + 1 >= window.expectedFrom) this.retransmission.expectFrom(stream, scope.first, now);
     let isNew = false;
     for (let first = scope.first; first <= scope.last; first++) {
       if (window.has(first)) continue;
