@@ -119,7 +119,7 @@ describe('a reply stream', () => {
   it('arrives in order under loss, with backpressure', async () => {
     let maxQueued = 0;
     const { network, caller, server } = await pair(async request => {
-      for (let i = 0; i < 2_000; i++) {
+      for (let i = 0; i < 6_000; i++) {
         if (!request.write(bytes(`${i}`.padEnd(500)))) await request.drained();
         maxQueued = Math.max(maxQueued, server.metrics().unicastQueueBytes);
       }
@@ -128,7 +128,7 @@ describe('a reply stream', () => {
     network.conditions = () => ({ loss: 0.1, jitterMs: 2, duplication: 0.05 });
     const log = record(caller, 'job');
     await network.runUntil(() => log.ends.length > 0, 60_000);
-    expect(log.replies.map(Number)).toEqual(Array.from({ length: 2_000 }, (_, i) => i));
+    expect(log.replies.map(Number)).toEqual(Array.from({ length: 6_000 }, (_, i) => i));
     // The high-water mark, and the window of unacknowledged data.
     expect(maxQueued).toBeLessThan(270_000 + 2 ** 20);
   });
