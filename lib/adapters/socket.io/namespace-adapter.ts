@@ -1,6 +1,7 @@
 import { Adapter, type BroadcastFlags, type BroadcastOptions, type Room } from 'socket.io-adapter';
 import type { Answer, OperationName } from './messages.js';
 import type { ServerLink } from './server-link.js';
+import { batchWrites, type Connection } from './write-batching.js';
 
 /** Which sockets an operation applies to, as it travels. */
 type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefined];
@@ -36,6 +37,13 @@ export class GwyhAdapter extends Adapter {
 
   override close(): void {
     this.link.remove(this);
+  }
+
+  /** Every socket joins the room of its id when it connects. */
+  override addAll(id: string, rooms: Set<Room>): void {
+    const connection: Connection | undefined = this.nsp.sockets.get(id)?.conn;
+    if (connection !== undefined) batchWrites(connection);
+    super.addAll(id, rooms);
   }
 
   /** Counts the servers with this adapter's key. Never rejects, because socket.io would not handle that. */

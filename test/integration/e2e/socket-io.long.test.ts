@@ -277,6 +277,23 @@ describe('the gwyh adapter with unusual messages', () => {
     ]);
   });
 
+  it('writes a burst of broadcasts to a client with few system calls', async () => {
+    const client = await connect(servers[1], 'b');
+    await servers[1].run((io, _argument, state) => {
+      const [{ request }] = io.sockets.sockets.values();
+      const writev = request.socket['_writev'];
+      state.largestWrite = 0;
+      request.socket['_writev'] = function (chunks, callback) {
+        state.largestWrite = Math.max(state.largestWrite, chunks.length);
+        writev.call(this, chunks, callback);
+      };
+    });
+    await servers[0].run(io => Array.from({ length: 200 }, (_, n) => io.emit('news', n)));
+    expect(await newsOf([client])).toEqual([numbers(200)]);
+    // Without batching, each write has the two parts of one frame.
+    expect(await servers[1].run((_io, _argument, state) => state.largestWrite)).toBeGreaterThan(10);
+  });
+
   it('completes a local broadcast with acknowledgements', async () => {
     await connectThree();
     expect(await servers[0].run(io => io.local.timeout(20_000).emitWithAck('news'))).toEqual(['a']);
