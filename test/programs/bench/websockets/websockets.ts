@@ -2,7 +2,7 @@ import { UsageError } from '../../../support/processes/program.js';
 import type { Bench, BenchOptions } from '../bench.js';
 import { type Hosts, type NetworkPath, pathText, withHosts } from '../hosts.js';
 import { Worker } from '../processes.js';
-import { median, medians, rounded } from '../statistics.js';
+import { median, medians, rounded, roundedAll } from '../statistics.js';
 import { textTable } from '../text-table.js';
 import { type Broker, missingBroker, startBroker } from '../transports/broker.js';
 import type { Arrivals } from './clients.js';
@@ -13,7 +13,7 @@ const REDIS_HOST = SERVERS;
 const CLIENT_HOST = SERVERS + 1;
 const RUNS = 5;
 const ROUNDS = 5;
-const WARM_UP_MS = 4_000;
+const WARM_UP_MS = 60_000;
 const ROUND_SECONDS = 0.5;
 const UNLOADED = { count: 150, intervalMs: 2 };
 const FIGURES = { perSecond: 'broadcasts/s', p50Ms: 'unloaded p50, ms', p99Ms: 'p99, ms' };
@@ -54,20 +54,24 @@ export const websockets: Bench<WebSocketsResult> = {
   },
 };
 
-/** Each run has new processes, and alternates between the two sides. */
+/** Alternates between the two sides. Both first repeat their rounds until the JIT compiler has settled. */
 async function compare(hosts: Hosts, perServer: number, options: BenchOptions): Promise<WebSocketsResult> {
   const broker = await startBroker('redis', hosts.at(REDIS_HOST).address, hosts.at(REDIS_HOST).prefix);
+  const sides = { gwyh: await startSide(hosts, perServer), redis: await startSide(hosts, perServer, broker) };
+  async function measureBoth(round: number): Promise<Run> {
+    if (round % 2 === 0) return { gwyh: await sides.gwyh.measure(), redis: await sides.redis.measure() };
+    return { redis: await sides.redis.measure(), gwyh: await sides.gwyh.measure() };
+  }
+  const warmUntil = performance.now() + (options.isQuick ? WARM_UP_MS / 10 : WARM_UP_MS);
+  for (let round = 0; performance.now() < warmUntil; round++) await measureBoth(round);
   const runs: Run[] = [];
   for (let run = 0; run < (options.isQuick ? 1 : RUNS); run++) {
-    const pair = [await startSide(hosts, perServer), await startSide(hosts, perServer, broker)] as const;
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const side of (run + round) % 2 === 0 ? pair : pair.toReversed()) await side.measure();
-    }
-    runs.push({ gwyh: await pair[0].end(), redis: await pair[1].end() });
-    options.progress(
-      `run ${run + 1}: ${JSON.stringify(runs.at(-1), (_, value) => (value > 0 ? rounded(value) : value))}`,
-    );
+    const rounds: Run[] = [];
+    while (rounds.length < ROUNDS) rounds.push(await measureBoth(run + rounds.length));
+    runs.push(medians(rounds));
+    options.progress(`run ${run + 1}: ${JSON.stringify(roundedAll(runs[run]!))}`);
   }
+  await Promise.all([sides.gwyh.end(), sides.redis.end()]);
   await broker.end();
   return { path: hosts.path, perServer, redisVersion: broker.version, runs };
 }
@@ -89,20 +93,11 @@ async function startSide(hosts: Hosts, perServer: number, broker?: Broker) {
     return clients.ask<Arrivals>(load);
   }
   let perSecond = 1_000;
-  const flood = async (): Promise<void> => {
-    ({ perSecond } = await broadcast({ count: Math.ceil(perSecond * ROUND_SECONDS) }));
-  };
-  for (const end = performance.now() + WARM_UP_MS; performance.now() < end;) await flood();
-
-  const rounds: Arrivals[] = [];
   return {
-    async measure(): Promise<void> {
-      await flood();
-      rounds.push({ ...(await broadcast(UNLOADED)), perSecond });
+    async measure(): Promise<Arrivals> {
+      ({ perSecond } = await broadcast({ count: Math.ceil(perSecond * ROUND_SECONDS) }));
+      return { ...(await broadcast(UNLOADED)), perSecond };
     },
-    async end(): Promise<Arrivals> {
-      await Promise.all([clients, ...servers.map(([server]) => server)].map(worker => worker.end()));
-      return medians(rounds);
-    },
+    end: () => Promise.all([clients, ...servers.map(([server]) => server)].map(worker => worker.end())),
   };
 }
