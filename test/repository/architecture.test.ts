@@ -9,7 +9,8 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(crypto|events))$/ },
   adapters: {
     parts: ['index.ts'],
-    packages: /^(@nestjs\/(common|platform-socket\.io)|socket\.io-adapter|graphql-subscriptions|node:(crypto|stream|util))$/,
+    packages:
+      /^(@nestjs\/(common|platform-socket\.io)|socket\.io-adapter|graphql-subscriptions|node:(crypto|stream|util))$/,
   },
   metrics: {
     parts: ['index.ts', 'runtime', 'cache'],
