@@ -20,8 +20,8 @@ tests:
       - { series: 'gwyh_pattern_errors_total{to_service="orders",kind="request",direction="sent"}', values: '0+2x20' }
       - { series: 'gwyh_pattern_errors_total{kind="request",direction="sent",pattern="a"}', values: '0+0x5 1+1x14' }
       # Two callers avoid one member for good, and another member for a moment.
-      - { series: 'gwyh_member_avoided{instance="a",member="1",reason="slow"}', values: '_x5 1+0x15' }
-      - { series: 'gwyh_member_avoided{instance="b",member="1",reason="failing"}', values: '_x5 1+0x15' }
+      - { series: 'gwyh_member_avoided{instance="a",member="1",reason="slow"}', values: '_x6 1+0x14' }
+      - { series: 'gwyh_member_avoided{instance="b",member="1",reason="failing"}', values: '_x6 1+0x14' }
       - { series: 'gwyh_member_avoided{instance="a",member="2",reason="slow"}', values: '_x18 1+0x2' }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 5m, exp_samples: [] }
