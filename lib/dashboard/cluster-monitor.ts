@@ -167,7 +167,10 @@ export class ClusterMonitor {
     try {
       const status = await this.inspector.status(entry.member.id);
       const windowMs = Math.max(RATE_WINDOW_MS, 2 * pollMs);
-      entry.samples = [...entry.samples.filter(({ uptimeMs }) => status.uptimeMs - uptimeMs <= windowMs), status];
+      // The previous sample may be from the slower rounds in the background.
+      const isRecent = ({ uptimeMs }: NodeStatus, i: number): boolean =>
+        status.uptimeMs - uptimeMs <= windowMs * (i === entry.samples.length - 1 ? BACKGROUND_SLOWDOWN : 1);
+      entry.samples = [...entry.samples.filter(isRecent), status];
       entry.status = status;
       entry.rates = ratesBetween(entry.samples[0], status);
       entry.arrival ??= status.probes.find(({ id }) => id === this.latestProbe?.probeId);
