@@ -1,7 +1,7 @@
 import { LATENCY_BOUNDS_MS, type PatternStatistics } from './statistics-types.js';
 
 /** Events of one pattern are timed about once per this many ms, and at least every `MAX_STRIDE`th. */
-const SAMPLE_MS = 1;
+const SAMPLE_MS = 10;
 
 /** A prime, so that no regular mix of quick and slow events hides one sort. */
 const MAX_STRIDE = 127;
