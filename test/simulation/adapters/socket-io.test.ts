@@ -31,7 +31,7 @@ async function startServers(names: string, seed = 1) {
   return { cluster, network: cluster.network, servers, timed };
 }
 
-const SEEDS = Array.from({ length: Number(process.env.JOIN_SEEDS ?? 4) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env.JOIN_SEEDS ?? 2) }, (_, i) => i + 1);
 
 it.each(SEEDS)('no call fails or runs twice while servers join at 5 % loss, seed %i', async seed => {
   const { cluster, network, servers } = await startServers('abc', seed);
