@@ -6,6 +6,9 @@ const SAMPLE_MS = 10;
 /** A prime, so that no regular mix of quick and slow events hides one sort. */
 const MAX_STRIDE = 127;
 
+/** Limits the events that go untimed after a short burst. */
+const STRIDE_GROWTH = 12;
+
 export type MeterLabels = Pick<PatternStatistics, 'kind' | 'direction' | 'pattern' | 'queue' | 'wildcards' | 'to'>;
 
 export interface Clock {
@@ -51,7 +54,9 @@ export class Meter {
   private startSample(): () => void {
     const now = this.clock.now();
     const weight = this.untimed;
-    this.stride = Math.ceil(Math.min(MAX_STRIDE, 2 * weight, (weight * SAMPLE_MS) / (now - this.sampledAt)));
+    this.stride = Math.ceil(
+      Math.min(MAX_STRIDE, STRIDE_GROWTH * weight, (weight * SAMPLE_MS) / (now - this.sampledAt)),
+    );
     this.sampledAt = now;
     this.untimed = 0;
     return () => this.observe(this.clock.now() - now, weight);
