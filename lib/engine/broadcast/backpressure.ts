@@ -2,7 +2,7 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { ForwardingMode } from '../wire/frame.js';
 import type { OriginStream } from './stream/origin-stream.js';
-import { sendModeOf } from './stream/send-mode.js';
+import { isWithheld, sendModeOf } from './stream/send-mode.js';
 
 /**
  * A link accepts local messages while its outbox holds less than this, in ms at its rate, clamped in bytes. A smaller
@@ -33,6 +33,9 @@ const STARTING_ROUND_TRIPS = 2;
 /** Interval for recomputing the median rate, ms. */
 const MEDIAN_MS = 50;
 
+/** The zones that a message is restricted to, if it is. */
+type Zones = readonly string[] | undefined;
+
 /** Decides when a local message may be sent. */
 export class Backpressure {
   private medianRate = 0;
@@ -41,11 +44,11 @@ export class Backpressure {
   constructor(private readonly peers: PeerTable) {}
 
   /** Whether the eager links, laggards aside, have capacity. `isLarge` messages are offered instead of flooded. */
-  canSend(own: OriginStream, isLarge: boolean, now: number): boolean {
+  canSend(own: OriginStream, isLarge: boolean, zones: Zones, now: number): boolean {
     let open = 0;
     let full = 0;
     for (const peer of this.peers.broadcastLinks) {
-      const mode = sendModeOf(own, peer, now);
+      const mode = modeOf(own, peer, zones, now);
       if (mode > ForwardingMode.eager) continue;
       // A link without a mode gets only the offer of a large message.
       if ((isLarge && mode === ForwardingMode.unset) || hasCapacity(peer)) {
@@ -55,14 +58,14 @@ export class Backpressure {
     }
     // At least one link must have capacity, unless all have pruned this stream.
     if (full === 0 || open === 0) return full === 0;
-    return !this.isWaiting(own, isLarge, open >= OPEN_RATIO * (open + full), now);
+    return !this.isWaiting(own, isLarge, zones, open >= OPEN_RATIO * (open + full), now);
   }
 
   /** Whether a full link blocks the message. `isBounded` applies the wait allowances. */
-  private isWaiting(own: OriginStream, isLarge: boolean, isBounded: boolean, now: number): boolean {
+  private isWaiting(own: OriginStream, isLarge: boolean, zones: Zones, isBounded: boolean, now: number): boolean {
     let isWaiting = false;
     for (const peer of this.peers.broadcastLinks) {
-      const mode = sendModeOf(own, peer, now);
+      const mode = modeOf(own, peer, zones, now);
       if (
         mode > ForwardingMode.eager ||
         (isLarge && mode === ForwardingMode.unset) ||
@@ -97,6 +100,10 @@ export class Backpressure {
  */
 function isStarting({ flow }: Peer, now: number): boolean {
   return flow.control.mode === 'start' && flow.silentFor(now) <= STARTING_ROUND_TRIPS * flow.path.roundTripMs;
+}
+
+function modeOf(own: OriginStream, peer: Peer, zones: Zones, now: number): ForwardingMode {
+  return isWithheld(own, peer, zones, now) ? ForwardingMode.silent : sendModeOf(own, peer, now);
 }
 
 function hasCapacity({ outbox, flow }: Peer): boolean {

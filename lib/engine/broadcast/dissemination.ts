@@ -18,6 +18,7 @@ import {
   readContinuation,
   readMarker,
   readSegment,
+  restrictionOf,
   Segment,
 } from '../wire/segment-frame.js';
 import { Backpressure } from './backpressure.js';
@@ -186,8 +187,9 @@ export class Dissemination {
     const stream = this.streams.own;
     const hasLinks = this.peers.broadcastLinks.length > 0;
     const isLarge = segment.count > FLOOD_SEGMENTS;
-    if (hasLinks && !isForced && !this.backpressure.canSend(stream, isLarge, now)) return false;
-    if (hasLinks && isLarge && !this.large.hasCapacityFor(stream, payload.length, now)) return false;
+    const zones = restrictionOf(segment.zones);
+    if (hasLinks && !isForced && !this.backpressure.canSend(stream, isLarge, zones, now)) return false;
+    if (hasLinks && isLarge && !this.large.hasCapacityFor(stream, payload.length, zones, now)) return false;
     if (segment.count === 1) {
       segmentation.open(payload);
       return true;
@@ -302,7 +304,7 @@ export class Dissemination {
       return counters.drop('old_segment', span);
     }
     if (verdict === 'duplicate') {
-      if (stream.scopes !== undefined && now < stream.scopes.relaysUntil && this.cache.isSkipped(stream, sequence)) {
+      if (stream.scopes !== undefined && this.cache.isSkipped(stream, sequence)) {
         const frame = plaintext.slice(start, end);
         this.cache.add(stream, sequence, now, frame, 0, frame.length, span);
         return this.forwarder.relay(frame, segment, peer, stream, now);
@@ -317,7 +319,7 @@ export class Dissemination {
     }
     if (window.lost > lost) counters.drop('segment_lost', window.lost - lost);
     if (!wasKnown) stream.receivedFirstFrom(peer);
-    const isDetour = peer.isBorder && peer !== stream.upstream && sequence > stream.newest;
+    const isDetour = peer.isBorder && (peer.roles.bridgeClasses & stream.originClass) === 0 && sequence > stream.newest;
     if (segment.hops < MAX_HOPS) plaintext[start + HOPS_OFFSET] = segment.hops + 1;
     // The sender gets no copy back. If it is the origin or normally gets one, acknowledge by IHAVE instead.
     if (link.isOrigin || isFlooded(stream, peer, peer, this.context.options.subscriptions)) link.brought(last);
@@ -327,6 +329,7 @@ export class Dissemination {
       this.delivery.isForwarded = true;
     const wasRetransmitted = this.retransmission.arrived(stream, peer, sequence, wasKnown, now);
     if (isDetour && wasRetransmitted) this.failover.repaired(link, now);
+    if (stream.scopes !== undefined) this.cacheServer.renewRelay(stream, peer, sequence, now);
     if (isLarge) this.large.arrived(link);
     else this.tree.arrived(stream, link, last, wasRetransmitted, now, span);
     this.delivery.arrived(stream, segment, peer, plaintext, start, end, now);

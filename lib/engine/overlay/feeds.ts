@@ -203,15 +203,11 @@ export class Feeds {
   }
 
   private selectZoneFeeds(available: readonly Member[], now: number): void {
-    const { options } = this.context;
     const before = this.zoneFeeds.bridges;
-    const { hasOtherZones, isBridged, bridges } = (this.zoneFeeds = chooseZoneFeeds(
-      options,
-      this.table.live,
-      available,
-    ));
-    for (const [id, classes] of before) if (bridges.get(id) !== classes) this.handoverUntil = now + HANDOVER_MS;
-    this.peers.setZones(hasOtherZones, isBridged);
+    this.zoneFeeds = chooseZoneFeeds(this.context.options, this.table.live, available);
+    for (const [id, classes] of before)
+      if (this.zoneFeeds.bridges.get(id) !== classes) this.handoverUntil = now + HANDOVER_MS;
+    this.peers.setZones(this.zoneFeeds);
   }
 
   /** Subscribes to the chosen feeds, and releases the others once all chosen ones are active. */

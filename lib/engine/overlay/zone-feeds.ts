@@ -1,5 +1,6 @@
 import { isObserverId, type NodeId } from '../base/node-id.js';
 import { type Strategy, usesBridges } from '../context/engine-options.js';
+import type { ZoneLayout } from '../peers/peer-table.js';
 import { ORIGIN_CLASSES } from '../wire/frame.js';
 import type { Candidate } from './candidate.js';
 import { ringPredecessor } from './feed-selection.js';
@@ -13,10 +14,7 @@ const SUBSCRIBERS_PER_SLOT = 2;
 const ALL_CLASSES = 2 ** ORIGIN_CLASSES - 1;
 
 /** The feeds that a node needs because the cluster has several zones. */
-export interface ZoneFeeds<T> {
-  readonly hasOtherZones: boolean;
-  /** Whether every two zones have a bridge. */
-  readonly isBridged: boolean;
+export interface ZoneFeeds<T> extends ZoneLayout {
   /** The predecessor within the zone, which keeps the zone connected, and the far ends of this node's bridges. */
   readonly required: readonly T[];
   /** The origin classes of each bridge as bits, by its far end. Empty for strategies that do not route by bridges. */
@@ -25,6 +23,7 @@ export interface ZoneFeeds<T> {
 
 export const NO_ZONE_FEEDS: ZoneFeeds<never> = {
   hasOtherZones: false,
+  isAloneInZone: false,
   isBridged: false,
   required: [],
   bridges: new Map(),
@@ -76,7 +75,7 @@ export function chooseZoneFeeds<T extends Candidate>(
       else if (self.strategy === 'prefer-local') bridges.set(end.id, ALL_CLASSES);
     }
   }
-  return { hasOtherZones: true, isBridged, required, bridges };
+  return { hasOtherZones: true, isAloneInZone: hubs.length === 1, isBridged, required, bridges };
 }
 
 /** Replaces some of the strategy's feeds by the required ones: the last of the same side, local or remote, if possible. */

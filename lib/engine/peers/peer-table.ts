@@ -23,6 +23,14 @@ import { Peer } from './peer.js';
  */
 export const SIMULTANEOUS_OPEN_MS = 1_000;
 
+export interface ZoneLayout {
+  readonly hasOtherZones: boolean;
+  /** Whether other zones exist, and this node is the only member of its own. */
+  readonly isAloneInZone: boolean;
+  /** Whether every two zones have a bridge. */
+  readonly isBridged: boolean;
+}
+
 export interface PeerTableListener {
   /** The peer's service timer has fired. */
   serviceDue(peer: Peer, now: number): void;
@@ -37,9 +45,12 @@ export class PeerTable {
   readonly links: Peer[] = [];
   /** The links that carry broadcasts. Not to be changed from outside. */
   readonly broadcastLinks: Peer[] = [];
-  /** Whether the cluster has members in other zones, and whether every two zones have a bridge. */
+  /** The `ZoneLayout`. */
   hasOtherZones = false;
+  isAloneInZone = false;
   private isBridged = false;
+  /** Whether links to other zones get markers instead of the messages for third zones. */
+  sendsMarkers = false;
   private readonly sendQueue = new Fifo<Peer>();
 
   constructor(
@@ -196,7 +207,8 @@ export class PeerTable {
     this.byId.delete(peer.id);
   }
 
-  setZones(hasOtherZones: boolean, isBridged: boolean): void {
+  setZones({ hasOtherZones, isBridged, isAloneInZone }: ZoneLayout): void {
+    this.isAloneInZone = isAloneInZone;
     this.hasOtherZones = hasOtherZones;
     this.isBridged = isBridged;
     this.refreshZoneRoles();
@@ -279,10 +291,10 @@ export class PeerTable {
       usesBridges(this.context.options.strategy) &&
       links.some(peer => !peer.isRemote || peer.roles.bridgeClasses !== 0);
     // Earlier releases do not link their zones, so a restricted message may need any path.
-    const sendsMarkers = isBridged && links.every(peer => peer.supports(Capability.markers));
+    this.sendsMarkers = isBridged && links.every(peer => peer.supports(Capability.markers));
     for (const peer of links) {
       peer.isBorder = hasBorders && peer.isRemote && peer.supports(Capability.bridges);
-      peer.getsMarkers = sendsMarkers && peer.isRemote;
+      peer.getsMarkers = this.sendsMarkers && peer.isRemote;
     }
   }
 

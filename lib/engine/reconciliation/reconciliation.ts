@@ -1,7 +1,7 @@
 import { Timer } from '../base/timer-heap.js';
 import type { Dissemination } from '../broadcast/dissemination.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
-import { commonZones, isWithheld } from '../broadcast/stream/send-mode.js';
+import { commonZones, isWithheld, RELAY_LEASE_MS } from '../broadcast/stream/send-mode.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -24,6 +24,9 @@ const BATCH_MS = 50;
 /** A confirmed message of this age in ms has had time to spread. */
 const RECENT_MS = 5_000;
 
+/** A closing node waits this many ms for the addressed zones to confirm restricted messages, then sends them to the others. */
+const ENTRUST_MS = 500;
+
 /** Page ids start at 1. */
 const NO_PAGE = 0;
 
@@ -42,6 +45,7 @@ export class Reconciliation implements PositionSource {
   /** When the node was first ready, by the monotonic and the wall clock. */
   private joinedAt = Infinity;
   private joinedWallClock = Infinity;
+  private closingSince = Infinity;
   private pages = 0;
   private readonly timer = new Timer(now => this.tick(now));
 
@@ -92,6 +96,8 @@ export class Reconciliation implements PositionSource {
     const { streams, handover } = this.dissemination;
     const { own } = streams;
     if (handover.unconfirmed === 0 && now - own.position.highestAt > RECENT_MS) return true;
+    this.closingSince = Math.min(this.closingSince, now);
+    if (handover.unconfirmed > 0 && now - this.closingSince >= ENTRUST_MS) this.entrustWithheld(now);
     const behind = this.peers.broadcastLinks.filter(peer => this.confirmedBy(peer) < own.newest);
     for (const peer of behind) this.senders.get(peer)?.poll(own.position, now);
     // Before the join, the only links may be other jobs that are about to close.
@@ -115,13 +121,13 @@ export class Reconciliation implements PositionSource {
 
   /** `[21, page, memberFor, received]` */
   onAck(peer: Peer, reader: MessagePackReader, now: number): void {
-    const { streams, handover } = this.dissemination;
+    const { streams, handover, markers } = this.dissemination;
     const pageId = reader.uint();
     const memberForMs = reader.uint();
     const received = Math.min(reader.uint(), streams.own.newest);
     if (reader.failed) return;
     if (received > this.confirmedBy(peer)) this.confirmations.set(peer, received);
-    handover.confirmed(received);
+    handover.confirmed(Math.min(received, markers.firstWithheld(peer, handover.settled + 1, received, now) - 1));
     const sender = this.senders.get(peer);
     sender?.acknowledged(pageId, memberForMs, now);
     if (received < streams.own.newest && handover.unconfirmed > 0) sender?.queue(streams.own.position, false, now);
@@ -145,6 +151,19 @@ export class Reconciliation implements PositionSource {
     const settled = stream?.isOwn ? highest : Math.min(highest, this.detector.settledOf(position));
     const ageMs = Math.max(0, Math.floor(now - highestAt));
     return { id, boot, highest, ageMs, settled, expired, baseline, isExact, isTracked };
+  }
+
+  /** Leaves unconfirmed restricted messages with the links that got only markers, which can then relay them. */
+  private entrustWithheld(now: number): void {
+    const { streams, handover, markers, cacheServer } = this.dissemination;
+    const { own } = streams;
+    for (const peer of this.peers.broadcastLinks) {
+      const first = markers.firstWithheld(peer, handover.settled + 1, own.newest, now);
+      if (first === Infinity) continue;
+      own.link(peer).relay(now + RELAY_LEASE_MS);
+      cacheServer.sendFrom(own, peer, first, now);
+      this.confirmations.delete(peer);
+    }
   }
 
   /** Refines the position's answer by bisecting the cache. A hole there can only make the result lower. */
@@ -195,11 +214,13 @@ export class Reconciliation implements PositionSource {
     if (record.isTracked && record.settled >= position.highest) this.senders.get(peer)?.cancel(position);
     const isOverdue = record.highest > highest && record.ageMs >= OVERDUE_MS;
     const isUrgent = isOverdue || record.expired > Math.max(expired, settled) || (hasRisen && record.baseline > 0);
+    const zones = stream && commonZones(stream, Math.min(highest + 1, record.highest), record.highest);
     for (const [link, sender] of this.senders) {
       if (link === peer) continue;
       if (isUrgent) sender.sendBy(position, now + BATCH_MS);
       else if (position.isTracked !== isTracked) sender.queue(position, false, now);
-      else if (record.highest > highest) sender.queue(position, true, now);
+      else if (record.highest > highest && (zones === undefined || !isWithheld(stream!, link, zones, now)))
+        sender.queue(position, true, now);
     }
   }
 

@@ -51,6 +51,15 @@ describe.each([1, 40])('with %i ms between the zones', remoteMs => {
   });
 });
 
+it('keeps a stream on the other path for as long as the hub is cut off', async () => {
+  const { deployment, hub, stream } = await startStream({ remoteMs: 20 });
+  deployment.sever([hub], deployment.inZone('b'));
+  await stream(380, 100);
+  deployment.events = [];
+  await stream(100, 100);
+  expect(deployment.worstLatencyMs).toBeLessThan(50);
+});
+
 it('returns to one copy after the hub has recovered', async () => {
   const { deployment, hub, stream } = await startStream();
   hub.stall();

@@ -47,13 +47,55 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
     expect(cut.missed).toMatchObject([{ reason: 'lost', count: 1 }]);
   });
 
-  it('a third zone relays when it is the only path', async () => {
-    const deployment = await ZonedDeployment.start([3, 3, 3], { strategy });
+  it.each([100, 500])('a third zone relays an event every %i ms while it is the only path', async intervalMs => {
+    const deployment = await ZonedDeployment.start([2, 2, 2], { strategy });
     deployment.sever(deployment.inZone('a'), deployment.inZone('b'));
     const [origin] = deployment.inZone('a');
-    await deployment.stream(origin, { events: 1, bytes: 20_000, zones: ['b'] });
-    await deployment.stream(origin, { events: 150, intervalMs: 100, zones: ['b'] });
+    const stream = (ms: number) => deployment.stream(origin, { events: ms / intervalMs, intervalMs, zones: ['b'] });
+    await deployment.stream(origin, { events: 1, bytes: 40_000, zones: ['b'] });
+    await stream(15_000);
     expect(deployment.faults).toEqual([]);
+    expect(deployment.worstLatencyMs).toBeLessThan(5_000);
+    deployment.events = [];
+    await stream(30_000);
+    expect(deployment.worstLatencyMs).toBeLessThan(20);
+  });
+
+  it('a third zone stops relaying soon after a short cut', async () => {
+    const deployment = await ZonedDeployment.start([3, 3, 3], { strategy });
+    const stream = (events: number) => deployment.stream(deployment.inZone('a')[0], { events, zones: ['b'] });
+    deployment.sever(deployment.inZone('a'), deployment.inZone('b'));
+    await stream(50);
+    deployment.network.heal();
+    await stream(160);
+    const { bytes } = await deployment.trafficInto('c', () => stream(100));
+    expect(bytes / 100_000).toBeLessThan(0.2);
+    expect(deployment.faults).toEqual([]);
+  });
+
+  it('a closing job leaves its events with a third zone when it cannot reach theirs', async () => {
+    const deployment = await ZonedDeployment.start([1, 2, 2], { strategy });
+    const [[job], addressed] = [deployment.inZone('a'), deployment.inZone('b')];
+    deployment.sever([job], addressed);
+    for (const instance of addressed) instance.stall();
+    deployment.emit(job, 3, 1_000, ['b']);
+    job.close();
+    await deployment.until(() => job.isClosed);
+    for (const instance of addressed) instance.resume();
+    await deployment.pass(10_000);
+    expect(addressed.map(({ handled }) => handled.length)).toEqual([3, 3]);
+  });
+
+  it('the only instance of a zone sends its events for that zone nowhere, and closes without a warning', async () => {
+    const deployment = await ZonedDeployment.start([1, 3], { strategy });
+    const [origin] = deployment.inZone('a');
+    const { bytes } = await deployment.trafficInto('b', async () => {
+      await deployment.stream(origin, { events: 10, bytes: 20_000, zones: ['a'] });
+      origin.close();
+      await deployment.pass(400);
+    });
+    expect(bytes).toBeLessThan(20_000);
+    expect([origin.isClosed, origin.warnings]).toEqual([true, []]);
   });
 
   it('a burst for one zone is not slowed by a narrow link to another', async () => {

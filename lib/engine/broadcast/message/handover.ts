@@ -22,6 +22,8 @@ interface Run {
 export class Handover {
   /** How many messages are neither confirmed nor reported. */
   unconfirmed = 0;
+  /** Every sequence up to here is confirmed or reported. */
+  settled = 0;
   private readonly runs = new Fifo<Run>();
   private lastSequence = 0;
 
@@ -73,6 +75,7 @@ export class Handover {
   /** Returns how many messages ended at or before the sequence. */
   private remove(sequence: number): number {
     const before = this.unconfirmed;
+    this.settled = Math.max(this.settled, sequence);
     for (let run = this.runs.peek(); run !== undefined; run = this.runs.peek()) {
       const left = Math.min(run.messages, Math.max(0, Math.ceil((run.lastSequence - sequence) / run.segments)));
       this.unconfirmed -= run.messages - left;

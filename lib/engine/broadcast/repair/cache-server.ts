@@ -13,7 +13,7 @@ import type { OriginStream } from '../stream/origin-stream.js';
 import type { OriginTable } from '../stream/origin-table.js';
 import { isQueued, queuedRangeOf, queuedRepairsOf } from '../stream/queued-segments.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
-import { isRelayedTo, isWithheld, LEASE_MS } from '../stream/send-mode.js';
+import { isRelayedTo, isWithheld, RELAY_LEASE_MS } from '../stream/send-mode.js';
 import { mayHold } from './holder-selection.js';
 
 /** Max links that a relay request crosses in search of a node that holds the segments. */
@@ -44,12 +44,25 @@ export class CacheServer {
     for (; left >= 2 && !reader.failed; left -= 2) ranges.push(reader.uint(), reader.uint());
     if (left > 0) reader.skip();
     if (reader.failed || stream?.boot !== boot) return undefined;
-    if (isRelay) stream.link(peer).relay(now + LEASE_MS);
+    if (isRelay) stream.link(peer).relay(now + RELAY_LEASE_MS);
+    const isRenewal = isRelay && ranges.length === 0;
+    if (isRenewal && !stream.isLocal && stream.upstream !== peer && hops < MAX_RELAY_HOPS)
+      this.sendRenewal(stream, stream.upstream, hops + 1);
     const skipped = this.retransmit(stream, peer, ranges, now);
     // Earlier releases cannot skip a sequence, so their NACKs count as relay requests.
     if (skipped.length > 0 && (isRelayedTo(stream, peer, now) || !peer.supports(Capability.markers)))
       this.fetch(stream, peer, skipped, hops + 1, now);
     return ranges.some((first, i) => i % 2 === 0 && first <= stream.position.expired) ? stream : undefined;
+  }
+
+  /** Call for the first copy of a segment. A relay stays open for as long as it is the quickest way into this zone. */
+  renewRelay(stream: OriginStream, from: Peer, sequence: number, now: number): void {
+    const scopes = stream.scopes!;
+    if (!from.isRemote || now - scopes.renewedAt < RELAY_LEASE_MS / 4) return;
+    const zones = scopes.find(sequence)?.zones;
+    if (zones?.includes(this.context.options.zone) !== true || mayHold(stream, from, zones)) return;
+    scopes.renewedAt = now;
+    this.sendRenewal(stream, from, 1);
   }
 
   /** Sends the cached segments from `first` on. The peer will NACK what is withheld or does not fit. */
@@ -61,6 +74,11 @@ export class CacheServer {
       if (!this.peers.send(peer, Priority.bulk, frame, stream.lane)) return;
       this.context.counters.segmentsSent++;
     }
+  }
+
+  private sendRenewal(stream: OriginStream, to: Peer | undefined, hops: number): void {
+    if (to?.supports(Capability.markers))
+      this.peers.send(to, Priority.control, writeNack(this.context.writer, stream, [], hops));
   }
 
   /** Sends the segments, or markers in their place. Returns the ranges for which this node has only markers itself. */
@@ -105,16 +123,14 @@ export class CacheServer {
   /** Asks a link nearer to the origin for segments that this node skipped. They are passed on when they arrive. */
   private fetch(stream: OriginStream, requester: Peer, ranges: readonly number[], hops: number, now: number): void {
     if (hops > MAX_RELAY_HOPS) return this.context.counters.drop('hop_limit');
-    const scopes = stream.scopes!;
-    const { zones } = scopes.find(ranges[0]!)!;
+    const { zones } = stream.scopes!.find(ranges[0]!)!;
     const others = this.peers.broadcastLinks.filter(peer => peer !== requester && !peer.isUnresponsive);
     const holders = others.filter(peer => peer.zone !== requester.zone && mayHold(stream, peer, zones));
     const upstream = others.filter(peer => peer === stream.upstream);
     const choices = [holders, upstream, others].find(each => each.length > 0);
     if (choices === undefined) return;
     const peer = choices[randomUint32(this.context.options.random) % choices.length]!;
-    scopes.relaysUntil = now + LEASE_MS;
-    if (!requester.supports(Capability.markers)) stream.link(requester).relay(now + LEASE_MS);
+    if (!requester.supports(Capability.markers)) stream.link(requester).relay(now + RELAY_LEASE_MS);
     const fitting = fittingRanges(ranges, stream.window.highest, peer.datagramSize.frameBytes);
     const frame = writeNack(this.context.writer, stream, fitting, peer.supports(Capability.markers) ? hops : undefined);
     this.peers.send(peer, Priority.control, frame);

@@ -51,7 +51,7 @@ export class Forwarder {
       const floods =
         mode === ForwardingMode.unset &&
         !isLarge &&
-        (zones !== undefined || isFlooded(stream, peer, from, subscriptions));
+        ((zones !== undefined && this.peers.sendsMarkers) || isFlooded(stream, peer, from, subscriptions));
       if (mode === ForwardingMode.eager || floods) {
         frame ??= end - start === bytes.length ? bytes : bytes.subarray(start, end);
         if (segment.span === 1 || takesBatch(peer, frame)) this.send(peer, frame, segment, segment.span, stream);

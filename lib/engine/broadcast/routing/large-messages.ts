@@ -4,7 +4,7 @@ import { Priority, SEGMENTED_RATIO } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode, Frame } from '../../wire/frame.js';
-import { MAX_SEGMENT_COUNT, type Segment } from '../../wire/segment-frame.js';
+import { MAX_SEGMENT_COUNT, restrictionOf, type Segment } from '../../wire/segment-frame.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import { LargeMessage } from '../stream/large-message.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
@@ -57,13 +57,14 @@ export class LargeMessages {
       this.context.timers.set(message.timer, now + this.stallTimeoutMs(stream));
     if (message.isOffered) return;
     message.isOffered = true;
-    if (stream.isOwn) this.offered(stream, segment.count * segment.payload.length, now);
+    if (stream.isOwn) this.offered(stream, segment, now);
     this.offer(stream, first, segment.count, from, now);
   }
 
   /** Whether a local message fits an eager link's outbox or, without eager links, can wait to be claimed. */
-  hasCapacityFor(own: OriginStream, bytes: number, now: number): boolean {
-    const links = this.peers.broadcastLinks;
+  hasCapacityFor(own: OriginStream, bytes: number, zones: readonly string[] | undefined, now: number): boolean {
+    const links = this.linksFor(own, zones, now);
+    if (links.length === 0) return true;
     const takers = links.filter(peer => sendModeOf(own, peer, now) === ForwardingMode.eager);
     if (takers.length > 0) return takers.some(peer => peer.outbox.hasCapacityFor(bytes));
     const unclaimed = this.unclaimedBytes(now);
@@ -136,10 +137,15 @@ export class LargeMessages {
     }
   }
 
-  private offered(own: OriginStream, bytes: number, now: number): void {
-    const isTaken = this.peers.broadcastLinks.some(peer => sendModeOf(own, peer, now) === ForwardingMode.eager);
-    this.unclaimed = isTaken ? 0 : this.unclaimedBytes(now) + bytes;
+  private offered(own: OriginStream, { zones, count, payload }: Segment, now: number): void {
+    const links = this.linksFor(own, restrictionOf(zones), now);
+    const isTaken = links.some(peer => sendModeOf(own, peer, now) === ForwardingMode.eager);
+    this.unclaimed = isTaken ? 0 : this.unclaimedBytes(now) + count * payload.length;
     this.offeredAt = now;
+  }
+
+  private linksFor(stream: OriginStream, zones: readonly string[] | undefined, now: number): Peer[] {
+    return this.peers.broadcastLinks.filter(peer => !isWithheld(stream, peer, zones, now));
   }
 
   private unclaimedBytes(now: number): number {

@@ -19,28 +19,28 @@ import type { Retransmission } from '../repair/retransmission.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import { ScopeBudget, ScopeLog } from '../stream/scope-log.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
-import { isWithheld, sendModeOf } from '../stream/send-mode.js';
+import { isWithheld, RELAY_LEASE_MS, sendModeOf } from '../stream/send-mode.js';
 import type { Streams } from '../stream/streams.js';
 import { isFlooded } from './flooding.js';
 import type { IhaveSender } from './ihave-sender.js';
 
 /**
- * Other zones need a marker only ahead of their next message. It is also sent after this long, ms, for the addressed
- * nodes that no other path reaches.
+ * Other zones need a marker only ahead of their next message. It is also sent after a delay, ms, for the addressed nodes
+ * that no other path reaches. Such markers are rarest for the own zone, whose messages should cost the others nothing.
  */
-export const MARKER_DELAY_MS = 10_000;
+export const MARKER_DELAY_MS = 250;
+export const MARKER_INTERVAL_MS = 2_000;
+export const OWN_ZONE_MARKER_INTERVAL_MS = 10_000;
 
 /** The origin's zone carries restricted messages to the others. It skips one only after waiting this long for it, ms. */
 const CARRY_MS = 2_000;
-
-/** How long links may pull a message that the origin had no other way to send, ms. */
-const STRANDED_MS = 1_000;
 
 /** Keeps restricted messages out of other zones. Those get a marker, which lets them skip the messages' sequences. */
 export class Markers {
   private readonly budget = new ScopeBudget();
   /** The own messages since the last marker. */
   private unmarked: { first: number; last: number; zones: readonly string[] } | undefined;
+  private flushedAt = -Infinity;
   private readonly timer = new Timer(now => this.flush(now));
 
   constructor(
@@ -69,6 +69,7 @@ export class Markers {
     const { unmarked } = this;
     if (unmarked === undefined) return;
     this.unmarked = undefined;
+    this.flushedAt = now;
     this.context.timers.cancel(this.timer);
     if (!this.peers.hasOtherZones) return;
     for (let { first } = unmarked; first <= unmarked.last; first += MAX_MARKER_SPAN) {
@@ -91,18 +92,38 @@ export class Markers {
     if (marker.hops < MAX_HOPS) this.forward(stream, scope, marker.hops + 1, peer, now);
   }
 
+  /** The first own sequence in the range that the peer cannot pass on, because it gets only a marker; Infinity if none. */
+  firstWithheld(peer: Peer, first: number, last: number, now: number): number {
+    const { own } = this.streams;
+    const scope = own.scopes?.findIn(
+      first,
+      last,
+      each => isWithheld(own, peer, each.zones, now) && this.hasAudience(each),
+    );
+    return Math.max(first, scope?.first ?? Infinity);
+  }
+
   private originated(scope: Scope, now: number): void {
     const { own } = this.streams;
     const links = this.peers.broadcastLinks;
     // A job that has just joined may have no link to its own zone or to those addressed.
-    if (links.every(peer => isWithheld(own, peer, scope.zones, now)))
-      for (const peer of links) own.link(peer).relay(now + STRANDED_MS);
+    if (this.hasAudience(scope) && links.every(peer => peer.isUnresponsive || isWithheld(own, peer, scope.zones, now)))
+      for (const peer of links) own.link(peer).relay(now + RELAY_LEASE_MS);
     if (this.unmarked !== undefined && scope.last - this.unmarked.first >= MAX_MARKER_SPAN) this.flush(now);
     if (this.unmarked !== undefined) this.unmarked.last = scope.last;
     else {
       this.unmarked = { ...scope, zones: scope.zones.slice() };
-      this.context.timers.set(this.timer, now + MARKER_DELAY_MS);
+      const intervalMs = this.staysInZone(scope) ? OWN_ZONE_MARKER_INTERVAL_MS : MARKER_INTERVAL_MS;
+      this.context.timers.set(this.timer, Math.max(now + MARKER_DELAY_MS, this.flushedAt + intervalMs));
     }
+  }
+
+  private staysInZone({ zones }: Scope): boolean {
+    return zones.every(zone => zone === this.context.options.zone);
+  }
+
+  private hasAudience(scope: Scope): boolean {
+    return !this.peers.isAloneInZone || !this.staysInZone(scope);
   }
 
   private isNeeded({ isLocal, position, gap }: OriginStream, { first, zones }: Scope, now: number): boolean {
@@ -147,7 +168,10 @@ export class Markers {
       if (peer === from || peer.id === stream.id || !peer.supports(Capability.markers)) continue;
       const mode = sendModeOf(stream, peer, now);
       const floods = mode === ForwardingMode.unset && isFlooded(stream, peer, from, options.subscriptions);
-      if (mode === ForwardingMode.eager || floods) this.peers.send(peer, Priority.event, frame, stream.lane);
+      // A standby bridge announces nothing that is withheld, so it could not take over later.
+      const isStandby = mode === ForwardingMode.lazy && peer.isBorder;
+      if (mode === ForwardingMode.eager || floods || isStandby)
+        this.peers.send(peer, Priority.event, frame, stream.lane);
     }
   }
 

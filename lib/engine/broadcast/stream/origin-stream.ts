@@ -238,7 +238,7 @@ export class StreamLink {
   }
 
   relay(until: number): void {
-    this.relayedUntil = Math.ceil(until);
+    this.relayedUntil = Math.max(this.relayedUntil, Math.ceil(until));
   }
 
   provedToHold(sequence: number): void {

@@ -19,8 +19,8 @@ export class ScopeBudget {
 export class ScopeLog {
   /** The last sequence of the markers that this node has passed on. */
   markedUpTo = 0;
-  /** Until then this node fetches restricted segments for a peer. */
-  relaysUntil = -Infinity;
+  /** When this node last renewed a relay of the stream. */
+  renewedAt = -Infinity;
   /** In order and disjoint, from `start` on. */
   private readonly scopes: { first: number; last: number; zones: readonly string[] }[] = [];
   private start = 0;
@@ -52,6 +52,14 @@ export class ScopeLog {
   find(sequence: number): Scope | undefined {
     const scope = this.scopes[this.indexOf(sequence)];
     return scope !== undefined && scope.first <= sequence ? scope : undefined;
+  }
+
+  /** The first scope that overlaps the range and passes the test. */
+  findIn(first: number, last: number, test: (scope: Scope) => boolean): Scope | undefined {
+    for (let i = this.indexOf(first); i < this.scopes.length && this.scopes[i]!.first <= last; i++) {
+      if (test(this.scopes[i]!)) return this.scopes[i];
+    }
+    return undefined;
   }
 
   dropFirst(): void {

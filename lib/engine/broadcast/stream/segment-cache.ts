@@ -214,7 +214,9 @@ export class SegmentCache {
   private isSlotTaken(index: SegmentIndex, stream: OriginStream, sequence: number): boolean {
     const { entries } = this;
     const other = index.numberOf(sequence);
-    if (!this.holds(other, stream) || entries.covers(other, sequence)) return false;
+    if (!this.holds(other, stream)) return false;
+    // A fetched segment replaces only its own sequence of a skipped range.
+    if (entries.covers(other, sequence)) return entries.isSkipped(other) && entries.spanOf(other) > index.size;
     return index.nextInSlot(sequence, entries.sequenceOf(other)) <= entries.lastOf(other);
   }
 

@@ -34,6 +34,10 @@ export class SegmentIndex {
     return from + ((sequence - from) & (this.slots.length - 1));
   }
 
+  get size(): number {
+    return this.slots.length;
+  }
+
   get mayGrow(): boolean {
     return this.slots.length < Math.max(SLOTS_ANYWAY, SLOTS_PER_SEGMENT * this.held);
   }

@@ -3,10 +3,13 @@ import { ForwardingMode } from '../../wire/frame.js';
 import type { OriginStream } from './origin-stream.js';
 
 /**
- * A graft or prune of a border link, and a relay request, last this long, ms. Each expiry tries the usual path again,
- * which delays some events if that path is still broken.
+ * A graft or prune of a border link lasts this long, ms. Each expiry tries the usual bridge again, which delays some
+ * events if that is still broken.
  */
 export const LEASE_MS = 30_000;
+
+/** A relay lasts this long, ms, unless the receiver renews it. */
+export const RELAY_LEASE_MS = 5_000;
 
 /** How the stream is sent to the peer. On a border link this follows from the bridges, unless the peer asked otherwise. */
 export function sendModeOf(stream: OriginStream, peer: Peer, now: number): ForwardingMode {

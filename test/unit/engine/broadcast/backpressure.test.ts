@@ -36,7 +36,7 @@ function fill(link: Peer, bytes: number): void {
   for (let left = bytes; left > 0; left -= 1_000) link.outbox.push(Priority.event, new Uint8Array(1_000));
 }
 
-const isThere = (now = 0, isLarge = false) => room.canSend(own, isLarge, now);
+const isThere = (now = 0, isLarge = false) => room.canSend(own, isLarge, undefined, now);
 
 function mode(link: Peer, mode: ForwardingMode): void {
   own.routing.hasModes = true;
