@@ -27,7 +27,8 @@ class Hold {
   readonly messages = new HeldMessages();
   /** Ticks for which the stream has not advanced, counting only those with a responsive link. */
   stalledTicks = 0;
-  ticks = 0;
+  /** Consecutive ticks with a responsive link. A node that is cut off cannot learn where the stream starts. */
+  connectedTicks = 0;
   /** The gaps up to `skipTo` are skipped if the stream is still at `passed` when the grace ends. */
   passed = 0;
   skipTo = 0;
@@ -142,7 +143,7 @@ export class Ordering {
     for (const stream of this.holds.keys()) this.advance(stream);
     for (const [stream, hold] of this.holds) {
       const { order, window } = stream;
-      hold.ticks++;
+      hold.connectedTicks = isConnected ? hold.connectedTicks + 1 : 0;
       if (isConnected && ++hold.stalledTicks === OVERDUE_TICKS) this.excuse(stream, hold, 'delayed');
       // A gap that is being filled, as on a slow link, is not skipped.
       if (hold.graceTicks > 0 && --hold.graceTicks === 0 && order.passed === hold.passed)
@@ -174,9 +175,9 @@ export class Ordering {
 }
 
 /** Whether no sequence before the first expected one can still turn out to be promised to this node. */
-function isStartKnown(stream: OriginStream, { ticks }: Hold): boolean {
+function isStartKnown(stream: OriginStream, { connectedTicks }: Hold): boolean {
   const { window, position, isBackfilling } = stream;
-  const hasTimedOut = ticks >= START_TICKS;
+  const hasTimedOut = connectedTicks >= START_TICKS;
   // Backfill also finds what was sent while this node was connecting.
   if (window.expectedFrom <= knownStartOf(stream) + 1)
     return window.expectedFrom <= position.retired + 1 || !isBackfilling || hasTimedOut;

@@ -62,3 +62,13 @@ it('next to release 0.1.0, a late message from before the join is dropped withou
   expect(takeEvents(lab)).toEqual([]);
   expect(lab.context.counters.eventsTooLate).toBe(1);
 });
+
+it('a node that is cut off does not decide where a stream starts', () => {
+  const lab = new BroadcastLab();
+  const peer = lab.link(1);
+  lab.segment(peer, 2, 0);
+  for (let now = 0; now <= 30_000; now += 250) lab.advanceTo(now);
+  expect(takeEvents(lab)).toEqual([]);
+  lab.segment(peer, 1, 30_000);
+  expect(takeEvents(lab)).toEqual([1, 2]);
+});
