@@ -95,7 +95,7 @@ export class Dissemination {
     this.delivery = new Delivery(context, peers, members, this.cache);
     this.retransmission = new Retransmission(context, peers);
     this.cacheServer = new CacheServer(context, peers, table, this.cache);
-    this.failover = new BridgeFailover(context, peers, this.retransmission);
+    this.failover = new BridgeFailover(context, peers, (stream, sequence, at) => this.expect(stream, sequence, at));
     this.backfill = new Backfill(context, peers, this.streams, this.cache, this.retransmission);
     this.ihaves = new IhaveSender(context, peers, this.cache, (stream, at) => this.tree.paused(stream, at));
     this.markers = new Markers(

@@ -60,6 +60,19 @@ it('keeps a stream on the other path for as long as the hub is cut off', async (
   expect(deployment.worstLatencyMs).toBeLessThan(50);
 });
 
+it('raises missed for an event that a standby bridge announced just before the zone was cut off', async () => {
+  const { deployment, hub, stream } = await startStream();
+  await deployment.pass(15_000);
+  const cut = deployment.inZone('b');
+  deployment.sever([hub], cut);
+  await stream(1, 100);
+  deployment.network.partition(cut.map(({ host }) => host));
+  await deployment.pass(45_000);
+  deployment.network.heal();
+  await deployment.pass(30_000);
+  expect(cut.map(({ missed }) => missed.map(({ reason }) => reason))).toEqual(cut.map(() => ['lost']));
+});
+
 it('returns to one copy after the hub has recovered', async () => {
   const { deployment, hub, stream } = await startStream();
   hub.stall();

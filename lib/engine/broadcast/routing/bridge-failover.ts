@@ -5,7 +5,6 @@ import type { PeerTable } from '../../peers/peer-table.js';
 import { writeForwardingMode } from '../../wire/forwarding-mode-frame.js';
 import { ForwardingMode, ORIGIN_CLASSES } from '../../wire/frame.js';
 import { roundTripMs } from '../repair/holder-selection.js';
-import type { Retransmission } from '../repair/retransmission.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import { LEASE_MS } from '../stream/send-mode.js';
 
@@ -44,7 +43,8 @@ export class BridgeFailover {
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
-    private readonly retransmission: Retransmission,
+    /** Has the sequences up to this one requested, and reported if they never come. */
+    private readonly expect: (stream: OriginStream, sequence: number, now: number) => void,
   ) {}
 
   /** Handles the IHAVE of a border link that is not the stream's source. */
@@ -85,7 +85,7 @@ export class BridgeFailover {
         this.watches.delete(stream);
         if (link.peer.isLink) this.request(link, ForwardingMode.eager, stream.newest + 1, now);
         // NACKs follow if the graft is lost.
-        this.retransmission.expectUpTo(stream, latest, now);
+        this.expect(stream, latest, now);
       }
     }
     if (this.watches.size > 0) this.context.timers.set(this.timer, now + CHECK_MS);

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
+import { Capability } from '../../../../../lib/engine/wire/hello-payload.js';
 import { frameReader } from '../../engine-lab.js';
 import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
@@ -66,6 +67,7 @@ it('next to release 0.1.0, a late message from before the join is dropped withou
 it('a node that is cut off does not decide where a stream starts', () => {
   const lab = new BroadcastLab();
   const peer = lab.link(1);
+  lab.peers.setCapabilities(peer, Capability.positions);
   lab.segment(peer, 2, 0);
   for (let now = 0; now <= 30_000; now += 250) lab.advanceTo(now);
   expect(takeEvents(lab)).toEqual([]);
