@@ -55,7 +55,7 @@ const OWNERS: Record<string, RegExp> = {
   'receiver-reports': /^peer\.reportRequestedAt$/,
   connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
-  streams: /^stream\.(position|memberUntil|zone|isLocal)/,
+  streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,
   markers: /^stream\.scopes$/,
   backfill: /^stream\.isBackfilling$/,
   ordering: /^stream\.order\./,

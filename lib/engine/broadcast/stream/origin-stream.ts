@@ -50,6 +50,8 @@ export class OriginStream {
   activeAt: number;
   /** When its origin was last seen to be a member. */
   memberUntil = -Infinity;
+  /** Whether the last sweep found it ready for removal. */
+  isIdle = false;
   /** Whether stale segments arrived since the last new one, which may indicate forged sequences. */
   hasStaleSegments = false;
   /** Highest sequence that arrived here, and when. */

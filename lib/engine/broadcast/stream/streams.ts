@@ -141,8 +141,11 @@ export class Streams {
       if (this.members.isLive(stream.id)) stream.memberUntil = now;
       // Expire a member's stream too if all its segments count as stale, or it would stay silenced.
       const lastAt = stream.hasStaleSegments ? stream.activeAt : Math.max(stream.activeAt, stream.memberUntil);
-      if (stream === this.own || now - lastAt < ORIGIN_IDLE_MS) continue;
-      if (stream.gap !== undefined && !stream.hasStaleSegments) continue;
+      const wasIdle = stream.isIdle;
+      stream.isIdle =
+        stream !== this.own && now - lastAt >= ORIGIN_IDLE_MS && (stream.gap === undefined || stream.hasStaleSegments);
+      // One more sweep, because after a long freeze a gap is abandoned only now, and has yet to be reported.
+      if (!stream.isIdle || !wasIdle) continue;
       this.ended(stream);
       this.table.remove(stream);
       this.byTag.delete(stream.tag);

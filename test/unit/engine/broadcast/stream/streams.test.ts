@@ -209,6 +209,16 @@ describe('an origin that was silent for long', () => {
     lab.dissemination.check();
   });
 
+  it('keeps its held messages through the first sweep after a freeze, so that the gap is reported first', () => {
+    lab.segment(peer, 1, 100);
+    lab.segment(peer, 3, 100);
+    lab.dissemination.retransmission.forget(lab.stream());
+    lab.dissemination.streams.removeIdle(12 * 60_000);
+    expect(lab.delivered).toBe(1);
+    lab.dissemination.streams.removeIdle(12 * 60_000 + 10_000);
+    expect([lab.delivered, lab.stream()]).toEqual([2, undefined]);
+  });
+
   it('is found again by its id', () => {
     lab.segment(peer, 1, 100);
     lab.advanceTo(12 * 60_000);
