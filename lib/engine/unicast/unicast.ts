@@ -4,7 +4,7 @@ import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
 import type { IndirectProbes } from '../membership/indirect-probes.js';
 import type { MemberTable } from '../membership/member-table.js';
-import type { Peer } from '../peers/peer.js';
+import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import { Capability } from '../wire/hello-payload.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
@@ -108,7 +108,9 @@ export class Unicast implements ConnectionHost {
     const path = this.connections.get(id)?.path;
     const member = this.members.get(id);
     if (path === undefined || member === undefined) return;
-    const isAnswering = this.handshakes.isAnsweredSince(member.endpoint, path.progressAt, id);
+    // A full link delays acks, but its receiver reports show that the path works.
+    const isReporting = now - (this.peers.get(id)?.flow.path.reportedAt ?? -Infinity) < RESPONSIVE_MS;
+    const isAnswering = isReporting || this.handshakes.isAnsweredSince(member.endpoint, path.progressAt, id);
     path.probedIndirectly(isReached && member.state === 'up' && !isAnswering, now);
   }
 
