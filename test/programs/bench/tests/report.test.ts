@@ -143,7 +143,7 @@ describe('the document of the benches', () => {
     for (const row of [
       '| gwyh | 26,667 | 26,667 | 0 | 0 |',
       '| sealed | 2,000 |',
-      '| nearest | 9 | 8 | 7 | 6 | 5 |',
+      '| nearest | 9.0 | 8.0 | 7.0 | 1.00 / 2.00 | 80.00 / 90.00 |',
       '| 3 listeners | 4x | 0.35x | 0.8x | 1x |',
       '| 1 KiB | gwyh | 1,000 | 70 |',
       '| emit path | 5,000 |',
