@@ -350,9 +350,9 @@ export class Feeds {
     // A small cluster may have no replacement.
     if (this.table.live.length <= 2 * this.context.options.subscriptions) return;
     const feeds = this.peers.links.filter(link => link.roles.isFeedActive && this.chosenIds.has(link.id));
-    const isRequired = (feed: Peer) =>
-      feed.roles.isRingFeed || this.zoneFeeds.required.some(({ id }) => id === feed.id);
-    const far = feeds.filter(feed => !isRequired(feed) && !this.near.has(feed.id));
+    // A zone feed may hold a near slot without being near. The next member of its zone can replace it.
+    const isNear = (feed: Peer) => this.near.has(feed.id) && !this.zoneFeeds.required.some(({ id }) => id === feed.id);
+    const far = feeds.filter(feed => !feed.roles.isRingFeed && !isNear(feed));
     const worst = leastUseful(far, feeds);
     if (worst === undefined) return;
     const member = this.table.get(worst.id)!;
