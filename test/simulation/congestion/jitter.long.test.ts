@@ -15,8 +15,14 @@ describe('a path whose delay varies, without any queue', () => {
     cluster.join();
     cluster.advance(5_000);
     for (let count = 1; count <= 5; count++) {
-      expect(origin.broadcast(new Uint8Array(1_000_000))).toBe('accepted');
-      expect(cluster.network.advanceUntil(() => other.arrivals.length === count, 15_000)).toBe(true);
+      const deadline = cluster.network.now() + 15_000;
+      // The listener's report of the previous message may still be on its way.
+      for (let waitedMs = 0; origin.broadcast(new Uint8Array(1_000_000)) !== 'accepted'; waitedMs += 50) {
+        expect(waitedMs).toBeLessThan(1_000);
+        cluster.advance(50);
+      }
+      const leftMs = deadline - cluster.network.now();
+      expect(cluster.network.advanceUntil(() => other.arrivals.length === count, leftMs)).toBe(true);
     }
   });
 });
