@@ -8,10 +8,10 @@ const INDIRECT_PROBE_MS = 1_000;
 
 /**
  * Silence after which a path is cut if others reach the member, ms. Random loss of 30 % explains it once in 10,000 times.
- * Without a session there are fewer tries, because Hellos are a second apart.
+ * Without a session there are fewer tries, because Hellos are 1.5 s apart: at 10 % loss, seven fail once in 100,000 times.
  */
 const CUT_MS = 3_000;
-const CUT_WITHOUT_SESSION_MS = 7_000;
+const CUT_WITHOUT_SESSION_MS = 10_000;
 
 /** A member that others have only just reached again, after a stall or a partition, gets this long to answer, ms. */
 const VOUCHED_MS = 1_500;
