@@ -18,3 +18,11 @@ it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ thre
   // A third of what the slowest link carries.
   expect(sent * bytes).toBeGreaterThan(1_500_000);
 });
+
+it('a listener whose link is full gets few duplicates of large events', async () => {
+  const mbits = Array.from({ length: 19 }, (_, i) => (i === 2 ? 3 : 9));
+  const { listeners, emitFor } = await startListeners(mbits, { seed: 3, latencyMs: 0.25 });
+  await emitFor(8_000, 20_000);
+  const { segmentsDuplicate, segmentsReceived } = listeners[2].node.metrics();
+  expect(segmentsDuplicate / segmentsReceived).toBeLessThan(0.15);
+});

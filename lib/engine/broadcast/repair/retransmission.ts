@@ -22,6 +22,9 @@ export const MAX_REPAIR_RETRY_MS = 1_000;
 /** With fewer segments missing, a NACK is retried even while its answer is arriving. */
 const COMING_SEGMENTS = 8;
 
+/** While the way to this node is full, a NACK goes to the same peer this many times before the next is tried. */
+const BACKLOGGED_ATTEMPTS = 12;
+
 /** A gap with progress within this time is still being filled, ms. */
 const PROGRESS_MS = 5_000;
 
@@ -207,7 +210,9 @@ export class Retransmission {
     const zones = scope?.zones.includes(this.context.options.zone) === true ? scope.zones : undefined;
     const isOverdue = this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : RELAY_MS, now);
     const upTo = first + ranges[1]! - 1;
-    const peer = chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
+    const peer = isAnswerQueued(stream, request, now)
+      ? request.peer
+      : chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
     if (peer !== undefined) {
       wanted = fittingRanges(wanted, window.highest, peer.datagramSize.frameBytes);
       const isRelay = isOverdue && zones !== undefined && peer.supports(Capability.markers);
@@ -227,6 +232,12 @@ export class Retransmission {
     const since = first < stream.newest ? progressAt : Math.max(progressAt, stream.activeAt);
     return now - since >= minMs + DETOUR_ROUND_TRIPS * longestMs;
   }
+}
+
+/** A peer does not queue a retransmission twice, whereas another peer would add a copy to a way that is already full. */
+function isAnswerQueued({ routing }: OriginStream, { peer, attempts }: Nack, now: number): boolean {
+  const isTurnOver = attempts > 0 && attempts % BACKLOGGED_ATTEMPTS === 0;
+  return now < routing.backloggedUntil && !isTurnOver && peer?.isLink === true && !peer.isUnresponsive;
 }
 
 /** Whether the stream keeps arriving over a bridge, so that its end is queued there rather than lost. */

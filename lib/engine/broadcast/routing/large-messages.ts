@@ -167,7 +167,9 @@ export class LargeMessages {
   /** Handles the stall timer. */
   private stalled(stream: OriginStream, message: LargeMessage, now: number): void {
     if (stream.window.settled >= message.last) return;
-    const dueAt = message.arrivedAt + this.stallTimeoutMs(stream);
+    // On a full link the message is queued behind those that keep arriving, and another source would only add copies.
+    const isQueued = now < stream.routing.backloggedUntil && !message.hasBegun;
+    const dueAt = (isQueued ? stream.activeAt : message.arrivedAt) + this.stallTimeoutMs(stream);
     if (now < dueAt) return this.context.timers.set(message.timer, dueAt);
     message.grafts++;
     if (!message.hasBegun && message.grafts <= this.peers.broadcastLinks.length) {
