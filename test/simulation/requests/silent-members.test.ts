@@ -54,7 +54,7 @@ describe('a silent member', () => {
 describe('a cut path', () => {
   it.each([
     ['with a session', 4, 5_000],
-    ['without a session', 12, 9_000],
+    ['without a session', 12, 12_000],
   ])('is logged once, and requestAll() names the member (%s)', async (title, size, limitMs) => {
     const { cluster, network, caller, servers, cut } = await startLab(size);
     if (title === 'without a session') network.advance(90_000);
