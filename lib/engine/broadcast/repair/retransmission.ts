@@ -22,8 +22,12 @@ export const MAX_REPAIR_RETRY_MS = 1_000;
 /** With fewer segments missing, a NACK is retried even while its answer is arriving. */
 const COMING_SEGMENTS = 8;
 
-/** While the way to this node is full, a NACK goes to the same peer this many times before the next is tried. */
-const BACKLOGGED_ATTEMPTS = 12;
+/**
+ * While the way to this node is full, NACKs go to the same peer for this long, ms, less the peer's round trips. A distant
+ * peer is not retried before its answer is due anyway.
+ */
+const BACKLOGGED_MS = 500;
+const BACKLOGGED_ROUND_TRIPS = 8;
 
 /** A gap with progress within this time is still being filled, ms. */
 const PROGRESS_MS = 5_000;
@@ -235,9 +239,9 @@ export class Retransmission {
 }
 
 /** A peer does not queue a retransmission twice, whereas another peer would add a copy to a way that is already full. */
-function isAnswerQueued({ routing }: OriginStream, { peer, attempts }: Nack, now: number): boolean {
-  const isTurnOver = attempts > 0 && attempts % BACKLOGGED_ATTEMPTS === 0;
-  return now < routing.backloggedUntil && !isTurnOver && peer?.isLink === true && !peer.isUnresponsive;
+function isAnswerQueued({ routing }: OriginStream, { peer, peerSince }: Nack, now: number): boolean {
+  if (now >= routing.backloggedUntil || peer === undefined || !peer.isLink || peer.isUnresponsive) return false;
+  return now - peerSince < BACKLOGGED_MS - BACKLOGGED_ROUND_TRIPS * peer.roundTrip.minimumMs;
 }
 
 /** Whether the stream keeps arriving over a bridge, so that its end is queued there rather than lost. */

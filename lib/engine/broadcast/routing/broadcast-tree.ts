@@ -176,9 +176,10 @@ export class BroadcastTree {
 
   /** The stream fills the way to this node, so each further copy delays it. Keeps only the link that is furthest ahead. */
   saturated(stream: OriginStream, now: number): void {
-    if (isLargeInFlight(stream)) return void (stream.routing.backloggedUntil = now + SATURATED_MS);
+    // One large message that is slow to arrive may only have met loss. A backlog spans several.
+    if ((stream.large?.first ?? 0) > stream.newest + 1) stream.routing.backloggedUntil = now + SATURATED_MS;
     const source = stream.upstream && stream.links.get(stream.upstream);
-    if (source === undefined || !source.peer.isLink) return;
+    if (source === undefined || !source.peer.isLink || isLargeInFlight(stream)) return;
     stream.routing.saturatedUntil = now + SATURATED_MS;
     if (!source.isEager) return;
     for (const peer of this.peers.broadcastLinks) {

@@ -23,6 +23,8 @@ export const REPAIR_HORIZON_MS = 60_000;
 /** The retransmission request for the missing segments in (above, upTo]. */
 export class Nack {
   peer: Peer | undefined;
+  /** Since when the attempts have gone to that peer. */
+  peerSince = -Infinity;
   attempts = 0;
   /** When the request last made progress. */
   progressAt = -Infinity;
@@ -59,6 +61,7 @@ export class Nack {
   /** Records an attempt that requests segments up to `last`. */
   sentTo(peer: Peer | undefined, last: number, now: number): void {
     this.unanswered++;
+    if (peer !== this.peer) this.peerSince = now;
     this.peer = peer;
     this.last = last;
     this.sentAt = now;
