@@ -32,7 +32,7 @@ const reader = new EventReader(new Uint8Array());
 let elements = 0;
 
 /**
- * Encodes an event as `emit()` does, for `decodeEvent()`. See docs/payloads.md.
+ * Encodes an event as `emit()` does, for `decodeEvent()`. See docs/reference/payloads.md.
  *
  * @throws GwyhEncodeError with the path to a value that cannot be sent.
  * @throws GwyhMessageTooLargeError as soon as the event passes `maxBytes`.

@@ -127,7 +127,8 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
    * changed afterwards. Events are sent in call order. Starts the node if necessary.
    *
    * @param pattern A string, number or object, matched against `@EventPattern()`.
-   * @param data A supported value (see docs/payloads.md) or a {@link GwyhRecord}. If omitted, handlers get `undefined`.
+   * @param data A supported value (see docs/reference/payloads.md) or a {@link GwyhRecord}. If omitted, handlers get
+   *   `undefined`.
    * @returns An Observable that completes when the event is accepted for sending, which does not confirm delivery. Use
    * `await lastValueFrom(client.emit(...))` for backpressure. It fails with `GwyhEncodeError`,
    * `GwyhMessageTooLargeError`, `GwyhQueueFullError`, `GwyhClosedError` or `GwyhBindError`. A failure without a

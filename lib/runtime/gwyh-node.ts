@@ -495,7 +495,7 @@ export class GwyhNode {
     };
   }
 
-  /** Figures per pattern, and the members that this node's requests avoid. See docs/metrics.md for the limits. */
+  /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
   statistics(): NodeStatistics {
     const { meters } = this;
     return { patterns: meters.read(), takesAnyEvent: meters.catchAlls.size > 0, avoided: this.requests?.avoided ?? [] };

@@ -93,7 +93,7 @@ const LATER_NAMES = [
 export type AnyNodeMetricName = GwyhNodeMetricName | (typeof LATER_NAMES)[number];
 
 /**
- * The metrics of a node, described in docs/metrics.md.
+ * The metrics of a node, described in docs/reference/metrics.md.
  *
  * @publicApi
  */

@@ -65,7 +65,7 @@ describe('the package', () => {
 
   it('asks for a Nest that takes a strategy from a factory: up to 11.1.1 `gwyh` opened a TCP server instead', () => {
     for (const part of ['common', 'core', 'microservices']) expect(peers[`@nestjs/${part}`]).toBe('^11.1.2 || ^12.0.2');
-    expect(readFileSync(`${ROOT}docs/installation.md`, 'utf8')).toContain(
+    expect(readFileSync(`${ROOT}docs/guides/installation.md`, 'utf8')).toContain(
       'Nest 11 (11.1.2 or newer) or 12 (12.0.2 or newer)',
     );
   });

@@ -48,7 +48,7 @@ function loadSodium(): Sodium {
     throw new Error(
       `nestjs-gwyh cannot load its native addon "sodium-native" (${reasonOf(error as Error)}). ` +
         'If you bundle the application, mark "sodium-native" as external and deploy it in node_modules. ' +
-        'Otherwise see the supported platforms in nestjs-gwyh/docs/installation.md.',
+        'Otherwise see the supported platforms in nestjs-gwyh/docs/guides/installation.md.',
     );
   }
 }

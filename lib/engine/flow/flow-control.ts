@@ -8,7 +8,7 @@ import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { ProgressReporter } from './progress-reporter.js';
 import { SendWindow } from './send-window.js';
 
-/** End-to-end flow control of broadcasts, as an origin and as a listener. See docs/protocol/flow-control.md. */
+/** End-to-end flow control of broadcasts, as origin and as listener. See docs/internals/protocol/flow-control.md. */
 export class FlowControl {
   readonly window: SendWindow;
   readonly reporter: ProgressReporter;

@@ -18,7 +18,7 @@ const HELPERS = 2;
 /** Departed members whose receive offset is kept. */
 const MAX_DEPARTED = 4_096;
 
-/** Reliable, at-most-once messages to single members, ordered within a lane. See docs/protocol/unicast.md. */
+/** Reliable, at-most-once messages to single members, ordered within a lane. See docs/internals/protocol/unicast.md. */
 export class Unicast implements ConnectionHost {
   /** Queued and unacknowledged bytes for all members. */
   queuedBytes = 0;

@@ -6,7 +6,8 @@ import { boolean, BYTES, delay, integer, MILLISECONDS, oneOf } from './scalars.j
 import { NO_TAGS, parseTags } from './tags.js';
 
 // To add a scalar option, add an entry to NODE_OPTIONS or MODULE_OPTIONS. The entry provides parsing, the GWYH_*
-// variable and the field in the settings. Then document it in the public options interface and in docs/options.md.
+// variable and the field in the settings. Then document it in the public options interface and in
+// docs/reference/options.md.
 
 /** Scalar options that become fields of `NodeSettings`. */
 export const NODE_OPTIONS = {

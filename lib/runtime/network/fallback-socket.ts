@@ -19,7 +19,7 @@ export const FORWARDING_MS = 5_000;
 
 /**
  * A socket on another port because the preferred one was in use. New nodes look for the cluster on the preferred port,
- * so the socket moves there once it is free; its peers follow (docs/protocol/links.md).
+ * so the socket moves there once it is free; its peers follow (docs/internals/protocol/links.md).
  */
 export class FallbackSocket implements DatagramSocket {
   private cancelNext: () => void = () => undefined;

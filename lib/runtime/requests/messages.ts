@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { GwyhOptionsError } from '../errors.js';
 
-/** Kinds of unicast messages. Unknown kinds are ignored. See unicast.md and queue-groups.md in docs/protocol. */
+/** Kinds of unicast messages. Unknown kinds are ignored. See docs/internals/protocol/unicast.md. */
 export const Kind = {
   request: 1,
   cancel: 2,

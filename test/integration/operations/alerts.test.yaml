@@ -1,4 +1,4 @@
-rule_files: [../../../docs/deployment/alerts.yaml]
+rule_files: [../../../docs/operations/deployment/alerts.yaml]
 tests:
   # Both jobs are healthy for five minutes. Then everything fails in "app", while "single" has no peer to deliver to.
   - interval: 1m

@@ -14,7 +14,7 @@ const file = name => join(directory, name);
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'gwyh-deployment-'));
-  cpSync(join(import.meta.dirname, '../../../docs/deployment'), directory, { recursive: true });
+  cpSync(join(import.meta.dirname, '../../../docs/operations/deployment'), directory, { recursive: true });
   writeFileSync(file('gwyh-keys'), `${KEY}\n`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
 });

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests discovery, metrics and the files in docs/deployment with real programs. Needs Debian, root and micromamba.
+# Tests discovery, metrics and the files in docs/operations/deployment with real programs. Needs Debian, root and micromamba.
 # Set TOOLS_DIR to keep the programs between runs. Arguments go to vitest.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."

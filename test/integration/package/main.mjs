@@ -18,7 +18,7 @@ const { name, exports, devDependencies: own } = manifest;
 
 /** What README.md, the licence and the types are allowed to come with. */
 const PACKED =
-  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png)|docs\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|c?js\.map|d\.c?ts)|dist\/cjs\/package\.json)$/;
+  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|c?js\.map|d\.c?ts)|dist\/cjs\/package\.json)$/;
 
 const NODES = process.argv.length > 2 ? process.argv.slice(2).map(path => resolve(path)) : [process.execPath];
 /** These need optional peers, which the other entry points must do without. */

@@ -40,7 +40,9 @@ describe('relative links', () => {
   });
 
   it('are reported when the file or heading is missing', async () => {
-    const nodes = await parseMarkdown('[a](#license) [b](#none) ![c](none.svg) [d](docs/nest.md#none) `[e](code)`');
-    expect(brokenLinks('README.md', nodes)).toEqual(['#none', 'none.svg', 'docs/nest.md#none']);
+    const nodes = await parseMarkdown(
+      '[a](#license) [b](#none) ![c](none.svg) [d](docs/guides/events.md#none) `[e](code)`',
+    );
+    expect(brokenLinks('README.md', nodes)).toEqual(['#none', 'none.svg', 'docs/guides/events.md#none']);
   });
 });

@@ -11,7 +11,7 @@ import {
 } from '../../../lib/runtime/config/option-table.js';
 import { checkedRows, code } from './markdown-tables.js';
 
-const rows = checkedRows('options.md', 'options').map(([option, variables, fallback, values]) => ({
+const rows = checkedRows('reference/options.md', 'options').map(([option, variables, fallback, values]) => ({
   option: code(option),
   variables: [...(variables.match(/GWYH_\w+/g) ?? [])],
   fallback,
@@ -23,7 +23,7 @@ const resolve = (environment = {}) => ({
   ...readOptions({ ...MODULE_OPTIONS, ...MODULE_EXTRAS }, {}, environment),
 });
 
-describe('docs/options.md', () => {
+describe('docs/reference/options.md', () => {
   it('lists every option and variable once', () => {
     const options = [...NODE_OPTION_PATHS, ...MODULE_OPTION_PATHS, ...Object.keys(MODULE_EXTRAS), 'name'];
     expect(rows.map(row => row.option).toSorted()).toEqual(options.toSorted());

@@ -32,18 +32,21 @@ describe('the protocol pages', () => {
     ['modes', 'broadcast.md', ForwardingMode],
     ['extensions', 'events.md', EventExtension],
   ])('list all %s in %s with the numbers of the code', (table, page, expected) => {
-    const documented = checkedRows(`protocol/${page}`, table).map(([value, name]) => [code(name), Number(code(value))]);
+    const documented = checkedRows(`internals/protocol/${page}`, table).map(([value, name]) => [
+      code(name),
+      Number(code(value)),
+    ]);
     expect(documented.sort()).toEqual(Object.entries(expected).sort());
   });
 
   it('start each frame layout with its type', () => {
-    for (const [type, , layout] of checkedRows('protocol/frames.md', 'frames')) {
+    for (const [type, , layout] of checkedRows('internals/protocol/frames.md', 'frames')) {
       expect(code(layout)).toMatch(new RegExp(`^\\[${code(type)}(, |\\])`));
     }
   });
 
   it('give the wire limits of the code', () => {
-    const rows = checkedRows('protocol/frames.md', 'limits');
+    const rows = checkedRows('internals/protocol/frames.md', 'limits');
     const documented = rows.map(([limit, value]) => [limit, Number(value.replaceAll(',', ''))]);
     expect(Object.fromEntries(documented)).toEqual({
       'Max cluster name bytes': MAX_CLUSTER_BYTES,

@@ -11,7 +11,7 @@ const vector = JSON.parse(
 ) as Record<string, unknown>;
 
 const { ohai_wire: ohaiWire, ...documented } = Object.fromEntries(
-  checkedRows('protocol/test-vectors.md', 'example').map(([name, hex]) => [code(name), code(hex)]),
+  checkedRows('internals/protocol/test-vectors.md', 'example').map(([name, hex]) => [code(name), code(hex)]),
 );
 
 describe('the documented test vectors', () => {

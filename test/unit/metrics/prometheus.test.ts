@@ -26,7 +26,7 @@ it('every metric is typed, documented, and present before the start', () => {
   expect(Object.keys(node.metrics())).toEqual(Object.keys(ZERO_METRICS));
   expect(Object.keys(new GwyhServer(node).metrics()).sort()).toEqual(Object.keys(SERVER).sort());
   expect(Object.keys(new GwyhClientProxy(node).metrics()).sort()).toEqual(Object.keys(CLIENT).sort());
-  const page = readFileSync(new URL('../../../docs/metrics.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/reference/metrics.md', import.meta.url), 'utf8');
   const names = Object.keys({ ...ZERO_METRICS, ...CLIENT, ...SERVER }).map(name => name.replace('drop.', ''));
   expect(names.filter(name => !name.startsWith('handshake.') && !page.includes(`\`${name}\``))).toEqual([]);
 });

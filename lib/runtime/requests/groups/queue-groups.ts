@@ -8,7 +8,7 @@ import { GroupReceiver } from './group-receiver.js';
 import { GroupSender } from './group-sender.js';
 import { LostEvents } from './lost-events.js';
 
-/** Connects the parts that implement queue groups on a running node. See docs/protocol/queue-groups.md. */
+/** Connects the parts that implement queue groups on a running node. See docs/internals/protocol/queue-groups.md. */
 export class QueueGroups {
   readonly emitter: GroupEmitter;
   private readonly sender: GroupSender;

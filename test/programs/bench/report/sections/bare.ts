@@ -44,7 +44,7 @@ export const jumboSection: Section<BareResult> = {
   targets: [],
   body: result => [
     `As [Without Nest](#without-nest), on links with an MTU of ${numberText(JUMBO_MTU)}, and with
-[\`maxDatagramBytes\`](options.md#datagram-size) raised to match.`,
+[\`maxDatagramBytes\`](reference/options.md#datagram-size) raised to match.`,
     figuresTable(result),
   ],
   readme: result =>

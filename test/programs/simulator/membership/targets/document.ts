@@ -46,7 +46,7 @@ function head({ size, environment, earlier, outcomes }: MembershipReport): strin
 
 This page measures how quickly failures are detected and whether a live node is ever declared down. It runs whole clusters of
 the real engine on the [simulator's network model](SIMULATION.md#network-model), so all times are virtual.
-[Architecture](architecture.md#failure-detection) describes the mechanism.
+[Architecture](internals/architecture.md#failure-detection) describes the mechanism.
 
 \`\`\`sh
 npm run simulate:membership                                      # generate this page
