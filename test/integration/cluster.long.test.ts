@@ -9,13 +9,13 @@ import type { ClusterComparison } from '../programs/cluster/main.js';
 import type { ClusterResult } from '../programs/cluster/kill-and-pause.js';
 
 const TEST = fileURLToPath(new URL('..', import.meta.url));
-/** Not where `npm run test:cluster` compiles to: both may run at once. */
+/** Not where `npm run test:system -- cluster` compiles to: both may run at once. */
 const OUTPUT = join(TEST, '../dist/test');
 const NODES = 12;
 /** Heartbeats that find the dead within two or three seconds, so that the test is short; on a busy machine it takes them longer. */
 const ARGS = ['--nodes', String(NODES), '--heartbeat', '400,5', '--quiet', '0.5', '--pause', '7', '--json'];
 
-/** A short version of `npm run test:cluster`. */
+/** A short version of `npm run test:system -- cluster`. */
 describe('twelve nodes in three processes', () => {
   let result: ClusterResult;
   let simulated: ClusterComparison;

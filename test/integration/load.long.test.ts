@@ -7,12 +7,12 @@ import { transpile } from '../support/transpile.js';
 import type { Figure } from '../programs/load/limit.js';
 
 const TEST = fileURLToPath(new URL('..', import.meta.url));
-/** Not where `npm run test:load` compiles to: both may run at once. */
+/** Not where `npm run test:system -- load` compiles to: both may run at once. */
 const OUTPUT = join(TEST, '../dist/test');
 const LOOPS = ['--processes', '3', '--awaited', '2', '--unawaited', '1'];
 const LARGE = ['--large-processes', '3', '--senders', '2', '--large-bytes', '2000000'];
 
-/** A short version of `npm run test:load`, without its limits on time and memory. */
+/** A short version of `npm run test:system -- load`, without its limits on time and memory. */
 describe('processes that emit as fast as they can', () => {
   let figures: Figure[];
 

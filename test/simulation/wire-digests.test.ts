@@ -63,7 +63,7 @@ const SCENARIOS: Record<string, (cluster: VirtualCluster) => void> = {
   },
 };
 
-// A refactoring keeps these digests. After a deliberate change of behaviour, run `npm run digests:update`.
+// A refactoring keeps these digests. After a deliberate change of behaviour, run `npm test -- wire-digests --update`.
 describe('the time, addresses and bytes of every datagram', () => {
   it.each(Object.keys(SCENARIOS))('%s', name => {
     const cluster = new VirtualCluster({ seed: 1, conditions: { latencyMs: 5, jitterMs: 1 }, checkEvery: 50 });

@@ -6,8 +6,8 @@ import { transpile } from '../../support/transpile.js';
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
 
 it('two Nest processes share gateway broadcasts and Apollo subscriptions, and then exit', () => {
-  const program = pathOf('../../../dist/test/integration/package/checks/adapters.js');
-  transpile(pathOf('../package/checks/adapters.ts'), program);
+  const program = pathOf('../../../dist/test/system/package/checks/adapters.js');
+  transpile(pathOf('../../system/package/checks/adapters.ts'), program);
   const { status, stdout, stderr } = spawnSync(process.execPath, [program], { encoding: 'utf8' });
   expect({ status, output: stdout + stderr }).toEqual({ status: 0, output: 'OK\n' });
 });

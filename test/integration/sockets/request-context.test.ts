@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { LoopbackCluster, until } from './loopback-cluster.js';
+import { LoopbackCluster, until } from '../../support/nodes/loopback-cluster.js';
 
 let cluster: LoopbackCluster;
 beforeEach(() => {

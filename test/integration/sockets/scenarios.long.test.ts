@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { LoopbackCluster, pause, until } from './loopback-cluster.js';
+import { LoopbackCluster, pause, until } from '../../support/nodes/loopback-cluster.js';
 
 let cluster: LoopbackCluster;
 beforeEach(() => {

@@ -11,8 +11,8 @@ const HELP = `Runs hundreds of real nodes in three processes on loopback. One pr
 same addresses; another is paused (SIGSTOP) and resumed. Reports detection and convergence times beside two
 simulations: one with a CPU per process and the measured cost per datagram, and one without processing delay.
 
-  npm run test:cluster
-  npm run --silent test:cluster -- --nodes 30 --pause 5 --json
+  npm run test:system -- cluster
+  npm run --silent test:system -- cluster --nodes 30 --pause 5 --json
 
 Options:
   --nodes <n>                  total nodes, a third in each process (300)

@@ -12,8 +12,8 @@ Nest applications emit as fast as they can, first awaiting each emit and then no
 messages at once. Finally, a soak test mixes broadcasts, crashes, leaves, restarts and pauses. Reports losses, memory,
 event loop lag, recovery time and leaks.
 
-  npm run test:load
-  npm run --silent test:load -- --awaited 3 --unawaited 1 --json
+  npm run test:system -- load
+  npm run --silent test:system -- load --awaited 3 --unawaited 1 --json
 
 Options:
   --processes <n>        Nest applications (5)

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { openEnvelope } from '../../../lib/engine/crypto/handshake/envelope.js';
 import { decodeOhai } from '../../../lib/engine/crypto/handshake/handshake-messages.js';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
-import { fromHex, hexOf } from '../../unit/engine/crypto/seeded-random.js';
+import { fromHex, hexOf } from '../../support/engine/seeded-random.js';
 import { checkedRows, code } from './markdown-tables.js';
 
 const vector = JSON.parse(

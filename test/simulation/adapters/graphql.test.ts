@@ -1,7 +1,7 @@
 import { withFilter } from 'graphql-subscriptions';
 import { expect, it } from 'vitest';
 import { GwyhPubSub } from '../../../lib/adapters/graphql/index.js';
-import { RequestCluster } from '../requests/request-cluster.js';
+import { RequestCluster } from '../../support/nodes/request-cluster.js';
 
 async function startEngines(size: number, seed = 1) {
   const cluster = new RequestCluster(seed);

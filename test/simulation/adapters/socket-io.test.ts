@@ -1,8 +1,8 @@
 import { Server } from 'socket.io';
 import { expect, it } from 'vitest';
 import { createAdapter } from '../../../lib/adapters/socket.io/index.js';
-import { RequestCluster } from '../requests/request-cluster.js';
-import { labNode } from '../requests/request-lab.js';
+import { RequestCluster } from '../../support/nodes/request-cluster.js';
+import { labNode } from '../../support/nodes/request-lab.js';
 
 /** A server without clients. It has a room of its name, and answers `who` with it. */
 function addServer(cluster: RequestCluster, name: string, adapterOptions = {}, nodeOptions = {}) {

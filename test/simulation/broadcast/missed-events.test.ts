@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Frame } from '../../../lib/engine/wire/frame.js';
 import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
-import { pack, sendRaw, startPair } from '../../unit/engine/insider.js';
+import { pack, sendRaw, startPair } from '../../support/engine/insider.js';
 
 const ORIGIN = new Uint8Array(16).fill(9);
 const segment = (sequence: number) => pack([Frame.segment, 1, ORIGIN, 5, sequence, 0, 1, new Uint8Array(3)]);

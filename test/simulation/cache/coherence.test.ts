@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { seedsUpTo } from '../delivery/seeds.js';
+import { seedsUpTo } from '../../support/seeds.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 
 describe.each(Object.keys(CACHES))('%s', name => {

@@ -2,7 +2,7 @@ import { createCache as createManager } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Deployment } from '../delivery/deployment.js';
+import { Deployment } from '../../support/nodes/deployment.js';
 import { SharedStore } from './shared-store.js';
 
 const logger = { warn() {} };

@@ -2,7 +2,7 @@ import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { expect, it } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
-import { startCaches } from '../../unit/cache/cache-cluster.js';
+import { startCaches } from '../../support/nodes/cache-cluster.js';
 import { SharedStore } from './shared-store.js';
 
 /** The writer's calls take `lagMs` to reach the shared store, the reader's 1 ms. */

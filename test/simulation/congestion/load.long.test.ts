@@ -3,7 +3,7 @@ import { runSlowLinks } from '../../programs/simulator/load/slow-links.js';
 import { runSoak } from '../../programs/simulator/load/soak.js';
 import { replaceCipher } from '../../programs/simulator/null-cipher.js';
 
-/** Short versions of `npm run simulate:load`. The cipher is replaced: it changes nothing but the wall time. */
+/** Short versions of `npm run simulate -- load`. The cipher is replaced: it changes nothing but the wall time. */
 function withoutCipher<T>(run: () => T): T {
   const restore = replaceCipher();
   try {

@@ -3,7 +3,7 @@ import { Priority } from '../../../lib/engine/peers/outbox.js';
 import { Frame } from '../../../lib/engine/wire/frame.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
-import { pack } from '../../unit/engine/insider.js';
+import { pack } from '../../support/engine/insider.js';
 
 const missedBy = node => node.events.filter(({ type }) => type === 'missed');
 

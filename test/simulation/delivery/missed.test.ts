@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Deployment } from './deployment.js';
+import { Deployment } from '../../support/nodes/deployment.js';
 
 async function cut(deployment: Deployment, instance, ms: number, meanwhile: () => unknown) {
   deployment.network.partition([instance.host]);

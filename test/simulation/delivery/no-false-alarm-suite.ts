@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Deployment } from './deployment.js';
+import { Deployment } from '../../support/nodes/deployment.js';
 
 /** One busy origin, and all others in turn. */
 async function traffic(deployment: Deployment, ms: number) {

@@ -1,5 +1,5 @@
-import type { Deployment } from './deployment.js';
-import type { Instance } from './instance.js';
+import type { Deployment } from '../../support/nodes/deployment.js';
+import type { Instance } from '../../support/nodes/instance.js';
 
 const PROMISED_MS = 15_000;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Deployment } from './deployment.js';
+import { Deployment } from '../../support/nodes/deployment.js';
 
 const numbersAt = instance => instance.handled.map(({ number }) => number);
 const upTo = length => Array.from({ length }, (_, i) => i);

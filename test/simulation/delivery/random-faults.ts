@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Deployment } from './deployment.js';
+import { Deployment } from '../../support/nodes/deployment.js';
 import { Oracle } from './oracle.js';
 import { RandomZones } from './random-zones.js';
 

@@ -1,6 +1,6 @@
 import { STRATEGIES } from '../../../lib/engine/context/engine-options.js';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import type { Deployment } from './deployment.js';
+import type { Deployment } from '../../support/nodes/deployment.js';
 
 /** Consecutive seeds cover every strategy, and clusters that mix them. */
 const CHOICES = ['hub-and-spoke', 'mixed', ...STRATEGIES];

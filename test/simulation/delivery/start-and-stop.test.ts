@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Deployment } from './deployment.js';
+import { Deployment } from '../../support/nodes/deployment.js';
 
 /** Returns how long it took, ms. */
 async function close(deployment: Deployment, instance) {

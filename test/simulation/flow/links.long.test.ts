@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seedsUpTo } from '../delivery/seeds.js';
+import { seedsUpTo } from '../../support/seeds.js';
 import { startListeners } from './listeners.js';
 
 it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ threefold, seed %i', async seed => {

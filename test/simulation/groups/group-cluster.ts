@@ -1,7 +1,7 @@
 import 'reflect-metadata';
 import { lastValueFrom } from 'rxjs';
 import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
-import { RequestCluster } from '../requests/request-cluster.js';
+import { RequestCluster } from '../../support/nodes/request-cluster.js';
 
 /** Standalone servers and clients on a virtual network whose clock stands still between calls. */
 export class GroupCluster extends RequestCluster {

@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterEach, expect, it } from 'vitest';
-import { LoopbackCluster, until } from '../../integration/sockets/loopback-cluster.js';
+import { LoopbackCluster, until } from '../../support/nodes/loopback-cluster.js';
 
 const cluster = new LoopbackCluster();
 afterEach(() => cluster.close());

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhMemberLostError } from '../../../lib/runtime/index.js';
 import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
-import { Deployment } from '../delivery/deployment.js';
-import { Instance } from '../delivery/instance.js';
+import { Deployment } from '../../support/nodes/deployment.js';
+import { Instance } from '../../support/nodes/instance.js';
 
 const at = (host: number) => ({ address: `10.5.0.${host}`, port: 6969 });
 const [SEED, OTHER_SEED, REUSED] = [at(1), at(2), at(3)];

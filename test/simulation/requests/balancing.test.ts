@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { startLab, tally } from './request-lab.js';
+import { startLab, tally } from '../../support/nodes/request-lab.js';
 
 const LATENCIES = {
   constant: () => 20,

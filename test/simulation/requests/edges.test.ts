@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster, text } from './request-cluster.js';
-import { labNode, startLab } from './request-lab.js';
+import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { labNode, startLab } from '../../support/nodes/request-lab.js';
 
 it('a node that has long been unable to join fails a request at once, and says why', async () => {
   const cluster = new RequestCluster();

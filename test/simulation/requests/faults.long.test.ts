@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytes, record, RequestCluster, text } from './request-cluster.js';
+import { bytes, record, RequestCluster, text } from '../../support/nodes/request-cluster.js';
 
 const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 3) }, (_, i) => i + 1);
 

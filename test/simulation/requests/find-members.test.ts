@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RequestCluster } from './request-cluster.js';
+import { RequestCluster } from '../../support/nodes/request-cluster.js';
 
 const idsOf = members => members.map(({ id }) => id).sort();
 const ignore = () => undefined;

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Router } from '../../../lib/runtime/requests/router.js';
-import { bytes, RequestCluster } from './request-cluster.js';
-import { limitRate, startLab, tally } from './request-lab.js';
+import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { limitRate, startLab, tally } from '../../support/nodes/request-lab.js';
 
 /** A server whose send queue holds about two replies for one caller. */
 async function crowded() {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { startLab, tally } from './request-lab.js';
+import { startLab, tally } from '../../support/nodes/request-lab.js';
 
 it('delivers 300 replies of 900 kB that are ready at once, and a small one before most of them', async () => {
   const { network, servers, send } = await startLab(1);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { GwyhInspector } from '../../../lib/runtime/index.js';
-import { bytes, RequestCluster } from './request-cluster.js';
-import { startLab } from './request-lab.js';
+import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { startLab } from '../../support/nodes/request-lab.js';
 
 const labelOf = ({ id, address: { address } }, service) => `${id} (${service} on "${address}", ${address}:6969)`;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster, text } from './request-cluster.js';
+import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
 
 async function startPair(options = {}, seed = 1) {
   const cluster = new RequestCluster(seed);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { ClusterMonitor } from '../../../lib/dashboard/cluster-monitor.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
-import { bytes, RequestCluster } from './request-cluster.js';
-import { labNode, limitRate } from './request-lab.js';
+import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { labNode, limitRate } from '../../support/nodes/request-lab.js';
 
 /** A gateway that sends 40 requests a second to three replicas of `users`, and a dashboard with an open page. */
 async function startShop(zones = ['a', 'a', 'a']) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster } from './request-cluster.js';
+import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
 
 const SIZE = 100;
 

@@ -1,6 +1,6 @@
 import { randomUnit } from '../../../lib/engine/base/random.js';
-import { freezable } from './request-lab.js';
-import { bytes, RequestCluster, text } from './request-cluster.js';
+import { freezable } from '../../support/nodes/request-lab.js';
+import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
 
 const FAULTS = ['kill', 'restart', 'stuck', 'slow', 'failing', 'block', 'firewall', 'deploy'] as const;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { bytes, record, RequestCluster, text } from './request-cluster.js';
+import { bytes, record, RequestCluster, text } from '../../support/nodes/request-cluster.js';
 
 const echo = node => node.serve('echo', ({ payload }) => payload);
 const idsOf = nodes => nodes.map(({ id }) => id).sort();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
-import { bytes } from './request-cluster.js';
-import { labNode, startLab, tally } from './request-lab.js';
+import { bytes } from '../../support/nodes/request-cluster.js';
+import { labNode, startLab, tally } from '../../support/nodes/request-lab.js';
 
 const cutLogs = nodes => nodes.flatMap(({ logs }) => logs.filter(line => line.includes('answers other members')));
 const stateOf = (caller, { node }) => caller.node.members().find(({ id }) => id === node.id)?.state ?? 'down';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { GwyhBindError, GwyhClosedError } from '../../../lib/runtime/index.js';
-import { bytes, RequestCluster, text } from './request-cluster.js';
+import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
 
 const tagsOf = list => Object.fromEntries(list.map(({ id, tags }) => [id, tags]));
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster, text } from './request-cluster.js';
+import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
 
 const serve = node => node.serve('id', () => bytes(node.id));
 

@@ -1,5 +1,5 @@
-import { Deployment } from '../delivery/deployment.js';
-import type { Instance } from '../delivery/instance.js';
+import { Deployment } from '../../support/nodes/deployment.js';
+import type { Instance } from '../../support/nodes/instance.js';
 
 export const LOCAL_MS = 0.25;
 const MAX_QUEUE_MS = 80;

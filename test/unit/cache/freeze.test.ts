@@ -2,7 +2,7 @@ import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { createCache } from 'cache-manager';
-import { startCaches, startLoad } from './cache-cluster.js';
+import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -2,8 +2,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
 import { encode } from '../../../lib/cache/invalidation-codec.js';
 import { GwyhClosedError, GwyhNode, GwyhTimeoutError } from '../../../lib/runtime/index.js';
-import { Instance } from '../../simulation/delivery/instance.js';
-import { startCaches, startLoad } from './cache-cluster.js';
+import { Instance } from '../../support/nodes/instance.js';
+import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
 
 async function start(options, nodeOptions) {
   const cluster = await startCaches(2, node => new GwyhCache(node, options), nodeOptions);

@@ -3,7 +3,7 @@ import { Test } from '@nestjs/testing';
 import { Keyv } from 'keyv';
 import { afterEach, expect, it, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
-import { startCaches } from './cache-cluster.js';
+import { startCaches } from '../../support/nodes/cache-cluster.js';
 
 async function collect(store) {
   const entries = [];

@@ -4,7 +4,7 @@ import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
-import { startCaches, startLoad } from './cache-cluster.js';
+import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
 
 async function start() {
   const cluster = await startCaches(2, node => createCache({ stores: [new Keyv(new GwyhKeyvStore(node))] }));

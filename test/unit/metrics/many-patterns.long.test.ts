@@ -4,7 +4,7 @@ import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { GwyhClientProxy, GwyhInspector, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
-import { RequestCluster } from '../../simulation/requests/request-cluster.js';
+import { RequestCluster } from '../../support/nodes/request-cluster.js';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc');

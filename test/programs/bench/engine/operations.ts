@@ -10,8 +10,8 @@ import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-read
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
 import { readSegment, Segment, writeSegment } from '../../../../lib/engine/wire/segment-frame.js';
 import { decodeEvent, writeEvent } from '../../../../lib/nest/event-codec.js';
-import { CREATED_AT, sessionPair } from '../../../unit/engine/crypto/session-pair.js';
-import { EngineLab, idOf } from '../../../unit/engine/engine-lab.js';
+import { CREATED_AT, sessionPair } from '../../../support/engine/session-pair.js';
+import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 import { EventPath } from './event-path.js';
 import type { LoopNetwork } from './loop-network.js';
 import type { Operation } from './operation.js';

@@ -30,8 +30,8 @@ export const HELP = `Measures utilization, queueing and fairness on a slow link.
 rate limit (tc tbf) and a drop-tail buffer. The link is calibrated first with plain UDP and iperf3. Needs Linux, root,
 iproute2 and iperf3.
 
-  npm run bench:netns
-  npm run --silent bench:netns -- --rates 10 --cases alone --repeats 1 --json
+  npm run bench -- bottleneck
+  npm run --silent bench -- bottleneck --rates 10 --cases alone --repeats 1 --json
 
 Cases:
   alone                 one node pushes large messages to another, awaiting each; tiny ones beside them

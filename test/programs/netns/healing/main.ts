@@ -8,8 +8,8 @@ const HELP = `Five hosts, each a network namespace with a real process and a cab
 two, addresses change. Tells how long it took until all was well again. Needs Linux, root, and the commands ip and tc
 (Debian package iproute2). Touches nothing outside of namespaces that it makes itself, and leaves none behind.
 
-  npm run test:netns
-  npm run --silent test:netns -- --only cable,partition --json
+  npm run test:system -- healing
+  npm run --silent test:system -- healing --only cable,partition --json
 
 Scenarios:
 ${SCENARIOS.map(({ name, sentence }) => `  ${name.padEnd(14)}${sentence}\n`).join('')}

@@ -8,7 +8,7 @@ import { runSoak, SOAK_DEFAULTS, type SoakResult } from './soak.js';
 
 const HELP = `Simulates a cluster under load, in virtual time.
 
-  npm run simulate:load -- --scenario slow-links --nodes 100 --seconds 20 --seed 1 --json
+  npm run simulate -- load --scenario slow-links --nodes 100 --seconds 20 --seed 1 --json
 
 Scenarios:
   slow-links     links from 1 Mbit/s to 1 Gbit/s, and one origin that offers ten times what the slowest takes

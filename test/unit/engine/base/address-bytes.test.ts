@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { addressPrefix, addressToBytes, writeAddress } from '../../../../lib/engine/base/address-bytes.js';
-import { hexOf } from '../crypto/seeded-random.js';
+import { hexOf } from '../../../support/engine/seeded-random.js';
 
 const hexOfAddress = (address: string) => {
   const bytes = addressToBytes(address);

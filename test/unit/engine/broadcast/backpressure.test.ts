@@ -14,7 +14,7 @@ import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { WAIT_ALLOWANCE_MS } from '../../../../lib/engine/peers/wait-allowance.js';
 import { ForwardingMode } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, idOf } from '../engine-lab.js';
+import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let room: Backpressure;

@@ -8,8 +8,8 @@ import type { BroadcastEvent } from '../../../../lib/engine/context/engine-event
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { Capability } from '../../../../lib/engine/wire/hello-payload.js';
-import { frameReader, framesTo } from '../engine-lab.js';
-import { pack } from '../insider.js';
+import { frameReader, framesTo } from '../../../support/engine/engine-lab.js';
+import { pack } from '../../../support/engine/insider.js';
 import { BOOT, BroadcastLab, ORIGIN, takeFrom } from './broadcast-lab.js';
 
 function link(lab: BroadcastLab, number: number, roundTripMs?: number): Peer {

@@ -7,8 +7,8 @@ import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
-import { EngineLab, frameReader, framesTo, idOf } from '../engine-lab.js';
-import { pack } from '../insider.js';
+import { EngineLab, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { pack } from '../../../support/engine/insider.js';
 
 export const BOOT = 5;
 export const ORIGIN = nodeIdToBytes(idOf(0x77));

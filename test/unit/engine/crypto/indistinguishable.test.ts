@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Lab } from './handshake/handshake-lab.js';
 import { finish, takeGoTeam, takeHello, takeOhai, takeOkBoss } from './handshake/insider.js';
-import { sealText, sessionPair } from './session-pair.js';
+import { sealText, sessionPair } from '../../../support/engine/session-pair.js';
 
 const POSITIONS = 32;
 const PER_KIND = 4_000;

@@ -8,7 +8,7 @@ import * as schedule from '../../../../lib/engine/crypto/key-schedule.js';
 import { Keyring } from '../../../../lib/engine/crypto/keyring.js';
 import { createSession } from '../../../../lib/engine/crypto/handshake/session-keys.js';
 import { generateKeyPair, sharedSecret } from '../../../../lib/engine/crypto/handshake/x25519.js';
-import { fromHex, hexOf, seededRandom } from './seeded-random.js';
+import { fromHex, hexOf, seededRandom } from '../../../support/engine/seeded-random.js';
 
 /** The same formulas, written a second time on another library. */
 const concat = (parts: readonly Uint8Array[]) => Uint8Array.from(parts.flatMap(part => Array.from(part)));

@@ -5,7 +5,7 @@ import { openInnerBox, sealInnerBox } from '../../../../lib/engine/crypto/handsh
 import { hash } from '../../../../lib/engine/crypto/key-schedule.js';
 import { generateKeyPair, sharedSecret } from '../../../../lib/engine/crypto/handshake/x25519.js';
 import { LOW_ORDER_POINTS } from './handshake/insider.js';
-import { fromHex, hexOf } from './seeded-random.js';
+import { fromHex, hexOf } from '../../../support/engine/seeded-random.js';
 
 /** Published vectors: the binding computes what everybody else computes. */
 

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { REPLAY_WINDOW, ReplayWindow } from '../../../../lib/engine/crypto/replay-window.js';
 import { randomUint32 } from '../../../../lib/engine/base/random.js';
-import { seededRandom } from './seeded-random.js';
+import { seededRandom } from '../../../support/engine/seeded-random.js';
 
 /** What the window should do, without any cleverness. */
 class NaiveWindow {

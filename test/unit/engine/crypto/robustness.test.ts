@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { randomUint32, type RandomFill } from '../../../../lib/engine/base/random.js';
 import { Lab, LabNode, START } from './handshake/handshake-lab.js';
 import { finish, takeGoTeam, takeHello, takeOhai, takeOkBoss, unwrap, wrap } from './handshake/insider.js';
-import { seededRandom } from './seeded-random.js';
+import { seededRandom } from '../../../support/engine/seeded-random.js';
 import { snapshot } from './snapshot.js';
 
 /** A node with live sessions, dials in both steps, and issued cookies. */

@@ -4,7 +4,7 @@ import { createSession } from '../../../../lib/engine/crypto/handshake/session-k
 import type { Session } from '../../../../lib/engine/crypto/session.js';
 import { SessionTable, type SessionTableLimits } from '../../../../lib/engine/crypto/session-table.js';
 import { keyringOf } from './handshake/handshake-lab.js';
-import { bytesOf, fromHex, scriptedRandom, seededRandom } from './seeded-random.js';
+import { bytesOf, fromHex, scriptedRandom, seededRandom } from '../../../support/engine/seeded-random.js';
 
 const secret = bytesOf(1, 64);
 const key = keyringOf([1]).primary;

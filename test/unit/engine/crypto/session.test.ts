@@ -6,8 +6,8 @@ import { SessionTable } from '../../../../lib/engine/crypto/session-table.js';
 import { Session } from '../../../../lib/engine/crypto/session.js';
 import * as limits from '../../../../lib/engine/crypto/session-limits.js';
 import { keyringOf } from './handshake/handshake-lab.js';
-import { bytesOf, hexOf, seededRandom } from './seeded-random.js';
-import { CREATED_AT, openText, sealText, sessionPair, setSentCount } from './session-pair.js';
+import { bytesOf, hexOf, seededRandom } from '../../../support/engine/seeded-random.js';
+import { CREATED_AT, openText, sealText, sessionPair, setSentCount } from '../../../support/engine/session-pair.js';
 
 describe('a session', () => {
   it('carries text both ways', () => {

@@ -1,6 +1,6 @@
 import type { Endpoint } from '../../../../lib/engine/base/endpoint.js';
 import type { LabNode } from './handshake/handshake-lab.js';
-import { hexOf } from './seeded-random.js';
+import { hexOf } from '../../../support/engine/seeded-random.js';
 
 /** Excluded from snapshots: counters, scratch memory, cached values and a dial's failure reason. */
 const NOT_STATE = new Set([

@@ -10,7 +10,7 @@ import { generateKeyPair, sharedSecret } from '../../../../lib/engine/crypto/han
 import { Keyring } from '../../../../lib/engine/crypto/keyring.js';
 import { SessionTable } from '../../../../lib/engine/crypto/session-table.js';
 import * as schedule from '../../../../lib/engine/crypto/key-schedule.js';
-import { bytesOf, fromHex, hexOf, scriptedRandom } from './seeded-random.js';
+import { bytesOf, fromHex, hexOf, scriptedRandom } from '../../../support/engine/seeded-random.js';
 
 interface Vector {
   readonly sizes: Record<string, number>;

@@ -7,7 +7,7 @@ import {
   PAGES_PER_REQUEST,
 } from '../../../../lib/engine/membership/anti-entropy.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { EngineLab, idOf } from '../engine-lab.js';
+import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let exchange: AntiEntropy;

@@ -21,7 +21,7 @@ import { STALL_GRACE_MS, LATE_TIMER_MS, LocalHealth } from '../../../../lib/engi
 import { MAX_PINGS } from '../../../../lib/engine/peers/heartbeats.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { EngineLab, idOf } from '../engine-lab.js';
+import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 
 /** At an interval of a second and three missed. */
 const VERDICT_MS = 1_200;

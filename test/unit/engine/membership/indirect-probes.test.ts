@@ -9,7 +9,7 @@ import { LATE_TIMER_MS, LocalHealth } from '../../../../lib/engine/membership/lo
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, frameReader, framesTo, idOf } from '../engine-lab.js';
+import { EngineLab, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 
 const SELF = 0x80;
 /** At a detection time of three seconds. */

@@ -11,7 +11,7 @@ import {
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { MAX_ZONE_BYTES } from '../../../../lib/engine/wire/member-codec.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
-import { endpointOf, idOf } from '../engine-lab.js';
+import { endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 const writer = new MessagePackWriter(4_096);
 

@@ -14,7 +14,7 @@ import {
   type MemberState,
   recordHash,
 } from '../../../../lib/engine/base/member.js';
-import { endpointOf, idOf } from '../engine-lab.js';
+import { endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 /** A record whose address and zone depend on its incarnation. */
 function recordOf(

@@ -13,7 +13,7 @@ import {
 } from '../../../../lib/engine/membership/membership-updates.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, framesTo, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 
 /** More than the fanout. */
 const LINKS = 3 * FANOUT;

@@ -17,7 +17,7 @@ import { NON_PEER_EXTRA_RATIO, UNCONFIRMED_FACTOR } from '../../../../lib/engine
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { encodeEndpoint } from '../../../../lib/engine/wire/endpoint-codec.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 
 const SELF = 0x80;
 const OWN_INCARNATION = 1_000;

@@ -9,7 +9,7 @@ import {
 } from '../../../../lib/engine/membership/reconnector.js';
 import { MemberTable, TOMBSTONE_MS } from '../../../../lib/engine/membership/member-table.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 const MINUTE = 60_000;
 

@@ -8,7 +8,7 @@ import {
   Seeds,
   VACANT_SEED_MS,
 } from '../../../../lib/engine/membership/seeds.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let table: MemberTable;

@@ -15,7 +15,7 @@ import {
   Suspicions,
   UNCONFIRMED_FACTOR,
 } from '../../../../lib/engine/membership/suspicions.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 const LEAST = 3_000;
 const MOST = UNCONFIRMED_FACTOR * LEAST;

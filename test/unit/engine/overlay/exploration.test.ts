@@ -11,7 +11,7 @@ import {
   REMEASURE_MS,
   SLOW_PROBE_MS,
 } from '../../../../lib/engine/overlay/exploration.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let table: MemberTable;

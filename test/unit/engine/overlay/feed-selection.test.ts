@@ -11,7 +11,7 @@ import {
 } from '../../../../lib/engine/overlay/feed-selection.js';
 import { rendezvousScore } from '../../../../lib/engine/overlay/rendezvous.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { idOf } from '../engine-lab.js';
+import { idOf } from '../../../support/engine/engine-lab.js';
 
 interface TestNode {
   id: string;

@@ -2,7 +2,7 @@ import type { EngineOptions } from '../../../../lib/engine/context/engine-option
 import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
 import { Feeds } from '../../../../lib/engine/overlay/feeds.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 /** The feeds of one node, whose id is 0x80, without handshakes and heartbeats. */
 export class FeedsLab extends EngineLab {

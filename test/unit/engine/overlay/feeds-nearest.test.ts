@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { REVIEW_MS, REVIEW_SAMPLES } from '../../../../lib/engine/overlay/feed-review.js';
 import { SELECTION_DELAY_MS } from '../../../../lib/engine/overlay/feeds.js';
-import { idOf } from '../engine-lab.js';
+import { idOf } from '../../../support/engine/engine-lab.js';
 import { FeedsLab } from './feeds-lab.js';
 
 let lab: FeedsLab;

@@ -10,7 +10,7 @@ import {
 } from '../../../../lib/engine/overlay/feeds.js';
 import { UNUSED_PEER_MS } from '../../../../lib/engine/peers/heartbeats.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { idOf } from '../engine-lab.js';
+import { idOf } from '../../../support/engine/engine-lab.js';
 import { FeedsLab } from './feeds-lab.js';
 
 let lab: FeedsLab;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Candidate } from '../../../../lib/engine/overlay/candidate.js';
 import { chooseNearest, isZoneNear, isClearlyNearer, nearSlots } from '../../../../lib/engine/overlay/nearest.js';
-import { idOf } from '../engine-lab.js';
+import { idOf } from '../../../support/engine/engine-lab.js';
 
 /** A member whose rendezvous score falls with its number: 1 is the best. */
 function member(number: number, zone = 'here', roundTripMs?: number): Candidate {

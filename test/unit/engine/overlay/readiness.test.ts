@@ -3,7 +3,7 @@ import { MemberTable } from '../../../../lib/engine/membership/member-table.js';
 import { JOIN_RETRY_MS, Seeds } from '../../../../lib/engine/membership/seeds.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { READY_TIMEOUT_MS, Readiness } from '../../../../lib/engine/overlay/readiness.js';
-import { EngineLab, endpointOf } from '../engine-lab.js';
+import { EngineLab, endpointOf } from '../../../support/engine/engine-lab.js';
 
 let lab: EngineLab;
 let seeds: Seeds;

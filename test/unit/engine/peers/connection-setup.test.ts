@@ -5,7 +5,7 @@ import { sameEndpoint, type Endpoint } from '../../../../lib/engine/base/endpoin
 import { ConnectionSetup } from '../../../../lib/engine/peers/connection-setup.js';
 import type { HelloPayload } from '../../../../lib/engine/wire/hello-payload.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 const OTHER_KEYRING = Keyring.derive('lab', [new Uint8Array(32).fill(8)]);
 

@@ -19,7 +19,7 @@ import { RING_PLACES, subscriberLimit } from '../../../../lib/engine/peers/link-
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame, Role } from '../../../../lib/engine/wire/frame.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { EngineLab, frameReader, framesTo } from '../engine-lab.js';
+import { EngineLab, frameReader, framesTo } from '../../../support/engine/engine-lab.js';
 
 const INTERVAL = 1_500;
 /** The roles that a ring successor sends. */

@@ -8,7 +8,7 @@ import {
 } from '../../../../lib/engine/peers/link-limits.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { EngineLab, idOf } from '../engine-lab.js';
+import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 
 const N = 5;
 /** Ourselves: in the middle of the ring. */

@@ -15,8 +15,8 @@ import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { Packer } from '../../../../lib/engine/peers/packer.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { REPORT_REQUEST } from '../../../../lib/engine/peers/receiver-reports.js';
-import { EngineLab } from '../engine-lab.js';
-import { pack } from '../insider.js';
+import { EngineLab } from '../../../support/engine/engine-lab.js';
+import { pack } from '../../../support/engine/insider.js';
 
 let lab: EngineLab;
 let packer: Packer;

@@ -4,7 +4,7 @@ import { acceptResponse, answerChallenge, challengePath } from '../../../../lib/
 import { CHALLENGE_MS } from '../../../../lib/engine/peers/peer-address.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, endpointOf, frameReader } from '../engine-lab.js';
+import { EngineLab, endpointOf, frameReader } from '../../../support/engine/engine-lab.js';
 import { decode } from '@msgpack/msgpack';
 
 const OLD = endpointOf(1);

@@ -3,7 +3,7 @@ import { MAX_FRAME_BYTES } from '../../../../lib/engine/base/limits.js';
 import { PREVIOUS_SESSION_MS } from '../../../../lib/engine/crypto/session-limits.js';
 import { OUTBOX_BYTES, Priority } from '../../../../lib/engine/peers/outbox.js';
 import { SIMULTANEOUS_OPEN_MS } from '../../../../lib/engine/peers/peer-table.js';
-import { EngineLab, endpointOf, idOf } from '../engine-lab.js';
+import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
 
 /** Smaller and greater than the id of the lab's own node. */
 const SMALLER = 0x01;

@@ -4,8 +4,8 @@ import { ACTIVE_SENDER_MS, ReceiverReports, REPORT_REQUEST } from '../../../../l
 import { OVERLOAD_MS } from '../../../../lib/engine/context/overload.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
-import { EngineLab, frameReader, framesTo } from '../engine-lab.js';
-import { pack } from '../insider.js';
+import { EngineLab, frameReader, framesTo } from '../../../support/engine/engine-lab.js';
+import { pack } from '../../../support/engine/insider.js';
 
 const BUFFER = 400_000;
 

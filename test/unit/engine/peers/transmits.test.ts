@@ -3,8 +3,8 @@ import type { Handshakes } from '../../../../lib/engine/crypto/handshake/handsha
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { Packer } from '../../../../lib/engine/peers/packer.js';
 import { OffPathPackets, Transmits } from '../../../../lib/engine/peers/transmits.js';
-import { EngineLab } from '../engine-lab.js';
-import { pack } from '../insider.js';
+import { EngineLab } from '../../../support/engine/engine-lab.js';
+import { pack } from '../../../support/engine/insider.js';
 
 const ELSEWHERE = { address: '10.9.9.9', port: 9 };
 

@@ -4,7 +4,7 @@ import { splitBatch } from '../../../../lib/engine/wire/batch-frame.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { segmentOf } from '../../../../lib/engine/wire/segment-frame.js';
 import { decode } from '@msgpack/msgpack';
-import { pack } from '../insider.js';
+import { pack } from '../../../support/engine/insider.js';
 
 const ORIGIN = new Uint8Array(16).fill(7);
 const BOOT = 2 ** 41;

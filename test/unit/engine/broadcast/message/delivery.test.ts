@@ -9,7 +9,7 @@ import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
 import { MessagePackReader } from '../../../../../lib/engine/wire/message-pack-reader.js';
 import { decode } from '@msgpack/msgpack';
-import { EngineLab, framesTo } from '../../engine-lab.js';
+import { EngineLab, framesTo } from '../../../../support/engine/engine-lab.js';
 import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
 /** Reads a datagram as the engine does. */

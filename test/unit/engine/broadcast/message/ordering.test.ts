@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
 import { Capability } from '../../../../../lib/engine/wire/hello-payload.js';
-import { frameReader } from '../../engine-lab.js';
+import { frameReader } from '../../../../support/engine/engine-lab.js';
 import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
 function takeEvents({ context }: BroadcastLab) {

@@ -5,7 +5,7 @@ import { SegmentCache } from '../../../../../lib/engine/broadcast/stream/segment
 import { Segmentation } from '../../../../../lib/engine/broadcast/message/segmentation.js';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
-import { EngineLab } from '../../engine-lab.js';
+import { EngineLab } from '../../../../support/engine/engine-lab.js';
 
 const own = new OriginStream(new Uint8Array(16).fill(3), 5, 1, 0);
 

@@ -9,7 +9,7 @@ import { SegmentCache } from '../../../../../lib/engine/broadcast/stream/segment
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
 import { MAX_ZONE_BYTES } from '../../../../../lib/engine/wire/member-codec.js';
 import { MAX_SCOPE_ZONES, MAX_SEGMENT_COUNT, segmentOf } from '../../../../../lib/engine/wire/segment-frame.js';
-import { EngineLab } from '../../engine-lab.js';
+import { EngineLab } from '../../../../support/engine/engine-lab.js';
 
 const BOOT = 1_700_000_000_000;
 

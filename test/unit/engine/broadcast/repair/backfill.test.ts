@@ -3,7 +3,7 @@ import { BACKFILL_ATTEMPTS, BACKFILL_DELAY_MS } from '../../../../../lib/engine/
 import { REPAIR_HORIZON_MS } from '../../../../../lib/engine/broadcast/stream/gap.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
-import { frameReader, framesTo } from '../../engine-lab.js';
+import { frameReader, framesTo } from '../../../../support/engine/engine-lab.js';
 import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
 let lab: BroadcastLab;

@@ -20,7 +20,7 @@ import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
 import { REPAIR_SEGMENTS } from '../../../../../lib/engine/wire/nack-frame.js';
 import { MessagePackWriter } from '../../../../../lib/engine/wire/message-pack-writer.js';
 import { Segment, writeSegment } from '../../../../../lib/engine/wire/segment-frame.js';
-import { EngineLab, frameReader, framesTo, idOf } from '../../engine-lab.js';
+import { EngineLab, frameReader, framesTo, idOf } from '../../../../support/engine/engine-lab.js';
 
 const BOOT = 5;
 const ORIGIN = nodeIdToBytes(idOf(0x77));

@@ -32,7 +32,7 @@ import { SegmentCache } from '../../../../../lib/engine/broadcast/stream/segment
 import { OVERLOAD_MS } from '../../../../../lib/engine/context/overload.js';
 import { ForwardingMode } from '../../../../../lib/engine/wire/frame.js';
 import { SeededRandom } from '../../../../../lib/testing/seeded-random.js';
-import { EngineLab } from '../../engine-lab.js';
+import { EngineLab } from '../../../../support/engine/engine-lab.js';
 import { BOOT, ORIGIN, takeFrom } from '../broadcast-lab.js';
 
 const INTERVAL_MS = 50;

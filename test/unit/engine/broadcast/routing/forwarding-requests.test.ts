@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { StreamLink } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
 import { ForwardingMode, Frame } from '../../../../../lib/engine/wire/frame.js';
-import { frameReader } from '../../engine-lab.js';
+import { frameReader } from '../../../../support/engine/engine-lab.js';
 import { BOOT, BroadcastLab, ORIGIN, takeFrom } from '../broadcast-lab.js';
 
 let lab: BroadcastLab;

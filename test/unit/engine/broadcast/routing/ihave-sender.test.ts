@@ -13,7 +13,7 @@ import { SegmentCache } from '../../../../../lib/engine/broadcast/stream/segment
 import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
-import { EngineLab, framesTo, idOf } from '../../engine-lab.js';
+import { EngineLab, framesTo, idOf } from '../../../../support/engine/engine-lab.js';
 import { BOOT, ORIGIN, takeFrom } from '../broadcast-lab.js';
 
 /** Max jitter of a tail IHAVE, ms. The peer also gets two round trips to send first. */

@@ -11,7 +11,7 @@ import { MAX_REORDERING_MS } from '../../../../../lib/engine/broadcast/stream/re
 import { OUTBOX_BYTES } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { ForwardingMode } from '../../../../../lib/engine/wire/frame.js';
-import { idOf } from '../../engine-lab.js';
+import { idOf } from '../../../../support/engine/engine-lab.js';
 import { BOOT, BroadcastLab, takeFrom } from '../broadcast-lab.js';
 
 const COUNT = 60;

@@ -6,7 +6,7 @@ import {
   TIMING_PAUSE_MS,
 } from '../../../../../lib/engine/broadcast/stream/arrival-times.js';
 import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
-import { EngineLab } from '../../engine-lab.js';
+import { EngineLab } from '../../../../support/engine/engine-lab.js';
 
 const linkOf = (number: number) => new OriginStream(new Uint8Array(16), 1, 1, 0).link(new EngineLab().meet(number));
 

@@ -4,7 +4,7 @@ import { ArrivalTimes } from '../../../../../lib/engine/broadcast/stream/arrival
 import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
 import { MAX_ORIGINS, OriginTable } from '../../../../../lib/engine/broadcast/stream/origin-table.js';
 import { ForwardingMode } from '../../../../../lib/engine/wire/frame.js';
-import { EngineLab } from '../../engine-lab.js';
+import { EngineLab } from '../../../../support/engine/engine-lab.js';
 
 /** @param prefix the first 32 bits: with few different ones nearly all ids collide. */
 function idBytes(prefix: number, rest: number): Uint8Array {

@@ -4,7 +4,7 @@ import { isQueued, queuedRangeOf } from '../../../../../lib/engine/broadcast/str
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
-import { pack } from '../../insider.js';
+import { pack } from '../../../../support/engine/insider.js';
 import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
 const stream = new OriginStream(ORIGIN, BOOT, 1, 0);

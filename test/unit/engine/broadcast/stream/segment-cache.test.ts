@@ -6,7 +6,7 @@ import { CACHE_SEGMENTS, SegmentCache } from '../../../../../lib/engine/broadcas
 import { CACHE_BYTES, CACHE_MS } from '../../../../../lib/engine/context/engine-options.js';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
 import { segmentOf } from '../../../../../lib/engine/wire/segment-frame.js';
-import { pack } from '../../insider.js';
+import { pack } from '../../../../support/engine/insider.js';
 
 let cache: SegmentCache;
 let stream: OriginStream;

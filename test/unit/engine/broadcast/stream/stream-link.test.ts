@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
 import { OriginStream, type StreamLink } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
 import { ForwardingMode } from '../../../../../lib/engine/wire/frame.js';
-import { EngineLab, idOf } from '../../engine-lab.js';
+import { EngineLab, idOf } from '../../../../support/engine/engine-lab.js';
 
 let stream: OriginStream;
 let link: StreamLink;

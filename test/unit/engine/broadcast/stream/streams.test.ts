@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { streamTag } from '../../../../../lib/engine/wire/segment-frame.js';
-import { idOf } from '../../engine-lab.js';
+import { idOf } from '../../../../support/engine/engine-lab.js';
 import { BOOT, BroadcastLab, ORIGIN, takeFrom } from '../broadcast-lab.js';
 
 const OWN = nodeIdToBytes(idOf(0x80));

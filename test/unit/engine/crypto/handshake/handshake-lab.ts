@@ -5,7 +5,7 @@ import { Handshakes } from '../../../../../lib/engine/crypto/handshake/handshake
 import { Keyring } from '../../../../../lib/engine/crypto/keyring.js';
 import { SessionTable, type SessionTableLimits } from '../../../../../lib/engine/crypto/session-table.js';
 import type { Session } from '../../../../../lib/engine/crypto/session.js';
-import { bytesOf, seededRandom } from '../seeded-random.js';
+import { bytesOf, seededRandom } from '../../../../support/engine/seeded-random.js';
 
 export const START = 1_000_000;
 

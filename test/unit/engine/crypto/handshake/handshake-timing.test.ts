@@ -3,7 +3,7 @@ import { keyringOf, Lab, START, type Flight } from './handshake-lab.js';
 import { readUint32 } from '../../../../../lib/engine/base/byte-order.js';
 import { craftHello, takeHello, takeOhai, unwrap } from './insider.js';
 import { randomUnit } from '../../../../../lib/engine/base/random.js';
-import { hexOf, seededRandom } from '../seeded-random.js';
+import { hexOf, seededRandom } from '../../../../support/engine/seeded-random.js';
 
 const key = keyringOf([1]).primary;
 const typeOf = (flight: Flight) => (flight.datagram.length < 60 ? 'data' : TYPES[unwrap(flight.datagram, key)[0]!]);

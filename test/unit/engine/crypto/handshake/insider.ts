@@ -10,7 +10,7 @@ import * as schedule from '../../../../../lib/engine/crypto/key-schedule.js';
 import type { PreSharedKey } from '../../../../../lib/engine/crypto/keyring.js';
 import { generateKeyPair, sharedSecret, type KeyPair } from '../../../../../lib/engine/crypto/handshake/x25519.js';
 import type { LabNode } from './handshake-lab.js';
-import { seededRandom } from '../seeded-random.js';
+import { seededRandom } from '../../../../support/engine/seeded-random.js';
 
 const random = seededRandom(4711);
 

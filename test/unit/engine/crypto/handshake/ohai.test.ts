@@ -14,7 +14,7 @@ import {
   wrap,
   type Stage,
 } from './insider.js';
-import { fromHex } from '../seeded-random.js';
+import { fromHex } from '../../../../support/engine/seeded-random.js';
 import { dropOf } from '../snapshot.js';
 
 const key = keyringOf([1]).primary;

@@ -18,7 +18,7 @@ import {
   wrap,
   type Stage,
 } from './insider.js';
-import { fromHex } from '../seeded-random.js';
+import { fromHex } from '../../../../support/engine/seeded-random.js';
 import { dropOf } from '../snapshot.js';
 
 const keyring = keyringOf([1]);

@@ -7,8 +7,8 @@ import { MAX_RECENT_DIALS, RecentDials } from '../../../../../lib/engine/crypto/
 import { MAX_PREFIXES, OhaiLimits } from '../../../../../lib/engine/crypto/handshake/ohai-limits.js';
 import { MAX_RECENT_COOKIES, RecentCookies } from '../../../../../lib/engine/crypto/handshake/recent-cookies.js';
 import { TokenBucket } from '../../../../../lib/engine/crypto/handshake/token-bucket.js';
-import { hexOf, seededRandom } from '../seeded-random.js';
-import { sessionPair } from '../session-pair.js';
+import { hexOf, seededRandom } from '../../../../support/engine/seeded-random.js';
+import { sessionPair } from '../../../../support/engine/session-pair.js';
 
 const secretOf = (epoch: CookieEpoch) => hexOf(epoch.ephemeral.secretKey);
 

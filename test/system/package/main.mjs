@@ -1,6 +1,6 @@
 // Installs the package into fresh applications outside the checkout and runs README.md's example there.
 //
-//   npm run test:package [-- <paths of the node executables to test; default: this one>]
+//   npm run test:system -- package [<paths of the node executables to test; default: this one>]
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,8 +1,8 @@
-import { keyringOf } from './handshake/handshake-lab.js';
+import { keyringOf } from '../../unit/engine/crypto/handshake/handshake-lab.js';
 import { bytesOf, seededRandom } from './seeded-random.js';
-import { createSession } from '../../../../lib/engine/crypto/handshake/session-keys.js';
-import { readMaskedHeader, unmasked } from '../../../../lib/engine/crypto/data-header.js';
-import type { Session } from '../../../../lib/engine/crypto/session.js';
+import { createSession } from '../../../lib/engine/crypto/handshake/session-keys.js';
+import { readMaskedHeader, unmasked } from '../../../lib/engine/crypto/data-header.js';
+import type { Session } from '../../../lib/engine/crypto/session.js';
 
 export const CREATED_AT = 5_000;
 

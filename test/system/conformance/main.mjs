@@ -1,7 +1,7 @@
 // Runs the conformance suite where `npm test` cannot: on each given Node.js against gwyh and nats-server, and then
 // on the oldest and the newest Nest that package.json allows.
 //
-//   npm run test:conformance [-- [--nest <version>]... [<path of node>...]]
+//   npm run test:system -- conformance [[--nest <version>]... [<path of node>...]]
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { install } from '../package/commands.mjs';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const SUITE = 'test/integration/conformance';
+const SUITE = 'test/system/conformance';
 /** Tests of the features that depend on Nest's internals. */
 const UNIT_TESTS = ['cancellation', 'handler-selection', 'requests', 'standalone', 'warnings'].map(
   name => `test/unit/nest/${name}.test`,

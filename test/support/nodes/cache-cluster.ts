@@ -1,4 +1,4 @@
-import { Deployment } from '../../simulation/delivery/deployment.js';
+import { Deployment } from './deployment.js';
 
 /** Joined nodes on a virtual network, each with the cache that `create` makes for it. */
 export async function startCaches(size, create, nodeOptions = {}) {

@@ -9,7 +9,7 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${TOOLS_DIR:-$scratch/tools}
 
 if ! unshare --net --mount true; then
-  echo 'test:operations cannot create network and mount namespaces. Run it as root.' >&2
+  echo 'The operations tests cannot create network and mount namespaces. Run them as root.' >&2
   exit 1
 fi
 
@@ -28,4 +28,4 @@ fi
 # The tests get a network with only loopback, and a resolver configuration of their own.
 printf 'nameserver 127.0.0.1\nsearch other.internal internal\n' > "$scratch/resolv.conf"
 unshare --net --mount bash -ec 'ip link set lo up; mount --bind "$0" /etc/resolv.conf; exec "$@"' "$scratch/resolv.conf" \
-  node_modules/.bin/vitest run --config test/integration/operations/vitest.config.ts "$@"
+  node_modules/.bin/vitest run --config test/system/operations/vitest.config.ts "$@"

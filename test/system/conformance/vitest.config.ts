@@ -3,5 +3,5 @@ import base from '../../vitest.config.js';
 
 // The checks start a hundred applications, so their names keep them out of `npm test`.
 export default defineConfig(environment =>
-  mergeConfig(base(environment), { test: { include: ['test/integration/conformance/*.check.ts'] } }),
+  mergeConfig(base(environment), { test: { include: ['test/system/conformance/*.check.ts'] } }),
 );

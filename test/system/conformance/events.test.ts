@@ -1,4 +1,4 @@
-// What a broker guarantees for events. `npm run test:conformance` also runs it on NATS and on Nest 11.
+// What a broker guarantees for events. `npm run test:system -- conformance` also runs it on NATS and on Nest 11.
 import 'reflect-metadata';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Controller } from '@nestjs/common';

@@ -1,5 +1,5 @@
-import type { RandomFill } from '../../../../lib/engine/base/random.js';
-import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
+import type { RandomFill } from '../../../lib/engine/base/random.js';
+import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 
 /** A repeatable byte source. */
 export function seededRandom(seed: number): RandomFill {

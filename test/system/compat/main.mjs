@@ -1,4 +1,4 @@
-// Checks the working tree against the releases: npm run test:compat [-- <part of a scenario's name>]
+// Checks the working tree against the releases: npm run test:system -- compat [<part of a scenario's name>]
 // To add a scenario, write a function that takes a Cluster and a list of releases and throws on failure, and list it here.
 import { randomBytes } from 'node:crypto';
 import { Cluster } from './cluster.mjs';

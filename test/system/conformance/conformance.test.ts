@@ -1,4 +1,4 @@
-// The behaviour that Nest documents for transports. `npm run test:conformance` also runs it on NATS and on Nest 11.
+// The behaviour that Nest documents for transports. `npm run test:system -- conformance` also runs it on NATS and on Nest 11.
 import { NestFactory } from '@nestjs/core';
 import { ClientsModule } from '@nestjs/microservices';
 import { catchError, lastValueFrom, of, take, timeout, TimeoutError, toArray } from 'rxjs';

@@ -1,0 +1,56 @@
+// Builds and starts the program behind an npm script: node test/run.mjs <script> [<name>] [<argument>...]
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+
+const tsc = (project, ...flags) => ['node', 'node_modules/typescript/bin/tsc', '-p', project, ...flags];
+const npm = script => ['npm', 'run', '--silent', script];
+const node = (...args) => ['node', ...args];
+
+const LARGE_HEAP = ['--expose-gc', '--max-old-space-size=20000', '--max-semi-space-size=64'];
+const simulator = main => [
+  tsc('test/programs/simulator'),
+  node(...LARGE_HEAP, `dist/simulate/test/programs/simulator/${main}`),
+];
+const netns = main => [npm('build'), tsc('test/programs/netns'), node(`dist/netns/programs/netns/${main}`)];
+
+/** The commands of each program. The last one gets the arguments. `default` runs when no name matches. */
+const SCRIPTS = {
+  'test:system': {
+    package: [node('test/system/package/main.mjs')],
+    compat: [node('test/system/compat/main.mjs')],
+    conformance: [node('test/system/conformance/main.mjs')],
+    tools: [
+      npm('pretest'),
+      node('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/system/tools/vitest.config.ts'),
+    ],
+    operations: [tsc('lib', '--noCheck'), ['test/system/operations/run.sh']],
+    cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
+    load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
+    healing: netns('healing/main.js'),
+  },
+  bench: {
+    default: [tsc('test/programs/bench'), node('dist/bench/test/programs/bench/main.js')],
+    bottleneck: netns('bench/main.js'),
+  },
+  simulate: {
+    default: simulator('main.js'),
+    load: simulator('load/main.js'),
+  },
+};
+
+const [script, ...args] = process.argv.slice(2);
+const programs = SCRIPTS[script];
+const commands = Object.hasOwn(programs, args[0]) ? programs[args.shift()] : programs.default;
+if (commands === undefined) {
+  console.error(`Usage: npm run ${script} -- <${Object.keys(programs).join('|')}> [arguments]`);
+  process.exit(2);
+}
+
+for (const [command, ...parameters] of commands.with(-1, [...commands.at(-1), ...args])) {
+  const { status, error } = spawnSync(command === 'node' ? process.execPath : command, parameters, {
+    cwd: join(import.meta.dirname, '..'),
+    stdio: 'inherit',
+  });
+  if (error) throw error;
+  if (status !== 0) process.exit(status ?? 1);
+}
