@@ -1,6 +1,6 @@
 import type { GwyhCacheStats } from '../cache/index.js';
 import type { GwyhClientMetricName, GwyhServerMetricName } from '../index.js';
-import type { AnyNodeMetricName } from '../runtime/node-metrics.js';
+import type { AnyNodeMetricName } from '../runtime/statistics/node-metrics.js';
 
 /** A name that ends in `_total` is a counter. `aggregator` combines the values of cluster workers; default: sum. */
 export type Definition = readonly [name: string, help: string, aggregator?: 'min' | 'max'];

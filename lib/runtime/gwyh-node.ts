@@ -11,14 +11,14 @@ import {
   randomNodeId,
 } from '../engine/index.js';
 import { bindSocket } from './network/bind-socket.js';
-import { BroadcastQueue } from './broadcast-queue.js';
-import { Channels, type GwyhChannel, type GwyhChannelOptions } from './channel.js';
+import { BroadcastQueue } from './pump/broadcast-queue.js';
+import { Channels, type GwyhChannel, type GwyhChannelOptions } from './events/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
-import { EnginePump } from './engine-pump.js';
-import { describeValue, GwyhClosedError, GwyhOptionsError } from './errors.js';
+import { EnginePump } from './pump/engine-pump.js';
+import { describeValue, GwyhClosedError, GwyhOptionsError } from './base/errors.js';
 import { VACANT_MS } from './network/fallback-socket.js';
-import { FreezeDetector } from './freeze-detector.js';
-import { leaveGracefully } from './graceful-leave.js';
+import { FreezeDetector } from './lifecycle/freeze-detector.js';
+import { leaveGracefully } from './lifecycle/graceful-leave.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
 import { parseKeys } from './config/key-sources.js';
 import { describeKeyring, makeKeyring } from './config/keys.js';
@@ -28,15 +28,15 @@ import { Secret } from './config/secret.js';
 import { isUnset } from './config/spelling.js';
 import { parseTags, type Tags } from './config/tags.js';
 import { parseZones, ZoneSpellings } from './config/zones.js';
-import { KeyFileWatcher } from './key-file-watcher.js';
-import { LeftBehindWarnings } from './left-behind-warnings.js';
-import { describeLink, type LinkInfo } from './link-info.js';
-import { MemberLabels } from './logging/member-labels.js';
-import { warnOfOtherProjects } from './logging/project-warning.js';
-import type { GwyhLogger } from './logger.js';
-import { describeMember } from './member-info.js';
-import { MissedNotifier } from './missed-notifier.js';
-import { makeEngine } from './node-engine.js';
+import { KeyFileWatcher } from './config/key-file-watcher.js';
+import { LeftBehindWarnings } from './warnings/left-behind-warnings.js';
+import { describeLink, type LinkInfo } from './members/link-info.js';
+import { MemberLabels } from './warnings/member-labels.js';
+import { warnOfOtherProjects } from './status/project-warning.js';
+import type { GwyhLogger } from './logging/logger.js';
+import { describeMember } from './members/member-info.js';
+import { MissedNotifier } from './events/missed-notifier.js';
+import { makeEngine } from './lifecycle/node-engine.js';
 import {
   type BroadcastListener,
   type BroadcastOptions,
@@ -44,13 +44,13 @@ import {
   type LostMessage,
   type MemberInfo,
   NodeListeners,
-} from './node-listeners.js';
-import { type GwyhMetrics, ZERO_METRICS } from './node-metrics.js';
+} from './events/node-listeners.js';
+import { type GwyhMetrics, ZERO_METRICS } from './statistics/node-metrics.js';
 import { SeedResolver } from './discovery/seed-resolver.js';
-import { ConnectionWarnings } from './connection-warnings.js';
+import { ConnectionWarnings } from './warnings/connection-warnings.js';
 import { deferCall } from './requests/deferred-call.js';
-import type { GroupListener, GroupPattern } from './requests/groups/own-groups.js';
-import { isBytes, NO_BYTES } from './requests/messages.js';
+import type { GroupListener, GroupPattern } from './directory/own-groups.js';
+import { isBytes, NO_BYTES } from './messaging/messages.js';
 import { QueryParser } from './requests/query.js';
 import type { CallMode } from './requests/call.js';
 import type {
@@ -62,19 +62,19 @@ import type {
   RequestHandler,
   RequestOptions,
   ServeOptions,
-} from './requests/request-types.js';
+} from './messaging/request-types.js';
 import { Requests } from './requests/requests.js';
-import { Services } from './requests/services.js';
+import { Services } from './directory/services.js';
 import { Meters } from './statistics/meters.js';
 import { patternOfKey } from './statistics/pattern-of-key.js';
 import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.js';
 import { describeInstance } from './status/instance.js';
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
-import { UndeliveredWarnings } from './undelivered-warnings.js';
-import { untilReady } from './until-ready.js';
+import { UndeliveredWarnings } from './warnings/undelivered-warnings.js';
+import { untilReady } from './lifecycle/until-ready.js';
 
-export type { LinkInfo } from './link-info.js';
+export type { LinkInfo } from './members/link-info.js';
 export type {
   BroadcastListener,
   BroadcastMeta,
@@ -82,7 +82,7 @@ export type {
   LostMessage,
   MemberEventName,
   MemberInfo,
-} from './node-listeners.js';
+} from './events/node-listeners.js';
 
 type NodeState = 'new' | 'running' | 'closed';
 

@@ -16,12 +16,12 @@ export {
   GwyhNotReadyError,
   GwyhOptionsError,
   GwyhQueueFullError,
-} from './errors.js';
+} from './base/errors.js';
 export type { GwyhNodeOptions, GwyhNodeOptionsInput, GwyhPeersFunction } from './config/gwyh-node-options.js';
 export type { MissedInfo, MissedReason } from '../engine/index.js';
-export type { GwyhLogger } from './logger.js';
-export type { GwyhMetrics, GwyhNodeMetricName } from './node-metrics.js';
-export type { GwyhChannel, GwyhChannelOptions } from './channel.js';
+export type { GwyhLogger } from './logging/logger.js';
+export type { GwyhMetrics, GwyhNodeMetricName } from './statistics/node-metrics.js';
+export type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
 export { optionParsers, parseOptions } from './config/library-options.js';
 export type { OptionParser, ParsedOptions } from './config/library-options.js';
 export type { Tags } from './config/tags.js';
@@ -45,11 +45,11 @@ export type {
   RequestHandler,
   RequestOptions,
   ServeOptions,
-} from './requests/request-types.js';
-export { matchesPattern } from './requests/wildcards.js';
+} from './messaging/request-types.js';
+export { matchesPattern } from './messaging/wildcards.js';
 export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './statistics/statistics-types.js';
 export type { AvoidedMember, NodeStatistics, PatternInfo, PatternStatistics } from './statistics/statistics-types.js';
-export { GwyhInspector } from './status/inspector.js';
-export { UNKNOWN_SERVICE } from './status/status-types.js';
+export { GwyhInspector } from './gwyh-inspector.js';
+export { UNKNOWN_SERVICE } from './base/reserved-names.js';
 export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status/status-types.js';
-export { GWYH_VISITOR, isVisitor } from './status/visitor.js';
+export { GWYH_VISITOR, isVisitor } from './members/visitor.js';

@@ -24,7 +24,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
 };
 
-/** The engine's folders, lowest first. Each imports only itself and those before it. */
+/** The folders of a part, lowest first. Each imports only itself and those before it. */
 const ENGINE_LAYERS = [
   'base',
   'wire',
@@ -45,6 +45,43 @@ const ENGINE_LAYERS = [
   'unicast',
   '.',
 ].map(folder => posix.join('engine', folder));
+
+const RUNTIME_LAYERS = [
+  'base',
+  'logging',
+  'network',
+  'discovery',
+  'config',
+  'members',
+  'statistics',
+  'warnings',
+  'events',
+  'pump',
+  'messaging',
+  'directory',
+  'load-balancing',
+  'queue-groups',
+  'requests',
+  'status',
+  'lifecycle',
+  '.',
+].map(folder => posix.join('runtime', folder));
+
+const NEST_LAYERS = [
+  'common',
+  'codec',
+  'internals',
+  'options',
+  'context',
+  'client',
+  'server/errors',
+  'server/events',
+  'server/requests',
+  'server',
+  'module',
+].map(folder => posix.join('nest', folder));
+
+const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS];
 
 /** The file that may assign to each field of a `Peer` or `OriginStream`. All others call methods. */
 const OWNERS: Record<string, RegExp> = {
@@ -85,7 +122,7 @@ const library: Sources = Object.fromEntries(
 );
 
 const partOf = (file: string) => file.split('/')[0];
-const layerOf = (file: string) => ENGINE_LAYERS.indexOf(posix.dirname(file));
+const layerOf = (file: string) => LAYERS.indexOf(posix.dirname(file));
 
 /** Includes type imports, re-exports and `import()`. */
 function importsOf(sources: Sources) {
@@ -126,6 +163,12 @@ function importsOfInternals(sources: Sources) {
   );
 }
 
+function deepImportsOfNest(sources: Sources) {
+  return importsOf(sources).filter(
+    ({ file, target }) => /^@nestjs\/.+\//.test(target) && !file.startsWith('nest/internals/'),
+  );
+}
+
 /** Relies on the convention that the variables are named `peer` and `stream`. */
 function foreignWrites(sources: Sources): string[] {
   return matchesInEngine(sources, /\b(peer|stream)\.[\w.]+(?= [-+*|&?]*= |\+\+|--)|(?<=\+\+|--)(peer|stream)\.[\w.]+/g)
@@ -143,10 +186,12 @@ function matchesInEngine(sources: Sources, pattern: RegExp) {
     .flatMap(([file, code]) => [...code.matchAll(new RegExp(pattern, 'g'))].map(([text]) => ({ file, text })));
 }
 
-it('every file belongs to a listed part and engine layer', () => {
+it('every file belongs to a listed part and layer', () => {
   const files = Object.keys(library);
   expect(new Set(files.map(partOf))).toEqual(new Set(Object.keys(PARTS)));
-  expect(new Set(files.filter(file => partOf(file) === 'engine').map(posix.dirname))).toEqual(new Set(ENGINE_LAYERS));
+  expect(new Set(files.filter(file => /^(engine|runtime|nest)\//.test(file)).map(posix.dirname))).toEqual(
+    new Set(LAYERS),
+  );
 });
 
 it('the command line and the dashboard import only entry points and the spelling helpers', () => {
@@ -178,9 +223,22 @@ it('the cache imports only the public entry point', () => {
 describe.each([
   ['an import cycle', cycles, 'engine/peers/outbox.ts', "import type { Peer } from './peer.js';"],
   ['an import of a higher layer', upwardImports, 'engine/base/fifo.ts', "export * from '../wire/frame.js';"],
-  ['an import of a higher part', upwardImports, 'runtime/errors.ts', "import('../nest/gwyh.errors.js');"],
+  ['an import of a higher runtime layer', upwardImports, 'runtime/base/errors.ts', "import '../config/tags.js';"],
+  [
+    'an import of a higher Nest layer',
+    upwardImports,
+    'nest/client/gwyh.client.ts',
+    "import '../server/gwyh.server.js';",
+  ],
+  [
+    'a deep import of Nest outside nest/internals',
+    deepImportsOfNest,
+    'nest/server/gwyh.server.ts',
+    "import '@nestjs/core/injector/constants.js';",
+  ],
+  ['an import of a higher part', upwardImports, 'runtime/index.ts', "import('../nest/common/gwyh.errors.js');"],
   ['an import of an unlisted package', upwardImports, 'engine/engine.ts', "import 'node:fs';"],
-  ['an import of engine internals', importsOfInternals, 'runtime/errors.ts', "import '../engine/base/fifo.js';"],
+  ['an import of engine internals', importsOfInternals, 'runtime/index.ts', "import '../engine/base/fifo.js';"],
   ["a write to another owner's state", foreignWrites, 'engine/engine.ts', 'peer.roles.isFeed = true;'],
   ['a clock, randomness or waiting in the engine', impureCalls, 'engine/engine.ts', 'Date.now();'],
 ])('%s', (_name, find, file, violation) => {

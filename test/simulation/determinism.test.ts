@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../support/engine/virtual-cluster.js';
 
 /** A hash of every datagram of a run with joins, losses, broadcasts large and small, a death and a leave. */
 function runDigest(seed: number): string {

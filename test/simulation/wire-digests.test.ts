@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../lib/engine/crypto/keyring.js';
 import { REJECT_AFTER_MS } from '../../lib/engine/crypto/session-limits.js';
-import { VirtualCluster } from '../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../support/engine/virtual-cluster.js';
 
 /** Broadcasts from the first node, and waits until all others have received everything. */
 function deliver(cluster: VirtualCluster, count: number, bytes = 100): void {

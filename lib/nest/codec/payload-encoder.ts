@@ -1,7 +1,7 @@
-import type { GwyhLogger } from '../../runtime/logger.js';
-import { writeEvent, type EventMetadata } from '../event-codec.js';
-import { GwyhEncodeError } from '../gwyh.errors.js';
-import { encodeReply } from '../request-codec.js';
+import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import { writeEvent, type EventMetadata } from './event-codec.js';
+import { GwyhEncodeError } from '../common/gwyh.errors.js';
+import { encodeReply } from './request-codec.js';
 import type { WriteRules } from './event-writer.js';
 
 /** Limits on the warnings, since patterns may contain ids: how many, and how many characters of each pattern. */

@@ -1,7 +1,7 @@
+import type { ExceptionFilter } from '@nestjs/common';
 import { ApplicationConfig, GraphInspector, type NestContainer } from '@nestjs/core';
 import { type CustomTransportStrategy, NestMicroservice } from '@nestjs/microservices';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
-import type { HttpExceptionReporter } from './http-exception.reporter.js';
 
 /** A Nest microservice around one of our servers. */
 export interface Bootstrap {
@@ -58,7 +58,7 @@ export function createBootstrap(
   container: NestContainer,
   strategy: CustomTransportStrategy,
   inheritAppConfig: boolean,
-  reporter: HttpExceptionReporter,
+  reporter: ExceptionFilter,
 ): Bootstrap {
   const base = inheritAppConfig ? appConfigOf(container) : new ApplicationConfig();
   const config = Object.create(base, { getGlobalFilters: { value: () => [reporter, ...base.getGlobalFilters()] } });

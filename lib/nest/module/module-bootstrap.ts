@@ -1,11 +1,11 @@
 import type { ModuleRef } from '@nestjs/core';
-import { GwyhOptionsError, REDACTED } from '../../runtime/errors.js';
-import type { ModuleSettings } from '../gwyh.module-options.js';
-import { GwyhRequestContext } from '../gwyh.request-context.js';
-import type { GwyhServer } from '../gwyh.server.js';
+import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
+import type { ModuleSettings } from '../options/gwyh.module-options.js';
+import { GwyhRequestContext } from '../context/gwyh.request-context.js';
+import type { GwyhServer } from '../server/gwyh.server.js';
 import { containerOf } from '../internals/container.js';
 import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
-import { HttpExceptionReporter } from '../internals/http-exception.reporter.js';
+import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.js';
 import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
 
 /** Time that an application which registers its own handlers has to start them before a warning is logged. */

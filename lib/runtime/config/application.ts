@@ -1,6 +1,6 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { GwyhOptionsError } from '../errors.js';
+import { GwyhOptionsError } from '../base/errors.js';
 import { unquote } from './spelling.js';
 
 /** The longest name that npm allows. */

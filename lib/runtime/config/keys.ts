@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { Keyring, passphraseSalt, sodium } from '../../engine/index.js';
-import { GwyhOptionsError, REDACTED } from '../errors.js';
+import { GwyhOptionsError, REDACTED } from '../base/errors.js';
 
 /** Minimum passphrase length. A recorded Hello allows offline guessing, so short passphrases are refused. */
 export const MIN_PASSPHRASE = 8;

@@ -1,4 +1,4 @@
-import { GwyhOptionsError } from '../errors.js';
+import { GwyhOptionsError } from '../base/errors.js';
 import { boolean, delay, integer, lifetime, type Parser, timeout } from './scalars.js';
 import { isUnset } from './spelling.js';
 

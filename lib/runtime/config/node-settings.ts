@@ -1,9 +1,9 @@
 import { cacheBytes, type HeartbeatOptions, MAX_ZONE_BYTES, SEGMENTED_RATIO } from '../../engine/index.js';
 import type { Seed } from '../discovery/seed-provider.js';
 import type { DatagramNetwork } from '../network/datagram-network.js';
-import { describeValue, GwyhOptionsError, REDACTED } from '../errors.js';
+import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { type HostPort, isLoopbackHost } from '../network/host-port.js';
-import { consoleLogger, type GwyhLogger } from '../logger.js';
+import { consoleLogger, type GwyhLogger } from '../logging/logger.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { DEFAULT_PORT, parseBind, parsePeers } from './addresses.js';
 import type { GwyhNodeOptionsInput } from './gwyh-node-options.js';

@@ -1,5 +1,5 @@
-import { describeValue, GwyhOptionsError, REDACTED } from '../errors.js';
-import type { GwyhLogger } from '../logger.js';
+import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
+import type { GwyhLogger } from '../logging/logger.js';
 import { variableOf, VARIABLES } from './option-table.js';
 import type { Parser } from './scalars.js';
 import { isUnset, nearestName } from './spelling.js';

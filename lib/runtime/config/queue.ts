@@ -1,4 +1,4 @@
-import { describeValue, GwyhOptionsError } from '../errors.js';
+import { describeValue, GwyhOptionsError } from '../base/errors.js';
 import { unquote } from './spelling.js';
 
 const MAX_GROUP_BYTES = 255;

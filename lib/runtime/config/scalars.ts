@@ -1,4 +1,4 @@
-import { GwyhOptionsError } from '../errors.js';
+import { GwyhOptionsError } from '../base/errors.js';
 import { foldName, unquote } from './spelling.js';
 
 /** Converts a value, or throws a GwyhOptionsError for `source`: the option or variable that the value came from. */

@@ -1,4 +1,4 @@
-import { GwyhOptionsError } from '../errors.js';
+import { GwyhOptionsError } from '../base/errors.js';
 import { unquote } from './spelling.js';
 
 /**

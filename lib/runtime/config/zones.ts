@@ -1,6 +1,6 @@
 import { MAX_SCOPE_ZONES, MAX_ZONE_BYTES } from '../../engine/index.js';
-import { describeValue, GwyhOptionsError } from '../errors.js';
-import type { GwyhLogger } from '../logger.js';
+import { describeValue, GwyhOptionsError } from '../base/errors.js';
+import type { GwyhLogger } from '../logging/logger.js';
 import { parseJsonArray, unquote } from './spelling.js';
 
 /** Validates the target zones of a broadcast. Array entries are used verbatim. */

@@ -1,7 +1,7 @@
 import { type Endpoint, formatEndpoint } from '../../engine/index.js';
 import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
 import { formatHostPort, type HostPort, isWildcardHost } from '../network/host-port.js';
-import type { GwyhLogger } from '../logger.js';
+import type { GwyhLogger } from '../logging/logger.js';
 import { formatSeed, isProvider, type Seed, type SeedProvider } from './seed-provider.js';
 
 /** How often names are resolved before and after joining, ms. One without an address keeps the first interval. */

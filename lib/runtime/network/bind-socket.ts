@@ -1,10 +1,10 @@
 import { type Endpoint, formatEndpoint } from '../../engine/index.js';
 import { isClusterWorker } from './cluster-worker.js';
 import type { DatagramListener, DatagramNetwork, DatagramSocket } from './datagram-network.js';
-import { GwyhBindError } from '../errors.js';
+import { GwyhBindError } from '../base/errors.js';
 import { FallbackSocket } from './fallback-socket.js';
-import { formatHostPort } from './host-port.js';
-import type { NodeSettings } from '../config/node-settings.js';
+import { formatHostPort, type HostPort } from './host-port.js';
+import type { GwyhLogger } from '../logging/logger.js';
 import { logSocketErrors } from './socket-error-log.js';
 
 /** How long to wait for a required port, ms: after a hot reload the previous process is still closing. */
@@ -16,13 +16,21 @@ const LEAVE_MS = 150;
 /** How many ports above the shared one a cluster worker tries. */
 const MAX_WORKER_OFFSET = 255;
 
+interface BindSettings {
+  readonly bind: HostPort;
+  readonly isBindFlexible: boolean;
+  readonly advertise: unknown;
+  readonly network: DatagramNetwork;
+  readonly logger: GwyhLogger;
+}
+
 /**
  * Binds the configured address. If the port is in use, a cluster worker takes the next free one, and a node without a
  * configured port takes any.
  * @param moveDelayMs how long the preferred port must have been free before a node on another port moves there.
  */
 export async function bindSocket(
-  settings: NodeSettings,
+  settings: BindSettings,
   listener: DatagramListener,
   moveDelayMs: () => number,
 ): Promise<DatagramSocket> {
@@ -40,7 +48,7 @@ export async function bindSocket(
 }
 
 async function bindOrFallBack(
-  { bind, isBindFlexible, advertise, network, logger }: NodeSettings,
+  { bind, isBindFlexible, advertise, network, logger }: BindSettings,
   listener: DatagramListener,
   moveDelayMs: () => number,
 ): Promise<DatagramSocket> {

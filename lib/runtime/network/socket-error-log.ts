@@ -1,6 +1,6 @@
 import { formatEndpoint } from '../../engine/index.js';
 import type { DatagramNetwork, SocketErrorListener } from './datagram-network.js';
-import type { GwyhLogger } from '../logger.js';
+import type { GwyhLogger } from '../logging/logger.js';
 
 /** Minimum time between two warnings for one error code, ms. */
 const WARN_MS = 60_000;

@@ -1,11 +1,11 @@
 import { type NodeId, Timer } from '../../engine/index.js';
 import { type Attempt, type Call, isWritten } from './call.js';
-import type { Outcome } from './candidate.js';
-import { KEEP_ALIVE_MS, Kind } from './messages.js';
-import type { Messenger } from './messenger.js';
-import type { Reachability } from './reachability.js';
-import type { Target } from './router.js';
-import type { Scheduler } from './scheduler.js';
+import type { Outcome } from '../load-balancing/candidate.js';
+import { KEEP_ALIVE_MS, Kind } from '../messaging/messages.js';
+import type { Messenger } from '../messaging/messenger.js';
+import type { Reachability } from '../load-balancing/reachability.js';
+import type { Target } from '../load-balancing/router.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 
 /** Interval at which a member with open idempotent requests is probed, so that its crash shows without other traffic. */
 const PROBE_MS = 200;

@@ -1,16 +1,16 @@
 import { type GwyhEngine, type NodeId, Timer } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
-import { GwyhClosedError } from '../errors.js';
-import type { MemberInfo } from '../member-info.js';
-import { isVisitor } from '../status/visitor.js';
+import { GwyhClosedError } from '../base/errors.js';
+import type { MemberInfo } from '../members/member-info.js';
+import { isVisitor } from '../members/visitor.js';
 import type { Call } from './call.js';
-import type { Directory } from './directory.js';
-import type { JoinProgress } from './join-progress.js';
-import { NO_BYTES } from './messages.js';
+import type { Directory } from '../directory/directory.js';
+import type { JoinProgress } from '../directory/join-progress.js';
+import { NO_BYTES } from '../messaging/messages.js';
 import type { Query } from './query.js';
 import type { ClientParts, RequestClient } from './request-client.js';
 import { GwyhBusyError, GwyhNoHandlerError } from './request-errors.js';
-import type { FindMembersOptions, MemberResult, ReplyObserver, RequestAllOptions } from './request-types.js';
+import type { FindMembersOptions, MemberResult, ReplyObserver, RequestAllOptions } from '../messaging/request-types.js';
 
 /** The wait list's keys for calls that need the member list, and the profiles too. Those of single calls contain NUL. */
 const ALL_MEMBERS = 'all';

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../engine/index.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Meters } from '../statistics/meters.js';
-import { UNKNOWN_SERVICE } from '../status/status-types.js';
 import type { Call } from './call.js';
-import type { Directory } from './directory.js';
+import type { Directory } from '../directory/directory.js';
+import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
 
 /** Counts each of this node's requests once, for the service that was asked last. */
 export class CallStatistics {

@@ -1,6 +1,6 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
 import type { Meter } from '../statistics/meter.js';
-import type { Assignment, Balancer } from './balancer.js';
+import type { Assignment, Balancer } from '../load-balancing/load-balancer.js';
 import type { Query } from './query.js';
 import {
   GwyhBusyError,
@@ -9,7 +9,7 @@ import {
   GwyhTimeoutError,
   GwyhUnsupportedError,
 } from './request-errors.js';
-import type { MemberIdentity, ReplyObserver } from './request-types.js';
+import type { MemberIdentity, ReplyObserver } from '../messaging/request-types.js';
 import type { Waiter } from './wait-list.js';
 
 const FAILURES = {

@@ -1,4 +1,4 @@
-import type { ReplyObserver } from './request-types.js';
+import type { ReplyObserver } from '../messaging/request-types.js';
 
 /**
  * Makes a call that can be aborted, or that has to wait for the node to start. Returns a function that cancels it.

@@ -1,9 +1,9 @@
 import { type GwyhEngine, isLive, type NodeId } from '../../engine/index.js';
-import { GwyhQueueFullError } from '../errors.js';
+import { GwyhQueueFullError } from '../base/errors.js';
 import { failureError } from './call.js';
-import type { Directory } from './directory.js';
-import { Kind } from './messages.js';
-import type { Messenger } from './messenger.js';
+import type { Directory } from '../directory/directory.js';
+import { Kind } from '../messaging/messages.js';
+import type { Messenger } from '../messaging/messenger.js';
 import type { Query } from './query.js';
 import type { ClientParts } from './request-client.js';
 

@@ -1,13 +1,13 @@
-import type { NodeId } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
-import { GwyhMessageTooLargeError, GwyhOptionsError } from '../errors.js';
+import { GwyhMessageTooLargeError, GwyhOptionsError } from '../base/errors.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
-import type { Account } from './memory-budget.js';
-import { encodeRequest, isBytes, type ServiceName, serviceName } from './messages.js';
-import type { RequestOptions } from './request-types.js';
+import type { Account } from '../messaging/memory-budget.js';
+import { encodeRequest, isBytes, type ServiceName, serviceName } from '../messaging/messages.js';
+import type { RequestOptions } from '../messaging/request-types.js';
+import type { RouteQuery } from '../load-balancing/router.js';
 
 const MAX_CACHED_NAMES = 1_024;
 
@@ -20,23 +20,15 @@ export interface CallOptions extends RequestOptions {
 }
 
 /** The validated arguments of a request. */
-export interface Query {
-  readonly service: ServiceName;
+export interface Query extends RouteQuery {
   /** Its name in the statistics, if it is counted there. */
   readonly pattern: string | undefined;
   readonly body: Uint8Array;
-  readonly startedAt: number;
   readonly timeoutMs: number;
-  readonly zones: readonly string[] | undefined;
-  readonly tags: readonly (readonly [string, string])[] | undefined;
-  readonly member: NodeId | undefined;
-  readonly mustAdvertise: boolean;
   readonly isIdempotent: boolean;
   readonly isFailure: CallOptions['isFailure'];
   readonly overheadBytes: number;
   readonly account: Account;
-  /** Equal for queries with the same candidates. */
-  readonly routeKey: string;
 }
 
 type KnownName = ServiceName & Account & Pick<Query, 'pattern'>;

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import type { Messenger } from './messenger.js';
+import type { Messenger } from '../messaging/messenger.js';
 import type { ServedRequest } from './served-request.js';
 
 /** A reply up to this size is always sent, and its handler never waits for room. */

@@ -1,20 +1,20 @@
 import type { NodeId, UnicastEvent } from '../../engine/index.js';
-import { runInCleanContext } from '../async-context.js';
+import { runInCleanContext } from '../base/async-context.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../errors.js';
+import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
 import { Attempts } from './attempts.js';
 import type { CallStatistics } from './call-statistics.js';
 import { type Attempt, Call, type CallHost, type CallMode, type Failure, isWritten } from './call.js';
-import { PROPAGATION_MS } from './join-progress.js';
-import { MemoryBudget } from './memory-budget.js';
-import { decodeSizes, Kind, REQUEST_OVERHEAD_BYTES } from './messages.js';
-import type { Messenger } from './messenger.js';
+import { PROPAGATION_MS } from '../directory/join-progress.js';
+import { MemoryBudget } from '../messaging/memory-budget.js';
+import { decodeSizes, Kind, REQUEST_OVERHEAD_BYTES } from '../messaging/messages.js';
+import type { Messenger } from '../messaging/messenger.js';
 import type { Query } from './query.js';
-import type { Reachability } from './reachability.js';
+import type { Reachability } from '../load-balancing/reachability.js';
 import { GwyhRemoteError, GwyhTimeoutError } from './request-errors.js';
-import type { MemberIdentity, ReplyObserver } from './request-types.js';
-import type { Router } from './router.js';
-import type { Scheduler } from './scheduler.js';
+import type { MemberIdentity, ReplyObserver } from '../messaging/request-types.js';
+import type { Router } from '../load-balancing/router.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 import type { WaitList } from './wait-list.js';
 
 export interface ClientParts {

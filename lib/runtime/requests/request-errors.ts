@@ -1,5 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
-import { describeValue } from '../errors.js';
+import { describeValue } from '../base/errors.js';
 
 /**
  * Base class of the errors that are specific to requests.

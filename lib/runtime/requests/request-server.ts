@@ -1,7 +1,7 @@
 import { Capability, type GwyhEngine, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
-import { runInCleanContext } from '../async-context.js';
-import { isPromise } from '../is-promise.js';
-import { MemoryBudget } from './memory-budget.js';
+import { runInCleanContext } from '../base/async-context.js';
+import { isPromise } from '../base/is-promise.js';
+import { MemoryBudget } from '../messaging/memory-budget.js';
 import {
   decodeServiceName,
   encodeSizes,
@@ -9,13 +9,13 @@ import {
   Kind,
   REQUEST_OVERHEAD_BYTES,
   type ServiceName,
-} from './messages.js';
-import type { Messenger } from './messenger.js';
+} from '../messaging/messages.js';
+import type { Messenger } from '../messaging/messenger.js';
 import { ReplyQueue } from './reply-queue.js';
-import type { MemberIdentity } from './request-types.js';
-import type { Scheduler } from './scheduler.js';
+import type { MemberIdentity } from '../messaging/request-types.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 import { type ReplySink, ServedRequest } from './served-request.js';
-import type { Services } from './services.js';
+import type { Services } from '../directory/services.js';
 
 /** A request that its caller has not confirmed for this many keep-alive intervals is cancelled. */
 const MAX_SILENT_INTERVALS = 24;

@@ -1,22 +1,22 @@
 import type { GwyhEngine, MemberEvent, NodeId, PathState, UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
-import type { EnginePump } from '../engine-pump.js';
-import { GwyhClosedError } from '../errors.js';
-import type { MemberLabels } from '../logging/member-labels.js';
-import type { MemberInfo } from '../member-info.js';
+import type { EnginePump } from '../pump/engine-pump.js';
+import { GwyhClosedError } from '../base/errors.js';
+import type { MemberLabels } from '../warnings/member-labels.js';
+import type { MemberInfo } from '../members/member-info.js';
 import type { AvoidedMember } from '../statistics/statistics-types.js';
 import { AllCaller } from './call-all.js';
 import { CallStatistics } from './call-statistics.js';
 import type { CallMode } from './call.js';
-import { Directory } from './directory.js';
-import { QueueGroups } from './groups/queue-groups.js';
-import { JoinProgress } from './join-progress.js';
-import { Kind, NO_BYTES } from './messages.js';
-import { Messenger } from './messenger.js';
+import { Directory } from '../directory/directory.js';
+import { QueueGroups } from '../queue-groups/queue-groups.js';
+import { JoinProgress } from '../directory/join-progress.js';
+import { Kind, NO_BYTES } from '../messaging/messages.js';
+import { Messenger } from '../messaging/messenger.js';
 import { OneWaySender } from './one-way-sender.js';
 import type { Query } from './query.js';
-import { Reachability } from './reachability.js';
+import { Reachability } from '../load-balancing/reachability.js';
 import { type ClientParts, RequestClient } from './request-client.js';
 import { GwyhTimeoutError } from './request-errors.js';
 import { RequestServer } from './request-server.js';
@@ -26,10 +26,10 @@ import type {
   MemberResult,
   ReplyObserver,
   RequestAllOptions,
-} from './request-types.js';
-import { Router } from './router.js';
-import { Scheduler } from './scheduler.js';
-import type { Services } from './services.js';
+} from '../messaging/request-types.js';
+import { Router } from '../load-balancing/router.js';
+import { Scheduler } from '../messaging/scheduler.js';
+import type { Services } from '../directory/services.js';
 import { WaitList } from './wait-list.js';
 
 const DRAIN_POLL_MS = 5;

@@ -1,8 +1,8 @@
 import { format } from 'node:util';
-import { runInCleanContext } from '../async-context.js';
-import { encodeSizes, isBytes, Kind, NO_BYTES } from './messages.js';
-import type { IncomingRequest, MemberIdentity } from './request-types.js';
-import type { Service } from './services.js';
+import { runInCleanContext } from '../base/async-context.js';
+import { encodeSizes, isBytes, Kind, NO_BYTES } from '../messaging/messages.js';
+import type { IncomingRequest, MemberIdentity } from '../messaging/request-types.js';
+import type { Service } from '../directory/services.js';
 
 /** Fits the smallest `maxMessageBytes`. */
 const MAX_ERROR_BYTES = 1_024;

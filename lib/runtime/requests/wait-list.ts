@@ -1,5 +1,5 @@
 import { Timer } from '../../engine/index.js';
-import type { Scheduler } from './scheduler.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 
 /** Interval at which `readPhase` is polled while anything waits, ms. */
 const PHASE_POLL_MS = 25;

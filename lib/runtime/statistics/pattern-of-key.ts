@@ -1,7 +1,5 @@
-import { GROUP_NAMESPACE } from '../requests/groups/group-messages.js';
-import { NEST_NAMESPACE } from '../requests/messages.js';
-import { NAMESPACE as STATUS_NAMESPACE } from '../status/status-types.js';
 import type { PatternInfo } from './statistics-types.js';
+import { GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../base/reserved-names.js';
 
 /** How a served or requested name is listed. Undefined for the node's own services, which are not listed. */
 export function patternOfKey(key: string, hasWildcards = false): PatternInfo | undefined {

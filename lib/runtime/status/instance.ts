@@ -2,7 +2,8 @@ import { hostname } from 'node:os';
 import { findApplication } from '../config/application.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { udpNetwork } from '../network/udp-network.js';
-import { type InstanceInfo, UNKNOWN_SERVICE } from './status-types.js';
+import type { InstanceInfo } from './status-types.js';
+import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
 
 /** A constant, because a bundle has no package.json of this library. A test keeps the two equal. */
 export const LIBRARY_VERSION = '0.3.0';

@@ -6,22 +6,16 @@ import {
   NETWORK_DATAGRAM_BYTES,
   type NodeId,
 } from '../../engine/index.js';
-import type { GwyhChannel } from '../channel.js';
+import type { GwyhChannel } from '../events/channel.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
-import type { LinkInfo } from '../link-info.js';
-import { NO_BYTES } from '../requests/messages.js';
+import type { LinkInfo } from '../members/link-info.js';
+import { NO_BYTES } from '../messaging/messages.js';
 import { GwyhNoHandlerError, GwyhTimeoutError, GwyhUnsupportedError } from '../requests/request-errors.js';
-import type { IncomingRequest, RequestHandler, RequestOptions, ServeOptions } from '../requests/request-types.js';
+import type { IncomingRequest, RequestHandler, RequestOptions, ServeOptions } from '../messaging/request-types.js';
 import type { NodeStatistics } from '../statistics/statistics-types.js';
-import {
-  type InstanceInfo,
-  NAMESPACE,
-  type NodeStatus,
-  type PathState,
-  PROBE_CHANNEL,
-  type ProbeArrival,
-} from './status-types.js';
+import type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status-types.js';
+import { PROBE_CHANNEL, STATUS_NAMESPACE } from '../base/reserved-names.js';
 
 /** Fits the smallest `maxMessageBytes`. */
 const CHUNK_BYTES = 1_024;
@@ -68,7 +62,7 @@ export class StatusService {
       const id = Buffer.from(payload.subarray(0, MAX_PROBE_ID_BYTES)).toString();
       if (this.probes.push({ id, receivedFrom, hops }) > MAX_PROBES) this.probes.shift();
     });
-    const options = { namespace: NAMESPACE, advertise: false };
+    const options = { namespace: STATUS_NAMESPACE, advertise: false };
     node.serve('ping', () => NO_BYTES, options);
     node.serve('status', request => reply(request, this.status()), options);
     node.serve('probe', async request => reply(request, await this.sendProbe()), options);
@@ -116,7 +110,11 @@ export class StatusService {
 
   private async checkPath(payload: Uint8Array): Promise<PathState> {
     const { to, timeoutMs } = JSON.parse(Buffer.from(payload).toString()) as { to: NodeId; timeoutMs: number };
-    const options = { namespace: NAMESPACE, member: String(to), timeoutMs: Math.min(timeoutMs, MAX_PATH_TIMEOUT_MS) };
+    const options = {
+      namespace: STATUS_NAMESPACE,
+      member: String(to),
+      timeoutMs: Math.min(timeoutMs, MAX_PATH_TIMEOUT_MS),
+    };
     const ping = (bytes: number): Promise<unknown> => this.node.request('ping', new Uint8Array(bytes), options);
     try {
       await ping(0);

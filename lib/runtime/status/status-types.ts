@@ -1,19 +1,7 @@
 import type { NodeId } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
-import type { LinkInfo } from '../link-info.js';
+import type { LinkInfo } from '../members/link-info.js';
 import type { NodeStatistics } from '../statistics/statistics-types.js';
-
-/** Request namespace of the status service. */
-export const NAMESPACE = 'gwyh';
-
-export const PROBE_CHANNEL = 'gwyh.probe';
-
-/**
- * Stands for the service of a member that has not named one: it has no package.json, or runs an older release.
- *
- * @publicApi
- */
-export const UNKNOWN_SERVICE = '(unknown)';
 
 /**
  * Where and what a node runs.

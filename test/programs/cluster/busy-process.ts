@@ -1,4 +1,4 @@
-import type { VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../support/engine/virtual-cluster.js';
 import type { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 
 /** How many datagrams of a socket are read in one turn of the event loop at most: `uv__udp_recvmsg` in libuv's src/unix/udp.c. */

@@ -1,6 +1,6 @@
 import type { PathModel } from '../../../lib/testing/path-model.js';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { DATAGRAM_OVERHEAD_BYTES, RECEIVE_BUFFER_BYTES } from '../../../lib/testing/socket-backlog.js';
+import { DATAGRAM_OVERHEAD_BYTES, RECEIVE_BUFFER_BYTES } from '../../support/engine/socket-backlog.js';
 import type { BusyProcess } from './busy-process.js';
 
 /** One way between two processes of one machine, ms: some microseconds, and the turn of the event loop that waits. */

@@ -1,7 +1,7 @@
 import type { GwyhNodeOptions } from 'nestjs-gwyh';
 import type { EngineEvent } from '../../../lib/engine/context/engine-event.js';
 import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Views } from '../../support/processes/views.js';
 import { BusyProcess } from './busy-process.js';

@@ -1,5 +1,5 @@
 import type { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import type { VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../support/engine/virtual-cluster.js';
 import type { DeliveryLog } from './delivery-log.js';
 import type { SimulationOptions } from './options.js';
 import { type OverlaySnapshot, reachableFrom } from './overlay-history.js';

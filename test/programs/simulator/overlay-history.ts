@@ -1,4 +1,4 @@
-import type { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import type { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** The links between live nodes at one instant. */
 export interface OverlaySnapshot {

@@ -1,6 +1,6 @@
 import type { BroadcastEvent, EngineEvent } from '../../../lib/engine/context/engine-event.js';
 import type { PathModel } from '../../../lib/testing/path-model.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import type { Carrier } from './carrier.js';
 import { type DeliveryLog, makePayload, type Message } from './delivery-log.js';
 import { frameSizes } from './frame-sizes.js';

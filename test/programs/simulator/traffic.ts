@@ -1,4 +1,4 @@
-import type { VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 /** What all nodes together have sent and received up to an instant. */
 export interface Traffic {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MODULE_OPTION_PATHS } from '../../../lib/nest/gwyh.module-options.js';
+import { MODULE_OPTION_PATHS } from '../../../lib/nest/options/gwyh.module-options.js';
 import { resolveSettings } from '../../../lib/runtime/config/node-settings.js';
 import { readOptions } from '../../../lib/runtime/config/option-reader.js';
 import {

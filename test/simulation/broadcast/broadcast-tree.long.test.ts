@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import type { SimulationOptions } from '../../programs/simulator/options.js';
 import { isSound } from '../../programs/simulator/result.js';
 import { runSimulation } from '../../programs/simulator/simulation.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 describe('a broadcast', () => {
   it.each([0.1, 0.3].flatMap(loss => [1, 2, 3].map(seed => [loss, seed])))(

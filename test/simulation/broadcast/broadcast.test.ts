@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster, type VirtualClusterOptions } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
 
 function startCluster(nodes: number, options: VirtualClusterOptions = {}, zones = 1): VirtualCluster {
   const cluster = new VirtualCluster({ seed: 2, ...options });

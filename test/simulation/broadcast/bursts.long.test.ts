@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Capability } from '../../../lib/engine/wire/hello-payload.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const EVENTS = 5_000;
 const EVENT_BYTES = 100;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { CACHE_MS } from '../../../lib/engine/context/engine-options.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const LATENCY_MS = 5;
 

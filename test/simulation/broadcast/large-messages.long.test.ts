@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { cacheBytes } from '../../../lib/engine/broadcast/stream/segment-cache.js';
 import { REASSEMBLY_STALL_MS } from '../../../lib/engine/broadcast/message/reassembly.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const MIB = 1_048_576;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Frame } from '../../../lib/engine/wire/frame.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../support/engine/insider.js';
 
 const ORIGIN = new Uint8Array(16).fill(9);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 it('repeats a segment once, however often a slow link asks for it before it has left', () => {
   let fullest = 0;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { NETWORK_DATAGRAM_BYTES } from '../../../lib/engine/base/limits.js';
 import { BLACK_HOLE_PAUSE_MS, MIN_SIZE_STEP } from '../../../lib/engine/peers/datagram-size.js';
 import type { PathModel } from '../../../lib/testing/path-model.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const LATENCY_MS = 5;
 const MESSAGE_BYTES = 100;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { PathModel } from '../../../lib/testing/path-model.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** Lines of 20 Mbit/s with a buffer of 100 ms. */
 class Line implements PathModel {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** Makes the network drop datagrams above `path.maxBytes`. */
 export function narrow(network, maxBytes) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhNode } from '../../../lib/runtime/index.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 import { narrow, startPair } from './narrow-path-cluster.js';
 

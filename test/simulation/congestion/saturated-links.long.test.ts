@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { PathModel } from '../../../lib/testing/path-model.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** What waits for a line at most, ms of its time. */
 const BUFFER_MS = 50;

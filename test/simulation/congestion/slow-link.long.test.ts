@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { PathModel } from '../../../lib/testing/path-model.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** Each host sends at a limited rate; 200 ms of that wait in its modem, the rest is dropped. */
 class SlowLines implements PathModel {

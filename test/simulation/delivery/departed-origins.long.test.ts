@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Priority } from '../../../lib/engine/peers/outbox.js';
 import { Frame } from '../../../lib/engine/wire/frame.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { pack } from '../../support/engine/insider.js';
 
 const missedBy = node => node.events.filter(({ type }) => type === 'missed');

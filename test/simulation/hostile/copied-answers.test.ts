@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { formatEndpoint } from '../../../lib/engine/base/endpoint.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const isHello = (datagram: Uint8Array) => datagram.length >= 168 && datagram.length <= 231;
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ORIGIN_IDLE_MS } from '../../../lib/engine/broadcast/stream/origin-stream.js';
 import { ForwardingMode, Frame } from '../../../lib/engine/wire/frame.js';
 import { MAX_MARKER_SPAN } from '../../../lib/engine/wire/segment-frame.js';
-import type { VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../support/engine/insider.js';
 
 const bytesOf = (id: string) => Uint8Array.from(Buffer.from(id, 'hex'));

@@ -1,5 +1,5 @@
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { Insider } from './insider.js';
 
 export const keyring = Keyring.derive('virtual', [new Uint8Array(32).fill(7)]);

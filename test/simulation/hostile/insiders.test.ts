@@ -7,7 +7,7 @@ import { ForwardingMode, Frame, Role } from '../../../lib/engine/wire/frame.js';
 import { MessagePackWriter } from '../../../lib/engine/wire/message-pack-writer.js';
 import { MAX_SEGMENT_COUNT } from '../../../lib/engine/wire/segment-frame.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { Insider } from './insider.js';
 import { clusterWithInsider, keyring } from './insider-cluster.js';
 

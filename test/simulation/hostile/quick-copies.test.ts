@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const ELSEWHERE = { address: '192.0.2.1', port: 6969 };
 

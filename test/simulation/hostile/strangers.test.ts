@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const STRANGER = { address: '10.66.6.6', port: 666 };
 

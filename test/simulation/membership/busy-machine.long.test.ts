@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { BusyProcess } from '../../programs/cluster/busy-process.js';
 import { OneMachine } from '../../programs/cluster/one-machine.js';
 

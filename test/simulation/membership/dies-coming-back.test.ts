@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** Heals a partition, and kills who was behind it while somebody has a link with it already, and holds it for dead still. */
 function dieComingBack(seed: number): number | undefined {

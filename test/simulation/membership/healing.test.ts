@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** A joined cluster without seeds, so that only lost members lead back to the other side. */
 function startCluster(nodes, seed, loss = 0) {

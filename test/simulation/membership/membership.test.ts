@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MemberRecord } from '../../../lib/engine/base/member.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { doubts, forgetEvents, startCluster, startSettled, told } from './settled-cluster.js';
 
 /** At the default heartbeats. */

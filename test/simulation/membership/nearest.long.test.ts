@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
 import { REVIEW_SAMPLES } from '../../../lib/engine/overlay/feed-review.js';
 import { feedLimit, LINKS_PER_FEED, RING_PLACES, subscriberLimit } from '../../../lib/engine/peers/link-limits.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { RegionWorld, REGIONS, watchFeeds } from '../../support/engine/region-world.js';
 
 const NODES = 120;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 it('spreads the rekeying of nodes that start together', () => {
   const cluster = new VirtualCluster({ seed: 1, checkEvery: 0 });

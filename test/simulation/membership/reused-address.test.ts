@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhMemberLostError } from '../../../lib/runtime/index.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { Deployment } from '../../support/nodes/deployment.js';
 import { Instance } from '../../support/nodes/instance.js';
 

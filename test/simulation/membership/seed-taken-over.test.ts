@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 // All who had met the seed there took its old address for inhabited as long as it lived, and dialled only the seed that is dead.
 it.each([1, 2, 3])('who takes over the old address of a seed is found, though another seed is dead: seed %i', seed => {

@@ -1,4 +1,4 @@
-import { VirtualCluster, type VirtualClusterOptions } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
 
 export function startCluster(nodes: number, options: VirtualClusterOptions = {}): VirtualCluster {
   const cluster = new VirtualCluster({ seed: 5, ...options });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { STRATEGIES, type Strategy } from '../../../lib/engine/context/engine-options.js';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const NODES = 200;
 const SUBSCRIPTIONS = 5;

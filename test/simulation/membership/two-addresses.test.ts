@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
-import { VirtualCluster, type VirtualClusterOptions } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
 
 /** An accusation that somebody has moved costs the cluster two floods, and makes who refutes it distrust itself. */
 const refutationsOf = ({ nodes }: VirtualCluster) =>

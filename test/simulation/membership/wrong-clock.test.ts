@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 it('a node whose clock is set right a second after its start joins at once, and not with its next round of Hellos', () => {
   const cluster = new VirtualCluster();

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Router } from '../../../lib/runtime/requests/router.js';
+import { Router } from '../../../lib/runtime/load-balancing/router.js';
 import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
 import { limitRate, startLab, tally } from '../../support/nodes/request-lab.js';
 

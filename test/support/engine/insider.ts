@@ -1,5 +1,5 @@
 import { Encoder } from '@msgpack/msgpack';
-import { VirtualCluster, type VirtualClusterOptions, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualClusterOptions, type VirtualNode } from './virtual-cluster.js';
 
 const encoder = new Encoder();
 

@@ -1,6 +1,6 @@
 import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
 import type { EngineOptions } from '../../../lib/engine/context/engine-options.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from './virtual-cluster.js';
 
 /** One-way delays between cloud regions, ms: Virginia, Oregon, São Paulo, Ireland, Frankfurt, Mumbai, Singapore, Tokyo. */
 const DELAYS_MS = [

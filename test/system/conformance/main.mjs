@@ -11,9 +11,13 @@ import { install } from '../package/commands.mjs';
 const ROOT = join(import.meta.dirname, '../../..');
 const SUITE = 'test/system/conformance';
 /** Tests of the features that depend on Nest's internals. */
-const UNIT_TESTS = ['cancellation', 'handler-selection', 'requests', 'standalone', 'warnings'].map(
-  name => `test/unit/nest/${name}.test`,
-);
+const UNIT_TESTS = [
+  'server/requests/cancellation',
+  'server/handler-selection',
+  'server/requests/requests',
+  'options/standalone',
+  'server/warnings',
+].map(name => `test/unit/nest/${name}.test`);
 const WITH_NATS = { CONFORMANCE_TRANSPORTS: 'GwyhModule,GwyhServer,nats' };
 
 const { peerDependencies, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));

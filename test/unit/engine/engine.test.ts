@@ -3,7 +3,7 @@ import { nodeIdToBytes } from '../../../lib/engine/base/node-id.js';
 import type { DropReason } from '../../../lib/engine/context/counters.js';
 import { MAX_OFF_PATH_PACKETS } from '../../../lib/engine/peers/transmits.js';
 import { Frame, Role } from '../../../lib/engine/wire/frame.js';
-import type { VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../support/engine/insider.js';
 
 const drops = (node: VirtualNode, reason: DropReason) => node.engine.metrics()[`drop.${reason}`];

@@ -1,9 +1,9 @@
-import { ACCEPTED } from '../../../lib/runtime/broadcast-queue.js';
+import { ACCEPTED } from '../../../lib/runtime/pump/broadcast-queue.js';
 import { BroadcastEvent } from '../../../lib/engine/context/engine-event.js';
 import type { BroadcastOptions, GwyhNode } from '../../../lib/runtime/gwyh-node.js';
-import type { BroadcastEventListener } from '../../../lib/runtime/node-listeners.js';
-import { decodeEvent, encodeEvent, type EventMetadata, type GossipEvent } from '../../../lib/nest/event-codec.js';
-import type { GwyhEvents } from '../../../lib/nest/gwyh.events.js';
+import type { BroadcastEventListener } from '../../../lib/runtime/events/node-listeners.js';
+import { decodeEvent, encodeEvent, type EventMetadata, type GossipEvent } from '../../../lib/nest/codec/event-codec.js';
+import type { GwyhEvents } from '../../../lib/nest/common/gwyh.events.js';
 
 type Listener = (...args: never[]) => void;
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DATAGRAM_OVERHEAD_BYTES, RECEIVE_BUFFER_BYTES, SocketBacklog } from '../../../lib/testing/socket-backlog.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { DATAGRAM_OVERHEAD_BYTES, RECEIVE_BUFFER_BYTES, SocketBacklog } from '../../support/engine/socket-backlog.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 
 const A = { address: '10.0.0.1', port: 1 };

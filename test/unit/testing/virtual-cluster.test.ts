@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { EngineEvent } from '../../../lib/engine/context/engine-event.js';
-import { VirtualCluster, type VirtualNode } from '../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 it('nodes record broadcasts and other events separately', () => {
   const cluster = new VirtualCluster();

@@ -9,7 +9,7 @@ import { Packer } from '../../../../lib/engine/peers/packer.js';
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
 import { readSegment, Segment, writeSegment } from '../../../../lib/engine/wire/segment-frame.js';
-import { decodeEvent, writeEvent } from '../../../../lib/nest/event-codec.js';
+import { decodeEvent, writeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { CREATED_AT, sessionPair } from '../../../support/engine/session-pair.js';
 import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 import { EventPath } from './event-path.js';

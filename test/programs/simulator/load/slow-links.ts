@@ -1,7 +1,7 @@
-import { BroadcastQueue } from '../../../../lib/runtime/broadcast-queue.js';
+import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import type { BroadcastResult } from '../../../../lib/engine/broadcast/dissemination.js';
-import { VirtualCluster, type VirtualNode } from '../../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../../support/engine/virtual-cluster.js';
 import { percentilesOf, type Percentiles, roundedPercentiles } from '../percentiles.js';
 import { AccessLinks } from './access-links.js';
 

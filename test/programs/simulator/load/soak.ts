@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { VirtualCluster, type VirtualNode } from '../../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../../support/engine/virtual-cluster.js';
 import { heldBytes } from '../held-bytes.js';
 import { CALM_MS, type Left, leftBehind } from './gauges.js';
 

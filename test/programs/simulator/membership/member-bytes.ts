@@ -4,7 +4,7 @@ import { readMemberRecord, writeMemberRecord } from '../../../../lib/engine/wire
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { VirtualCluster, type VirtualNode } from '../../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster, type VirtualNode } from '../../../support/engine/virtual-cluster.js';
 import { heldBytes } from '../held-bytes.js';
 import { REGIONS } from '../regions.js';
 

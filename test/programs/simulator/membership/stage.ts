@@ -1,6 +1,6 @@
 import { MEMBER_STATES } from '../../../../lib/engine/base/member.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import type { VirtualNode } from '../../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../../support/engine/virtual-cluster.js';
 import type { RunDigest } from '../run-digest.js';
 import { SimulatedCluster } from '../simulated-cluster.js';
 import { type Ending, type Life, newLife } from './lives.js';

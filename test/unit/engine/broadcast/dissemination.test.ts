@@ -7,7 +7,7 @@ import type { DropReason } from '../../../../lib/engine/context/counters.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { ForwardingMode, Frame } from '../../../../lib/engine/wire/frame.js';
 import { MAX_HOPS, MAX_SCOPE_ZONES } from '../../../../lib/engine/wire/segment-frame.js';
-import type { VirtualNode } from '../../../../lib/testing/virtual-cluster.js';
+import type { VirtualNode } from '../../../support/engine/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../../support/engine/insider.js';
 import { BroadcastLab, ORIGIN as BROADCAST_ORIGIN, takeFrom } from './broadcast-lab.js';
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import { Membership } from '../../../../lib/engine/membership/membership.js';
 import { UPDATE_PAUSE_MS } from '../../../../lib/engine/membership/membership-updates.js';
-import { VirtualCluster } from '../../../../lib/testing/virtual-cluster.js';
+import { VirtualCluster } from '../../../support/engine/virtual-cluster.js';
 import { EngineLab, endpointOf, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 
 const NODES = 30;

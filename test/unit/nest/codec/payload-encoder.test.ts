@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { PayloadEncoder } from '../../../../lib/nest/codec/payload-encoder.js';
-import { decodeEvent } from '../../../../lib/nest/event-codec.js';
+import { decodeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { GwyhEncodeError, GwyhMessageTooLargeError } from '../../../../lib/index.js';
 import { MemoryLogger } from '../memory-logger.js';
 

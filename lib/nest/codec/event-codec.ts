@@ -1,0 +1,152 @@
+import { GwyhMessageTooLargeError, GwyhOptionsError } from '../../runtime/base/errors.js';
+import { EventProblem, EventTooLarge } from './event-problems.js';
+import { EventReader } from './event-reader.js';
+import { isError, tagOf } from './event-types.js';
+import { EventWriter, ROUTED_HEAD, STRICT, type WriteRules } from './event-writer.js';
+import { GwyhEncodeError } from '../common/gwyh.errors.js';
+
+/** Strings sent with the data, such as record headers and trace ids. */
+export type EventMetadata = Readonly<Record<string, string>>;
+
+/** An event as it travels: a MessagePack array `[pattern]`, `[pattern, data]` or `[pattern, data, metadata]`. */
+export interface GossipEvent {
+  readonly pattern: string;
+  readonly data: unknown;
+  readonly metadata?: EventMetadata | undefined;
+}
+
+/** @publicApi */
+export interface EncodeOptions {
+  /** The size limit in bytes, such as `node.maxMessageBytes`. Default: none. */
+  readonly maxBytes?: number;
+  /** Whether a value that would lose a part, such as a function, is refused or sent as in JSON. Default: `'strict'`. */
+  readonly payloads?: 'strict' | 'lenient';
+  /** Called for each class instance without a `toJSON()` of its own. Returns what to send instead, or `undefined`. */
+  readonly replace?: (instance: object) => unknown;
+}
+
+// Shared between events to avoid allocation. Reading runs no user code, so it is never re-entered.
+const writer = new EventWriter();
+const reader = new EventReader(new Uint8Array());
+/** Element count of the event being read. */
+let elements = 0;
+
+/**
+ * Encodes an event as `emit()` does, for `decodeEvent()`. See docs/reference/payloads.md.
+ *
+ * @throws GwyhEncodeError with the path to a value that cannot be sent.
+ * @throws GwyhMessageTooLargeError as soon as the event passes `maxBytes`.
+ * @publicApi
+ */
+export function encodeEvent(
+  pattern: string,
+  data?: unknown,
+  metadata?: EventMetadata,
+  { maxBytes, payloads, replace }: EncodeOptions = {},
+): Uint8Array {
+  if (typeof pattern !== 'string') throw new GwyhOptionsError('pattern', pattern, 'use a string.');
+  const rules = { onLoss: payloads === 'lenient' ? ignoreLoss : undefined, isReply: false, replace };
+  return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', rules));
+}
+
+function ignoreLoss(): void {}
+
+/**
+ * Encodes an event into a shared buffer: use or copy the result before the next call. Throws like `encodeEvent()`.
+ */
+export function writeEvent(
+  pattern: string,
+  data: unknown,
+  metadata?: EventMetadata,
+  maxBytes = Infinity,
+  action: 'emit' | 'send' = 'emit',
+  rules: WriteRules = STRICT,
+): Uint8Array {
+  if (metadata !== undefined && !isMetadata(metadata)) {
+    throw new GwyhEncodeError(
+      pattern,
+      'headers and metadata must be a plain object with string values',
+      undefined,
+      action,
+    );
+  }
+  try {
+    return writer.event(pattern, data, metadata, maxBytes, rules);
+  } catch (error) {
+    throw toPublicError(error, pattern, maxBytes, action);
+  }
+}
+
+/**
+ * Starts reading an event and returns its pattern. If the event has a handler, call `readData` and then `readMetadata`.
+ * All three throw a RangeError on malformed input. Their results share no memory with `bytes`.
+ */
+export function readPattern(bytes: Uint8Array, start: number, end: number): string {
+  reader.reset(bytes, start, end);
+  elements = reader.arrayHeader();
+  const pattern = elements > 0 ? reader.recurringValue() : undefined;
+  if (typeof pattern !== 'string') throw new RangeError('the event has no pattern');
+  return pattern;
+}
+
+/** Whether the event's emitter has also sent it to the queue groups. */
+export function isRouted(bytes: Uint8Array, start: number): boolean {
+  return bytes[start] === ROUTED_HEAD;
+}
+
+export function readData(): unknown {
+  return elements > 1 ? reader.value() : undefined;
+}
+
+/** Skips what a later version may add: headers that are not strings, and elements after the metadata. */
+export function readMetadata(): EventMetadata | undefined {
+  reader.skipUnknownTypes();
+  const metadata = elements > 2 ? reader.value() : undefined;
+  if (elements <= 3 && !reader.atEnd) throw new RangeError('unexpected bytes follow the event');
+  if (metadata === undefined || metadata === null) return undefined;
+  if (typeof metadata !== 'object' || Array.isArray(metadata)) throw new RangeError('the metadata is not a map');
+  if (hasOnlyStrings(metadata)) return metadata;
+  return Object.fromEntries(Object.entries(metadata).filter(([, value]) => typeof value === 'string'));
+}
+
+/**
+ * The whole event in a payload. Throws a RangeError if the payload is malformed.
+ *
+ * @publicApi
+ */
+export function decodeEvent(payload: Uint8Array): GossipEvent {
+  const pattern = readPattern(payload, 0, payload.length);
+  const data = readData();
+  const metadata = readMetadata();
+  return metadata === undefined ? { pattern, data } : { pattern, data, metadata };
+}
+
+/** Estimated memory of the event that was decoded last, bytes. */
+export function decodedBytes(payload: Uint8Array): number {
+  return payload.length + reader.structureBytes;
+}
+
+function isMetadata(value: unknown): value is EventMetadata {
+  return tagOf(value) === '[object Object]' && hasOnlyStrings(value as object);
+}
+
+function hasOnlyStrings(value: object): value is EventMetadata {
+  return Object.values(value).every(text => typeof text === 'string');
+}
+
+function toPublicError(error: unknown, pattern: string, maxBytes: number, action: 'emit' | 'send'): Error {
+  if (!(error instanceof EventProblem)) {
+    // Thrown by a getter or a toJSON().
+    return new GwyhEncodeError(pattern, isError(error) ? error.message : String(error), { cause: error }, action);
+  }
+  // The problem is not passed on as the cause: it references the data, which would end up in logs.
+  const cycle = error.describeCycle();
+  if (cycle !== undefined || !(error instanceof EventTooLarge))
+    return new GwyhEncodeError(pattern, cycle ?? error.describe(), undefined, action);
+  const tooLarge = new GwyhMessageTooLargeError(error.bytes, maxBytes);
+  tooLarge.message =
+    `Cannot ${action} ${JSON.stringify(pattern)}: the message has at least ${error.bytes} bytes, and the limit is ${maxBytes}. ` +
+    'Send less data, or raise "maxMessageBytes" on every node.';
+  Error.captureStackTrace(tooLarge);
+  return tooLarge;
+}

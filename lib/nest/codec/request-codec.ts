@@ -1,0 +1,31 @@
+import type { WriteRules } from './event-writer.js';
+import { decodeEvent, writeEvent } from './event-codec.js';
+
+export { NEST_NAMESPACE as NAMESPACE } from '../../runtime/base/reserved-names.js';
+
+// A request is encoded like an event. So is a reply, with one of these in place of the pattern.
+const VALUE = 'reply';
+const ERROR = 'error';
+
+/** Like `writeEvent()`, returns a shared buffer and throws for values that cannot be sent. */
+export function encodeReply(value: unknown, isError: boolean, maxBytes: number, rules: WriteRules): Uint8Array {
+  return writeEvent(isError ? ERROR : VALUE, value, undefined, maxBytes, 'send', rules);
+}
+
+/** Returns the handler's value, or throws its error. */
+export function decodeReply(payload: Uint8Array): unknown {
+  if (payload.length === 0) return undefined;
+  const { pattern, data } = decodeEvent(payload);
+  // Nest's client takes a falsy error for a value.
+  if (pattern !== VALUE) throw data || new Error(`The handler failed with ${String(data)}.`);
+  return data;
+}
+
+const ERROR_PREFIX = writeEvent(ERROR, null).slice(0, -1);
+
+/** Whether `decodeReply()` would throw the handler's error. */
+export function isErrorReply(payload: Uint8Array): boolean {
+  // The first byte is the envelope's length.
+  for (let i = 1; i < ERROR_PREFIX.length; i++) if (payload[i] !== ERROR_PREFIX[i]) return false;
+  return true;
+}

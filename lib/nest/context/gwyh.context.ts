@@ -1,0 +1,72 @@
+import { BaseRpcContext } from '@nestjs/microservices';
+import type { NodeId } from '../../engine/index.js';
+import type { BroadcastMeta } from '../../runtime/gwyh-node.js';
+import type { EventMetadata } from '../codec/event-codec.js';
+
+/** @publicApi */
+export type GwyhContextArgs = [pattern: string, meta: BroadcastMeta, metadata: EventMetadata];
+
+/** Placeholder for the arguments of the base class, which are never read. */
+const NO_ARGS = [] as unknown as GwyhContextArgs;
+
+/**
+ * Information about a received event: `@Ctx() context: GwyhContext`.
+ *
+ * With Nest 12 and `strict`, `@EventPattern('a')` accepts handlers of exactly one parameter, because its overload for
+ * typed event maps is tried first. Write `@EventPattern<string>('a')` on handlers that also take the context.
+ *
+ * @publicApi
+ */
+export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
+  /** The argument array is built on demand, to avoid an allocation per event. */
+  constructor(
+    private readonly pattern: string,
+    private readonly meta: BroadcastMeta,
+    private readonly metadata: EventMetadata,
+  ) {
+    super(NO_ARGS);
+  }
+
+  override getArgs(): GwyhContextArgs {
+    return [this.pattern, this.meta, this.metadata];
+  }
+
+  override getArgByIndex(index: number): GwyhContextArgs[number] | undefined {
+    return this.getArgs()[index];
+  }
+
+  /** The pattern of the event; for an object pattern its normalised text, keys sorted. */
+  getPattern(): string {
+    return this.pattern;
+  }
+
+  /** The node that emitted the event. `zone` is undefined until this node has learned it. */
+  getOrigin(): { readonly id: NodeId; readonly zone: string | undefined } {
+    return this.meta.origin;
+  }
+
+  /** The number of network hops the event took; 0 for this node's own events (`deliverToSelf`). */
+  getHops(): number {
+    return this.meta.hops;
+  }
+
+  /** The id of the node that forwarded the event to this one. */
+  getReceivedFrom(): NodeId {
+    return this.meta.receivedFrom;
+  }
+
+  /** A number that increases with each event from the same origin, not always by one. */
+  getSequence(): number {
+    return this.meta.sequence;
+  }
+
+  /** Headers of the {@link GwyhRecord} and metadata of the dispatch hook; an empty object when there are none. */
+  getHeaders(): EventMetadata {
+    return this.metadata;
+  }
+
+  /** The same as {@link getHeaders}, under the name that Nest's own contexts use. */
+  getMetadata(): EventMetadata {
+    return this.metadata;
+  }
+}

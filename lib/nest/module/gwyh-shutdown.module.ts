@@ -1,0 +1,25 @@
+import { Injectable, Module, type OnApplicationShutdown } from '@nestjs/common';
+import { ModuleRef } from '@nestjs/core';
+import { setHookOrder } from '../internals/container.js';
+
+/** Runs callbacks after the shutdown hooks of all other modules. */
+@Injectable()
+export class LastShutdownHook implements OnApplicationShutdown {
+  private readonly callbacks: (() => Promise<void>)[] = [];
+
+  constructor(moduleRef: ModuleRef) {
+    setHookOrder(moduleRef, 'stop-last');
+  }
+
+  add(callback: () => Promise<void>): void {
+    this.callbacks.push(callback);
+  }
+
+  async onApplicationShutdown(): Promise<void> {
+    await Promise.all(this.callbacks.map(callback => callback()));
+  }
+}
+
+/** Nest orders hooks by module, and `GwyhModule` itself stops first. */
+@Module({ providers: [LastShutdownHook], exports: [LastShutdownHook] })
+export class GwyhShutdownModule {}

@@ -1,0 +1,71 @@
+import { formatEndpoint, type NodeId } from '../../engine/index.js';
+import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import { toBoolean } from '../../runtime/config/scalars.js';
+import { isUnset } from '../../runtime/config/spelling.js';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import type { GwyhServer } from '../server/gwyh.server.js';
+
+/** The result of a {@link GwyhHealthIndicator} check. */
+export interface GwyhHealth {
+  readonly status: 'up' | 'down';
+  /** Why the status is `down`. */
+  readonly reason?: string;
+  /** Whether the node can exchange broadcasts with the cluster. */
+  readonly ready: boolean;
+  readonly id: NodeId;
+  readonly zone: string;
+  /** `host:port`, while listening. */
+  readonly address?: string;
+  readonly members: number;
+  readonly feeds: number;
+  readonly subscribers: number;
+}
+
+export interface GwyhHealthOptions {
+  /**
+   * Whether a node that is not ready is reported as down. Default: false, because the first instance of a deployment
+   * has no peers, and would never find any where discovery depends on readiness.
+   */
+  requireReady?: boolean;
+}
+
+/**
+ * Reports the node's health. Compatible with `@nestjs/terminus`, which is optional:
+ * `health.check([() => gwyh.isHealthy('gossip')])`.
+ *
+ * @publicApi
+ */
+export class GwyhHealthIndicator {
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly server: GwyhServer,
+  ) {}
+
+  /** Never throws. The status is `down` before the socket is bound and during shutdown. */
+  check({ requireReady = false }: WithStrings<GwyhHealthOptions> = {}): GwyhHealth {
+    const { node } = this;
+    const reason = this.reasonDown(toBoolean(requireReady) ?? !isUnset(requireReady));
+    return {
+      status: reason === undefined ? 'up' : 'down',
+      ...(reason !== undefined && { reason }),
+      ...(this.server.isListening && { address: formatEndpoint(node.address) }),
+      ready: node.isReady,
+      id: node.id,
+      zone: node.zone,
+      members: node.members().length,
+      feeds: node.feedCount,
+      subscribers: node.subscriberCount,
+    };
+  }
+
+  /** The result of {@link check} under `key`, in the Terminus format. Does not throw when the status is `down`. */
+  isHealthy<Key extends string>(key: Key, options?: WithStrings<GwyhHealthOptions>): Record<Key, GwyhHealth> {
+    return { [key]: this.check(options) } as Record<Key, GwyhHealth>;
+  }
+
+  private reasonDown(requireReady: boolean): string | undefined {
+    if (!this.server.isListening) return 'not listening: the application is starting or shutting down';
+    if (this.node.isClosed) return 'the node was closed';
+    return requireReady && !this.node.isReady ? 'not connected to any other node' : undefined;
+  }
+}

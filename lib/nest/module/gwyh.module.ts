@@ -1,0 +1,178 @@
+import {
+  type BeforeApplicationShutdown,
+  type DynamicModule,
+  Inject,
+  Module,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+  type OnModuleDestroy,
+} from '@nestjs/common';
+import { HttpAdapterHost, ModuleRef } from '@nestjs/core';
+import { GwyhOptionsError } from '../../runtime/base/errors.js';
+import { GwyhNode } from '../../runtime/gwyh-node.js';
+import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import { GwyhClientProxy } from '../client/gwyh.client.js';
+import {
+  ASYNC_OPTIONS_TYPE,
+  concealKeys,
+  ConfigurableModuleClass,
+  type GwyhModuleExtras,
+  type GwyhModuleOptionsInput,
+  MODULE_SETTINGS_TOKEN,
+  type ModuleSettings,
+} from '../options/gwyh.module-options.js';
+import { OWN, withProviders } from './gwyh.providers.js';
+import { GwyhServer } from '../server/gwyh.server.js';
+import { GwyhShutdownModule, LastShutdownHook } from './gwyh-shutdown.module.js';
+import { setHookOrder } from '../internals/container.js';
+import { MissedHooks } from './missed-hooks.js';
+import { ModuleBootstrap } from './module-bootstrap.js';
+
+/** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
+const LISTENING_CHECK_MS = 50;
+
+/**
+ * Joins the application to a cluster. The module runs the `@EventPattern()` handlers of all controllers, and
+ * `GwyhClientProxy`, `GwyhNode`, `GwyhServer` and `GwyhHealthIndicator` can be injected.
+ *
+ * ```ts
+ * @Module({ imports: [GwyhModule.forRoot('eu-west-1', { bind: '0.0.0.0:6969', peers: ['gossip.internal:6969'] })] })
+ * class AppModule {} // the key is in the environment: GWYH_KEYS
+ *
+ * @Controller()
+ * class CacheController {
+ *   constructor(private readonly gossip: GwyhClientProxy) {}
+ *
+ *   @EventPattern('cache.invalidate')
+ *   drop(@Payload() event: { key: string }) {}
+ *
+ *   invalidate(key: string) {
+ *     return this.gossip.emit('cache.invalidate', { key });
+ *   }
+ * }
+ * ```
+ *
+ * The socket is bound in the last `onApplicationBootstrap` hook. During shutdown the node keeps running while HTTP
+ * requests are in flight, since they may read caches and emit. Then, before any other `onApplicationShutdown` hook or
+ * when `gracePeriodMs` expires, it stops accepting events and waits for running handlers. It leaves the cluster after
+ * the last hook, so that every hook can emit.
+ * Call `app.enableShutdownHooks()` to shut down on signals.
+ *
+ * @publicApi
+ */
+@Module({ imports: [GwyhShutdownModule] })
+export class GwyhModule
+  extends ConfigurableModuleClass
+  implements OnApplicationBootstrap, OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown
+{
+  private readonly bootstrap: ModuleBootstrap;
+  private leaveTimer: NodeJS.Timeout | undefined;
+
+  constructor(
+    @Inject(OWN.node) private readonly node: GwyhNode,
+    @Inject(OWN.server) private readonly server: GwyhServer,
+    @Inject(OWN.client) private readonly client: GwyhClientProxy,
+    private readonly moduleRef: ModuleRef,
+    private readonly adapterHost: HttpAdapterHost,
+    @Inject(MODULE_SETTINGS_TOKEN) private readonly settings: ModuleSettings,
+    private readonly missedHooks: MissedHooks,
+    lastHook: LastShutdownHook,
+  ) {
+    super();
+    this.bootstrap = new ModuleBootstrap(moduleRef, server, settings);
+    setHookOrder(moduleRef, 'stop-first');
+    lastHook.add(() => this.leave());
+  }
+
+  /**
+   * @param zone the zone of this node, or an options object
+   * @param options the other options
+   */
+  static override forRoot(
+    zone: string | (GwyhModuleOptionsInput & WithStrings<GwyhModuleExtras>) = {},
+    options: Omit<GwyhModuleOptionsInput, 'zone'> & WithStrings<GwyhModuleExtras> = {},
+  ): DynamicModule {
+    const all = typeof zone === 'string' ? { ...options, zone } : { ...options, ...zone };
+    return withProviders(concealKeys(super.forRoot(all)), all.name);
+  }
+
+  /** Options from `useFactory` with `inject` and `imports`, or from `useClass` or `useExisting`, a {@link GwyhOptionsFactory}. */
+  static override forRootAsync(options: typeof ASYNC_OPTIONS_TYPE): DynamicModule {
+    return withProviders(concealKeys(super.forRootAsync(options)), options.name);
+  }
+
+  async onApplicationBootstrap(): Promise<void> {
+    this.checkOtherImports();
+    this.missedHooks.attach();
+    await this.bootstrap.start(Boolean(this.adapterHost.httpAdapter));
+  }
+
+  /** The first shutdown hook, so that no request or event of a queue group reaches a provider that has been destroyed. */
+  async onModuleDestroy(): Promise<void> {
+    // A test may replace the server with a mock.
+    await (this.server as Partial<GwyhServer>).drain?.();
+  }
+
+  /**
+   * Nest closes the HTTP server next and waits for its requests without a timeout, so a timer ensures a graceful leave.
+   * The timer starts when the server stops listening, which other hooks (such as Terminus's) may delay.
+   */
+  beforeApplicationShutdown(): void {
+    const httpServer = this.adapterHost.httpAdapter?.getHttpServer() as { readonly listening: boolean } | undefined;
+    if (!httpServer?.listening) return;
+    this.leaveTimer ??= setInterval(() => {
+      if (httpServer.listening) return;
+      clearInterval(this.leaveTimer);
+      this.server.beginGracePeriod();
+      this.leaveTimer = setTimeout(() => void this.leave(), this.settings.gracePeriodMs);
+    }, LISTENING_CHECK_MS);
+  }
+
+  async onApplicationShutdown(): Promise<void> {
+    clearTimeout(this.leaveTimer);
+    await this.server.close();
+    // In case a later hook hangs or throws, so that the last one is never reached.
+    this.leaveTimer = setTimeout(() => void this.leave(), this.settings.gracePeriodMs).unref();
+  }
+
+  private async leave(): Promise<void> {
+    clearTimeout(this.leaveTimer);
+    this.bootstrap.stop();
+    await this.server.close();
+    // A test may replace the client with a mock.
+    const client: Partial<GwyhClientProxy> = this.client;
+    await client.settled?.(this.settings.gracePeriodMs);
+    await client.close?.();
+    await this.node.close();
+    // Closing the node fails the emits that are still queued.
+    client.flushWarnings?.();
+  }
+
+  /** Prefers the option, because a test may replace the node with a mock. */
+  private get cluster(): string {
+    return this.settings.node.cluster ?? this.node.cluster;
+  }
+
+  private checkOtherImports(): void {
+    const { name, logger } = this.settings;
+    const modules = this.moduleRef.get<GwyhModule>(GwyhModule, { strict: false, each: true });
+    const sameName = modules.filter(module => module.settings.name === name);
+    if (sameName.length < 2) return;
+    if (name !== undefined)
+      throw new GwyhOptionsError('name', name, 'another GwyhModule has this name. Import it once.');
+    const sameCluster = sameName.filter(module => module.cluster === this.cluster);
+    if (sameCluster.length > 1 && sameCluster[0] === this) {
+      logger.warn(
+        `GwyhModule is imported ${sameCluster.length} times for one cluster. Each import creates a node, so handlers ` +
+          'run once per import, even for events from this process. Import it once: it is global.',
+      );
+    }
+    if (sameCluster.length < sameName.length && sameName[0] === this) {
+      logger.warn(
+        `GwyhModule is imported for several clusters, ` +
+          'and each runs the handlers of all modules. To separate them, give each import a "name" and bind its ' +
+          'handlers with gwyhTransport(name).',
+      );
+    }
+  }
+}

@@ -1,0 +1,177 @@
+import { ConfigurableModuleBuilder, type DynamicModule, type FactoryProvider, Logger } from '@nestjs/common';
+import type { ConsumerDeserializer, ProducerSerializer } from '@nestjs/microservices';
+import type { GwyhNodeOptions, GwyhNodeOptionsInput, WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import {
+  checkNames,
+  type Environment,
+  readOptions,
+  type ValuesOf,
+  withMethods,
+} from '../../runtime/config/option-reader.js';
+import { MODULE_EXTRAS, MODULE_OPTIONS, NODE_OPTION_PATHS } from '../../runtime/config/option-table.js';
+import { Secret } from '../../runtime/config/secret.js';
+import { isUnset } from '../../runtime/config/spelling.js';
+import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
+import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import { GWYH_LOG_CONTEXT } from '../common/gwyh.constants.js';
+
+/**
+ * Options of `GwyhModule.forRoot()`, and the result of a `forRootAsync()` factory. {@link GwyhModuleOptionsInput} also
+ * accepts strings.
+ *
+ * @publicApi
+ */
+export interface GwyhModuleOptions extends GwyhNodeOptions {
+  /**
+   * Whether global guards, pipes, interceptors and filters (`APP_GUARD`, `useGlobalPipes()`, ...) also run for the
+   * handlers that the module registers. Most are written for HTTP requests. Default: false, as for
+   * `connectMicroservice()`. If there are any, leaving it unset logs a warning; with guards and `requests` it is an
+   * error.
+   */
+  inheritAppConfig?: boolean;
+  /**
+   * `all` also serves handlers that name no transport. `explicit` serves only those bound with `GWYH_TRANSPORT` or
+   * `gwyhTransport(name)`. `none` serves nothing, for a script that only sends. Default: `all`, or `explicit` in a named
+   * module.
+   */
+  handlers?: 'all' | 'explicit' | 'none';
+  /**
+   * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
+   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
+   */
+  payloads?: 'lenient' | 'strict';
+  /** Enables `send()`, `sendAll()` and `@MessagePattern()` handlers. Default: false. */
+  requests?: boolean;
+  /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
+  wildcards?: boolean;
+  /**
+   * The queue group of every event handler that sets no `queue` of its own. One member of a group handles each event.
+   * Default: false, so that every instance does.
+   */
+  queue?: string | false;
+  /**
+   * Total time in milliseconds that shutdown waits for running requests and event handlers, counted from when the HTTP
+   * server stops accepting requests. Default: 10,000.
+   */
+  gracePeriodMs?: number;
+  /**
+   * How many events of each pattern are handled at a time, 1 to 1,000,000,000. The others wait in the backlog.
+   * Default: 10,000, exceeded gradually while none of them finishes.
+   */
+  concurrency?: number;
+  /**
+   * Memory for events that wait for a handler, 65,536 to 4,294,967,296 bytes. Beyond it, events are dropped and `missed` is
+   * raised. Default: 67,108,864.
+   */
+  maxHandlerBacklogBytes?: number;
+  /** Turns each outgoing `{ pattern, data, metadata }` into the one to send. Default: none. */
+  serializer?: ProducerSerializer;
+  /** Turns each incoming `{ pattern, data, metadata }` into the event to handle. Default: none. */
+  deserializer?: ConsumerDeserializer;
+}
+
+/** {@link GwyhModuleOptions} with values as `process.env` or `ConfigService` provides them. */
+export type GwyhModuleOptionsInput = WithStrings<GwyhModuleOptions>;
+
+/** Options of the module definition. With `forRootAsync()`, pass them next to the factory. */
+export interface GwyhModuleExtras {
+  /** Whether the providers can be injected everywhere without importing the module again. Default: true. */
+  isGlobal?: boolean;
+  /**
+   * Distinguishes one of several clusters in an application, for `@InjectGwyh(name)` and `gwyhTransport(name)`. Also
+   * the default of `cluster`.
+   */
+  name?: string;
+}
+
+export const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN, ASYNC_OPTIONS_TYPE } =
+  new ConfigurableModuleBuilder<GwyhModuleOptionsInput>({ moduleName: 'Gwyh' })
+    .setClassMethodName('forRoot')
+    .setFactoryMethodName('createGwyhOptions')
+    .setExtras<WithStrings<GwyhModuleExtras>>({ isGlobal: undefined, name: undefined }, (definition, extras) => ({
+      ...definition,
+      global: readOptions(MODULE_EXTRAS, extras, process.env).isGlobal,
+    }))
+    .build();
+
+/**
+ * Implemented by the class passed to `forRootAsync()` as `useClass` or `useExisting`.
+ *
+ * @publicApi
+ */
+export interface GwyhOptionsFactory {
+  createGwyhOptions(): GwyhModuleOptionsInput | Promise<GwyhModuleOptionsInput>;
+}
+
+export const MODULE_SETTINGS_TOKEN = Symbol('GwyhModuleSettings');
+
+type ModuleValues = ValuesOf<typeof MODULE_OPTIONS>;
+
+/** Optional, because the published constructor of `GwyhModule` takes the settings, and release 0.2.0 lacks these. */
+type LaterOption = 'payloads' | 'queue';
+
+/** Validated options of the module, the server and the client. */
+export interface ModuleSettings extends Omit<ModuleValues, LaterOption>, Partial<Pick<ModuleValues, LaterOption>> {
+  readonly name: string | undefined;
+  readonly serializer: ProducerSerializer | undefined;
+  readonly deserializer: ConsumerDeserializer | undefined;
+  readonly logger: GwyhLogger;
+  /** The remaining options, which the node validates. */
+  readonly node: GwyhNodeOptionsInput;
+}
+
+export const MODULE_OPTION_PATHS = [...Object.keys(MODULE_OPTIONS), 'serializer', 'deserializer'];
+
+/** Throws a GwyhOptionsError for an unknown option or an invalid module option. */
+export function resolveModuleSettings(
+  options: GwyhModuleOptionsInput,
+  environment: Environment,
+  name?: string,
+): ModuleSettings {
+  if (typeof options !== 'object' || options === null) {
+    throw new GwyhOptionsError('options', REDACTED, 'the factory given to forRootAsync() has to return an object.');
+  }
+  if (Object.hasOwn(options, 'name')) {
+    throw new GwyhOptionsError(
+      'name',
+      REDACTED,
+      'pass it to GwyhModule.forRoot(), or next to the factory of forRootAsync().',
+    );
+  }
+  checkNames(options, [...NODE_OPTION_PATHS, ...MODULE_OPTION_PATHS]);
+  const { serializer, deserializer } = options;
+  const logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
+  const nodeEntries = Object.entries(options).filter(([path]) => !MODULE_OPTION_PATHS.includes(path));
+  const values = readOptions(MODULE_OPTIONS, options, environment);
+  return {
+    ...values,
+    ...(name !== undefined && isUnset(options.handlers) && values.handlers === 'all' && { handlers: 'explicit' }),
+    name,
+    serializer: serializer ? withMethods('serializer', serializer, ['serialize']) : undefined,
+    deserializer: deserializer ? withMethods('deserializer', deserializer, ['deserialize']) : undefined,
+    logger,
+    node: {
+      ...Object.fromEntries(nodeEntries),
+      logger,
+      ...(name !== undefined && { cluster: options.cluster ?? name }),
+    },
+  };
+}
+
+/** Wraps the keys in the options provider, so that neither the dynamic module nor Nest's container exposes them. */
+export function concealKeys(module: DynamicModule): DynamicModule {
+  const providers = module.providers?.map(provider => {
+    if (!('provide' in provider) || provider.provide !== MODULE_OPTIONS_TOKEN) return provider;
+    if ('useValue' in provider) return { ...provider, useValue: withSecretKeys(provider.useValue) };
+    const factory = provider as FactoryProvider<unknown>;
+    return { ...factory, useFactory: async (...args: unknown[]) => withSecretKeys(await factory.useFactory(...args)) };
+  });
+  return { ...module, providers };
+}
+
+function withSecretKeys(options: unknown): unknown {
+  if (typeof options !== 'object' || options === null || !('keys' in options)) return options;
+  // Spreading alone would drop the getters of a configuration class.
+  const inherited = [...MODULE_OPTION_PATHS, 'logger'].map(name => [name, Reflect.get(options, name)]);
+  return { ...Object.fromEntries(inherited), ...options, keys: new Secret(options.keys) };
+}

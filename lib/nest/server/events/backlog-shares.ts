@@ -1,0 +1,132 @@
+import type { HandlerLoad, NodeId } from '../../../engine/index.js';
+import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
+
+/** An origin is slowed once this many of its events wait, until none has had to for `RELEASE_MS`. */
+const BURST_EVENTS = 128;
+const RELEASE_MS = 2_000;
+
+/** Events that may wait in a queue beyond those that its handlers finish in a second. */
+const SPARE_EVENTS = 32;
+
+/** A queue whose handlers finish nothing for this many ms no longer slows anyone. That would only hurt other patterns. */
+export const STUCK_MS = 5_000;
+
+/** Payload bytes of a segment, about. */
+const SEGMENT_BYTES = 1_100;
+
+const MAX_ORIGINS = 4_096;
+
+/** What one origin has in the backlog. */
+interface Share {
+  /** Its waiting events, by queue. A queue stays listed while it is empty. */
+  readonly events: Map<HandlerQueue, number>;
+  waitingEvents: number;
+  waitingSegments: number;
+  queuedSegments: number;
+  /** Of the event that was queued last. */
+  eventSegments: number;
+  eventBytes: number;
+  waitedAt: number;
+  isSlowed: boolean;
+}
+
+/** Works out how many more events each origin may send without overfilling the backlog. */
+export class BacklogShares {
+  private readonly shares = new Map<NodeId, Share>();
+  /** The queues that held events at the last check. */
+  private backlogged = new Set<HandlerQueue>();
+
+  constructor(private readonly maxBytes: number) {}
+
+  get isEmpty(): boolean {
+    return this.shares.size === 0;
+  }
+
+  /** Returns whether the origin must be told to slow down now. */
+  add(queue: HandlerQueue, event: WaitingEvent, backlogBytes: number, now: number): boolean {
+    const share = this.shares.get(event.origin.id) ?? this.open(event.origin.id);
+    if (share === undefined) return false;
+    share.eventSegments = segmentsOf(event);
+    share.eventBytes = event.bytes;
+    // Quick handlers let a burst wait for a moment too.
+    if (this.backlogged.has(queue) || queue.length >= BURST_EVENTS) share.queuedSegments += share.eventSegments;
+    share.waitedAt = now;
+    count(share, queue, event, 1);
+    const isMany = share.waitingEvents >= BURST_EVENTS || backlogBytes >= this.maxBytes / 8;
+    if (share.isSlowed || !isMany || queue.isStuck(now, STUCK_MS)) return false;
+    return (share.isSlowed = true);
+  }
+
+  remove(queue: HandlerQueue, event: WaitingEvent): void {
+    const share = this.shares.get(event.origin.id);
+    if (share?.events.get(queue)) count(share, queue, event, -1);
+  }
+
+  /** Call periodically while it is not empty. */
+  check(backlogged: Iterable<HandlerQueue>, now: number): void {
+    this.backlogged = new Set(backlogged);
+    for (const [origin, share] of this.shares) {
+      if (share.waitingEvents > 0) share.waitedAt = now;
+      else if (now - share.waitedAt >= RELEASE_MS) this.shares.delete(origin);
+      if (this.queuesOf(share, now).length === 0) share.isSlowed = false;
+    }
+  }
+
+  clear(): void {
+    this.shares.clear();
+  }
+
+  loadOf(origin: NodeId, backlogBytes: number, now: number): Pick<HandlerLoad, 'waiting' | 'queued' | 'room'> {
+    const share = this.shares.get(origin);
+    if (share === undefined) return { waiting: 0, queued: 0, room: Infinity };
+    const room = share.isSlowed ? share.eventSegments * this.roomOf(share, backlogBytes, now) : Infinity;
+    return { waiting: share.waitingSegments, queued: share.queuedSegments, room };
+  }
+
+  /** In events. */
+  private roomOf(share: Share, backlogBytes: number, now: number): number {
+    const queues = this.queuesOf(share, now);
+    if (queues.length === 0) return Infinity;
+    let origins = 0;
+    for (const { isSlowed } of this.shares.values()) if (isSlowed) origins++;
+    const byTime = Math.min(...queues.map(queue => SPARE_EVENTS + queue.finishedPerSecond - queue.length)) / origins;
+    // What stuck queues hold is dropped first when memory runs out.
+    const stuckBytes = [...share.events.keys()].reduce(
+      (sum, queue) => sum + (queues.includes(queue) ? 0 : queue.bytes),
+      0,
+    );
+    const byMemory = Math.ceil((this.maxBytes / 2 - backlogBytes + stuckBytes) / share.eventBytes / origins);
+    if (byMemory <= 0) return share.waitingEvents === 0 ? 1 : -1;
+    return Math.max(0, Math.min(byMemory, Math.ceil(byTime)));
+  }
+
+  private queuesOf({ events }: Share, now: number): HandlerQueue[] {
+    return [...events.keys()].filter(queue => !queue.isStuck(now, STUCK_MS));
+  }
+
+  private open(origin: NodeId): Share | undefined {
+    if (this.shares.size >= MAX_ORIGINS) return undefined;
+    const share: Share = {
+      events: new Map(),
+      waitingEvents: 0,
+      waitingSegments: 0,
+      queuedSegments: 0,
+      eventSegments: 1,
+      eventBytes: 1,
+      waitedAt: 0,
+      isSlowed: false,
+    };
+    this.shares.set(origin, share);
+    return share;
+  }
+}
+
+function count(share: Share, queue: HandlerQueue, event: WaitingEvent, sign: 1 | -1): void {
+  share.events.set(queue, (share.events.get(queue) ?? 0) + sign);
+  share.waitingEvents += sign;
+  share.waitingSegments += sign * segmentsOf(event);
+}
+
+function segmentsOf({ bytes }: WaitingEvent): number {
+  return Math.max(1, Math.floor(bytes / SEGMENT_BYTES));
+}

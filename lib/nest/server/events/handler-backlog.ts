@@ -1,0 +1,122 @@
+import type { HandlerLoad, NodeId } from '../../../engine/index.js';
+import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
+import type { GwyhLogger } from '../../../runtime/logging/logger.js';
+import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
+import { InFlight } from '../../common/in-flight.js';
+import { BacklogShares, STUCK_MS } from './backlog-shares.js';
+import { ThrottledWarning } from '../../common/throttled-warning.js';
+
+/** Memory of a waiting event besides its payload: the entry, its closure, the metadata and the byte array. */
+export const ENTRY_BYTES = 512;
+
+const CHECK_MS = 100;
+
+/** The events that wait in all handler queues. Bounds their memory, slows senders and raises `missed`. */
+export class HandlerBacklog {
+  readonly waiting = new InFlight();
+  bytes = 0;
+  dropped = 0;
+  /** The queues that have held events since the last check. */
+  private readonly active = new Set<HandlerQueue>();
+  private readonly queues = new Set<HandlerQueue>();
+  private readonly shares: BacklogShares;
+  private readonly overflow: ThrottledWarning;
+  private readonly overdue: ThrottledWarning;
+  private cancelCheck: (() => void) | undefined;
+  /** Arrival time of the event being started, which it keeps if it moves on to another queue. */
+  private startingSince: number | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly maxBytes: number,
+    logger: Pick<GwyhLogger, 'warn'>,
+  ) {
+    this.shares = new BacklogShares(maxBytes);
+    this.overflow = new ThrottledWarning(logger);
+    this.overdue = new ThrottledWarning(logger);
+  }
+
+  /** @param name What its events wait for, as shown in the log. */
+  createQueue(name: string, concurrency: number | undefined, maxWaitMs?: number): HandlerQueue {
+    const queue: HandlerQueue = new HandlerQueue(name, event => this.start(queue, event), concurrency, maxWaitMs);
+    this.queues.add(queue);
+    return queue;
+  }
+
+  loadOf(origin: NodeId): Omit<HandlerLoad, 'handled' | 'ignored'> {
+    const now = this.node.clock.now();
+    let utilization = 0;
+    for (const queue of this.queues)
+      if (!queue.isStuck(now, STUCK_MS)) utilization = Math.max(utilization, queue.utilization);
+    return { utilization, ...this.shares.loadOf(origin, this.bytes, now) };
+  }
+
+  /** Calls `run` when the queue has capacity, unless the event is dropped first. */
+  add(queue: HandlerQueue, { origin }: BroadcastMeta, payloadBytes: number, run: () => void): void {
+    const now = this.node.clock.now();
+    const bytes = payloadBytes + ENTRY_BYTES;
+    const event = { origin, bytes, since: this.startingSince ?? now, run };
+    queue.push(event, now);
+    this.active.add(queue);
+    this.waiting.begin();
+    this.bytes += bytes;
+    if (this.shares.add(queue, event, this.bytes, now)) this.node.handlersBehind(origin.id);
+    while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
+    this.cancelCheck ??= this.node.clock.schedule(now + CHECK_MS, this.check);
+  }
+
+  /** Drops all waiting events and logs the final counts. */
+  clear(): void {
+    for (const queue of this.active) while (queue.length > 0) this.drop(queue);
+    this.active.clear();
+    this.shares.clear();
+    this.cancelCheck?.();
+    this.cancelCheck = undefined;
+    this.overflow.flush();
+    this.overdue.flush();
+  }
+
+  private start(queue: HandlerQueue, event: WaitingEvent): void {
+    this.shares.remove(queue, event);
+    this.bytes -= event.bytes;
+    this.waiting.end();
+    this.startingSince = event.since;
+    event.run();
+    this.startingSince = undefined;
+  }
+
+  private readonly check = (): void => {
+    if (this.node.isClosed) return this.clear();
+    const now = this.node.clock.now();
+    for (const queue of this.active) {
+      queue.check(now);
+      if (queue.length === 0) this.active.delete(queue);
+      if (!queue.takeOverdue(now)) continue;
+      this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
+      this.node.reportMissed({ reason: 'delayed', count: queue.length });
+    }
+    this.shares.check(this.active, now);
+    this.cancelCheck =
+      this.active.size > 0 || !this.shares.isEmpty ? this.node.clock.schedule(now + CHECK_MS, this.check) : undefined;
+  };
+
+  /** Takes from the largest queue, so that one pattern cannot crowd out the others. */
+  private evict(): void {
+    const largest = [...this.active].reduce((a, b) => (b.bytes > a.bytes ? b : a));
+    this.drop(largest);
+    this.overflow.warn(
+      `Dropped an event that waited for ${largest.name}: the backlog is full. ` +
+        'Check for stuck handlers, or raise "concurrency" or "maxHandlerBacklogBytes".',
+    );
+  }
+
+  private drop(queue: HandlerQueue): void {
+    const event = queue.shift();
+    const { bytes, origin } = event;
+    this.shares.remove(queue, event);
+    this.bytes -= bytes;
+    this.waiting.end();
+    this.dropped++;
+    this.node.reportMissed({ reason: 'overload', origin, count: 1 });
+  }
+}

@@ -1,0 +1,142 @@
+import { Fifo } from '../../../engine/index.js';
+import { runInCleanContext } from '../../../runtime/base/async-context.js';
+import type { BroadcastMeta } from '../../../runtime/gwyh-node.js';
+import type { Meter } from '../../../runtime/statistics/meter.js';
+
+/** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */
+export const DEFAULT_CONCURRENCY = 10_000;
+
+/** A queue whose handlers finish nothing for this many ms is stuck. */
+const STUCK_MS = 1_000;
+
+/** Events that a stuck queue starts beyond the default limit per check: its handlers may be waiting for them. */
+const STUCK_STARTS = 10;
+
+const PERIOD_MS = 1_000;
+
+/** The wait that raises `missed`, ms. Of the promised 15 s, the network may take 10 and the notification 1. */
+const MAX_WAIT_MS = 4_000;
+
+export interface WaitingEvent {
+  readonly origin: BroadcastMeta['origin'];
+  /** Estimated memory. */
+  readonly bytes: number;
+  /** Arrival time on the node's clock, ms. */
+  readonly since: number;
+  readonly run: () => void;
+}
+
+/** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */
+export class HandlerQueue {
+  bytes = 0;
+  /** Shows the waiting events in the statistics of their pattern. */
+  meter: Meter | undefined;
+  private readonly waiting = new Fifo<WaitingEvent>();
+  private limit: number;
+  private running = 0;
+  private isDraining = false;
+  private finished = 0;
+  private finishedInLastPeriod = 0;
+  private periodStart = 0;
+  private hasProgressed = false;
+  private progressAt = 0;
+  /** Arrival time of the first event that no `missed` covers. */
+  private unreportedSince = Infinity;
+
+  /** @param concurrency 0 holds all events until {@link release}. */
+  constructor(
+    readonly name: string,
+    private readonly start: (event: WaitingEvent) => void,
+    private readonly concurrency: number | undefined,
+    private readonly maxWaitMs = MAX_WAIT_MS,
+  ) {
+    this.limit = concurrency ?? DEFAULT_CONCURRENCY;
+  }
+
+  get length(): number {
+    return this.waiting.length;
+  }
+
+  /** Whether a new event has to wait. */
+  get isBusy(): boolean {
+    return this.running >= this.limit;
+  }
+
+  /** How much of its limit is in use, 0 to 1. */
+  get utilization(): number {
+    return Math.min(1, this.running / Math.max(1, this.limit));
+  }
+
+  /** How many events its handlers finish in a second while others wait, at least. */
+  get finishedPerSecond(): number {
+    return Math.max(this.finished, this.finishedInLastPeriod);
+  }
+
+  isStuck(now: number, afterMs = STUCK_MS): boolean {
+    return this.limit === 0 || (this.length > 0 && now - this.progressAt >= afterMs);
+  }
+
+  begin(): void {
+    this.running++;
+  }
+
+  readonly end = (): void => {
+    this.running--;
+    if (this.waiting.length === 0) return;
+    this.finished++;
+    this.hasProgressed = true;
+    this.drain();
+  };
+
+  /** Removes the limit. */
+  release(): void {
+    this.limit = Infinity;
+    this.drain();
+  }
+
+  push(event: WaitingEvent, now: number): void {
+    if (this.length === 0) this.progressAt = now;
+    this.waiting.push(event);
+    this.bytes += event.bytes;
+    if (this.meter !== undefined) this.meter.backlog++;
+    this.unreportedSince = Math.min(this.unreportedSince, event.since);
+  }
+
+  shift(): WaitingEvent {
+    const event = this.waiting.shift()!;
+    this.bytes -= event.bytes;
+    if (this.meter !== undefined) this.meter.backlog--;
+    return event;
+  }
+
+  /** Updates the progress estimate. Called periodically while events wait. */
+  check(now: number): void {
+    if (this.hasProgressed) this.progressAt = now;
+    this.hasProgressed = false;
+    if (now - this.periodStart >= PERIOD_MS) {
+      this.finishedInLastPeriod = (this.finished * PERIOD_MS) / (now - this.periodStart);
+      this.finished = 0;
+      this.periodStart = now;
+    }
+    if (this.concurrency === undefined && this.isStuck(now)) this.drain(this.running + STUCK_STARTS);
+  }
+
+  /** Whether an unreported event has waited too long. If so, all waiting events count as reported. */
+  takeOverdue(now: number): boolean {
+    const since = Math.max(this.waiting.peek()?.since ?? Infinity, this.unreportedSince);
+    if (now - since < this.maxWaitMs) return false;
+    this.unreportedSince = Infinity;
+    return true;
+  }
+
+  private drain(limit = this.limit): void {
+    // A synchronous handler ends inside the loop.
+    if (this.isDraining) return;
+    this.isDraining = true;
+    try {
+      while (this.length > 0 && this.running < limit) runInCleanContext(this.start, this.shift());
+    } finally {
+      this.isDraining = false;
+    }
+  }
+}

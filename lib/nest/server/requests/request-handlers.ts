@@ -1,0 +1,228 @@
+import type { ConsumerDeserializer, MessageHandler } from '@nestjs/microservices';
+import { isObservable, type Observable } from 'rxjs';
+import type { GwyhLogger, GwyhNode, IncomingRequest } from '../../../runtime/index.js';
+import type { ServedRequest } from '../../../runtime/requests/served-request.js';
+import { compilePattern } from '../../../runtime/messaging/wildcards.js';
+import type { PayloadEncoder } from '../../codec/payload-encoder.js';
+import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
+import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
+import { describeHandlerError } from '../errors/handler-errors.js';
+import { InFlight } from '../../common/in-flight.js';
+import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
+import { NAMESPACE } from '../../codec/request-codec.js';
+import { HandlerPipeline } from './handler-pipeline.js';
+
+/** Estimated memory of Nest's pipeline for a running handler, with an interceptor or two. */
+const HANDLER_OVERHEAD_BYTES = 4_096;
+
+/** At shutdown, a stream that has begun may go on for this long at least, ms. */
+const MIN_STREAM_GRACE_MS = 1_000;
+
+const MAX_LOGGED_LENGTH = 100;
+
+interface Entry {
+  readonly handler: MessageHandler;
+  /** Set for a pattern with wildcards. */
+  readonly matches: ((name: string) => boolean) | undefined;
+  stop?: () => void;
+  hasMetEvent?: boolean;
+}
+
+interface Stream {
+  /** Fails the request, because the instance shuts down. */
+  readonly end: () => void;
+  /** When it sent its first value, on the node's clock. */
+  beganAt: number | undefined;
+  cancelEnd: (() => void) | undefined;
+}
+
+/** What the handlers need from their server. */
+export interface RequestHandlersHost {
+  readonly logger: GwyhLogger;
+  readonly encoder: PayloadEncoder;
+  readonly deserializer: ConsumerDeserializer | undefined;
+  /** Calls `run` between the server's processing hooks. */
+  withHooks(context: GwyhRequestContext, run: () => Promise<void>): unknown;
+}
+
+/** Serves `@MessagePattern()` handlers on a node. */
+export class RequestHandlers {
+  private readonly handlers = new Map<string, Entry>();
+  private readonly inFlight = new InFlight();
+  private readonly streams = new Set<Stream>();
+  /** Set during a drain: the age at which a stream is taken for endless. */
+  private endlessAfterMs: number | undefined;
+  private hasWildcards = false;
+  private isServing = false;
+  private draining: Promise<void> | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly host: RequestHandlersHost,
+  ) {}
+
+  get patterns(): string[] {
+    return [...this.handlers.keys()];
+  }
+
+  /** As in Nest's own servers, the last handler of a pattern wins. */
+  add(pattern: string, wildcards: boolean, handler: MessageHandler): void {
+    this.handlers.set(pattern, { handler, matches: wildcards ? compilePattern(pattern) : undefined });
+    this.hasWildcards ||= wildcards;
+  }
+
+  /** Called for an event without a handler. A broker would give it to a request handler, so warns once for each. */
+  warnIfMeantForRequest(name: string): void {
+    const entry = this.handlers.get(name) ?? (this.hasWildcards ? this.findWildcard(name) : undefined);
+    if (entry === undefined || entry.hasMetEvent) return;
+    entry.hasMetEvent = true;
+    this.host.logger.warn(
+      `Ignored the event ${JSON.stringify(name.slice(0, MAX_LOGGED_LENGTH))}: its only handler here is a ` +
+        '@MessagePattern(), which emit() does not reach. Use send(), or declare the handler with @EventPattern(). ' +
+        'Logged once per handler.',
+    );
+  }
+
+  private findWildcard(name: string): Entry | undefined {
+    for (const entry of this.handlers.values()) if (entry.matches?.(name)) return entry;
+    return undefined;
+  }
+
+  clear(): void {
+    for (const { stop } of this.handlers.values()) stop?.();
+    this.handlers.clear();
+  }
+
+  /** Advertises the patterns. Throws a GwyhOptionsError if the node refuses one. */
+  serve(): void {
+    installHandlerObservers();
+    if (this.draining !== undefined) {
+      this.host.logger.warn('This server was closed, so its node no longer takes requests. Create a new node.');
+    }
+    for (const [pattern, entry] of this.handlers) {
+      const options = { namespace: NAMESPACE, wildcards: entry.matches !== undefined };
+      entry.stop ??= this.node.serve(pattern, request => this.receive(entry.handler, request), options);
+      this.isServing = true;
+    }
+  }
+
+  /** Directs callers to other members, and waits up to `timeoutMs` for running handlers. */
+  async drain(timeoutMs: number): Promise<void> {
+    if (this.isServing) await (this.draining ??= this.finish(timeoutMs));
+  }
+
+  private async finish(timeoutMs: number): Promise<void> {
+    // Not awaited: the node has a timeout of its own, and stops counting a handler once it is cancelled.
+    void this.node.drain();
+    this.endlessAfterMs = timeoutMs / 2;
+    for (const stream of this.streams) this.endIfEndless(stream);
+    if (await this.inFlight.settled(timeoutMs)) return;
+    this.host.logger.warn(
+      `${this.inFlight.size} request handlers are still running after ${timeoutMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
+    );
+    for (const { end } of this.streams) end();
+  }
+
+  /** A stream that never completes would use up the grace period, and nothing tells it from a long one but its age. */
+  private endIfEndless(stream: Stream): void {
+    if (this.endlessAfterMs === undefined || stream.beganAt === undefined) return;
+    const { clock } = this.node;
+    const at = Math.max(clock.now() + MIN_STREAM_GRACE_MS, stream.beganAt + this.endlessAfterMs);
+    stream.cancelEnd = clock.schedule(at, stream.end);
+  }
+
+  private async receive(handler: MessageHandler, request: IncomingRequest): Promise<void> {
+    const { host } = this;
+    this.inFlight.begin();
+    try {
+      const sent = decodeEvent(request.payload);
+      (request as ServedRequest).retain(HANDLER_OVERHEAD_BYTES + decodedBytes(request.payload));
+      const { data, metadata = sent.metadata }: GossipEvent =
+        host.deserializer === undefined ? sent : await host.deserializer.deserialize(sent, { channel: request.name });
+      const context = new GwyhRequestContext(request, request.from.id === this.node.id ? 0 : 1, metadata ?? {});
+      await host.withHooks(context, () => this.respond(handler, data, context, request));
+    } catch (error) {
+      this.fail(request, error);
+    } finally {
+      this.inFlight.end();
+    }
+  }
+
+  /** Nest turns a handler's exception into a failing Observable, so only other failures are caught here. */
+  private async respond(
+    handler: MessageHandler,
+    data: unknown,
+    context: GwyhRequestContext,
+    request: IncomingRequest,
+  ): Promise<void> {
+    const pipeline = new HandlerPipeline(this.node.clock);
+    observeHandler(context, pipeline);
+    try {
+      const result: unknown = await handler(data, context);
+      if (request.isCancelled && pipeline.isSkippable) return;
+      if (isObservable(result)) await this.stream(result, pipeline, request);
+      else request.end(result === undefined ? undefined : this.encode(request, result));
+    } catch (error) {
+      this.fail(request, error);
+    }
+  }
+
+  private encode(request: IncomingRequest, value: unknown): Uint8Array {
+    return this.host.encoder.encodeReply(request.name, value, this.node.maxMessageBytes);
+  }
+
+  /** Resolves when the handler and its interceptors have ended, which may be long after a cancellation. */
+  private stream(values: Observable<unknown>, pipeline: HandlerPipeline, request: IncomingRequest): Promise<void> {
+    const send = (value: unknown, isError: boolean): void => {
+      if (pipeline.isAbandoned) return;
+      (request as ServedRequest).hasFailed = isError;
+      try {
+        if (isError) request.end(this.host.encoder.encodeError(value, this.node.maxMessageBytes));
+        else request.write(this.encode(request, value));
+      } catch (error) {
+        this.fail(request, error);
+        pipeline.abandon();
+      }
+    };
+    // Nest's transports omit a final `undefined`, which is what an interceptor makes of a handler without a result.
+    let holdsUndefined = false;
+    const flush = (): void => {
+      if (holdsUndefined) send(undefined, false);
+      holdsUndefined = false;
+    };
+    const end = (): void => {
+      if (!pipeline.isAbandoned) this.fail(request, new Error('The instance shut down before the stream ended.'));
+      pipeline.abandon(0);
+    };
+    const stream: Stream = { end, beganAt: undefined, cancelEnd: undefined };
+    this.streams.add(stream);
+    request.onCancel(() => pipeline.abandon());
+    return pipeline
+      .run(values, {
+        next: value => {
+          if (stream.beganAt === undefined) {
+            stream.beganAt = this.node.clock.now();
+            this.endIfEndless(stream);
+          }
+          flush();
+          holdsUndefined = value === undefined;
+          if (holdsUndefined) void Promise.resolve().then(flush);
+          else send(value, false);
+        },
+        error: error => {
+          flush();
+          send(error, true);
+        },
+        complete: () => request.end(),
+      })
+      .finally(() => {
+        stream.cancelEnd?.();
+        this.streams.delete(stream);
+      });
+  }
+
+  private fail(request: IncomingRequest, error: unknown): void {
+    request.fail(error);
+    this.host.logger.error(`Request ${JSON.stringify(request.name)} failed: ${describeHandlerError(error)}`);
+  }
+}

@@ -1,0 +1,17 @@
+/** Request namespace of the status service. */
+export const STATUS_NAMESPACE = 'gwyh';
+
+/** Keeps Nest patterns apart from other names served on the same node. */
+export const NEST_NAMESPACE = 'nest';
+
+/** A member advertises the patterns of a group as names in this namespace, followed by the group's name. */
+export const GROUP_NAMESPACE = 'gwyh.queue:';
+
+export const PROBE_CHANNEL = 'gwyh.probe';
+
+/**
+ * Stands for the service of a member that has not named one: it has no package.json, or runs an older release.
+ *
+ * @publicApi
+ */
+export const UNKNOWN_SERVICE = '(unknown)';

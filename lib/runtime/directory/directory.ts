@@ -1,0 +1,277 @@
+import { Capability, type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.js';
+import { Kind } from '../messaging/messages.js';
+import type { Messenger } from '../messaging/messenger.js';
+import {
+  decodeReferences,
+  EMPTY_PROFILE,
+  encodeProfiles,
+  encodeReferences,
+  type Profile,
+  ProfileDecoder,
+  type ProfileRecord,
+  profileRecord,
+  type ProfileReference,
+} from './profile.js';
+import type { Scheduler } from '../messaging/scheduler.js';
+import type { Services } from './services.js';
+import type { MemberName } from '../members/member-info.js';
+
+/** Changes within this time are announced together. */
+const BATCH_MS = 5;
+
+/** Larger clusters change more often, so the pause between two announcements grows with the member count. */
+const PAUSE_MS_PER_MEMBER = 0.5;
+const MAX_PAUSE_MS = 500;
+
+/** A source that sends no profile for this long is replaced by the next one. New links are updated as often. */
+const RETRY_MS = 1_000;
+
+/** A member whose profile has not arrived within this time is assumed to have none. */
+const SPREAD_MS = 10_000;
+
+/** Profiles kept of nodes that are down or not yet known as members. */
+const MAX_ABSENT = 4_096;
+const MAX_WANTED = 20_000;
+
+/** Owners that one retry asks directly. Each may cost a handshake. */
+const MAX_OWNERS_ASKED = 16;
+
+/** Profiles are not sent to a member for which this much gossip is queued. It asks again. */
+const MAX_QUEUED_BYTES = 4_194_304;
+
+interface Entry {
+  readonly record: ProfileRecord;
+  /** The value of `changes` when the entry last had to be announced. */
+  change: number;
+  /** The member that sent the profile, and so needs no announcement. */
+  source: NodeId | undefined;
+}
+
+interface Wanted extends ProfileReference {
+  asked: NodeId;
+  askedAt: number;
+  /** Other members that have the profile, the next to ask last. */
+  readonly sources: Set<NodeId>;
+}
+
+/** The profiles of all members, spread by gossip over unicast. Silent unless a profile or the membership changes. */
+export class Directory {
+  private readonly entries = new Map<NodeId, Entry>();
+  private readonly absent = new Set<NodeId>();
+  private readonly unsupported = new Set<NodeId>();
+  /** Members that were asked for their own profile. */
+  private readonly queried = new Set<NodeId>();
+  private readonly wanted = new Map<NodeId, Wanted>();
+  /** The last change that was announced to each member. */
+  private readonly announced = new Map<NodeId, number>();
+  private changes = 0;
+  private pausedUntil = 0;
+  private readonly decoder = new ProfileDecoder();
+  private readonly batchTimer = new Timer(now => this.announce(now));
+  private readonly retryTimer = new Timer(now => this.retry(now));
+
+  constructor(
+    private readonly engine: GwyhEngine,
+    private readonly messenger: Messenger,
+    private readonly scheduler: Scheduler,
+    private readonly services: Services,
+    private readonly onChange: (id: NodeId, haveTagsChanged: boolean) => void,
+  ) {
+    const { id } = messenger.self;
+    this.entries.set(id, { record: profileRecord(id, 0, EMPTY_PROFILE, services.name), change: 0, source: undefined });
+    this.updateOwnEntry();
+  }
+
+  profileOf(id: NodeId): Profile {
+    return id === this.messenger.self.id ? this.services.profile : (this.entries.get(id)?.record ?? EMPTY_PROFILE);
+  }
+
+  /** Travels with the profile, so it is unknown for a member without tags or advertised names until `fetch()`. */
+  nameOf(id: NodeId): MemberName | undefined {
+    return this.entries.get(id)?.record.name;
+  }
+
+  /** Whether the member is known to run a version without unicast. */
+  isUnsupported(id: NodeId): boolean {
+    return this.unsupported.has(id) || this.engine.peer(id)?.supports(Capability.unicast) === false;
+  }
+
+  /** Returns whether the member's profile may still be on its way. If so, asks the member for it. */
+  fetchIfUnknown(id: NodeId, now: number): boolean {
+    return now - (this.engine.member(id)?.changedAt ?? -Infinity) < SPREAD_MS && this.fetch(id);
+  }
+
+  /** Asks a member for its profile, even an empty one. Returns false if it is known, or no answer is to be expected. */
+  fetch(id: NodeId): boolean {
+    if (this.entries.has(id) || this.isUnsupported(id) || this.engine.member(id)?.state !== 'up') return false;
+    if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ owner: id, version: 0 }]));
+    this.queried.add(id);
+    return true;
+  }
+
+  announceSoon(): void {
+    if (this.batchTimer.isSet || (this.changes === 0 && this.services.isBlank)) return;
+    this.scheduler.at(this.batchTimer, Math.max(this.scheduler.now() + BATCH_MS, this.pausedUntil));
+  }
+
+  memberChanged(id: NodeId): void {
+    const entry = this.entries.get(id);
+    if (!this.isLive(id)) {
+      this.unsupported.delete(id);
+      if (entry !== undefined) this.markAbsent(id);
+    } else if (this.absent.delete(id) && entry!.record.version > 0) {
+      entry!.change = ++this.changes;
+      entry!.source = undefined;
+    }
+    if (this.changes === 0) return;
+    this.announceSoon();
+    this.scheduler.after(this.retryTimer, RETRY_MS);
+  }
+
+  /** Messages to the member were discarded. */
+  abandoned(id: NodeId, isUnsupported: boolean): void {
+    if (isUnsupported && this.isLive(id)) this.unsupported.add(id);
+    this.queried.delete(id);
+    if (this.announced.delete(id)) this.announceSoon();
+  }
+
+  /** Handles `have`, `want` and `profiles`. Returns false if the message is malformed. */
+  receive(from: NodeId, kind: number, body: Uint8Array): boolean {
+    if (kind === Kind.profiles) return this.receiveProfiles(from, body);
+    const references = decodeReferences(body);
+    if (references === undefined) return false;
+    if (kind === Kind.want) this.sendProfiles(from, references);
+    else this.send(from, Kind.want, encodeReferences(references.filter(each => this.want(from, each))));
+    return true;
+  }
+
+  private receiveProfiles(from: NodeId, body: Uint8Array): boolean {
+    const records = this.decoder.decode(body);
+    if (records === undefined) return false;
+    for (const record of records) if (this.isNew(record)) this.store(record, from);
+    // A long download is not a reason to ask others for the same profiles.
+    const now = this.scheduler.now();
+    for (const wanted of this.wanted.values()) if (wanted.asked === from) wanted.askedAt = now;
+    return true;
+  }
+
+  private isNew({ owner, version }: ProfileReference): boolean {
+    return version > (this.entries.get(owner)?.record.version ?? -1) && owner !== this.messenger.self.id;
+  }
+
+  /** Notes that a member has a profile. Returns whether to ask it now. */
+  private want(from: NodeId, reference: ProfileReference): boolean {
+    if (!this.isNew(reference)) return false;
+    const { owner, version } = reference;
+    const wanted = this.wanted.get(owner);
+    if (wanted?.version === version) wanted.sources.add(from);
+    if (wanted === undefined ? this.wanted.size >= MAX_WANTED : wanted.version >= version) return false;
+    // The owner is the last resort.
+    this.wanted.set(owner, { owner, version, asked: from, askedAt: this.scheduler.now(), sources: new Set([owner]) });
+    this.scheduler.after(this.retryTimer, RETRY_MS);
+    return true;
+  }
+
+  private retry(now: number): void {
+    const bySource = new Map<NodeId, Wanted[]>();
+    let ownersAsked = 0;
+    for (const [owner, wanted] of this.wanted) {
+      if (now < wanted.askedAt + RETRY_MS) continue;
+      const source = [...wanted.sources].filter(id => this.isLive(id)).at(-1);
+      if (source === undefined) this.wanted.delete(owner);
+      else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
+        wanted.sources.delete(source);
+        wanted.asked = source;
+        wanted.askedAt = now;
+        if (!bySource.has(source)) bySource.set(source, []);
+        bySource.get(source)!.push(wanted);
+      }
+    }
+    for (const [source, references] of bySource) this.send(source, Kind.want, encodeReferences(references));
+    if (this.wanted.size > 0) this.scheduler.after(this.retryTimer, RETRY_MS);
+    this.announceSoon();
+  }
+
+  private store(record: ProfileRecord, source: NodeId): void {
+    const { owner, version } = record;
+    const { tags } = this.profileOf(owner);
+    this.entries.set(owner, { record, change: version > 0 ? ++this.changes : 0, source });
+    if (version >= (this.wanted.get(owner)?.version ?? 0)) this.wanted.delete(owner);
+    if (this.isLive(owner)) {
+      this.announceSoon();
+      this.onChange(owner, JSON.stringify(tags) !== JSON.stringify(record.tags));
+    } else this.markAbsent(owner);
+  }
+
+  private markAbsent(id: NodeId): void {
+    this.absent.add(id);
+    if (this.absent.size <= MAX_ABSENT) return;
+    const oldest = this.absent.values().next().value!;
+    this.absent.delete(oldest);
+    this.entries.delete(oldest);
+  }
+
+  private updateOwnEntry(): void {
+    const { id } = this.messenger.self;
+    const { profile } = this.services;
+    const { version, tags, catalog } = this.entries.get(id)!.record;
+    if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
+    this.entries.set(id, {
+      record: profileRecord(id, version + 1, profile, this.services.name),
+      change: ++this.changes,
+      source: undefined,
+    });
+  }
+
+  private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {
+    this.updateOwnEntry();
+    if (this.messenger.queuedInLane(to, 0) >= MAX_QUEUED_BYTES) return;
+    const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
+    this.send(to, Kind.profiles, encodeProfiles(records));
+  }
+
+  private send(to: NodeId, kind: number, bodies: Iterable<Uint8Array>): void {
+    for (const body of bodies) this.messenger.send(to, kind, 0, body);
+  }
+
+  private announce(now: number): void {
+    this.updateOwnEntry();
+    if (this.changes === 0) return;
+    const neighbours = [...new Set(this.neighbours())].map(to => ({ to, announced: this.announced.get(to) ?? 0 }));
+    const oldest = Math.min(...neighbours.map(({ announced }) => announced));
+    if (oldest >= this.changes) return;
+    this.pausedUntil = now + Math.min(MAX_PAUSE_MS, this.engine.members.length * PAUSE_MS_PER_MEMBER);
+    const own = this.entries.get(this.messenger.self.id)!;
+    const changed = [...this.entries.values()].filter(
+      ({ change, record }) => change > oldest && !this.absent.has(record.owner),
+    );
+    for (const { to, announced } of neighbours) {
+      // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
+      if (own.change > announced) this.sendProfiles(to, [own.record]);
+      const unannounced = changed.filter(
+        ({ change, source, record }) => change > announced && source !== to && record.owner !== to,
+      );
+      this.send(to, Kind.have, encodeReferences(unannounced.map(({ record }) => record)));
+      this.announced.set(to, this.changes);
+    }
+  }
+
+  /** Links make gossip fast. The ring of members with unicast makes it complete, whatever versions the links run. */
+  private neighbours(): NodeId[] {
+    const { members, links } = this.engine;
+    const ids = links.map(({ id }) => id).filter(id => !this.isUnsupported(id) && this.isLive(id));
+    const first = Math.max(
+      0,
+      members.findIndex(({ id }) => id > this.messenger.self.id),
+    );
+    for (let i = 0; i < members.length; i++) {
+      const { id, state } = members[(first + i) % members.length]!;
+      if (state === 'up' && !this.isUnsupported(id)) return [...ids, id];
+    }
+    return ids;
+  }
+
+  private isLive(id: NodeId): boolean {
+    return isLive(this.engine.member(id)?.state ?? 'down');
+  }
+}

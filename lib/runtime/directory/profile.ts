@@ -1,0 +1,186 @@
+import { NODE_ID_BYTES, type NodeId, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../engine/index.js';
+import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
+import type { ServiceName } from '../messaging/messages.js';
+import { compilePattern } from '../messaging/wildcards.js';
+import type { MemberName } from '../members/member-info.js';
+
+const VERSION_BYTES = 6;
+const REFERENCE_BYTES = NODE_ID_BYTES + VERSION_BYTES;
+
+/** Nobody asks again for a `have`, so it must be small enough that a receiver never skips it. */
+const MAX_REFERENCES = Math.floor(UNICAST_KEPT_BYTES / REFERENCE_BYTES);
+
+const MAX_SHARED_CATALOGS = 64;
+const NEWLINE = 10;
+
+/** The names that a member advertises, as `ServiceName` keys. Replicas share one catalog. */
+export class Catalog {
+  private readonly names: ReadonlySet<string>;
+  private readonly patterns: readonly ((service: ServiceName) => boolean)[];
+
+  /** @param json The encoded form. A relay passes it on unchanged, with any fields of a later version. */
+  constructor(
+    names: readonly string[],
+    private readonly patternKeys: readonly string[],
+    readonly json = JSON.stringify({ names, patterns: patternKeys }),
+  ) {
+    this.names = new Set(names);
+    this.patterns = patternKeys.map(compileKey);
+  }
+
+  serves(service: ServiceName): boolean {
+    return this.names.has(service.key) || this.patterns.some(matches => matches(service));
+  }
+
+  /** The keys whose namespace starts with the prefix. */
+  keysIn(prefix: string): { key: string; isPattern: boolean }[] {
+    const find = (keys: readonly string[], isPattern: boolean) =>
+      keys.filter(key => key.startsWith(prefix) && key.includes('\0')).map(key => ({ key, isPattern }));
+    return [...find([...this.names], false), ...find(this.patternKeys, true)];
+  }
+}
+
+export interface Profile {
+  readonly tags: Tags;
+  readonly catalog: Catalog;
+}
+
+export const EMPTY_PROFILE: Profile = { tags: NO_TAGS, catalog: new Catalog([], []) };
+
+/** Identifies one version of a member's profile. */
+export interface ProfileReference {
+  readonly owner: NodeId;
+  /** Chosen by the owner. 0 is the empty profile that every node starts with, and is not gossiped. */
+  readonly version: number;
+}
+
+export interface ProfileRecord extends Profile, ProfileReference {
+  /** Undefined for a member of release 0.2.0. */
+  readonly name: MemberName | undefined;
+  /** Owner, version, tags and name as encoded, with any elements of a later version. */
+  readonly json: string;
+}
+
+export function profileRecord(
+  owner: NodeId,
+  version: number,
+  { tags, catalog }: Profile,
+  name: MemberName,
+): ProfileRecord {
+  return { owner, version, tags, catalog, name, json: JSON.stringify([owner, version, tags, name.service, name.host]) };
+}
+
+/** Returns a test for the names that a pattern matches within its namespace. */
+export function compileKey(key: string): (service: ServiceName) => boolean {
+  const split = key.indexOf('\0');
+  const namespace = key.slice(0, split);
+  const matches = compilePattern(key.slice(split + 1));
+  return service => service.namespace === namespace && matches(service.name);
+}
+
+/** The bodies of `have` or `want` messages. */
+export function* encodeReferences(references: readonly ProfileReference[]): Iterable<Uint8Array> {
+  for (let first = 0; first < references.length; first += MAX_REFERENCES) {
+    const part = references.slice(first, first + MAX_REFERENCES);
+    const body = Buffer.allocUnsafe(part.length * REFERENCE_BYTES);
+    part.forEach(({ owner, version }, i) => {
+      body.write(owner, i * REFERENCE_BYTES, 'hex');
+      body.writeUIntBE(version, i * REFERENCE_BYTES + NODE_ID_BYTES, VERSION_BYTES);
+    });
+    yield body;
+  }
+}
+
+/** Undefined if malformed. */
+export function decodeReferences(body: Uint8Array): ProfileReference[] | undefined {
+  if (body.length % REFERENCE_BYTES > 0) return undefined;
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+  const references: ProfileReference[] = [];
+  for (let at = 0; at < bytes.length; at += REFERENCE_BYTES) {
+    const owner = bytes.toString('hex', at, at + NODE_ID_BYTES);
+    references.push({ owner, version: bytes.readUIntBE(at + NODE_ID_BYTES, VERSION_BYTES) });
+  }
+  return references;
+}
+
+/** The bodies of `profiles` messages: lines of JSON, in which each catalog is followed by the members that have it. */
+export function* encodeProfiles(records: readonly ProfileRecord[]): Iterable<Uint8Array> {
+  const byCatalog = new Map<string, string[]>();
+  for (const { catalog, json } of records) {
+    if (!byCatalog.has(catalog.json)) byCatalog.set(catalog.json, []);
+    byCatalog.get(catalog.json)!.push(json);
+  }
+  let text = '';
+  let bytes = 0;
+  for (const [catalog, members] of byCatalog) {
+    for (const [i, member] of members.entries()) {
+      let lines = i === 0 ? `${catalog}\n${member}\n` : `${member}\n`;
+      if (bytes > 0 && bytes + Buffer.byteLength(lines) > UNICAST_EXTRA_BYTES) {
+        yield Buffer.from(text);
+        [text, bytes, lines] = ['', 0, `${catalog}\n${member}\n`];
+      }
+      text += lines;
+      bytes += Buffer.byteLength(lines);
+    }
+  }
+  if (bytes > 0) yield Buffer.from(text);
+}
+
+/** Reads `profiles` messages, and shares equal catalogs between them. */
+export class ProfileDecoder {
+  private readonly catalogs = new Map<string, Catalog>();
+
+  /** Undefined if malformed. */
+  decode(body: Uint8Array): ProfileRecord[] | undefined {
+    const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+    const records: ProfileRecord[] = [];
+    let catalog: Catalog | undefined;
+    for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
+      end = bytes.indexOf(NEWLINE, start);
+      if (end < 0) return undefined;
+      const json = bytes.toString('utf8', start, end);
+      if (json.startsWith('{')) catalog = this.catalogOf(json);
+      else {
+        const record = catalog && decodeRecord(json, catalog);
+        if (record === undefined) return undefined;
+        records.push(record);
+      }
+    }
+    return records;
+  }
+
+  private catalogOf(json: string): Catalog | undefined {
+    const known = this.catalogs.get(json);
+    if (known !== undefined) return known;
+    const { names, patterns } = (parse(json) ?? {}) as Record<string, unknown>;
+    if (!isStrings(names) || !isStrings(patterns)) return undefined;
+    const catalog = new Catalog(names, patterns, json);
+    if (this.catalogs.size >= MAX_SHARED_CATALOGS) this.catalogs.clear();
+    this.catalogs.set(json, catalog);
+    return catalog;
+  }
+}
+
+function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined {
+  const fields = parse(json);
+  if (!Array.isArray(fields)) return undefined;
+  const [owner, version, tags, service, host] = fields as unknown[];
+  if (typeof owner !== 'string' || !/^[0-9a-f]{32}$/.test(owner) || !isTags(tags)) return undefined;
+  if (typeof version !== 'number' || !Number.isInteger(version) || version < 0 || version >= 256 ** VERSION_BYTES) {
+    return undefined;
+  }
+  const name = typeof service === 'string' && typeof host === 'string' ? { service, host } : undefined;
+  return { owner, version, tags: Object.freeze(tags), catalog, name, json };
+}
+
+function parse(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    return undefined;
+  }
+}
+
+function isStrings(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every(each => typeof each === 'string');
+}

@@ -1,0 +1,125 @@
+import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
+import type { Tags } from '../config/tags.js';
+import { GwyhOptionsError } from '../base/errors.js';
+import type { Meter } from '../statistics/meter.js';
+import type { Meters } from '../statistics/meters.js';
+import { patternOfKey } from '../statistics/pattern-of-key.js';
+import { OwnGroups } from './own-groups.js';
+import type { Account } from '../messaging/memory-budget.js';
+import { type ServiceName, serviceName } from '../messaging/messages.js';
+import { Catalog, compileKey, type Profile } from './profile.js';
+import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
+import { hasWildcards } from '../messaging/wildcards.js';
+import type { MemberName } from '../members/member-info.js';
+
+/** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */
+const MAX_ADVERTISED_BYTES = UNICAST_EXTRA_BYTES - 8_192;
+
+export interface Service extends Account {
+  readonly handler: RequestHandler;
+  readonly isAdvertised: boolean;
+  readonly isListedWhileDraining: boolean;
+  readonly matches: ((service: ServiceName) => boolean) | undefined;
+  readonly meter: Meter | undefined;
+  /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
+  replyBytes: number;
+}
+
+/** This node's handlers and tags. They can be set before the node starts. */
+export class Services {
+  isDraining = false;
+  readonly groups = new OwnGroups(this);
+  private readonly byKey = new Map<string, Service>();
+  private advertisedBytes = 0;
+  private cachedProfile: Profile | undefined;
+
+  constructor(
+    readonly name: MemberName,
+    public tags: Tags,
+    readonly meters: Meters,
+    private readonly onChange: () => void,
+  ) {}
+
+  /** Whether there is nothing to tell other nodes. */
+  get isBlank(): boolean {
+    return !this.advertisesNames && Object.keys(this.tags).length === 0;
+  }
+
+  get advertisesNames(): boolean {
+    return this.advertisedBytes > 0;
+  }
+
+  get profile(): Profile {
+    if (this.cachedProfile !== undefined) return this.cachedProfile;
+    const names: string[] = [];
+    const patterns: string[] = [];
+    for (const [key, { isAdvertised, isListedWhileDraining, matches }] of this.byKey) {
+      if (isAdvertised && (isListedWhileDraining || !this.isDraining))
+        (matches === undefined ? names : patterns).push(key);
+    }
+    return (this.cachedProfile = { tags: this.tags, catalog: new Catalog(names, patterns) });
+  }
+
+  add(
+    name: string,
+    handler: RequestHandler,
+    { namespace = '', wildcards, advertise = true, listWhileDraining = false }: ServeOptions,
+  ): () => void {
+    const { key } = serviceName(namespace, name);
+    if (typeof handler !== 'function') throw new GwyhOptionsError('handler', handler, 'use a function.');
+    if (this.byKey.has(key)) {
+      throw new GwyhOptionsError('name', name, 'this node already serves it. Remove the other handler first.');
+    }
+    const bytes = advertise ? Buffer.byteLength(JSON.stringify(key)) + 1 : 0;
+    if (this.advertisedBytes + bytes > MAX_ADVERTISED_BYTES) {
+      const fix = `a node advertises at most ${MAX_ADVERTISED_BYTES} bytes of names. Serve a wildcard pattern instead.`;
+      throw new GwyhOptionsError('name', name, fix);
+    }
+    const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
+    const pattern = patternOfKey(key, matches !== undefined);
+    // The handlers of a queue group are listed by the layer that runs them.
+    const listing = pattern?.kind === 'request' ? this.meters.addHandler(pattern) : undefined;
+    const service = {
+      handler,
+      isAdvertised: advertise,
+      isListedWhileDraining: listWhileDraining,
+      matches,
+      meter: listing?.meter,
+      bytes: 0,
+      replyBytes: 0,
+    };
+    this.byKey.set(key, service);
+    this.advertisedBytes += bytes;
+    this.changed();
+    return () => {
+      if (this.byKey.get(key) !== service) return;
+      this.byKey.delete(key);
+      listing?.remove();
+      this.advertisedBytes -= bytes;
+      this.changed();
+    };
+  }
+
+  find(name: ServiceName): Service | undefined {
+    const exact = this.byKey.get(name.key);
+    if (exact !== undefined) return exact;
+    for (const service of this.byKey.values()) if (service.matches?.(name)) return service;
+    return undefined;
+  }
+
+  setTags(tags: Tags): void {
+    this.tags = tags;
+    this.changed();
+  }
+
+  /** Withdraws the advertised names for good. */
+  drain(): void {
+    this.isDraining = true;
+    this.changed();
+  }
+
+  private changed(): void {
+    this.cachedProfile = undefined;
+    this.onChange();
+  }
+}

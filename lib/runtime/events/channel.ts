@@ -1,0 +1,97 @@
+import { MAX_ZONE_BYTES, type MissedInfo } from '../../engine/index.js';
+import { GwyhOptionsError } from '../base/errors.js';
+import type { MissedNotifier } from './missed-notifier.js';
+import type { BroadcastListener, NodeListeners } from './node-listeners.js';
+import type { Meters } from '../statistics/meters.js';
+import { PROBE_CHANNEL } from '../base/reserved-names.js';
+
+/**
+ * Broadcasts of a library, separate from the application's. A loss also raises the node's `missed` event.
+ *
+ * @publicApi
+ */
+export interface GwyhChannel {
+  /**
+   * Sends to this channel's listeners on all other nodes. Starts the node if necessary. Resolves and rejects like
+   * `GwyhNode.broadcast()`, or rejects like `GwyhNode.start()`.
+   */
+  broadcast(payload: Uint8Array): Promise<void>;
+  /** Adds a listener. Returns a function that removes it. */
+  onBroadcast(listener: BroadcastListener): () => void;
+}
+
+/** @publicApi */
+export interface GwyhChannelOptions {
+  /** Whether this node receives each sender's messages in order. Default: the node's `ordered` option. */
+  readonly ordered?: boolean;
+  /**
+   * Called after a loss that may include messages of this channel. Unlike the node's `missed`, it is not called for the
+   * application's slow handlers or undecodable events.
+   */
+  readonly onMissed?: (info: MissedInfo) => void;
+}
+
+/** A channel is a zone that no node is in, so versions without channels relay its messages and do not deliver them. */
+const PREFIX = '\0gwyh:';
+
+/** The channel that a broadcast to these zones belongs to, if any. */
+export function channelOf(zones: readonly string[] | undefined): string | undefined {
+  return zones?.length === 1 && zones[0]!.startsWith(PREFIX) ? zones[0] : undefined;
+}
+
+/** The channels of a node, by their zones. */
+export class Channels {
+  /** One handle that asks for order gets it for all handles of the channel. */
+  private readonly ordered = new Set<string>();
+
+  constructor(
+    private readonly isOrderedByDefault: boolean,
+    private readonly listeners: NodeListeners,
+    private readonly missed: MissedNotifier,
+    private readonly meters: Meters,
+    private readonly broadcast: (payload: Uint8Array, zones: readonly string[]) => Promise<void>,
+  ) {}
+
+  readonly isOrdered = (zone: string): boolean => this.ordered.has(zone);
+
+  /** Throws a GwyhOptionsError for an invalid name or option. */
+  open(name: string, { ordered = this.isOrderedByDefault, onMissed }: GwyhChannelOptions): GwyhChannel {
+    const maxBytes = MAX_ZONE_BYTES - PREFIX.length;
+    if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > maxBytes) {
+      throw new GwyhOptionsError('name', name, `use a string of 1 to ${maxBytes} bytes of UTF-8.`);
+    }
+    if (typeof ordered !== 'boolean') throw new GwyhOptionsError('ordered', ordered, 'use true or false.');
+    if (onMissed !== undefined && typeof onMissed !== 'function')
+      throw new GwyhOptionsError('onMissed', onMissed, 'use a function.');
+    const zone = PREFIX + name;
+    const zones = [zone];
+    if (ordered) this.ordered.add(zone);
+    if (onMissed) this.listeners.onMissed(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
+    const channel: GwyhChannel = {
+      broadcast: payload => this.broadcast(payload, zones),
+      onBroadcast: listener => this.listeners.onChannel(zone, listener),
+    };
+    return name === PROBE_CHANNEL ? channel : meteredChannel(channel, `channel:${name}`, this.meters);
+  }
+}
+
+/** Counts the channel's messages in the statistics, as events of the pattern. */
+function meteredChannel(channel: GwyhChannel, pattern: string, meters: Meters): GwyhChannel {
+  return {
+    broadcast(payload) {
+      meters.emitted(pattern).count++;
+      return channel.broadcast(payload);
+    },
+    onBroadcast(listener) {
+      const listing = meters.addHandler({ kind: 'event', pattern });
+      const remove = channel.onBroadcast((payload, meta) => {
+        if (listing.isFirst) listing.meter.count++;
+        return listener(payload, meta);
+      });
+      return () => {
+        listing.remove();
+        remove();
+      };
+    },
+  };
+}

@@ -1,0 +1,50 @@
+import type { GwyhEngine } from '../../engine/index.js';
+import type { BroadcastQueue } from '../pump/broadcast-queue.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import type { DatagramSocket } from '../network/datagram-network.js';
+import type { EnginePump } from '../pump/engine-pump.js';
+import type { QueueGroups } from '../queue-groups/queue-groups.js';
+
+/** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
+const MAX_TIMEOUTS = 5;
+
+/** Once one peer holds all events, the other links get this many ms: that peer may be about to close as well. */
+const FLUSH_MS = 1_000;
+
+const POLL_MS = 10;
+
+/** Time before each of the two leave announcements, ms, so that neither overtakes earlier datagrams. */
+const LEAVE_PAUSE_MS = 25;
+
+/** Hands the last events over, and only then announces the leave: peers end their sessions when they receive it. */
+export async function leaveGracefully(
+  { network, closeTimeoutMs }: NodeSettings,
+  engine: GwyhEngine,
+  queue: BroadcastQueue,
+  pump: EnginePump,
+  socket: DatagramSocket,
+  groups: QueueGroups,
+): Promise<void> {
+  const pause = (ms: number): Promise<void> =>
+    new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
+  const limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
+  let deadline = limit;
+  let remaining = Infinity;
+  for (;;) {
+    const now = network.now();
+    const hasSpread = engine.requestConfirmations(now);
+    pump.drain();
+    const unconfirmed = queue.length + engine.unconfirmedMessages + groups.countUnconfirmed(now);
+    if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : FLUSH_MS));
+    remaining = unconfirmed;
+    const isFlushed = hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
+    if ((remaining === 0 && isFlushed) || now >= deadline || !engine.expectsPeers(now)) break;
+    await pause(POLL_MS);
+  }
+  // Twice, since one datagram may be lost.
+  for (let i = 0; i < 2; i++) {
+    if (engine.peerCount > 0) await pause(LEAVE_PAUSE_MS);
+    engine.leave(network.now());
+    pump.drain();
+  }
+}

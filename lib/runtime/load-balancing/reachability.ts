@@ -1,0 +1,122 @@
+import {
+  type GwyhEngine,
+  isLive,
+  type MemberEvent,
+  type NodeId,
+  type PathState,
+  Timer,
+  UNREACHABLE_MS,
+} from '../../engine/index.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import type { GwyhLogger } from '../logging/logger.js';
+import type { Scheduler } from '../messaging/scheduler.js';
+
+/** What this node knows of a member as a target of requests, whatever their name. */
+export interface MemberHealth {
+  /** `lost`: it was silent for too long, or its process has ended. It is still probed while it is a member. */
+  readonly path: PathState | 'lost';
+  readonly isSuspect: boolean;
+  /** Whether it announced a drain directly. Its new profile may arrive later. */
+  readonly isDraining: boolean;
+  /** Requests of this node that await its first reply. Owned by the balancer. */
+  open: number;
+}
+
+type Health = { -readonly [Field in keyof MemberHealth]: MemberHealth[Field] } & { isCutLogged: boolean };
+
+/** Tracks which members answer. A member that is reported down may only be busy, so it lingers for a while. */
+export class Reachability {
+  private readonly members = new Map<NodeId, Health>();
+  private readonly lingerTimers = new Map<NodeId, Timer>();
+  /** A member is down after `detectionTimeMs` of silence at least. */
+  private readonly lingerMs: number;
+
+  /** @param onGone called when a member has left, or has lingered in vain. */
+  constructor(
+    settings: NodeSettings,
+    private readonly logger: GwyhLogger,
+    private readonly engine: GwyhEngine,
+    private readonly scheduler: Scheduler,
+    private readonly onGone: (id: NodeId) => void,
+  ) {
+    this.lingerMs = UNREACHABLE_MS - settings.heartbeat.intervalMs * settings.heartbeat.missed;
+  }
+
+  /** Members that are down, but whose requests still wait. */
+  get lingering(): Iterable<NodeId> {
+    return this.lingerTimers.keys();
+  }
+
+  isLingering(id: NodeId): boolean {
+    return this.lingerTimers.has(id);
+  }
+
+  /** Requires a live member, or this node. */
+  healthOf(id: NodeId): MemberHealth {
+    return this.entryOf(id);
+  }
+
+  pathOf(id: NodeId): MemberHealth['path'] {
+    return this.members.get(id)?.path ?? 'responsive';
+  }
+
+  isDraining(id: NodeId): boolean {
+    return this.members.get(id)?.isDraining ?? false;
+  }
+
+  markDraining(id: NodeId): void {
+    if (this.isKnown(id)) this.entryOf(id).isDraining = true;
+  }
+
+  memberChanged({ type, member: { id } }: MemberEvent): void {
+    const health = this.members.get(id);
+    if (health !== undefined) health.isSuspect = type !== 'up';
+    if (type === 'up' || type === 'suspect') return this.endLingering(id);
+    if (type === 'left' || health?.path === 'lost' || this.lingerMs <= 0) return this.onGone(id);
+    if (this.isLingering(id)) return;
+    const timer = new Timer(() => this.onGone(id));
+    this.lingerTimers.set(id, timer);
+    this.scheduler.after(timer, this.lingerMs);
+  }
+
+  pathChanged(id: NodeId, path: PathState): void {
+    if (!this.isKnown(id)) return;
+    const health = this.entryOf(id);
+    if (health.path !== 'lost' || path === 'responsive') health.path = path;
+    if (path === 'silent' || health.isCutLogged === (path === 'cut')) return;
+    health.isCutLogged = path === 'cut';
+    const { logger } = this;
+    if (path === 'responsive') return logger.log(`Node ${id} answers this node again.`);
+    logger.warn(
+      `Node ${id} answers other members, but not this node. ` +
+        'Requests avoid it until it does. Allow UDP between the two in both directions.',
+    );
+  }
+
+  /** The stream to the member was discarded. */
+  abandoned(id: NodeId, isUnsupported: boolean): void {
+    this.endLingering(id);
+    if (!this.isKnown(id)) this.members.delete(id);
+    else if (!isUnsupported) this.entryOf(id).path = 'lost';
+  }
+
+  private isKnown(id: NodeId): boolean {
+    return this.isLingering(id) || isLive(this.engine.member(id)?.state ?? 'down');
+  }
+
+  private entryOf(id: NodeId): Health {
+    let health = this.members.get(id);
+    if (health === undefined) {
+      const isSuspect = (this.engine.member(id)?.state ?? 'up') !== 'up';
+      health = { path: 'responsive', isSuspect, isDraining: false, open: 0, isCutLogged: false };
+      this.members.set(id, health);
+    }
+    return health;
+  }
+
+  private endLingering(id: NodeId): void {
+    const timer = this.lingerTimers.get(id);
+    if (timer !== undefined) this.scheduler.cancel(timer);
+    this.lingerTimers.delete(id);
+  }
+}

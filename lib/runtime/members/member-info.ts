@@ -1,0 +1,50 @@
+import { formatEndpoint, type Member, type NodeId, type Peer } from '../../engine/index.js';
+import type { Tags } from '../config/tags.js';
+
+/**
+ * A snapshot of another cluster member.
+ *
+ * @publicApi
+ */
+export interface MemberInfo {
+  readonly id: NodeId;
+  /** `host:port`. */
+  readonly address: string;
+  readonly zone: string;
+  /** Empty until they arrive, shortly after the member's `up` event. */
+  readonly tags: Tags;
+  /** Service and host arrive with the tags, from members that have tags, serve requests or are in a queue group. */
+  readonly service?: string;
+  readonly host?: string;
+  readonly state: 'up' | 'suspect' | 'down' | 'left';
+  /** Whether this node subscribes to the member. `subscriber` is the reverse. */
+  readonly feed: boolean;
+  readonly subscriber: boolean;
+  /** Smoothed round trip in milliseconds, where a link exists. */
+  readonly roundTripMs: number | undefined;
+}
+
+/** What logs and errors call a member. */
+export interface MemberName {
+  readonly service: string;
+  readonly host: string;
+}
+
+export function describeMember(
+  member: Pick<Member, 'id' | 'endpoint' | 'zone' | 'state'>,
+  peer: Peer | undefined,
+  tags: Tags,
+  name: MemberName | undefined,
+): MemberInfo {
+  return {
+    id: member.id,
+    address: formatEndpoint(member.endpoint),
+    zone: member.zone,
+    tags,
+    ...name,
+    state: member.state,
+    feed: peer?.roles.isFeedActive ?? false,
+    subscriber: peer?.roles.isSubscriber ?? false,
+    roundTripMs: peer?.roundTrip.smoothedMs,
+  };
+}

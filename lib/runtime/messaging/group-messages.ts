@@ -1,0 +1,48 @@
+import { NO_BYTES, type ServiceName } from './messages.js';
+import { GROUP_NAMESPACE } from '../base/reserved-names.js';
+
+/** All messages from an emitter to a member share one lane, so that events of any size stay in order. */
+export const EVENT_LANE = Number.MAX_SAFE_INTEGER;
+
+/** The same for the other direction. */
+export const ANSWER_LANE = -EVENT_LANE;
+
+/** The emitter's sequence number (6 bytes) and the key's length (4). */
+const HEADER_BYTES = 10;
+
+export interface GroupMessage {
+  readonly sequence: number;
+  readonly group: string;
+  readonly pattern: string;
+  readonly payload: Uint8Array;
+}
+
+/** The name that a member must advertise to get an event. Unlike that of a request, it can have any length. */
+export function groupService(group: string, pattern: string): ServiceName {
+  const namespace = GROUP_NAMESPACE + group;
+  return { namespace, name: pattern, key: `${namespace}\0${pattern}`, prefix: NO_BYTES };
+}
+
+export function encodeGroupMessage({ sequence, group, pattern, payload }: GroupMessage): Uint8Array {
+  const key = `${group}\0${pattern}`;
+  const keyBytes = Buffer.byteLength(key);
+  const body = Buffer.allocUnsafe(HEADER_BYTES + keyBytes + payload.length);
+  body.writeUIntBE(sequence, 0, 6);
+  body.writeUInt32BE(keyBytes, 6);
+  body.write(key, HEADER_BYTES);
+  body.set(payload, HEADER_BYTES + keyBytes);
+  return body;
+}
+
+/** Undefined if malformed. The payload is a view of the body. */
+export function decodeGroupMessage(body: Uint8Array): GroupMessage | undefined {
+  if (body.length < HEADER_BYTES) return undefined;
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+  const end = HEADER_BYTES + bytes.readUInt32BE(6);
+  if (end > bytes.length) return undefined;
+  const key = bytes.toString('utf8', HEADER_BYTES, end);
+  const split = key.indexOf('\0');
+  if (split < 0) return undefined;
+  const sequence = bytes.readUIntBE(0, 6);
+  return { sequence, group: key.slice(0, split), pattern: key.slice(split + 1), payload: body.subarray(end) };
+}

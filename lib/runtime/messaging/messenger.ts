@@ -1,0 +1,115 @@
+import type { GwyhEngine, NodeId, QueuedMessage, UnicastEvent } from '../../engine/index.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import type { EnginePump } from '../pump/engine-pump.js';
+import { Kind, NO_BYTES } from './messages.js';
+import type { MemberIdentity } from './request-types.js';
+
+/** Estimated memory of a queued message to this node besides its body. */
+const LOCAL_OVERHEAD_BYTES = 128;
+
+/**
+ * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
+ * order: its id at the caller, and the negative id at the server. Queue groups have two lanes. All others use lane 0.
+ */
+export class Messenger {
+  /** The limit that senders keep `queuedBytes` to. */
+  readonly maxBytes: number;
+  private local: UnicastEvent[] = [];
+  private localBytes = 0;
+  private readonly localLanes = new Map<number, number>();
+
+  constructor(
+    readonly self: MemberIdentity,
+    private readonly settings: NodeSettings,
+    private readonly engine: GwyhEngine,
+    private readonly pump: EnginePump,
+    private readonly receiver: { receive(message: UnicastEvent): void; resumeWriters(): void },
+  ) {
+    this.maxBytes = Math.max(settings.maxSendQueueBytes, 4 * settings.maxMessageBytes, 2 ** 22);
+  }
+
+  get queuedBytes(): number {
+    return this.engine.unicast.queuedBytes + this.localBytes;
+  }
+
+  queuedFor(id: NodeId): number {
+    return id === this.self.id ? this.localBytes : this.engine.unicast.queuedFor(id);
+  }
+
+  queuedInLane(id: NodeId, lane: number): number {
+    return id === this.self.id ? (this.localLanes.get(lane) ?? 0) : this.engine.unicast.queuedInLane(id, lane);
+  }
+
+  /** Whether large messages to the member should wait. It gets half of the queue, so that it cannot block others. */
+  isCrowded(id: NodeId, moreForMember = 0, moreInTotal = 0): boolean {
+    const total = this.queuedBytes + moreInTotal;
+    if (total < this.maxBytes / 2) return false;
+    const bytes = this.queuedFor(id) + moreForMember;
+    return bytes >= this.maxBytes / 2 || (total >= this.maxBytes && bytes >= this.settings.maxMessageBytes);
+  }
+
+  identify(id: NodeId): MemberIdentity {
+    return id === this.self.id ? this.self : { id, zone: (this.engine.member(id) ?? this.engine.peer(id))?.zone ?? '' };
+  }
+
+  /** Copies the body. */
+  send(to: NodeId, kind: number, id: number, body = NO_BYTES, lane = id): void {
+    this.enqueue(to, lane, kind, id, body, false);
+  }
+
+  /** Keeps the body. Returns the message if it has to wait. */
+  sendRequest(to: NodeId, id: number, body: Uint8Array): QueuedMessage | undefined {
+    return this.enqueue(to, id, Kind.request, id, body, true);
+  }
+
+  /** The same for an event of a queue group. */
+  sendGroupEvent(to: NodeId, id: number, body: Uint8Array, lane: number): QueuedMessage | undefined {
+    return this.enqueue(to, lane, Kind.groupEvent, id, body, true);
+  }
+
+  /** Returns whether the message was taken back, which is possible until its first byte is transmitted. */
+  withdraw(to: NodeId, message: QueuedMessage): boolean {
+    return this.engine.unicast.withdraw(to, message);
+  }
+
+  probe(id: NodeId): void {
+    this.engine.probe(this.settings.network.now(), id);
+    this.pump.drainSoon();
+  }
+
+  /** Discards everything that is queued for the member. */
+  abandon(id: NodeId): void {
+    this.engine.abandon(this.settings.network.now(), id);
+    this.pump.drainSoon();
+  }
+
+  private enqueue(
+    to: NodeId,
+    lane: number,
+    kind: number,
+    id: number,
+    body: Uint8Array,
+    isStable: boolean,
+  ): QueuedMessage | undefined {
+    if (to === this.self.id) {
+      if (this.local.length === 0) this.settings.network.endOfTurn(this.deliverLocal);
+      this.local.push({ type: 'unicast', from: to, kind, id, body: new Uint8Array(body), length: body.length });
+      const bytes = LOCAL_OVERHEAD_BYTES + body.length;
+      this.localBytes += bytes;
+      if (kind === Kind.reply) this.localLanes.set(lane, this.queuedInLane(to, lane) + bytes);
+      return undefined;
+    }
+    const queued = this.engine.send(this.pump.timeOfMessage(), to, { lane, kind, id, body, isStable });
+    this.pump.drainAfterReactions();
+    return queued;
+  }
+
+  private readonly deliverLocal = (): void => {
+    const messages = this.local;
+    this.local = [];
+    this.localBytes = 0;
+    if (this.localLanes.size > 0) this.localLanes.clear();
+    for (const message of messages) this.receiver.receive(message);
+    this.receiver.resumeWriters();
+  };
+}

@@ -1,0 +1,315 @@
+import { type Endpoint, type EngineEvent, Fifo, type GwyhEngine } from '../../engine/index.js';
+import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
+import { DatagramSender } from './datagram-sender.js';
+import { mayAnnounceAfterStall } from './stall.js';
+
+/** A full socket is looked at again after this long, ms. */
+const SOCKET_RETRY_MS = 1;
+
+/**
+ * Timer lateness that indicates a process stall, ms. The timeout then waits until the socket is read, or every peer
+ * would look silent. A lower value wastes turns on a busy machine.
+ */
+const LATE_MS = 100;
+
+/**
+ * Max event loop turns for that catch-up, so that a flood cannot starve timers. It also lasts no longer than the stall
+ * did. Each turn reads a few dozen datagrams.
+ */
+const CATCH_UP_TURNS = 100;
+
+/**
+ * Events dispatched before yielding to promise callbacks. A Nest handler creates about ten promises, and large batches
+ * push them out of the CPU cache and the young generation. Below 16, yielding has a visible cost.
+ */
+export const EVENTS_AT_ONCE = 64;
+
+/**
+ * Min interval for timing the handlers of a lone event, ms. A shorter one wastes CPU on a lightly loaded node; a longer
+ * one delays overload detection.
+ */
+const FOLLOW_UP_MS = 10;
+
+/** Work budget per event loop turn, ms. A larger one delays the rest of the process; a smaller one adds overhead. */
+export const TURN_MS = 5;
+
+/** Pending events at which incoming datagrams go to the backlog. */
+export const MAX_EVENTS = 512;
+
+/** Max backlog, bytes. Flow control normally keeps peers below it. Excess datagrams are dropped and counted. */
+export const BACKLOG_BYTES = 8 * 1024 * 1024;
+
+/**
+ * A small input this long after the last drain is handled at once, ms, since batching is unlikely to help. A lower
+ * value makes a busy node send more, smaller datagrams; a higher one adds latency.
+ */
+export const QUIET_MS = 0.2;
+
+/** Max size of a small input (datagram or local message). Excludes full segments, which are better batched. */
+export const SMALL_BYTES = 1_024;
+
+/**
+ * Local messages in one turn that share a clock reading, which costs as much as encrypting a small message. With more,
+ * computation between messages would look like queueing delay.
+ */
+export const MESSAGES_AT_ONE_TIME = 16;
+
+/** Drives an engine: sends its datagrams, dispatches its events and sets its timer. */
+export class EnginePump {
+  private readonly sender: DatagramSender;
+  private cancelTimer: () => void = () => undefined;
+  private timerAt = Infinity;
+  private isTurnDue = false;
+  /** When the first input of this turn came. */
+  private turnBegunAt = 0;
+  /** Start of the current busy period; Infinity when idle. */
+  private busySince = Infinity;
+  /** Turns that a late timer may still wait, and datagrams of the turn before; 0 turns when none waits. */
+  private catchUpTurns = 0;
+  private arrivals = 0;
+  /** Lateness of the timer when it fired, ms. Excludes the catch-up, or a burst of input would degrade local health. */
+  private lateMs = 0;
+  private catchUpUntil = 0;
+  private drainedAt = -Infinity;
+  /** When handlers were last timed. */
+  private followedUpAt = -Infinity;
+  /** Local messages since the last clock reading. */
+  private messagesAtOneTime = 0;
+  /** Whether the last message of our own left at once, and nothing was left to do. */
+  private hasSentAtOnce = false;
+  private isDispatching = false;
+  private dispatchUntil = 0;
+  private isStopped = false;
+  /** Datagrams deferred while busy, and their sources. */
+  private readonly backlog = new Fifo<Uint8Array>();
+  private readonly backlogFrom = new Fifo<Endpoint>();
+  private backlogBytes = 0;
+  private backlogDropped = 0;
+
+  /** @param onTurn called at the end of each turn: what was sent may have made room. */
+  constructor(
+    private readonly engine: GwyhEngine,
+    private readonly network: Pick<DatagramNetwork, 'now' | 'schedule' | 'endOfTurn' | 'afterReactions'>,
+    socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent'>,
+    private readonly onEvent: (event: EngineEvent) => void,
+    private readonly onTurn: () => void = () => undefined,
+  ) {
+    this.sender = new DatagramSender(engine, socket);
+  }
+
+  receive(from: Endpoint, datagram: Uint8Array): void {
+    if (this.isStopped) return;
+    this.arrivals++;
+    const now = this.network.now();
+    if (!this.isTurnDue) this.turnBegunAt = now;
+    if (this.busySince === Infinity) this.busySince = now;
+    const isBusy = now - this.turnBegunAt >= TURN_MS || this.engine.waitingEvents >= MAX_EVENTS;
+    const isHeld = isBusy || this.backlog.length > 0;
+    if (isHeld) this.hold(from, datagram);
+    else this.engine.receive(now, from, datagram);
+    if (!isHeld && this.isQuiet(datagram.length, now)) this.turn();
+    else this.drainLater(this.turn);
+  }
+
+  /** Drains at the end of this turn, so that frames for one peer share datagrams. */
+  drainSoon(): void {
+    this.drainLater(this.turn);
+  }
+
+  /**
+   * Drains after a local message: at once on a quiet node, and after promise callbacks for messages that directly
+   * follow. A busy node batches small messages with those of the next turn.
+   */
+  drainAfterMessage(bytes: number): void {
+    if (this.isTurnDue) return;
+    // `engine.now` was just set for this message.
+    const isQuiet = this.isQuiet(bytes, this.engine.now);
+    const isSoon = isQuiet || (this.hasSentAtOnce && bytes <= SMALL_BYTES);
+    this.hasSentAtOnce = isQuiet && this.send() && this.engine.waitingEvents === 0;
+    if (this.hasSentAtOnce) return this.wakeAt(this.engine.deadline());
+    if (!isSoon) return this.drainLater(bytes > SMALL_BYTES ? this.turn : this.oneMoreTurn);
+    this.isTurnDue = true;
+    this.network.afterReactions!(this.turn);
+  }
+
+  /** Drains once pending promise callbacks have run, so that a request or reply never waits for the event loop. */
+  drainAfterReactions(): void {
+    if (this.isTurnDue || this.network.afterReactions === undefined) return this.drainSoon();
+    this.isTurnDue = true;
+    this.network.afterReactions(this.turn);
+  }
+
+  /** Timestamp for the next local message, monotonic ms. */
+  timeOfMessage(): number {
+    if (this.isTurnDue && ++this.messagesAtOneTime < MESSAGES_AT_ONE_TIME) return this.engine.now;
+    this.messagesAtOneTime = 0;
+    return this.network.now();
+  }
+
+  /** Sends pending datagrams, dispatches pending events and sets the timer. */
+  readonly drain = (): void => {
+    if (this.isStopped) return;
+    const isBlocked = !this.send();
+    // Handlers that emit also drain, and must not extend the running dispatch's time budget.
+    if (!this.isDispatching) {
+      this.dispatchUntil = this.drainedAt + TURN_MS;
+      this.dispatch();
+    }
+    this.onTurn();
+    this.wakeAt(isBlocked ? this.network.now() + SOCKET_RETRY_MS : this.engine.deadline());
+  };
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelTimer();
+  }
+
+  get metrics(): Record<string, number> {
+    return { backlogBytes: this.backlogBytes, 'drop.backlog_full': this.backlogDropped };
+  }
+
+  /** Sends pending datagrams. Returns false if the socket is full. */
+  private send(): boolean {
+    const isAll = this.sender.send();
+    this.drainedAt = this.network.now();
+    return isAll;
+  }
+
+  /** Whether an input should skip batching. */
+  private isQuiet(bytes: number, now: number): boolean {
+    if (this.isTurnDue || bytes > SMALL_BYTES || this.network.afterReactions === undefined) return false;
+    return now - this.drainedAt > QUIET_MS;
+  }
+
+  /** @param turn called at the end of this turn, unless another one is due. */
+  private drainLater(turn: () => void): void {
+    if (this.isTurnDue) return;
+    this.isTurnDue = true;
+    this.network.endOfTurn(turn);
+  }
+
+  private readonly oneMoreTurn = (): void => this.network.endOfTurn(this.turn);
+
+  private readonly turn = (): void => {
+    this.isTurnDue = false;
+    if (this.isStopped) return;
+    this.catchUpBacklog();
+    this.drain();
+    if (this.backlog.length > 0) this.drainSoon();
+  };
+
+  private hold(from: Endpoint, datagram: Uint8Array): void {
+    if (this.backlogBytes + datagram.length > BACKLOG_BYTES) {
+      this.backlogDropped++;
+      return;
+    }
+    this.backlog.push(datagram);
+    this.backlogFrom.push(from);
+    this.backlogBytes += datagram.length;
+  }
+
+  /** Feeds the backlog to the engine within the turn's budget. */
+  private catchUpBacklog(): void {
+    const { engine, network, backlog, backlogFrom } = this;
+    if (backlog.length === 0) return;
+    let now = network.now();
+    const until = now + TURN_MS;
+    while (backlog.length > 0 && engine.waitingEvents < MAX_EVENTS && now < until) {
+      const datagram = backlog.shift()!;
+      this.backlogBytes -= datagram.length;
+      engine.receive(now, backlogFrom.shift()!, datagram);
+      now = network.now();
+    }
+  }
+
+  /** Dispatches events in order, in batches. */
+  private readonly dispatch = (): void => {
+    const { engine, network } = this;
+    this.isDispatching = false;
+    for (let count = 1; !this.isStopped; count++) {
+      const event = engine.nextEvent();
+      if (event === undefined) return this.endDispatch(count - 1);
+      this.onEvent(event);
+      if (count % EVENTS_AT_ONCE > 0 || network.afterReactions === undefined) continue;
+      // Yield to the event loop if the budget is spent, otherwise only to promise callbacks.
+      if (network.now() >= this.dispatchUntil) {
+        this.noteWait();
+        // Block other dispatches, because a pending drain may run before the end of this turn.
+        this.isDispatching = true;
+        return network.endOfTurn(this.resumeDispatch);
+      }
+      this.isDispatching = true;
+      return network.afterReactions(this.dispatch);
+    }
+  };
+
+  private readonly resumeDispatch = (): void => {
+    this.isDispatching = false;
+    this.drain();
+  };
+
+  /** Ends a dispatch. The handlers' promise callbacks count as busy time. */
+  private endDispatch(events: number): void {
+    if (this.busySince === Infinity) return;
+    const { network } = this;
+    if (events === 1 && this.drainedAt - this.followedUpAt < FOLLOW_UP_MS) return this.rest();
+    if (events === 0 || network.afterReactions === undefined) return this.restAfterNoting();
+    this.followedUpAt = this.drainedAt;
+    network.afterReactions(this.restAfterNoting);
+  }
+
+  private readonly restAfterNoting = (): void => {
+    this.noteWait();
+    this.rest();
+  };
+
+  /** Ends the busy period unless work remains. */
+  private rest(): void {
+    if (this.backlog.length === 0 && this.engine.waitingEvents === 0) this.busySince = Infinity;
+  }
+
+  /** Reports the busy period, an upper bound of input delay, for overload detection. */
+  private noteWait(): void {
+    if (this.isStopped || this.busySince === Infinity) return;
+    const now = this.network.now();
+    this.engine.waited(now, now - this.busySince);
+  }
+
+  private wakeAt(at: number): void {
+    if (at === this.timerAt || this.isStopped || this.catchUpTurns > 0) return;
+    // Keep an overdue timer: its lateness is the evidence of a stall.
+    if (this.timerAt < this.network.now() - LATE_MS) return;
+    this.cancelTimer();
+    this.timerAt = at;
+    this.cancelTimer = at === Infinity ? () => undefined : this.network.schedule(at, this.wake);
+  }
+
+  private readonly wake = (): void => {
+    const now = this.network.now();
+    this.lateMs = now - this.timerAt;
+    this.timerAt = Infinity;
+    if (this.lateMs < LATE_MS) return this.timeout();
+    this.catchUpUntil = now + this.lateMs;
+    this.catchUpTurns = CATCH_UP_TURNS;
+    this.arrivals = 1;
+    this.catchUp();
+  };
+
+  private readonly mayAnnounce = (): boolean => mayAnnounceAfterStall(this.network, this.network.now());
+
+  private readonly catchUp = (): void => {
+    if (this.isStopped) return;
+    const isUnread = this.arrivals > 0 || this.backlog.length > 0;
+    if (isUnread && --this.catchUpTurns > 0 && this.network.now() < this.catchUpUntil) {
+      this.arrivals = 0;
+      return this.network.endOfTurn(this.catchUp);
+    }
+    this.catchUpTurns = 0;
+    this.timeout();
+  };
+
+  private timeout(): void {
+    this.engine.timeout(this.network.now(), this.lateMs, this.mayAnnounce);
+    this.drain();
+  }
+}

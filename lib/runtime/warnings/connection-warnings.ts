@@ -1,0 +1,108 @@
+import { type Endpoint, formatEndpoint, sameEndpoint } from '../../engine/index.js';
+import { formatSeed } from '../discovery/seed-provider.js';
+import type { NodeSettings } from '../config/node-settings.js';
+
+/** Minimum interval between warnings of one kind. */
+const WARN_MS = 60_000;
+
+/** Time without peers before the first warning. From then on, requests do not wait for the join. */
+export const SILENCE_MS = 15_000;
+
+/**
+ * How long one sender must keep failing authentication before a warning. After a restart, peers briefly continue to use
+ * the previous process's sessions.
+ */
+const RESTART_GRACE_MS = 5_000;
+
+/** Idle time after which another sender is tracked. Nodes reconnect once a minute. */
+const FORGET_MS = 150_000;
+
+/** Logs why nodes fail to connect. The remote side cannot report it: unauthenticated senders get no reply. */
+export class ConnectionWarnings {
+  private keyWarnedAt = -Infinity;
+  /** The tracked unauthenticated sender, with the times of its first and latest datagram. */
+  private unknownSender: { endpoint: Endpoint; since: number; at: number } | undefined;
+  private clockWarnedAt = -Infinity;
+  /** The last warning about keys or clocks. */
+  private finding: string | undefined;
+  private hasWarnedOfNoPeers = false;
+  private cancelNext: () => void = () => undefined;
+
+  constructor(
+    private readonly settings: NodeSettings,
+    private readonly hasPeers: () => boolean,
+    /** The port that the node has now. */
+    private readonly port: () => number,
+  ) {
+    if (settings.peers.length > 0) this.listenForSilence(SILENCE_MS);
+  }
+
+  /** Called when a datagram fails authentication with every key. */
+  noKeyFits(endpoint: Endpoint): void {
+    const now = this.settings.network.now();
+    const { unknownSender } = this;
+    if (unknownSender === undefined || now - unknownSender.at > FORGET_MS)
+      this.unknownSender = { endpoint, since: now, at: now };
+    else if (sameEndpoint(unknownSender.endpoint, endpoint)) unknownSender.at = now;
+    else return;
+    if (now - this.unknownSender!.since < RESTART_GRACE_MS || now - this.keyWarnedAt < WARN_MS) return;
+    this.keyWarnedAt = now;
+    this.warn(
+      `Cannot authenticate datagrams from ${formatEndpoint(endpoint)} with any configured key. ` +
+        'Check that "keys" and "cluster" are the same everywhere.',
+    );
+  }
+
+  /** A peer with the right key has a clock too far from ours. */
+  clockSkew(endpoint: Endpoint, skewMs: number): void {
+    const now = this.settings.network.now();
+    if (now - this.clockWarnedAt < WARN_MS) return;
+    this.clockWarnedAt = now;
+    this.warn(
+      `The clock of ${formatEndpoint(endpoint)} differs from ours by ${Math.round(skewMs / 1_000)} s, more than ` +
+        `"timeLockMs" (${this.settings.timeLockMs} ms) allows. Synchronize the clocks, or raise the limit.`,
+    );
+  }
+
+  /** The likely reason why the node has no peers, and the remedy. */
+  explainIsolation(): string {
+    const seeds = this.settings.peers.map(formatSeed).join(', ');
+    const checks = 'Check that they are running and reachable over UDP, and that keys, cluster name and clocks match.';
+    return `No response from the seeds (${seeds}). ${this.finding ?? checks}`;
+  }
+
+  stop(): void {
+    this.cancelNext();
+  }
+
+  private warn(finding: string): void {
+    this.finding = finding;
+    this.settings.logger.warn(finding);
+  }
+
+  private listenForSilence(delay: number): void {
+    const { network } = this.settings;
+    this.cancelNext = network.schedule(network.now() + delay, () => {
+      if (!this.hasPeers()) this.silence();
+      this.listenForSilence(WARN_MS);
+    });
+  }
+
+  private silence(): void {
+    const { logger, bind, keys, isBindFlexible, isPeersDefault } = this.settings;
+    const isDisplaced = isBindFlexible && this.port() !== bind.port;
+    // The first node on a machine is its own default seed, so no reply is expected.
+    if (isPeersDefault && !isDisplaced) {
+      if (keys === undefined || this.hasWarnedOfNoPeers) return;
+      this.hasWarnedOfNoPeers = true;
+      logger.warn(
+        'No peers found and no seeds configured. Set "peers" (GWYH_PEERS), or list this node as a seed on another node.',
+      );
+      return;
+    }
+    const fix =
+      ` Another cluster or program on this machine has port ${bind.port}. Choose a port for each cluster: all its nodes ` +
+      'name it in "peers", one has it in "bind", and the others bind port 0.';
+    logger.warn(`${this.explainIsolation()} Still trying.${isDisplaced ? fix : ''}`);
+  }
+}

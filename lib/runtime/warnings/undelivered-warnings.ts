@@ -1,0 +1,30 @@
+import type { GwyhLogger } from '../logging/logger.js';
+
+/**
+ * Logs own events that no peer has confirmed. An instance that runs alone would do so forever, so each period of
+ * isolation gets one line at its first loss and one, with the remaining count, at its end.
+ */
+export class UndeliveredWarnings {
+  private isQuiet = false;
+  private count = 0;
+
+  constructor(private readonly logger: GwyhLogger) {}
+
+  add(count: number): void {
+    this.count += count;
+    if (!this.isQuiet) this.flush();
+    this.isQuiet = true;
+  }
+
+  /** Logs what was held back plus `more`, and lets the next loss be logged at once. */
+  flush(more = 0): void {
+    const count = this.count + more;
+    this.count = 0;
+    this.isQuiet = false;
+    if (count === 0) return;
+    this.logger.warn(
+      `${count === 1 ? '1 event was' : `${count} events were`} not delivered: no other instance confirmed receipt. ` +
+        'If other instances are running, check "peers", "keys" and the network.',
+    );
+  }
+}

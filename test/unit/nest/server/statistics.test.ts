@@ -1,0 +1,101 @@
+import { NestFactory } from '@nestjs/core';
+import { EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
+import { concat, of, throwError } from 'rxjs';
+import { expect, it } from 'vitest';
+import { GwyhClientProxy, GwyhModule, GwyhNode, LATENCY_BOUNDS_MS } from '../../../../lib/index.js';
+import { handler, moduleOf, startCluster } from '../applications.js';
+
+const logger = { log() {}, warn() {}, error() {} };
+
+/** A gateway, and a member of `users` with the handlers that `controllersOf` returns. */
+async function start(controllersOf, options = {}) {
+  let network;
+  const wait = ms => new Promise(resolve => network.schedule(network.now() + ms, resolve));
+  const cluster = await startCluster(2, i => {
+    const shared = { service: ['gateway', 'users'][i], requests: true, wildcards: true, logger, ...options };
+    const controllers = i === 0 ? [] : controllersOf(wait);
+    return NestFactory.createApplicationContext(moduleOf({ imports: [GwyhModule.forRoot(shared)], controllers }), {
+      logger: false,
+    });
+  });
+  ({ network } = cluster);
+  const [gateway, users] = cluster.apps.map(app => () => app.get(GwyhNode).statistics().patterns);
+  const client = cluster.apps[0].get(GwyhClientProxy);
+  const send = (...args) => client.send(...args).subscribe({ error() {} });
+  return { network, client, send, gateway, users };
+}
+
+it('lists idle handlers with their queue groups and wildcards', async () => {
+  const { users } = await start(() => [
+    handler(EventPattern('user.*'), () => {}),
+    handler(EventPattern('mail', { queue: 'mailers' }), () => {}),
+    handler(MessagePattern({ cmd: 'find' }), () => {}),
+  ]);
+  const idle = { direction: 'handled', count: 0, errors: 0, open: 0, backlog: 0 };
+  expect(users()).toEqual([
+    { kind: 'event', pattern: 'user.*', wildcards: true, ...idle },
+    { kind: 'event', pattern: 'mail', queue: 'mailers', ...idle },
+    { kind: 'request', pattern: '{"cmd":"find"}', ...idle },
+  ]);
+});
+
+it('counts requests, errors and latency on both sides', async () => {
+  const { network, send, gateway, users } = await start(wait => [
+    handler(MessagePattern('find'), async how => {
+      await wait(how === 'stuck' ? 60_000 : 30);
+      if (how === 'throw') throw new RpcException('no');
+      return how === 'stream'
+        ? concat(
+            of(1, 2),
+            throwError(() => new RpcException('no')),
+          )
+        : 1;
+    }),
+  ]);
+  for (const how of ['ok', 'throw', 'stream', 'stuck']) send('find', how, { timeoutMs: 2_000 });
+  await network.run(1_000);
+  const figures = { pattern: 'find', count: 3, errors: 2, open: 1, backlog: 0 };
+  expect([users(), gateway()]).toMatchObject([[figures], [{ ...figures, direction: 'sent', to: 'users' }]]);
+  expect(users()[0].latency.sumMs).toBeCloseTo(90);
+  expect(users()[0].latency.buckets[LATENCY_BOUNDS_MS.indexOf(50)]).toBe(3);
+  await network.run(2_000);
+  // The timeout is the caller's error alone.
+  expect([users(), gateway()]).toMatchObject([[{ count: 4, errors: 2, open: 0 }], [{ count: 4, errors: 3, open: 0 }]]);
+  await network.run(60_000);
+});
+
+it('counts a request that finds no member, and an emit that fails', async () => {
+  const { network, client, send, gateway } = await start(() => [], { payloads: 'strict' });
+  await client.connect();
+  send('nobody', 1);
+  expect(gateway()).toMatchObject([{ pattern: 'nobody', backlog: 1 }]);
+  client.emit('bad', { f() {} });
+  await network.run(15_000);
+  const failed = { count: 1, errors: 1, open: 0, backlog: 0 };
+  expect(gateway()).toMatchObject([
+    { pattern: 'bad', ...failed },
+    { pattern: 'nobody', ...failed },
+  ]);
+  expect(gateway()[1].to).toBeUndefined();
+});
+
+it.each([false, 'mailers'])('counts events, their errors and their backlog (queue: %s)', async queue => {
+  const { network, client, gateway, users } = await start(
+    wait => [
+      handler(EventPattern('mail', { queue }), async n => {
+        await wait(200);
+        if (n === 0) throw new RpcException('no');
+      }),
+      handler(EventPattern('mail', { queue }), () => wait(200)),
+    ],
+    { concurrency: 1 },
+  );
+  for (let n = 0; n < 4; n++) client.emit('mail', n);
+  await network.run(100);
+  expect(users()).toMatchObject([{ count: 1, open: 2, backlog: 3 }]);
+  await network.run(1_000);
+  expect(users()).toMatchObject([{ count: 4, errors: 1, open: 0, backlog: 0 }]);
+  const { buckets, sumMs } = users()[0].latency;
+  expect(sumMs / buckets[LATENCY_BOUNDS_MS.indexOf(250)]).toBeCloseTo(200);
+  expect(gateway()).toMatchObject([{ kind: 'event', direction: 'sent', count: 4, errors: 0 }]);
+});

@@ -1,0 +1,138 @@
+import { APP_FILTER, APP_GUARD, APP_INTERCEPTOR, APP_PIPE, NestFactory } from '@nestjs/core';
+import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
+import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
+import { EventPattern, MessagePattern, NestMicroservice } from '@nestjs/microservices';
+import { lastValueFrom } from 'rxjs';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  gwyh,
+  GwyhClientProxy,
+  GwyhModule,
+  GwyhNoHandlerError,
+  GwyhServer,
+  gwyhTransport,
+} from '../../../../lib/index.js';
+import { setHookOrder } from '../../../../lib/nest/internals/container.js';
+import { handler, moduleOf, startCluster } from '../applications.js';
+import { MemoryLogger } from '../memory-logger.js';
+
+const QUIET = { logger: false, abortOnError: false };
+const context = module => NestFactory.createApplicationContext(module, QUIET);
+const pipe = { transform: value => value };
+
+async function start(options = {}, metadata = {}, create = context) {
+  const logger = new MemoryLogger();
+  const calls = [];
+  const controllers = [
+    handler(EventPattern('paid'), () => calls.push('paid')),
+    handler(MessagePattern('mail.*'), () => calls.push('mail')),
+  ];
+  const imports = [GwyhModule.forRoot({ requests: true, wildcards: true, deliverToSelf: true, logger, ...options })];
+  const cluster = await startCluster(1, () => create(moduleOf({ imports, controllers, ...metadata })));
+  return { cluster, logger, calls, client: cluster.apps[0].get(GwyhClientProxy) };
+}
+
+afterEach(() => void vi.unstubAllEnvs());
+
+describe('skipped global enhancers', () => {
+  const providers = [
+    { provide: APP_PIPE, useValue: pipe },
+    { provide: APP_INTERCEPTOR, useValue: { intercept: (_, next) => next.handle() } },
+    { provide: APP_FILTER, useValue: { catch() {} } },
+  ];
+
+  it('draw one warning that names their kinds and the patterns', async () => {
+    const { logger } = await start({}, { providers });
+    expect(logger.of('warn')).toEqual([
+      expect.stringMatching(/Global pipes, interceptors, filters do not run.*paid, mail\.\*.*inheritAppConfig/),
+    ]);
+  });
+
+  it.each([true, false])('draw none with inheritAppConfig: %s', async inheritAppConfig => {
+    expect((await start({ inheritAppConfig }, { providers })).logger.of('warn')).toEqual([]);
+  });
+
+  it.each([
+    ['added after the handlers', app => (app.connectMicroservice(gwyh, { inheritAppConfig: true }), app)],
+    ['dropped by a later bootstrap', async app => (await app.useGlobalPipes(pipe).init()).connectMicroservice(gwyh)],
+  ])('draw a warning when they are %s', async (_, connect) => {
+    const { logger } = await start({ inheritAppConfig: true }, {}, async module => {
+      const app = await NestFactory.create(module, QUIET);
+      await connect(app);
+      await app.useGlobalPipes(pipe).startAllMicroservices();
+      return app.init();
+    });
+    expect(logger.of('warn')).toEqual([expect.stringMatching(/Global pipes do not run.*before connectMicroservice/)]);
+  });
+
+  it('are not reported for a microservice that calls init() first', async () => {
+    const guards = [{ provide: APP_GUARD, useValue: { canActivate: () => false } }];
+    const { logger, client } = await start({}, { providers: guards }, async module => {
+      const app = await NestFactory.createMicroservice(module, { ...gwyh, ...QUIET });
+      await app.init();
+      await app.listen();
+      return app;
+    });
+    await expect(lastValueFrom(client.send('mail.a'))).rejects.toMatchObject({ message: 'Forbidden resource' });
+    expect(logger.of('warn')).toEqual([]);
+  });
+});
+
+it('warns once of an event that meets only a @MessagePattern()', async () => {
+  const { cluster, client, logger, calls } = await start();
+  for (const pattern of ['paid', 'other', 'mail.send', 'mail.send', 'mail.retry']) client.emit(pattern, 1);
+  await cluster.settle();
+  expect(calls).toEqual(['paid']);
+  expect(logger.of('warn')).toEqual([expect.stringMatching(/"mail.send".*@MessagePattern\(\).*Use send\(\)/)]);
+});
+
+describe('an application context', () => {
+  it('logs what it serves', async () => {
+    expect((await start()).logger.of('log')).toContainEqual(expect.stringMatching(/paid, mail\.\*.*"none"/));
+  });
+
+  it('sends but serves nothing with handlers: none', async () => {
+    const seeder = await start({ handlers: 'none' });
+    seeder.client.emit('paid', 1);
+    await expect(seeder.cluster.network.until(lastValueFrom(seeder.client.send('mail.a')))).rejects.toThrow(
+      GwyhNoHandlerError,
+    );
+    await seeder.cluster.settle();
+    expect([seeder.calls, seeder.client.metrics().emitsAccepted]).toEqual([[], 1]);
+    expect(seeder.logger.lines.filter(line => line.includes('paid') && !line.startsWith('debug'))).toEqual([]);
+  });
+
+  it('applies GWYH_HANDLERS=none to named modules and standalone servers', async () => {
+    vi.stubEnv('GWYH_HANDLERS', 'none');
+    const imports = [GwyhModule.forRoot({ name: 'edge' })];
+    const controllers = [handler(EventPattern('paid', gwyhTransport('edge')), () => undefined)];
+    const cluster = await startCluster(1, () => context(moduleOf({ imports, controllers })));
+    expect(cluster.apps[0].get('GwyhServer:edge').patterns).toEqual([]);
+    const server = new GwyhServer();
+    server.addHandler('paid', async () => undefined, true);
+    expect(server.patterns).toEqual([]);
+  });
+});
+
+describe('an unknown Nest', () => {
+  it.each([
+    [NestMicroservice, 'createServer', undefined],
+    [NestMicroservice, 'registerListeners', undefined],
+    [InstanceWrapper, 'getStaticTransientInstances', undefined],
+    [InterceptorsConsumer, 'intercept', undefined],
+    [InterceptorsConsumer, 'intercept', async () => 'takes other arguments'],
+  ])('fails the start (%#)', async ({ name, prototype }, method, replacement) => {
+    await start();
+    const original = prototype[method];
+    onTestFinished(() => void (prototype[method] = original));
+    prototype[method] = replacement;
+    await expect(start()).rejects.toThrow(`installed version of Nest: ${name}.${method}() is not as expected`);
+  });
+
+  it.each([
+    [{}, 'ModuleRef.container'],
+    [{ container: { getModules: () => new Map() } }, 'Module.distance'],
+  ])('is reported when its container differs (%#)', (moduleRef, part) => {
+    expect(() => setHookOrder(moduleRef, 'stop-first')).toThrow(`${part} is not as expected`);
+  });
+});
