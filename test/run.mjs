@@ -32,6 +32,9 @@ const SCRIPTS = {
     default: [tsc('test/programs/bench'), node('dist/bench/test/programs/bench/main.js')],
     bottleneck: netns('bench/main.js'),
   },
+  report: {
+    default: [tsc('test/programs/report'), node('dist/report/test/programs/report/main.js')],
+  },
   simulate: {
     default: simulator('main.js'),
     load: simulator('load/main.js'),
@@ -46,7 +49,8 @@ if (commands === undefined) {
   process.exit(2);
 }
 
-for (const [command, ...parameters] of commands.with(-1, [...commands.at(-1), ...args])) {
+commands.at(-1).push(...args);
+for (const [command, ...parameters] of commands) {
   const { status, error } = spawnSync(command === 'node' ? process.execPath : command, parameters, {
     cwd: join(import.meta.dirname, '..'),
     stdio: 'inherit',

@@ -1,5 +1,3 @@
-import type { Environment } from './environment.js';
-
 /** What the command line asks of a bench. */
 export interface BenchOptions {
   /** A fraction of the work, for a look: its figures are too noisy to be cited. */
@@ -16,8 +14,6 @@ export interface Bench<Result extends object = object> {
   readonly summary: string;
   run(options: BenchOptions): Promise<Result>;
   table(result: Result): string;
-  /** The figures for a page of the docs, printed after the table with `--markdown`. */
-  markdown?(result: Result, environment: Environment): string;
   /** Whether the program exits with 1: of a bench that judges. */
   isFailed?(result: Result): boolean;
 }

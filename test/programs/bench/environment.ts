@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, totalmem, type } from 'node:os';
-import { measuredCommit } from '../../support/report/commit.js';
+import { measuredCommit } from './commit.js';
 
 /** Where figures come from: without it they say nothing. */
 export interface Environment {

@@ -1,23 +1,17 @@
 /** Runs one bench: see `--help`. */
 import { parseArgs } from 'node:util';
 import type { Bench } from './bench.js';
-import { cache } from './cache/cache.js';
 import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
 import { bare, jumbo } from './bare/bare.js';
-import { dashboard } from './dashboard/dashboard.js';
 import { engine } from './engine/engine.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
-import { patternStatistics } from './pattern-statistics/pattern-statistics.js';
-import { peers } from './peers/peers.js';
 import { requests } from './requests/requests.js';
-import { scale } from './scale/scale.js';
 import { ordering } from './transports/ordering.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
-import { wire } from './wire/wire.js';
 import { crossings } from './zones/crossings.js';
 import { zones } from './zones/zones.js';
 
@@ -30,13 +24,7 @@ const BENCHES = {
   crossings,
   requests,
   faults,
-  wire,
   engine,
-  scale,
-  peers,
-  dashboard,
-  statistics: patternStatistics,
-  cache,
   websockets,
   guard,
 } as unknown as Record<string, Bench>;
@@ -50,6 +38,7 @@ Benchmarks:
 ${Object.entries(BENCHES)
   .map(([name, { summary }]) => `  ${name.padEnd(12)}${summary}`)
   .join('\n')}
+  bottleneck  utilization and fairness to TCP on a slow link; has its own --help
 
 Options:
   --json                print JSON instead of a table; progress goes to stderr
@@ -60,12 +49,9 @@ Options:
                         zones: the strategies (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
   --runs <n>            faults: give the median and range of this many runs (default: 1)
-  --markdown            faults: also print the table for the docs
   --verbose             faults: print the applications' warnings
-  --nodes <n,...>       scale: cluster sizes (default: 10,100,1000); peers: one size (default: 20)
-                        zones: the nodes in each zone (default: 6,6,6)
+  --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
   --clients <n>         websockets: clients per server (default: 1)
-  --install             peers, dashboard, cache: install the other library first
   --garbage             guard: check allocation only, for machines whose speed varies
   --update              guard: rewrite the baseline for this Node.js version and processor
   --slow <name=percent> guard: slow an operation down, to test the guard
@@ -84,19 +70,17 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return values['help'] === true ? 0 : 2;
   }
+  const isQuick = values['quick'] === true;
   const startedAt = performance.now();
   const result = await bench.run({
-    isQuick: values['quick'] === true,
+    isQuick,
     progress: text => process.stderr.write(`${((performance.now() - startedAt) / 1_000).toFixed(0)} s: ${text}\n`),
     args: process.argv.slice(2),
   });
   const where = environment();
   if (values['json'] === true)
-    process.stdout.write(`${JSON.stringify({ bench: name, environment: where, ...result })}\n`);
-  else {
-    process.stdout.write(`${Object.values(where).join(', ')}\n\n${bench.table(result)}`);
-    if (values['markdown'] === true && bench.markdown) process.stdout.write(`\n${bench.markdown(result, where)}`);
-  }
+    process.stdout.write(`${JSON.stringify({ bench: name, environment: where, isQuick, ...result })}\n`);
+  else process.stdout.write(`${Object.values(where).join(', ')}\n\n${bench.table(result)}`);
   return bench.isFailed?.(result) === true ? 1 : 0;
 }
 

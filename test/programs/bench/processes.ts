@@ -102,13 +102,6 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / TICKS_PER_SECOND;
 }
 
-/** Cores that these processes together keep busy for so long. */
-export async function busyCores(pids: readonly number[], ms: number): Promise<number> {
-  const [begunAt, before] = [performance.now(), cpuSeconds(pids)];
-  await pause(ms);
-  return (cpuSeconds(pids) - before) / ((performance.now() - begunAt) / 1_000);
-}
-
 /** Memory that these processes hold now, MiB. */
 export function residentMib(pids: readonly number[]): number {
   let kib = 0;

@@ -1,6 +1,5 @@
 import { parseArgs } from 'node:util';
 import { STRATEGIES, type Strategy } from '../../../lib/engine/context/engine-options.js';
-import { type Baseline, BASELINES } from './baselines/baseline.js';
 import {
   checkMembershipOptions,
   MEMBERSHIP_DEFAULTS,
@@ -78,8 +77,6 @@ Options:
   --cipher <name>       ${CIPHERS.join(', ')}; null is a checksum, a fifth faster (${SIMULATION_DEFAULTS.cipher})
   --check <n>           assert the invariants of each engine after every n of its inputs; 0 for never (0; 1 in
                         scenarios about members)
-  --baseline <name>     ${BASELINES.join(', ')}: carries the messages in place of the engines, on their links
-  --curves              adds quantiles of the latency, and copies over time, to the JSON
   --json                one JSON object on stdout in place of a table; progress is on stderr
   --help
 
@@ -132,8 +129,6 @@ function simulationOptions(values: Values): SimulationOptions {
     payloadBytes: optional(values.bytes),
     origins: number(values.origins, Math.min(defaults.origins, cluster.nodes)),
     killShare: number(values.kill, defaults.killShare),
-    baseline: values.baseline as Baseline | undefined,
-    hasCurves: values.curves ?? false,
   };
 }
 
@@ -197,8 +192,6 @@ function parse(args: readonly string[]) {
         'cold-start': flag,
         cipher: text,
         check: text,
-        baseline: text,
-        curves: flag,
         json: flag,
         help: flag,
       },

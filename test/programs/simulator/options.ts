@@ -1,5 +1,4 @@
 import { ENGINE_DEFAULTS, STRATEGIES, type Strategy } from '../../../lib/engine/context/engine-options.js';
-import { type Baseline, BASELINES, MAX_BASELINE_BYTES } from './baselines/baseline.js';
 import { REGIONS } from './regions.js';
 
 /** Scenarios that are about messages. Those about members are in `membership/`. */
@@ -46,10 +45,6 @@ export interface SimulationOptions extends ClusterOptions {
   readonly origins: number;
   /** Share of the nodes that dies in the scenario `kill`, 0 to 1. */
   readonly killShare: number;
-  /** Who carries the messages in place of the engines, on the overlay that these have made; undefined for the engines. */
-  readonly baseline: Baseline | undefined;
-  /** The result has curves as well. */
-  readonly hasCurves: boolean;
 }
 
 export const CLUSTER_DEFAULTS: ClusterOptions = {
@@ -74,8 +69,6 @@ export const SIMULATION_DEFAULTS: SimulationOptions = {
   payloadBytes: undefined,
   origins: 100,
   killShare: 0.5,
-  baseline: undefined,
-  hasCurves: false,
 };
 
 /** An option of the command line that cannot be used. */
@@ -90,7 +83,6 @@ export function checkOptions(options: SimulationOptions): void {
   if (options.payloadBytes !== undefined) whole('bytes', options.payloadBytes, 4, 64 * 1_048_576);
   whole('origins', options.origins, 1, options.scenario === 'many-origins' ? options.nodes : Infinity);
   share('kill', options.killShare);
-  if (options.baseline !== undefined) checkBaseline(options.baseline, options);
 }
 
 export function checkClusterOptions(options: ClusterOptions): void {
@@ -104,15 +96,6 @@ export function checkClusterOptions(options: ClusterOptions): void {
   if (!(options.uplinkMbits > 0)) throw new UsageError('--uplink takes a rate above 0, Mbit/s');
   if (!(options.settleMs >= 0)) throw new UsageError('--settle takes seconds');
   whole('check', options.checkEvery, 0, Number.MAX_SAFE_INTEGER);
-}
-
-function checkBaseline(baseline: Baseline, { scenario, payloadBytes }: SimulationOptions): void {
-  choice('baseline', baseline, BASELINES);
-  if (scenario === 'large' || scenario === 'kill')
-    throw new UsageError(`--baseline is not for the scenario ${scenario}`);
-  if (payloadBytes !== undefined && payloadBytes > MAX_BASELINE_BYTES) {
-    throw new UsageError(`--baseline is for messages of at most ${MAX_BASELINE_BYTES} bytes`);
-  }
 }
 
 export function choice(name: string, value: string, choices: readonly string[]): void {

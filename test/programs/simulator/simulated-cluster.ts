@@ -1,7 +1,6 @@
 import type { BroadcastEvent, EngineEvent } from '../../../lib/engine/context/engine-event.js';
 import type { PathModel } from '../../../lib/testing/path-model.js';
 import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
-import type { Carrier } from './carrier.js';
 import { type DeliveryLog, makePayload, type Message } from './delivery-log.js';
 import { frameSizes } from './frame-sizes.js';
 import type { ClusterOptions } from './options.js';
@@ -27,10 +26,8 @@ export interface SimulatedClusterOptions extends ClusterOptions {
 export type WatchedEvent = Exclude<EngineEvent, BroadcastEvent>;
 
 /** Real engines in the simulated world, and a digest of all they do. */
-export class SimulatedCluster implements Carrier {
+export class SimulatedCluster {
   readonly world: World;
-  /** The ways of the world, with every datagram in the digest. */
-  readonly paths: PathModel;
   readonly cluster: VirtualCluster;
   /** All lives of all nodes in the order of their starts: each node has one, unless it is restarted. */
   readonly lives: VirtualNode[] = [];
@@ -49,10 +46,9 @@ export class SimulatedCluster implements Carrier {
     const { nodes, loss, uplinkMbits, seed, strategy, subscriptions, checkEvery } = options;
     const regions = REGIONS.slice(0, options.zones);
     this.world = new World({ regions, nodes, loss, uplinkMbits, seed });
-    this.paths = this.digested(this.world);
     this.cluster = new VirtualCluster({
       seed,
-      paths: this.paths,
+      paths: this.digested(this.world),
       engine: {
         strategy,
         subscriptions,

@@ -1,10 +1,7 @@
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { BaselineCluster } from './baselines/baseline-cluster.js';
-import type { Carrier } from './carrier.js';
-import { CopiesCurve } from './curves.js';
 import { DeliveryLog, type Message } from './delivery-log.js';
 import { DirectDelivery } from './direct-delivery.js';
-import { findMissing, type Missing, type Reason } from './ground-truth.js';
+import { findMissing, type Missing } from './ground-truth.js';
 import { heldBytes } from './held-bytes.js';
 import { replaceCipher } from './null-cipher.js';
 import { checkOptions, SIMULATION_DEFAULTS, type SimulationOptions } from './options.js';
@@ -35,9 +32,6 @@ const TAIL_MS = 30_000;
 /** It does not end before this, ms: a second delivery of the last message would be a fault. */
 const MIN_TAIL_MS = 2_000;
 
-/** Why a node does not have a message of a baseline that had a path for it. */
-const NO_REPAIR: Reason = 'no_repair_in_this_protocol';
-
 /** What a run can be watched and tampered with by. */
 export interface SimulationHooks {
   /** Told now and then how far the run is. */
@@ -66,7 +60,6 @@ class Simulation {
   private readonly simulated: SimulatedCluster;
   private readonly history: OverlayHistory;
   private traffic: { warmUp: Traffic; measured: Traffic } = { warmUp: NO_TRAFFIC, measured: NO_TRAFFIC };
-  private copies: CopiesCurve | undefined;
   private memoryBefore = 0;
 
   constructor(
@@ -89,20 +82,15 @@ class Simulation {
     const plan = planScenario(options, this.alive(), this.random);
     const log = new DeliveryLog(plan.messages.map(toMessage), options.nodes);
     simulated.log = log;
-    const carrier = this.carrierOf(log);
-    this.play(plan, log, carrier);
+    this.play(plan, log);
     const survivors = this.alive();
-    const missing = findMissing(log, history.snapshots, survivors).map(each =>
-      options.baseline === undefined || each.reason !== undefined ? each : { ...each, reason: NO_REPAIR },
-    );
+    const missing = findMissing(log, history.snapshots, survivors);
     for (const each of missing) if (each.reason === undefined) hooks.onUnexplained?.(each);
     const kill: KillReport | undefined =
       options.scenario === 'kill' ? reportKill(log, history.snapshots, survivors, options, startedAt) : undefined;
     return summarise({
       options,
       simulated,
-      carrier,
-      copies: this.copies?.copies,
       plan,
       log,
       missing,
@@ -116,57 +104,46 @@ class Simulation {
     });
   }
 
-  /** A baseline begins where the engines are, which rest from then on. */
-  private carrierOf(log: DeliveryLog): Carrier {
+  private play(plan: Plan, log: DeliveryLog): void {
     const { simulated, history } = this;
-    const { baseline } = this.options;
-    if (baseline === undefined) return simulated;
-    const { paths, digest, now } = simulated;
-    return new BaselineCluster({ baseline, overlay: history.snapshot(now), paths, log, digest, startedAt: now });
-  }
-
-  private play(plan: Plan, log: DeliveryLog, carrier: Carrier): void {
-    const { history } = this;
-    const startedAt = carrier.now;
-    if (this.options.hasCurves) this.copies = new CopiesCurve(carrier, log, startedAt, startedAt + plan.to);
-    const before = carrier.traffic();
+    const startedAt = simulated.now;
+    const before = simulated.traffic();
     let counted: Traffic | undefined;
     let end: Traffic | undefined;
     const countWhenDue = (at: number) => {
       if (counted === undefined && at >= plan.from) {
-        carrier.advanceTo(startedAt + plan.from);
-        counted = carrier.traffic();
+        simulated.advanceTo(startedAt + plan.from);
+        counted = simulated.traffic();
       }
       if (end === undefined && at >= plan.to) {
-        carrier.advanceTo(startedAt + plan.to);
-        end = carrier.traffic();
+        simulated.advanceTo(startedAt + plan.to);
+        end = simulated.traffic();
       }
     };
     for (const [number, { at }] of plan.messages.entries()) {
-      this.observeUntil(carrier, startedAt + at);
+      this.observeUntil(startedAt + at);
       countWhenDue(at);
-      history.observe(carrier.now, FRESH_MS);
-      carrier.send(log.messages[number]!);
+      history.observe(simulated.now, FRESH_MS);
+      simulated.send(log.messages[number]!);
     }
-    const lastAt = carrier.now;
+    const lastAt = simulated.now;
     const deliveries = this.alive().length - 1;
-    while (carrier.now < lastAt + TAIL_MS) {
+    while (simulated.now < lastAt + TAIL_MS) {
       const isComplete = log.delivered >= deliveries * log.messages.length;
-      if (isComplete && carrier.now >= Math.max(lastAt + MIN_TAIL_MS, startedAt + plan.to)) break;
-      this.observeUntil(carrier, carrier.now + OBSERVATION_MS);
-      countWhenDue(carrier.now - startedAt);
+      if (isComplete && simulated.now >= Math.max(lastAt + MIN_TAIL_MS, startedAt + plan.to)) break;
+      this.observeUntil(simulated.now + OBSERVATION_MS);
+      countWhenDue(simulated.now - startedAt);
     }
     countWhenDue(Infinity);
-    history.observe(carrier.now, 0);
+    history.observe(simulated.now, 0);
     this.traffic = { warmUp: trafficBetween(before, counted!), measured: trafficBetween(counted!, end!) };
   }
 
-  private observeUntil(carrier: Carrier, at: number): void {
-    const { history, copies } = this;
-    while (carrier.now < at) {
-      carrier.advanceTo(Math.min(at, carrier.now + OBSERVATION_MS, copies?.nextAt ?? Infinity));
-      copies?.sample();
-      history.observe(carrier.now, OBSERVATION_MS);
+  private observeUntil(at: number): void {
+    const { simulated, history } = this;
+    while (simulated.now < at) {
+      simulated.advanceTo(Math.min(at, simulated.now + OBSERVATION_MS));
+      history.observe(simulated.now, OBSERVATION_MS);
     }
   }
 

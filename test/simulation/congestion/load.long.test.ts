@@ -30,6 +30,13 @@ describe('an origin that offers ten times what the slowest line takes', () => {
   it('makes nobody take a slow node for dead', () => {
     expect(result.falseDowns).toBe(0);
   });
+
+  it('refuses what does not fit in a small send queue', () => {
+    const small = withoutCipher(() => runSlowLinks({ nodes: 2, seconds: 2, queueBytes: 65_536 }));
+    expect(result.refused).toBe(0);
+    expect(small.refused).toBeGreaterThan(0);
+    expect(small.sent + small.refused).toBe(result.sent);
+  });
 });
 
 describe('minutes in which anything happens', () => {

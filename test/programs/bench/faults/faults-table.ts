@@ -1,13 +1,11 @@
-import { countText, markdownTable, MISSING, numberText } from '../../../support/report/texts.js';
-import type { Environment } from '../environment.js';
-import { median } from '../statistics.js';
+import { numberText, spreadText } from '../../report/text.js';
 import { textTable } from '../text-table.js';
 import { type Contender, CONTENDER_TITLES, CONTENDERS } from './contenders.js';
 import { type FaultsResult, figuresOf, type RowResult } from './result.js';
 import { judgeRow } from './targets.js';
 import { REPLICAS, REQUESTS_PER_SECOND, TIMEOUT_MS, WORK_MS } from './workload.js';
 
-const HEAD = [
+export const FAULTS_HEAD = [
   'Fault',
   'Requests',
   ...CONTENDERS.map(contender => `Failed: ${CONTENDER_TITLES[contender]}`),
@@ -18,36 +16,26 @@ const HEAD = [
 export function faultsTable(result: FaultsResult): string {
   const { rows } = result;
   return [
-    `${methodText(result)}\n`,
-    textTable(HEAD, rows.map(cellsOf)),
+    `${faultsMethod(result)}\nFigures are the median and range of ${rows[0]!.runs.length} run(s).\n`,
+    textTable(FAULTS_HEAD, rows.map(faultCells)),
     `${repeatsText(rows)}\n`,
     `Errors, summed over the runs:\n${rows.flatMap(errorLines).join('') || '  none\n'}`,
     verdictsText(rows),
   ].join('\n');
 }
 
-/** The figures alone, for the docs. */
-export function faultsMarkdown(result: FaultsResult, { commit, node, processor }: Environment): string {
-  return [
-    `Measured on commit ${commit}, ${node}, ${processor}.\n${methodText(result)}\n`,
-    `${markdownTable(HEAD, result.rows.map(cellsOf))}\n`,
-    `${repeatsText(result.rows)}\n`,
-  ].join('\n');
-}
-
-function methodText({ rows, natsVersion }: FaultsResult): string {
-  const runs = rows[0]!.runs.length;
+export function faultsMethod({ rows, natsVersion }: FaultsResult): string {
   return [
     `A gateway sends ${REQUESTS_PER_SECOND} requests a second to ${REPLICAS} replicas, with a timeout of ${TIMEOUT_MS / 1_000} s. Handlers take ${WORK_MS} ms.`,
     `NATS is nats-server ${natsVersion} with a queue group and \`gracefulShutdown\`.`,
     ...(rows.some(({ name }) => name === 'firewall')
       ? ['The firewall cuts one replica off from the gateway or, on NATS, from the broker.']
       : []),
-    `p99 is of the successful requests. Figures are ${runs === 1 ? 'of one run' : `the median and range of ${runs} runs`}.`,
+    'p99 is the latency of the successful requests.',
   ].join('\n');
 }
 
-function cellsOf(row: RowResult): string[] {
+export function faultCells(row: RowResult): string[] {
   const p99s = (contender: Contender) => figuresOf(row, contender, 'p99Ms').filter(ms => ms > 0);
   return [
     row.timeoutMs === undefined ? row.title : `${row.title}, timeout ${row.timeoutMs / 1_000} s`,
@@ -57,14 +45,7 @@ function cellsOf(row: RowResult): string[] {
   ];
 }
 
-/** `12 (9 to 30)`, or `12` if all runs agree. */
-function spreadText(values: readonly number[]): string {
-  if (values.length === 0) return MISSING;
-  const [middle, min, max] = [median(values), Math.min(...values), Math.max(...values)].map(n => numberText(n, 0));
-  return min === max ? middle! : `${middle} (${min} to ${max})`;
-}
-
-function repeatsText(rows: readonly RowResult[]): string {
+export function repeatsText(rows: readonly RowResult[]): string {
   const lines = CONTENDERS.map(contender => {
     const repeats = rows
       .filter(row => figuresOf(row, contender, 'ranTwice').some(count => count > 0))
@@ -94,5 +75,5 @@ function verdictsText(rows: readonly RowResult[]): string {
     isMet ? 'met' : 'MISSED',
   ]);
   const met = verdicts.filter(({ isMet }) => isMet).length;
-  return `${textTable(['Target', 'Measured', 'Limit', ''], cells)}\nMet: ${met} of ${countText(verdicts.length, 'target')}.\n`;
+  return `${textTable(['Target', 'Measured', 'Limit', ''], cells)}\nMet: ${met} of ${verdicts.length} targets.\n`;
 }

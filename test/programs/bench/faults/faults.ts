@@ -4,7 +4,7 @@ import type { Bench } from '../bench.js';
 import { listOption } from '../list-option.js';
 import { missingBroker } from '../transports/broker.js';
 import { CONTENDERS } from './contenders.js';
-import { faultsMarkdown, faultsTable } from './faults-table.js';
+import { faultsTable } from './faults-table.js';
 import { measureRow } from './measure-row.js';
 import type { FaultsResult, RowResult } from './result.js';
 import { type Row, ROWS } from './rows.js';
@@ -43,7 +43,6 @@ export const faults: Bench<FaultsResult> = {
   },
 
   table: faultsTable,
-  markdown: faultsMarkdown,
   isFailed: ({ rows }) => rows.flatMap(judgeRow).some(({ isMet }) => !isMet),
 };
 

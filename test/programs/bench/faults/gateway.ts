@@ -1,7 +1,7 @@
 /** A Nest application in a process of its own, which sends requests at a fixed rate and records how each ends. */
 import { Inject, Injectable } from '@nestjs/common';
 import { lastValueFrom, timeout } from 'rxjs';
-import type { GwyhClientProxy } from '../../../../lib/index.js';
+import type { GwyhClientProxy, GwyhSendOptions } from '../../../../lib/index.js';
 import { pause, serveQuestions, until } from '../processes.js';
 import { OpenLoop } from './open-loop.js';
 import { CLIENT, createGateway, type ProcessSetup } from './transport.js';

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
-import { formatted } from '../../../support/report/write-files.js';
+import { format } from 'prettier';
 import type { Figures } from './comparison.js';
 import type { Measurement } from './measure.js';
 
@@ -50,7 +50,10 @@ export async function writeBaseline(measurements: readonly Measurement[]): Promi
     processor: processor(),
     operations: Object.fromEntries(operations) as Record<string, Figures>,
   };
-  writeFileSync(FILE, await formatted(FILE, JSON.stringify({ ...read(), [platform()]: baseline })));
+  writeFileSync(
+    FILE,
+    await format(JSON.stringify({ ...read(), [platform()]: baseline }), { parser: 'json', printWidth: 120 }),
+  );
 }
 
 function read(): Baselines {

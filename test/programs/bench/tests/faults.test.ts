@@ -1,6 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { Environment } from '../environment.js';
-import { faultsMarkdown } from '../faults/faults-table.js';
 import { OpenLoop } from '../faults/open-loop.js';
 import type { RowResult } from '../faults/result.js';
 import { openRunRecorder, RunLog } from '../faults/run-log.js';
@@ -43,16 +41,6 @@ describe('the targets of the faults benchmark', () => {
 
   it('allow no repeated request in any run', () => {
     expect(missed(undefined, [0, 0, 0], [0, 0, 0], [0, 0, 0, 1])).toEqual(['gwyh: no request runs twice']);
-  });
-});
-
-describe('the Markdown of the faults benchmark', () => {
-  it('has the commit, medians and ranges, and no verdicts', () => {
-    const rows = [rowOf('kill', [2, 30, 0], [1, 25, 0], [2, 42, 0])];
-    const text = faultsMarkdown({ natsVersion: '2.9.10', rows }, { commit: 'abc1234' } as Environment);
-    expect(text).toContain('commit abc1234');
-    expect(text).toContain('| Row | 1,000 | 2 (1 to 2) | 30 (25 to 42) | 0 | 52 | 52 | 52 |');
-    expect(text).not.toMatch(/target|missed/i);
   });
 });
 

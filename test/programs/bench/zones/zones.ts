@@ -20,7 +20,7 @@ export interface ZonesResult {
   readonly strategies: readonly StrategyFigures[];
 }
 
-export const ZONES_HEAD = [
+const ZONES_HEAD = [
   'Strategy',
   'Copies, quiet',
   'Busy',
@@ -29,7 +29,7 @@ export const ZONES_HEAD = [
   `p50 / p99 at ${REGION_MS} ms`,
 ];
 
-export function zonesRows({ strategies }: ZonesResult): string[][] {
+function zonesRows({ strategies }: ZonesResult): string[][] {
   return strategies.map(({ strategy, copies, zonesMs, regionsMs }) => [
     strategy,
     ...[copies.quiet, copies.busy, copies.burst].map(value => value.toFixed(1)),

@@ -2,6 +2,7 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { round, shareOf } from '../../../support/processes/distribution.js';
 import { runProgram } from '../../../support/processes/program.js';
+import { environment } from '../../bench/environment.js';
 import { Bottleneck } from '../bed/bottleneck.js';
 import { missingRequirements } from '../bed/requirements.js';
 import { calibrate } from './calibration.js';
@@ -48,7 +49,7 @@ async function main(): Promise<number> {
     if (!isJson) process.stdout.write(bedLines(rate) + caseTable(rate));
   }
   if (isJson)
-    process.stdout.write(`${JSON.stringify({ node: process.version, options, rates } satisfies BenchResult)}\n`);
+    process.stdout.write(`${JSON.stringify({ environment: environment(), options, rates } satisfies BenchResult)}\n`);
   const isSound = rates.every(({ cases }) => Object.values(cases).every(({ corrupt }) => corrupt === 0));
   return isSound ? 0 : 1;
 }

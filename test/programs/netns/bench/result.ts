@@ -1,3 +1,4 @@
+import type { Environment } from '../../bench/environment.js';
 import type { Calibration } from './calibration.js';
 import type { Flow, Measured } from './cases.js';
 import type { BenchOptions, Case } from './command-line.js';
@@ -40,7 +41,7 @@ export interface RateResult {
 }
 
 export interface BenchResult {
-  readonly node: string;
+  readonly environment: Environment;
   readonly options: Omit<BenchOptions, 'isJson' | 'isHelp'>;
   readonly rates: readonly RateResult[];
 }

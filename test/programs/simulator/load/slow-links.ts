@@ -16,6 +16,8 @@ export interface SlowLinksOptions {
   readonly overload: number;
   readonly payloadBytes: number;
   readonly seconds: number;
+  /** The origin's `maxSendQueueBytes`. */
+  readonly queueBytes: number;
 }
 
 export const SLOW_LINKS_DEFAULTS: SlowLinksOptions = {
@@ -26,6 +28,7 @@ export const SLOW_LINKS_DEFAULTS: SlowLinksOptions = {
   overload: 10,
   payloadBytes: 1_000,
   seconds: 20,
+  queueBytes: 128 * 2 ** 20,
 };
 
 /** Nodes of similar lines. */
@@ -118,8 +121,7 @@ class SlowLinks {
     this.takenAt = never();
     this.arrivedAt = Array.from({ length: nodes }, never);
     const endOfTurn = (callback: () => void) => this.cluster.network.endOfTurn(callback);
-    const now = () => this.cluster.network.now();
-    this.queue = new BroadcastQueue(payload => this.take(payload), now, endOfTurn, options.payloadBytes);
+    this.queue = new BroadcastQueue(payload => this.take(payload), options.queueBytes, endOfTurn, options.payloadBytes);
   }
 
   run(): SlowLinksResult {

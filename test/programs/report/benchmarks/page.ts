@@ -1,0 +1,37 @@
+import { provenance, RESULTS, type SavedRuns } from '../saved-runs.js';
+import { paragraphs } from '../text.js';
+import { bottleneck } from './bottleneck.js';
+import { bareEvents, events } from './events.js';
+import { faults, requests } from './requests.js';
+import type { Section } from './section.js';
+import { websockets } from './websockets.js';
+import { zones } from './zones.js';
+
+const SECTIONS: readonly Section<unknown>[] = [events, bareEvents, requests, faults, websockets, zones, bottleneck];
+
+const INTRODUCTION = `# Benchmarks
+
+All processes of a benchmark share one machine and its cores, so compare figures only within a table. A cell such as
+"12 (9 to 30)" gives the median and the range over the runs. [Simulation](simulation.md) covers large clusters across regions.`;
+
+const REPRODUCING = `## Running the benchmarks
+
+The benchmarks run in a checkout of the repository. Most need Linux and root, to create network namespaces, and these
+Debian packages: \`iproute2\`, \`nftables\`, \`iperf3\`, \`redis-server\`, \`nats-server\` and \`mosquitto\`.
+
+This page is generated from saved runs. To replace those of one benchmark:
+
+\`\`\`sh
+for run in 1 2 3 4 5; do npm run --silent bench -- bare --json; done > ${RESULTS}/bare.jsonl
+npm run report
+\`\`\``;
+
+export function benchmarksPage(saved: SavedRuns): string {
+  const sections = SECTIONS.flatMap(({ name, title, body }) => {
+    const runs = saved.read(name);
+    if (runs.length === 0) return [];
+    const count = runs.length === 1 ? 'One run' : `${runs.length} runs`;
+    return [`## ${title}`, ...body(runs), `${count} of \`npm run bench -- ${name}\`. ${provenance(runs)}`];
+  });
+  return paragraphs([INTRODUCTION, ...sections, REPRODUCING]);
+}

@@ -1,0 +1,46 @@
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Environment } from '../bench/environment.js';
+import { distinct } from './text.js';
+
+/** From the root of the repository. */
+export const RESULTS = 'test/programs/report/results';
+
+export interface SavedRun {
+  readonly environment: Environment;
+  readonly isQuick?: boolean;
+}
+
+/** A directory with a file `<name>.jsonl` for each benchmark, and one run in each line. */
+export class SavedRuns {
+  constructor(private readonly directory: string) {}
+
+  read<Result>(name: string): (Result & SavedRun)[] {
+    const file = this.fileOf(name);
+    if (!existsSync(file)) return [];
+    return readFileSync(file, 'utf8')
+      .split('\n')
+      .flatMap((line, index) => {
+        try {
+          return line === '' ? [] : [JSON.parse(line) as Result & SavedRun];
+        } catch (cause) {
+          throw new Error(`Line ${index + 1} of ${file} is not JSON. Save runs with "npm run --silent".`, { cause });
+        }
+      });
+  }
+
+  add(name: string, run: SavedRun): void {
+    appendFileSync(this.fileOf(name), `${JSON.stringify(run)}\n`);
+  }
+
+  private fileOf(name: string): string {
+    return join(this.directory, `${name}.jsonl`);
+  }
+}
+
+/** Names every commit and runtime that the runs were made on, and the processor unless time is virtual. */
+export function provenance(runs: readonly SavedRun[], { hasProcessor = true } = {}): string {
+  const all = (field: keyof Environment) => distinct(runs.map(({ environment }) => environment[field])).join(' and ');
+  const warning = runs.some(({ isQuick }) => isQuick) ? ' **These are quick runs, too noisy to cite.**' : '';
+  return `Measured on commit ${all('commit')} with ${all('node')}${hasProcessor ? `, on ${all('processor')}` : ''}.${warning}`;
+}

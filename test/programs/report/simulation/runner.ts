@@ -1,0 +1,39 @@
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { environment } from '../../bench/environment.js';
+import type { MembershipResult } from '../../simulator/membership/result.js';
+import type { SimulationResult } from '../../simulator/result.js';
+import type { SavedRun, SavedRuns } from '../saved-runs.js';
+import { argumentsOf, RUNS } from './runs.js';
+
+export interface SavedSimulation extends SavedRun {
+  readonly args: string;
+  readonly result: SimulationResult | MembershipResult;
+}
+
+const SIMULATOR = fileURLToPath(new URL('../../simulator/main.js', import.meta.url));
+const NODE_FLAGS = ['--expose-gc', '--max-old-space-size=16000', '--max-semi-space-size=64'];
+
+/** Does the runs that are not saved yet, each in a new process so that its memory can be measured. Returns how many failed. */
+export function runSimulations(saved: SavedRuns, maxNodes: number): number {
+  const done = new Set(saved.read<SavedSimulation>('simulation').map(({ args }) => args));
+  const todo = RUNS.filter(({ nodes }) => nodes <= maxNodes)
+    .map(argumentsOf)
+    .filter(args => !done.has(args));
+  const where = environment();
+  let failures = 0;
+  for (const [index, args] of todo.entries()) {
+    process.stderr.write(`${index + 1} of ${todo.length}: ${args}\n`);
+    const { status, stdout } = spawnSync(process.execPath, [...NODE_FLAGS, SIMULATOR, ...args.split(' '), '--json'], {
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    // A run that loses an event or reports a live node down still has a result, and the page must show it.
+    if (stdout !== '')
+      saved.add('simulation', { args, environment: where, result: JSON.parse(stdout) } as SavedSimulation);
+    if (status === 0) continue;
+    process.stderr.write(`Failed: npm run simulate -- ${args}\n`);
+    failures++;
+  }
+  return failures;
+}

@@ -1,0 +1,75 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { parseCommandLine } from '../../simulator/command-line.js';
+import { render } from '../render.js';
+import { RESULTS, SavedRuns } from '../saved-runs.js';
+import { argumentsOf, RUNS } from '../simulation/runs.js';
+import { spreadText } from '../text.js';
+
+const ROOT = join(import.meta.dirname, '../../../..');
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+const README = '<!-- benchmarks:start -->\n<!-- benchmarks:end -->\n';
+
+function renderBare(...lines: string[]) {
+  const directory = mkdtempSync(join(tmpdir(), 'gwyh-report-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'bare.jsonl'), lines.join('\n'));
+  const files = render(new SavedRuns(directory), README);
+  return { page: files['docs/performance/benchmarks.md']!, readme: files['README.md']! };
+}
+
+function bareRun(transports: object, { commit = 'abc1234', isQuick = false } = {}): string {
+  return JSON.stringify({ environment: { commit }, isQuick, path: 'veth', listeners: 3, transports });
+}
+
+describe('the performance pages', () => {
+  it('match the saved runs', () => {
+    for (const [path, text] of Object.entries(render(new SavedRuns(join(ROOT, RESULTS)), read('README.md')))) {
+      expect(read(path), `Run "npm run report" to renew ${path}`).toBe(text);
+      expect(text).not.toMatch(/\b(NaN|Infinity)\b|\[object/);
+    }
+  });
+
+  it('give the median and range of a figure, and the total of losses', () => {
+    const runs = [2_000, 9_000, 1_000].map((rate, lost) => bareRun({ gwyh: { receivedPerSecond: rate, lost } }));
+    const { page, readme } = renderBare(...runs);
+    expect(page).toContain('| 3 | gwyh | 2,000 (1,000 to 9,000) | 3 |');
+    expect(page).toContain('3 runs of `npm run bench -- bare`');
+    expect(readme).toContain('| No Nest, 3 listeners | events/s | 2,000 |');
+  });
+
+  it('show any transport, and mark the figures that it lacks', () => {
+    const { page } = renderBare(
+      bareRun({ gwyh: { receivedPerSecond: 5, coldPerSecond: 2 }, other: { receivedPerSecond: 7 } }),
+    );
+    expect(page).toContain('| 3 | gwyh | 5 | 2 |\n| 3 | other | 7 | – |');
+  });
+
+  it('leave out a benchmark without runs', () => {
+    expect(renderBare().page).not.toContain('## Without Nest');
+  });
+
+  it('name every commit, and warn of quick runs', () => {
+    const { page } = renderBare(bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { commit: 'def5678', isQuick: true }));
+    expect(page).toMatch(/commit abc1234 and def5678 .* too noisy to cite/);
+  });
+
+  it('reject a file with other output than runs', () => {
+    expect(() => renderBare(bareRun({}), '> nestjs-gwyh bench')).toThrow(/Line 2 of .*bare.jsonl is not JSON/);
+  });
+
+  it('list simulations that the simulator accepts', () => {
+    for (const run of RUNS) expect(parseCommandLine(argumentsOf(run).split(' ')).options).toMatchObject(run);
+  });
+});
+
+it.each([
+  [[0.4412, 0.5, 0.39], '0.441 (0.39 to 0.5)'],
+  [[1_234.5, undefined], '1,235'],
+  [[0, 0], '0'],
+  [[NaN], '–'],
+])('the spread of %j is %s', (samples, text) => {
+  expect(spreadText(samples)).toBe(text);
+});
