@@ -2,13 +2,16 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { parsePages, ROOT } from './pages.js';
+import { fileNameOf, parsePages, ROOT } from './pages.js';
 
-const examples = [...(await parsePages())].flatMap(([page, nodes]) =>
+// The API reference shows signatures, which are not modules.
+const pages = [...(await parsePages())].filter(([page]) => !page.startsWith(join('docs', 'reference', 'api')));
+const examples = pages.flatMap(([page, nodes]) =>
   nodes
     .filter(({ lang }) => lang === 'ts' || lang === 'typescript')
     .map(({ value, meta, position: { start } }) => ({
-      name: `${page.replace(/[\\/]/g, '-')}-${start.line}`,
+      // A block with a title keeps its name, so that others can import it.
+      name: fileNameOf(meta) ?? `${page.replace(/[\\/]/g, '-')}-${start.line}`,
       // Padded so that the compiler reports the page's line numbers.
       source: '\n'.repeat(start.line) + value,
       isRunnable: meta === 'run',

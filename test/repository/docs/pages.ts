@@ -39,3 +39,8 @@ export async function parsePages() {
   for (const page of PAGES) pages.set(page, await parseMarkdown(readFileSync(join(ROOT, page), 'utf8')));
   return pages;
 }
+
+/** The name in the title of a code block: `main` for `ts title="src/main.ts"`. */
+export function fileNameOf(meta: string | undefined) {
+  return /^title="src\/(.+)\.ts"$/.exec(meta ?? '')?.[1];
+}

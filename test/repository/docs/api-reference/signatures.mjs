@@ -1,0 +1,42 @@
+import { ReflectionKind } from 'typedoc';
+
+const MAX_LINE_LENGTH = 100;
+
+export function typeOf(type) {
+  return type?.toString() ?? 'unknown';
+}
+
+/** The first line of a class or interface, or a whole type alias or constant. */
+export function declarationOf(item) {
+  const name = item.name + typeParametersOf(item);
+  if (item.kindOf(ReflectionKind.Variable)) {
+    return item.type.declaration?.children ? `const ${name}: object` : `const ${name}: ${typeOf(item.type)}`;
+  }
+  if (item.kindOf(ReflectionKind.TypeAlias)) return `type ${name}${item.type ? ` = ${typeOf(item.type)}` : ''}`;
+  const bases = item.extendedTypes?.map(typeOf).join(', ');
+  return `${item.kindOf(ReflectionKind.Class) ? 'class' : 'interface'} ${name}${bases ? ` extends ${bases}` : ''}`;
+}
+
+export function signatureOf(signature) {
+  const isConstructor = signature.kindOf(ReflectionKind.ConstructorSignature);
+  const start = isConstructor
+    ? `new ${signature.parent.parent.name}(`
+    : `${signature.parent.flags.isStatic ? 'static ' : ''}${signature.name}${typeParametersOf(signature)}(`;
+  const end = isConstructor ? ')' : `): ${typeOf(signature.type)}`;
+  const parameters = (signature.parameters ?? []).map(({ name, flags, defaultValue, type }) => {
+    const isOptional = flags.isOptional || defaultValue !== undefined;
+    return `${flags.isRest ? '...' : ''}${name === '__namedParameters' ? 'options' : name}${isOptional ? '?' : ''}: ${typeOf(type)}`;
+  });
+  const line = start + parameters.join(', ') + end;
+  if (line.length <= MAX_LINE_LENGTH || parameters.length === 0) return line;
+  return [start, ...parameters.map(parameter => `  ${parameter},`), end].join('\n');
+}
+
+/** Leaves out long constraints, which TypeDoc gives with every alias expanded. */
+function typeParametersOf({ typeParameters = [] }) {
+  const texts = typeParameters.map(({ name, type, default: fallback }) => {
+    const text = name + (type ? ` extends ${type}` : '') + (fallback ? ` = ${fallback}` : '');
+    return text.length > MAX_LINE_LENGTH ? name : text;
+  });
+  return texts.length > 0 ? `<${texts.join(', ')}>` : '';
+}
