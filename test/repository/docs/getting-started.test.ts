@@ -1,0 +1,92 @@
+import { execFile, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { transpile } from '../../support/transpile.js';
+import { fileNameOf, parseMarkdown, ROOT } from './pages.js';
+
+/** A reader needs longer than this to enter the next command, and an invalidation far less to arrive. */
+const TYPING_MS = 500;
+const PATIENTLY = { timeout: 60_000 };
+
+const nodes = await parseMarkdown(readFileSync(join(ROOT, 'docs/getting-started.md'), 'utf8'));
+const commands = nodes
+  .filter(({ lang }) => lang === 'console')
+  .flatMap(({ value }) => [...value!.matchAll(/^\$ (.+)\n(.+)$/gm)])
+  .map(([, command, output]) => ({ command, output }));
+
+// A key of its own, so that no other node on this machine takes part.
+const env = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GWYH_'))),
+  GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
+  GWYH_BIND: '127.0.0.1:0',
+};
+
+it('the tutorial gives the output that it shows', async () => {
+  const directory = writeApplication();
+  const first = await startInstance(directory, '[]');
+  const second = await startInstance(directory, first.address);
+  await vi.waitFor(async () => expect(await listMembers(first.address)).toHaveLength(2), PATIENTLY);
+
+  expect(commands.length).toBeGreaterThan(0);
+  for (const { command, output } of commands) {
+    await delay(TYPING_MS);
+    expect(await curl(command, { 3000: first.port, 3001: second.port }), `The output of: ${command}`).toBe(output);
+  }
+
+  second.child.kill('SIGINT');
+  await once(second.child, 'exit');
+  expect(await listMembers(first.address)).toMatchObject([{ address: first.address }]);
+});
+
+function writeApplication() {
+  // Inside the package, "nestjs-gwyh" resolves to the build through "exports", as it does for users.
+  const directory = mkdtempSync(join(ROOT, 'dist/getting-started-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const { meta, value } of nodes) {
+    const name = fileNameOf(meta);
+    if (name === undefined) continue;
+    writeFileSync(join(directory, `${name}.ts`), value!);
+    transpile(join(directory, `${name}.ts`), join(directory, `${name}.js`));
+  }
+  return directory;
+}
+
+async function startInstance(cwd: string, peers: string) {
+  const port = await freeTcpPort();
+  const child = spawn(process.execPath, ['main.js'], { cwd, env: { ...env, PORT: String(port), GWYH_PEERS: peers } });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let log = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (log += chunk));
+  await vi.waitFor(() => expect(log).toContain('successfully started'), PATIENTLY);
+  await vi.waitFor(() => fetch(`http://127.0.0.1:${port}`), PATIENTLY);
+  return { child, port, address: /Listening on (\S+): cluster/.exec(log)![1] };
+}
+
+async function freeTcpPort() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}
+
+async function listMembers(seed: string) {
+  const args = [join(ROOT, 'dist/lib/cli/main.js'), 'members', '--json', '--peers', seed];
+  return JSON.parse((await promisify(execFile)(process.execPath, args, { env })).stdout);
+}
+
+/** Does what the command does, so that the test needs no curl. */
+async function curl(command: string, ports: Record<string, number>) {
+  const [, method, port, path, form] = /^curl (?:-X (\w+) )?localhost:(\d+)(\S+)(?: -d (\S+))?$/.exec(command)!;
+  const response = await fetch(`http://127.0.0.1:${ports[port]}${path}`, {
+    method,
+    body: form && new URLSearchParams(form),
+  });
+  return response.text();
+}
