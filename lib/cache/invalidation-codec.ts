@@ -1,5 +1,5 @@
 /**
- * The message format of docs/guides/cache.md. It avoids JSON and UTF-8 codecs, because calling them for a lone
+ * The message format of docs/internals/protocol/cache.md. It avoids JSON and UTF-8 codecs, because calling them for a lone
  * message adds about a tenth to the eviction time.
  */
 import { type Invalidation, MAX_ID_LENGTH, type Topic } from './invalidation.js';
