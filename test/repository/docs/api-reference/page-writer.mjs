@@ -69,12 +69,13 @@ export class PageWriter {
   }
 
   describeCalls({ signatures, comment }) {
-    const overloads = signatures.flatMap(signature => [
-      codeBlock(signatureOf(signature)),
-      this.comment(signature.comment),
-      this.parameterList(signature),
-    ]);
-    return [...overloads, this.comment(comment)];
+    // Overloads with the same description share a code block.
+    const overloads = new Map();
+    for (const signature of signatures) {
+      const text = [this.comment(signature.comment), this.parameterList(signature)].filter(Boolean).join('\n\n');
+      overloads.set(text, [...(overloads.get(text) ?? []), signatureOf(signature)]);
+    }
+    return [...[...overloads].flatMap(([text, lines]) => [codeBlock(lines.join('\n')), text]), this.comment(comment)];
   }
 
   parameterList({ parameters = [] }) {

@@ -21,11 +21,11 @@ export function signatureOf(signature) {
   const isConstructor = signature.kindOf(ReflectionKind.ConstructorSignature);
   const start = isConstructor
     ? `new ${signature.parent.parent.name}(`
-    : `${signature.parent.flags.isStatic ? 'static ' : ''}${signature.name}${typeParametersOf(signature)}(`;
+    : `${signature.parent.flags.isStatic ? 'static ' : ''}${signature.name}${signature.parent.flags.isOptional ? '?' : ''}${typeParametersOf(signature)}(`;
   const end = isConstructor ? ')' : `): ${typeOf(signature.type)}`;
   const parameters = (signature.parameters ?? []).map(({ name, flags, defaultValue, type }) => {
     const isOptional = flags.isOptional || defaultValue !== undefined;
-    return `${flags.isRest ? '...' : ''}${name === '__namedParameters' ? 'options' : name}${isOptional ? '?' : ''}: ${typeOf(type)}`;
+    return `${flags.isRest ? '...' : ''}${name === '__namedParameters' ? '{ ... }' : name}${isOptional ? '?' : ''}: ${typeOf(type)}`;
   });
   const line = start + parameters.join(', ') + end;
   if (line.length <= MAX_LINE_LENGTH || parameters.length === 0) return line;
