@@ -2,14 +2,16 @@ export * from './runtime/index.js';
 
 export { gwyh } from './nest/module/gwyh.bootstrap.js';
 export { GwyhClientProxy } from './nest/client/gwyh.client.js';
-export type { GwyhClientOptions } from './nest/client/gwyh.client.js';
+export type { DataArgument, GwyhClientOptions } from './nest/client/gwyh.client.js';
 export { GWYH_TRANSPORT } from './nest/common/gwyh.constants.js';
 export { GwyhContext } from './nest/context/gwyh.context.js';
+export type { GwyhContextArgs } from './nest/context/gwyh.context.js';
 export { GwyhEncodeError, GwyhEventsOnlyError } from './nest/common/gwyh.errors.js';
 export type { GwyhEvents, GwyhStatus } from './nest/common/gwyh.events.js';
 export { GwyhHealthIndicator } from './nest/module/gwyh.health.js';
 export type { GwyhHealth, GwyhHealthOptions } from './nest/module/gwyh.health.js';
 export type {
+  GwyhModuleAsyncOptions,
   GwyhModuleExtras,
   GwyhModuleOptions,
   GwyhModuleOptionsInput,
@@ -26,4 +28,4 @@ export type { GwyhTransportOptions } from './nest/options/standalone.js';
 export { GwyhRequestContext } from './nest/context/gwyh.request-context.js';
 export type { GwyhMemberResult, GwyhSendAllOptions, GwyhSendOptions } from './nest/client/request-calls.js';
 export { decodeEvent, encodeEvent } from './nest/codec/event-codec.js';
-export type { EncodeOptions, GossipEvent } from './nest/codec/event-codec.js';
+export type { EncodeOptions, EventMetadata, GossipEvent } from './nest/codec/event-codec.js';

@@ -1,4 +1,4 @@
-import { GwyhOptionsError, parseOptions } from '../runtime/index.js';
+import { GwyhArgumentError, parseOptions } from '../runtime/index.js';
 import {
   checkString,
   INVALIDATE_OPTIONS,
@@ -10,7 +10,7 @@ import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from './invalidati
 import type { LoadingCache } from './loading-cache.js';
 
 /**
- * A part of a `GwyhCache` with its own keys and tags. Invalid arguments cause a GwyhOptionsError.
+ * A part of a `GwyhCache` with its own keys and tags. Invalid arguments cause a GwyhArgumentError.
  *
  * @publicApi
  */
@@ -33,7 +33,7 @@ export class GwyhCacheNamespace {
     const id = idOf(this.path, checkString('key', key));
     const value = this.storage.get(id);
     if (value !== undefined) return value as T;
-    if (typeof loader !== 'function') throw new GwyhOptionsError('loader', loader, 'use a function.');
+    if (typeof loader !== 'function') throw new GwyhArgumentError('loader', loader, 'use a function.');
     const { tags = [], ttlMs } = parseOptions(options, WRAP_OPTIONS);
     const tagIds = this.paths.map(namespaceTag).concat(tags.map(tag => idOf(this.path, tag)));
     return this.storage.load(id, loader, tagIds, ttlMs) as T | PromiseLike<T>;

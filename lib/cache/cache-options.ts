@@ -1,4 +1,5 @@
 import {
+  GwyhArgumentError,
   type GwyhLogger,
   GwyhOptionsError,
   type OptionParser,
@@ -20,6 +21,11 @@ interface CommonOptions {
   logger?: Pick<GwyhLogger, 'warn'>;
 }
 
+/**
+ * Options of a `GwyhKeyvStore`. Numbers and booleans may be strings, such as `'5m'` or `'true'`.
+ *
+ * @publicApi
+ */
 export interface GwyhKeyvStoreOptions extends CommonOptions {
   /** Whether `set()` drops the copies of other instances that differ. If false, invalidate with `del()`. Default: true. */
   invalidateOnSet?: boolean | string;
@@ -30,6 +36,11 @@ export interface GwyhKeyvStoreOptions extends CommonOptions {
   sharedStoreLagMs?: number | string;
 }
 
+/**
+ * Options of a `GwyhCache`. Numbers and booleans may be strings, such as `'5m'` or `'true'`.
+ *
+ * @publicApi
+ */
 export interface GwyhCacheOptions extends CommonOptions {
   /** Lifetime of an entry in milliseconds, or `Infinity`. Default: 300,000. */
   ttlMs?: number | string;
@@ -37,6 +48,11 @@ export interface GwyhCacheOptions extends CommonOptions {
   namespace?: string;
 }
 
+/**
+ * Options of a cache's `wrap()`.
+ *
+ * @publicApi
+ */
 export interface WrapOptions {
   /** Lifetime in milliseconds from the end of the load, or `Infinity`. Default: the cache's `ttlMs`. */
   ttlMs?: number | string;
@@ -44,6 +60,11 @@ export interface WrapOptions {
   tags?: readonly string[];
 }
 
+/**
+ * Options of a cache's `invalidate()`, `invalidateTag()` and `clear()`.
+ *
+ * @publicApi
+ */
 export interface InvalidateOptions {
   /** Whether to wait until every live member has applied the invalidation. Default: false. */
   confirm?: boolean | string;
@@ -76,14 +97,21 @@ export const WRAP_OPTIONS = { ttlMs: lifetime, tags: parseTags } satisfies Parse
 
 export const INVALIDATE_OPTIONS = { confirm: boolean, timeoutMs: timeout } satisfies Parsers<InvalidateOptions>;
 
-export type StoreSettings = Required<ParsedOptions<typeof STORE_OPTIONS>>;
+/** The options that all caches have, parsed and with their defaults. */
+export type StoreSettings = {
+  maxEntries: number;
+  maxLoadMs: number;
+  bypassWhenIsolated: boolean;
+  logger: Pick<GwyhLogger, 'warn'>;
+};
 
 export type KeyvSettings = Required<ParsedOptions<typeof KEYV_OPTIONS>>;
 
 export type InvalidateSettings = ParsedOptions<typeof INVALIDATE_OPTIONS>;
 
 export function checkString(name: string, value: unknown): string {
-  return string(value, name);
+  if (typeof value === 'string') return value;
+  throw new GwyhArgumentError(name, value, 'use a string.');
 }
 
 function parseLogger(value: unknown, name: string): Pick<GwyhLogger, 'warn'> {

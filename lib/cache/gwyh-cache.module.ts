@@ -1,13 +1,33 @@
-import { GwyhNode } from '../runtime/index.js';
+import { GwyhNode, GwyhOptionsError } from '../runtime/index.js';
 import type { GwyhCacheOptions } from './cache-options.js';
 import { GwyhCache } from './gwyh-cache.js';
 
-/** Nest's `DynamicModule`, spelled out so that this entry point needs neither Nest nor its types. */
-interface DynamicCacheModule {
+/**
+ * Nest's `DynamicModule`, spelled out so that this entry point needs neither Nest nor its types.
+ *
+ * @publicApi
+ */
+export interface DynamicCacheModule {
   module: typeof GwyhCacheModule;
   global: boolean;
   providers: { provide: typeof GwyhCache; inject: [typeof GwyhNode]; useFactory: (node: GwyhNode) => GwyhCache }[];
   exports: [typeof GwyhCache];
+}
+
+/* oxlint-disable typescript/no-explicit-any -- stands for Nest's types, which this entry point does not import */
+
+/**
+ * Options of `GwyhCacheModule.forRootAsync()`.
+ *
+ * @publicApi
+ */
+export interface GwyhCacheModuleAsyncOptions {
+  /** Modules that export the injected providers. Default: none. */
+  imports?: any[];
+  /** Providers that are passed to `useFactory`, in this order. Default: none. */
+  inject?: any[];
+  /** Returns the options of the cache. */
+  useFactory: (...providers: any[]) => GwyhCacheOptions | Promise<GwyhCacheOptions>;
 }
 
 /**
@@ -16,6 +36,7 @@ interface DynamicCacheModule {
  * @publicApi
  */
 export class GwyhCacheModule {
+  /** Creates the cache with options that are known at import time. Invalid ones fail the startup with a GwyhOptionsError. */
   static forRoot(options?: GwyhCacheOptions): DynamicCacheModule {
     return {
       module: GwyhCacheModule,
@@ -23,5 +44,32 @@ export class GwyhCacheModule {
       providers: [{ provide: GwyhCache, inject: [GwyhNode], useFactory: node => new GwyhCache(node, options) }],
       exports: [GwyhCache],
     };
+  }
+
+  /**
+   * Like `forRoot()`, with options from other providers.
+   *
+   * ```ts
+   * GwyhCacheModule.forRootAsync({
+   *   imports: [ConfigModule],
+   *   inject: [ConfigService],
+   *   useFactory: (config: ConfigService) => ({ ttlMs: config.get('CACHE_TTL') }),
+   * });
+   * ```
+   */
+  static forRootAsync(
+    options: GwyhCacheModuleAsyncOptions,
+  ): Omit<DynamicCacheModule, 'providers'> & { imports: any[]; providers: any[] } {
+    if (typeof options?.useFactory !== 'function') {
+      throw new GwyhOptionsError('useFactory', options?.useFactory, 'use a function that returns the options.');
+    }
+    const { imports = [], inject = [], useFactory } = options;
+    const provider = {
+      provide: GwyhCache,
+      inject: [GwyhNode, ...inject],
+      useFactory: async (node: GwyhNode, ...providers: unknown[]) =>
+        new GwyhCache(node, await useFactory(...providers)),
+    };
+    return { module: GwyhCacheModule, global: true, imports, providers: [provider], exports: [GwyhCache] };
   }
 }

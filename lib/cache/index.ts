@@ -1,8 +1,15 @@
 /** Entry point `nestjs-gwyh/cache`, which does not load Nest. */
 export type { GwyhCacheNamespace } from './cache-namespace.js';
-export type { GwyhCacheOptions, GwyhKeyvStoreOptions, InvalidateOptions, WrapOptions } from './cache-options.js';
+export type {
+  GwyhCacheOptions,
+  GwyhKeyvStoreOptions,
+  InvalidateOptions,
+  StoreSettings,
+  WrapOptions,
+} from './cache-options.js';
 export { GwyhCache } from './gwyh-cache.js';
 export { GwyhCacheModule } from './gwyh-cache.module.js';
+export type { DynamicCacheModule, GwyhCacheModuleAsyncOptions } from './gwyh-cache.module.js';
 export { GwyhKeyvStore } from './keyv-store.js';
 export type { GwyhCacheStats } from './loading-cache.js';
 export { GwyhUnconfirmedError } from './unconfirmed-error.js';

@@ -2,6 +2,7 @@ import {
   type GwyhChannel,
   GwyhNoHandlerError,
   type GwyhNode,
+  GwyhArgumentError,
   GwyhOptionsError,
   GwyhUnsupportedError,
 } from '../runtime/index.js';
@@ -33,7 +34,7 @@ export class InvalidationBus {
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
-    if (typeof node?.channel !== 'function') throw new GwyhOptionsError('node', node, 'pass a GwyhNode.');
+    if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
     if (node.isObserver) {
       throw new GwyhOptionsError('observer', true, 'a cache on an observer gets no invalidations. Remove the option.');
     }
@@ -43,9 +44,9 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.channel = node.channel(CACHE_NAMESPACE, { ordered: false, onMissed: () => this.flush() });
+    this.channel = node.reservedChannel(CACHE_NAMESPACE, { ordered: false, onMissed: () => this.flush() });
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
-    node.serve(
+    node.serveReserved(
       REQUEST,
       request => {
         this.receive(request.payload, request.from.id);

@@ -16,7 +16,7 @@ export function serveKeys(node: GwyhNode, keysWithTag: (tag: string) => string[]
     const tag = decode(request.payload)?.invalidation.id;
     return writeKeys(request, tag === undefined ? [] : keysWithTag(tag));
   };
-  node.serve(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
+  node.serveReserved(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
 }
 
 /** Adds the keys that other members hold to `keys`. Resolves with the members that listed all of theirs. */

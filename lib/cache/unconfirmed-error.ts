@@ -1,11 +1,11 @@
-import type { MemberInfo } from '../runtime/index.js';
+import { GwyhError, type MemberInfo } from '../runtime/index.js';
 
 /**
  * Some members did not confirm an invalidation. This instance and all other members have applied it.
  *
  * @publicApi
  */
-export class GwyhUnconfirmedError extends Error {
+export class GwyhUnconfirmedError extends GwyhError {
   override readonly name = 'GwyhUnconfirmedError';
 
   constructor(readonly unconfirmed: readonly { readonly member: MemberInfo; readonly error: Error }[]) {

@@ -7,7 +7,11 @@ import { type GwyhNode, GwyhOptionsError } from '../runtime/index.js';
 import { ClusterMonitor, type DashboardActions } from './cluster-monitor.js';
 import PAGE_DIRECTORY from './page-directory.cjs';
 
-/** @publicApi */
+/**
+ * Options of `startDashboard()`.
+ *
+ * @publicApi
+ */
 export interface DashboardOptions {
   /** TCP port on 127.0.0.1. Default: 0, a free port. */
   readonly port?: number;
@@ -20,7 +24,11 @@ export interface DashboardOptions {
   readonly background?: boolean;
 }
 
-/** @publicApi */
+/**
+ * A running dashboard, as `startDashboard()` returns it.
+ *
+ * @publicApi
+ */
 export interface Dashboard {
   readonly url: string;
   /** Sends a probe from a member, as the page's button does. Rejects like `GwyhNode.request()`. */

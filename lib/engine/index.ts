@@ -13,6 +13,7 @@ export { cacheBytes } from './broadcast/stream/segment-cache.js';
 export {
   BroadcastEvent,
   type BroadcastMeta,
+  type BroadcastOrigin,
   type EngineEvent,
   type LeftBehindReason,
   type LostMessage,

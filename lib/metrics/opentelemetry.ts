@@ -1,10 +1,14 @@
 /** Entry point `nestjs-gwyh/opentelemetry`, which needs `@opentelemetry/api`. */
 import { trace, type TracerProvider } from '@opentelemetry/api';
-import { type GwyhClientProxy, GwyhOptionsError, type GwyhServer } from '../index.js';
+import { type GwyhClientProxy, GwyhArgumentError, type GwyhServer } from '../index.js';
 import { traceClient } from './client-spans.js';
 import { traceServer } from './server-spans.js';
 
-/** @publicApi */
+/**
+ * Options of `traceGwyh()`.
+ *
+ * @publicApi
+ */
 export interface GwyhTracingOptions {
   /** Default: the global provider. */
   tracerProvider?: TracerProvider;
@@ -23,7 +27,7 @@ export function traceGwyh<Events>(
   { tracerProvider = trace.getTracerProvider() }: GwyhTracingOptions = {},
 ): void {
   if (client === undefined && server === undefined) {
-    throw new GwyhOptionsError('client', client, 'pass a client, a server or both: traceGwyh({ client, server }).');
+    throw new GwyhArgumentError('client', client, 'pass a client, a server or both: traceGwyh({ client, server }).');
   }
   const tracer = tracerProvider.getTracer('nestjs-gwyh');
   if (server !== undefined && !traced.has(server)) {

@@ -5,7 +5,11 @@ import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js'
 import { CACHE, CLIENT, type Definition, NODE, SERVER } from './prometheus-names.js';
 import { FAMILIES, type Family, type Reading } from './prometheus-patterns.js';
 
-/** @publicApi */
+/**
+ * The objects whose metrics `registerGwyhMetrics()` exports. Only `node` is required.
+ *
+ * @publicApi
+ */
 export interface GwyhMetricSources {
   node: GwyhNode;
   client?: Pick<GwyhClientProxy, 'metrics'>;

@@ -1,11 +1,15 @@
 /** Entry point `nestjs-gwyh/prometheus`, which needs `prom-client` and does not load Nest. */
 import { register } from 'prom-client';
-import { GwyhOptionsError } from '../runtime/index.js';
+import { GwyhArgumentError } from '../runtime/index.js';
 import { Collector, type GwyhMetricSources, type MetricRegistry } from './prometheus-collector.js';
 
-export type { GwyhMetricSources } from './prometheus-collector.js';
+export type { GwyhMetricSources, MetricRegistry } from './prometheus-collector.js';
 
-/** @publicApi */
+/**
+ * Options of `registerGwyhMetrics()`.
+ *
+ * @publicApi
+ */
 export interface GwyhPrometheusOptions {
   /** Default: prom-client's global registry. */
   registry?: MetricRegistry;
@@ -26,7 +30,7 @@ export function registerGwyhMetrics(
   { registry = register, name }: GwyhPrometheusOptions = {},
 ): () => void {
   if (typeof sources?.node?.members !== 'function') {
-    throw new GwyhOptionsError('node', sources?.node, 'pass a GwyhNode: registerGwyhMetrics({ node }).');
+    throw new GwyhArgumentError('node', sources?.node, 'pass a GwyhNode: registerGwyhMetrics({ node }).');
   }
   let collector = collectors.get(registry);
   if (!collector?.isRegistered) collectors.set(registry, (collector = new Collector(registry)));

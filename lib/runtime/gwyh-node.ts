@@ -15,7 +15,7 @@ import { BroadcastQueue } from './pump/broadcast-queue.js';
 import { Channels, type GwyhChannel, type GwyhChannelOptions } from './events/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
 import { EnginePump } from './pump/engine-pump.js';
-import { describeValue, GwyhClosedError, GwyhOptionsError } from './base/errors.js';
+import { describeValue, GwyhClosedError, GwyhArgumentError, GwyhOptionsError } from './base/errors.js';
 import { VACANT_MS } from './network/fallback-socket.js';
 import { FreezeDetector } from './lifecycle/freeze-detector.js';
 import { leaveGracefully } from './lifecycle/graceful-leave.js';
@@ -73,6 +73,7 @@ import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
 import { UndeliveredWarnings } from './warnings/undelivered-warnings.js';
 import { untilReady } from './lifecycle/until-ready.js';
+import { isReservedChannel, isReservedNamespace } from './base/reserved-names.js';
 
 export type { LinkInfo } from './members/link-info.js';
 export type {
@@ -84,7 +85,14 @@ export type {
   MemberInfo,
 } from './events/node-listeners.js';
 
-type NodeState = 'new' | 'running' | 'closed';
+/**
+ * A node is `new` until `start()` has bound its socket, and `closed` from the call of `close()`.
+ *
+ * @publicApi
+ */
+export type NodeState = 'new' | 'running' | 'closed';
+
+const RESERVED_FIX = 'it is reserved for nestjs-gwyh. Use the name of your own library.';
 
 /**
  * A cluster member that sends and receives broadcasts and requests. Can be used without Nest.
@@ -92,8 +100,11 @@ type NodeState = 'new' | 'running' | 'closed';
  * @publicApi
  */
 export class GwyhNode {
+  /** Random, and new for each `GwyhNode`. */
   readonly id: NodeId;
+  /** The value of the `zone` option. */
   readonly zone: string;
+  /** The value of the `cluster` option. */
   readonly cluster: string;
   /** The service, host, process and versions that this node reports. */
   readonly instance: InstanceInfo;
@@ -262,7 +273,7 @@ export class GwyhNode {
    * Sends a message to all nodes, or to those in `options.zones`. Resolves, in call order, when the listeners have room
    * for it, so awaiting each call provides backpressure. Delivery is not acknowledged. The payload is copied before the call returns.
    *
-   * Rejects with a GwyhMessageTooLargeError, a GwyhClosedError, a GwyhOptionsError for invalid arguments, or a
+   * Rejects with a GwyhMessageTooLargeError, a GwyhClosedError, a GwyhOptionsError for invalid arguments or options, or a
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
    */
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
@@ -304,16 +315,32 @@ export class GwyhNode {
     return this.services.groups.join(patterns, listener);
   }
 
-  /** A broadcast channel for a library. Throws a GwyhOptionsError unless the name has 1 to 58 bytes. */
+  /**
+   * A broadcast channel for a library. Throws a GwyhArgumentError unless the name has 1 to 58 bytes. Names that start with
+   * `gwyh.` are reserved.
+   */
   channel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
+    if (isReservedChannel(name)) throw new GwyhArgumentError('name', name, RESERVED_FIX);
+    return this.reservedChannel(name, options);
+  }
+
+  /** @internal */
+  reservedChannel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
     return this.channels.open(name, options);
   }
 
   /**
    * Handles requests for a name. Can be called before `start()`. Returns a function that removes the handler. Throws a
-   * GwyhOptionsError if the name is invalid or already served.
+   * GwyhArgumentError if the name is invalid or already served, and a GwyhOptionsError if the namespace is reserved.
    */
   serve(name: string, handler: RequestHandler, options: ServeOptions = {}): () => void {
+    if (isReservedNamespace(options.namespace))
+      throw new GwyhOptionsError('namespace', options.namespace, RESERVED_FIX);
+    return this.serveReserved(name, handler, options);
+  }
+
+  /** @internal */
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
     return this.services.add(name, handler, options);
   }
 
@@ -388,6 +415,7 @@ export class GwyhNode {
     await this.requests?.drain();
   }
 
+  /** This node's current tags. */
   get tags(): Tags {
     return this.services.tags;
   }
@@ -779,7 +807,7 @@ export class GwyhNode {
       return Promise.reject(new GwyhOptionsError('observer', true, 'an observer cannot broadcast. Remove the option.'));
     }
     if (!isBytes(payload)) {
-      return Promise.reject(new GwyhOptionsError('payload', payload, 'use a Uint8Array or Buffer.'));
+      return Promise.reject(new GwyhArgumentError('payload', payload, 'use a Uint8Array or Buffer.'));
     }
     return undefined;
   }

@@ -8,17 +8,39 @@ export type {
   LostMessage,
   MemberEventName,
   MemberInfo,
+  NodeState,
 } from './gwyh-node.js';
 export {
+  GwyhArgumentError,
   GwyhBindError,
   GwyhClosedError,
+  GwyhError,
   GwyhMessageTooLargeError,
   GwyhNotReadyError,
   GwyhOptionsError,
   GwyhQueueFullError,
 } from './base/errors.js';
-export type { GwyhNodeOptions, GwyhNodeOptionsInput, GwyhPeersFunction } from './config/gwyh-node-options.js';
-export type { MissedInfo, MissedReason } from '../engine/index.js';
+export type {
+  GwyhNodeOptions,
+  GwyhNodeOptionsInput,
+  GwyhPeersFunction,
+  WithStrings,
+} from './config/gwyh-node-options.js';
+export type {
+  BroadcastOrigin,
+  Endpoint,
+  MissedInfo,
+  MissedReason,
+  NodeId,
+  RandomFill,
+  Strategy,
+} from '../engine/index.js';
+export type {
+  DatagramListener,
+  DatagramNetwork,
+  DatagramSocket,
+  SocketErrorListener,
+} from './network/datagram-network.js';
 export type { GwyhLogger } from './logging/logger.js';
 export type { GwyhMetrics, GwyhNodeMetricName } from './statistics/node-metrics.js';
 export type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';

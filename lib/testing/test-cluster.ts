@@ -25,6 +25,11 @@ export interface TestApplication {
   close(): Promise<unknown>;
 }
 
+/**
+ * Options of `createTestCluster()`.
+ *
+ * @publicApi
+ */
 export interface TestClusterOptions extends VirtualNetworkOptions {
   /** Node options that override those of the application with this index, such as its `zone`. */
   readonly nodeOptions?: (index: number) => GwyhNodeOptionsInput;

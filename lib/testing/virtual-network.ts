@@ -23,6 +23,11 @@ export interface Conditions {
   readonly reorderingMs?: number;
 }
 
+/**
+ * Options of a `VirtualNetwork`.
+ *
+ * @publicApi
+ */
 export interface VirtualNetworkOptions {
   /** Random seed. The same seed reproduces the same run. Default: 1. */
   readonly seed?: number;

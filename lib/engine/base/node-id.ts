@@ -1,7 +1,7 @@
 import { toHex } from './hex.js';
 import type { RandomFill } from './random.js';
 
-/** A node id is 16 random bytes, chosen at start. Inside the process it is handled as 32 lower-case hex digits. */
+/** Identifies a node for as long as it runs: 16 random bytes, written as 32 lower-case hex digits. */
 export type NodeId = string;
 
 /** Bytes of a node id on the wire. */

@@ -5,7 +5,7 @@ import { map } from 'rxjs/operators';
 import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
 import { checkNames, readOptions } from '../../runtime/config/option-reader.js';
 import { CLIENT_OPTIONS } from '../../runtime/config/option-table.js';
-import { GwyhOptionsError } from '../../runtime/base/errors.js';
+import { GwyhArgumentError } from '../../runtime/base/errors.js';
 import type { BroadcastOptions, GwyhNode } from '../../runtime/gwyh-node.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
@@ -60,7 +60,12 @@ type Packet = ReadPacket & { metadata?: EventMetadata };
 
 type RequestPacket = Packet & { options?: GwyhSendOptions };
 
-type DataArgument<Data> = undefined extends Data
+/**
+ * The data argument of `emit()` with an event map: a value or a `GwyhRecord`, optional if the value may be `undefined`.
+ *
+ * @publicApi
+ */
+export type DataArgument<Data> = undefined extends Data
   ? [data?: Data | GwyhRecord<Data>]
   : [data: Data | GwyhRecord<Data | undefined>];
 
@@ -296,7 +301,7 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
   ): RequestPacket {
     if (options !== undefined) {
       if (typeof options !== 'object' || options === null)
-        throw new GwyhOptionsError('options', options, `use { ${names.join(', ')} }.`);
+        throw new GwyhArgumentError('options', options, `use { ${names.join(', ')} }.`);
       checkNames(options, names);
     }
     const packet = { pattern, data, options };

@@ -12,7 +12,11 @@ import { decodeReply } from '../codec/request-codec.js';
  */
 export type GwyhSendOptions = Pick<RequestOptions, 'timeoutMs' | 'zones' | 'tags' | 'member' | 'idempotent'>;
 
-/** @publicApi */
+/**
+ * Options of `GwyhClientProxy.sendAll()`.
+ *
+ * @publicApi
+ */
 export interface GwyhSendAllOptions extends GwyhSendOptions {
   /** Whether this instance is asked too. Default: true. */
   readonly includeSelf?: boolean;

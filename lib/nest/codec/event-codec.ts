@@ -1,4 +1,4 @@
-import { GwyhMessageTooLargeError, GwyhOptionsError } from '../../runtime/base/errors.js';
+import { GwyhMessageTooLargeError, GwyhArgumentError } from '../../runtime/base/errors.js';
 import { EventProblem, EventTooLarge } from './event-problems.js';
 import { EventReader } from './event-reader.js';
 import { isError, tagOf } from './event-types.js';
@@ -15,7 +15,11 @@ export interface GossipEvent {
   readonly metadata?: EventMetadata | undefined;
 }
 
-/** @publicApi */
+/**
+ * Options of `encodeEvent()`.
+ *
+ * @publicApi
+ */
 export interface EncodeOptions {
   /** The size limit in bytes, such as `node.maxMessageBytes`. Default: none. */
   readonly maxBytes?: number;
@@ -44,7 +48,7 @@ export function encodeEvent(
   metadata?: EventMetadata,
   { maxBytes, payloads, replace }: EncodeOptions = {},
 ): Uint8Array {
-  if (typeof pattern !== 'string') throw new GwyhOptionsError('pattern', pattern, 'use a string.');
+  if (typeof pattern !== 'string') throw new GwyhArgumentError('pattern', pattern, 'use a string.');
   const rules = { onLoss: payloads === 'lenient' ? ignoreLoss : undefined, isReply: false, replace };
   return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', rules));
 }

@@ -1,19 +1,22 @@
+import { describeValue, GwyhError } from '../../runtime/base/errors.js';
+
 /**
  * `emit()` or `send()` was given a value that cannot be encoded, such as a circular reference, or a function with
  * `payloads: 'strict'`. The message names the pattern and the path to the value. Nothing was sent.
  *
  * @publicApi
  */
-export class GwyhEncodeError extends Error {
+export class GwyhEncodeError extends GwyhError {
   override readonly name = 'GwyhEncodeError';
 
   constructor(
+    /** The pattern of the event or request. */
     public readonly pattern: string,
     problem: string,
     options?: ErrorOptions,
     action: 'emit' | 'send' = 'emit',
   ) {
-    super(`Cannot ${action} ${JSON.stringify(pattern)}: ${problem}`, options);
+    super(`Cannot ${action} ${describeValue(pattern)}: ${problem}`, options);
   }
 }
 
@@ -22,7 +25,7 @@ export class GwyhEncodeError extends Error {
  *
  * @publicApi
  */
-export class GwyhEventsOnlyError extends Error {
+export class GwyhEventsOnlyError extends GwyhError {
   override readonly name = 'GwyhEventsOnlyError';
 
   constructor() {

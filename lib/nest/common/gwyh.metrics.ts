@@ -1,7 +1,15 @@
-/** @publicApi */
+/**
+ * The keys of `GwyhClientProxy.metrics()`.
+ *
+ * @publicApi
+ */
 export type GwyhClientMetricName = 'emitsAccepted' | 'emitsFailed' | 'emitsLost';
 
-/** @publicApi */
+/**
+ * The keys of `GwyhServer.metrics()`.
+ *
+ * @publicApi
+ */
 export type GwyhServerMetricName =
   | 'eventsHandled'
   | 'eventsWithoutHandler'

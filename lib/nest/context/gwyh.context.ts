@@ -3,7 +3,11 @@ import type { NodeId } from '../../engine/index.js';
 import type { BroadcastMeta } from '../../runtime/gwyh-node.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 
-/** @publicApi */
+/**
+ * What `GwyhContext.getArgs()` returns.
+ *
+ * @publicApi
+ */
 export type GwyhContextArgs = [pattern: string, meta: BroadcastMeta, metadata: EventMetadata];
 
 /** Placeholder for the arguments of the base class, which are never read. */

@@ -8,7 +8,6 @@ import { GwyhContext } from './gwyh.context.js';
  * @publicApi
  */
 export class GwyhRequestContext extends GwyhContext {
-  /** @internal */
   constructor(
     private readonly request: IncomingRequest,
     hops: number,

@@ -21,6 +21,11 @@ export interface GwyhHealth {
   readonly subscribers: number;
 }
 
+/**
+ * Options of a `GwyhHealthIndicator` check.
+ *
+ * @publicApi
+ */
 export interface GwyhHealthOptions {
   /**
    * Whether a node that is not ready is reported as down. Default: false, because the first instance of a deployment

@@ -13,7 +13,7 @@ import { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 import {
-  ASYNC_OPTIONS_TYPE,
+  type GwyhModuleAsyncOptions,
   concealKeys,
   ConfigurableModuleClass,
   type GwyhModuleExtras,
@@ -68,6 +68,7 @@ export class GwyhModule
   private readonly bootstrap: ModuleBootstrap;
   private leaveTimer: NodeJS.Timeout | undefined;
 
+  /** Called by Nest. Import `GwyhModule.forRoot()` instead. */
   constructor(
     @Inject(OWN.node) private readonly node: GwyhNode,
     @Inject(OWN.server) private readonly server: GwyhServer,
@@ -85,6 +86,8 @@ export class GwyhModule
   }
 
   /**
+   * Joins the cluster with options that are known at import time. Omitted options are read from the environment.
+   *
    * @param zone the zone of this node, or an options object
    * @param options the other options
    */
@@ -97,10 +100,11 @@ export class GwyhModule
   }
 
   /** Options from `useFactory` with `inject` and `imports`, or from `useClass` or `useExisting`, a {@link GwyhOptionsFactory}. */
-  static override forRootAsync(options: typeof ASYNC_OPTIONS_TYPE): DynamicModule {
+  static override forRootAsync(options: GwyhModuleAsyncOptions): DynamicModule {
     return withProviders(concealKeys(super.forRootAsync(options)), options.name);
   }
 
+  /** Registers the handlers and starts the node. */
   async onApplicationBootstrap(): Promise<void> {
     this.checkOtherImports();
     this.missedHooks.attach();
@@ -128,6 +132,7 @@ export class GwyhModule
     }, LISTENING_CHECK_MS);
   }
 
+  /** Stops handling events. The node leaves after the last shutdown hook. */
   async onApplicationShutdown(): Promise<void> {
     clearTimeout(this.leaveTimer);
     await this.server.close();

@@ -175,3 +175,11 @@ function withSecretKeys(options: unknown): unknown {
   const inherited = [...MODULE_OPTION_PATHS, 'logger'].map(name => [name, Reflect.get(options, name)]);
   return { ...Object.fromEntries(inherited), ...options, keys: new Secret(options.keys) };
 }
+
+/**
+ * Options of `GwyhModule.forRootAsync()`: `useFactory` with `inject` and `imports`, or `useClass` or `useExisting`, and
+ * the {@link GwyhModuleExtras}.
+ *
+ * @publicApi
+ */
+export type GwyhModuleAsyncOptions = typeof ASYNC_OPTIONS_TYPE;

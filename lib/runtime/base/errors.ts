@@ -2,11 +2,20 @@
 export const REDACTED = Symbol('redacted');
 
 /**
+ * Base class of all error classes that this package exports.
+ *
+ * @publicApi
+ */
+export class GwyhError extends Error {}
+
+/**
  * An option or environment variable is invalid. The message names it, its value (unless secret) and the remedy.
  *
  * @publicApi
  */
-export class GwyhOptionsError extends Error {
+export class GwyhOptionsError extends GwyhError {
+  /** @internal */
+  protected static readonly subject: string = 'Option';
   override readonly name = 'GwyhOptionsError';
 
   constructor(
@@ -15,8 +24,20 @@ export class GwyhOptionsError extends Error {
     value: unknown,
     fix: string,
   ) {
-    super(`Option "${option}" ${value === REDACTED ? 'is invalid' : `cannot be ${describeValue(value)}`}: ${fix}`);
+    const problem = value === REDACTED ? 'is invalid' : `cannot be ${describeValue(value)}`;
+    super(`${new.target.subject} "${shorten(option)}" ${problem}: ${fix}`);
   }
+}
+
+/**
+ * An argument of a function or method is invalid. `option` is the name of the parameter. So that code written for earlier
+ * releases recognizes it, it is a GwyhOptionsError and has that `name`.
+ *
+ * @publicApi
+ */
+export class GwyhArgumentError extends GwyhOptionsError {
+  /** @internal */
+  protected static override readonly subject = 'Argument';
 }
 
 /**
@@ -24,7 +45,7 @@ export class GwyhOptionsError extends Error {
  *
  * @publicApi
  */
-export class GwyhBindError extends Error {
+export class GwyhBindError extends GwyhError {
   override readonly name = 'GwyhBindError';
 
   constructor(
@@ -42,7 +63,7 @@ export class GwyhBindError extends Error {
  *
  * @publicApi
  */
-export class GwyhNotReadyError extends Error {
+export class GwyhNotReadyError extends GwyhError {
   override readonly name = 'GwyhNotReadyError';
 }
 
@@ -51,11 +72,13 @@ export class GwyhNotReadyError extends Error {
  *
  * @publicApi
  */
-export class GwyhMessageTooLargeError extends Error {
+export class GwyhMessageTooLargeError extends GwyhError {
   override readonly name = 'GwyhMessageTooLargeError';
 
   constructor(
+    /** The size of the message. */
     readonly bytes: number,
+    /** The limit that it exceeds, in bytes. */
     readonly limit: number,
   ) {
     super(`The message has ${bytes} bytes, more than the ${limit} of the option "maxMessageBytes".`);
@@ -68,7 +91,7 @@ export class GwyhMessageTooLargeError extends Error {
  *
  * @publicApi
  */
-export class GwyhQueueFullError extends Error {
+export class GwyhQueueFullError extends GwyhError {
   override readonly name = 'GwyhQueueFullError';
 
   constructor(operation: 'broadcast' | 'request' | 'message' = 'broadcast') {
@@ -82,7 +105,7 @@ export class GwyhQueueFullError extends Error {
  *
  * @publicApi
  */
-export class GwyhClosedError extends Error {
+export class GwyhClosedError extends GwyhError {
   override readonly name = 'GwyhClosedError';
 }
 
@@ -95,12 +118,20 @@ const BIND_FIXES: Record<string, string> = {
 
 const RAW_KEY = /(?:hex|base64):\s*[\w+/=-]{16,}|\b[0-9a-f]{64}\b|[\w+/-]{43}=/gi;
 
-/** Formats a value for a message. Escapes control characters, and hides a raw key given to the wrong option. */
+/** Formats a value for a message. Shortens text, escapes control characters, and hides a raw key given to the wrong option. */
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') {
-    const quoted = JSON.stringify(value.replace(RAW_KEY, '<redacted>'));
+    const quoted = JSON.stringify(shorten(value.replace(RAW_KEY, '<redacted>')));
     return quoted.replace(/[\p{Cc}\p{Cf}]/gu, character => `\\u{${character.codePointAt(0)!.toString(16)}}`);
   }
   if (typeof value === 'number' || typeof value === 'bigint' || value === null) return String(value);
   return `a value of type ${Array.isArray(value) ? 'array' : typeof value}`;
+}
+
+/** Long enough for the path of a file. */
+const MAX_SHOWN_LENGTH = 200;
+
+function shorten(text: string): string {
+  if (text.length <= MAX_SHOWN_LENGTH) return text;
+  return `${text.slice(0, MAX_SHOWN_LENGTH)}... (${text.length - MAX_SHOWN_LENGTH} more characters)`;
 }

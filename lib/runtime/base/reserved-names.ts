@@ -15,3 +15,12 @@ export const PROBE_CHANNEL = 'gwyh.probe';
  * @publicApi
  */
 export const UNKNOWN_SERVICE = '(unknown)';
+
+/** The adapters are built on the public API, so their names, which start with `gwyh:`, have to pass. */
+export function isReservedNamespace(namespace: unknown): boolean {
+  return namespace === NEST_NAMESPACE || (typeof namespace === 'string' && /^gwyh(?!:)/.test(namespace));
+}
+
+export function isReservedChannel(name: unknown): boolean {
+  return typeof name === 'string' && name.startsWith('gwyh.');
+}

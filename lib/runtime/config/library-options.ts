@@ -1,5 +1,5 @@
 import { GwyhOptionsError } from '../base/errors.js';
-import { boolean, delay, integer, lifetime, type Parser, timeout } from './scalars.js';
+import { boolean, delay, integer, lifetime, timeout } from './scalars.js';
 import { isUnset } from './spelling.js';
 
 /**
@@ -7,7 +7,7 @@ import { isUnset } from './spelling.js';
  *
  * @publicApi
  */
-export type OptionParser<T> = Parser<T>;
+export type OptionParser<T> = (value: unknown, source: string) => T;
 
 /**
  * The values that `parseOptions()` returns for a table of parsers.
@@ -18,7 +18,7 @@ export type ParsedOptions<Table extends Record<string, OptionParser<unknown>>> =
   [Name in keyof Table]?: ReturnType<Table[Name]>;
 };
 
-const string: Parser<string> = (value, name) => {
+const string: OptionParser<string> = (value, name) => {
   if (typeof value === 'string') return value;
   throw new GwyhOptionsError(name, value, 'use a string.');
 };
@@ -29,7 +29,14 @@ const string: Parser<string> = (value, name) => {
  *
  * @publicApi
  */
-export const optionParsers = { boolean, delay, integer, lifetime, string, timeout } as const;
+export const optionParsers: {
+  readonly boolean: OptionParser<boolean>;
+  readonly delay: OptionParser<number>;
+  readonly integer: (min: number, max: number, units?: Readonly<Record<string, number>>) => OptionParser<number>;
+  readonly lifetime: OptionParser<number>;
+  readonly string: OptionParser<string>;
+  readonly timeout: OptionParser<number>;
+} = { boolean, delay, integer, lifetime, string, timeout };
 
 /**
  * Validates a library's options. Leaves out those that are `undefined`, `null` or empty text. Throws a GwyhOptionsError

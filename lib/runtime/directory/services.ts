@@ -1,6 +1,6 @@
 import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
-import { GwyhOptionsError } from '../base/errors.js';
+import { GwyhArgumentError } from '../base/errors.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Meters } from '../statistics/meters.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
@@ -66,14 +66,14 @@ export class Services {
     { namespace = '', wildcards, advertise = true, listWhileDraining = false }: ServeOptions,
   ): () => void {
     const { key } = serviceName(namespace, name);
-    if (typeof handler !== 'function') throw new GwyhOptionsError('handler', handler, 'use a function.');
+    if (typeof handler !== 'function') throw new GwyhArgumentError('handler', handler, 'use a function.');
     if (this.byKey.has(key)) {
-      throw new GwyhOptionsError('name', name, 'this node already serves it. Remove the other handler first.');
+      throw new GwyhArgumentError('name', name, 'this node already serves it. Remove the other handler first.');
     }
     const bytes = advertise ? Buffer.byteLength(JSON.stringify(key)) + 1 : 0;
     if (this.advertisedBytes + bytes > MAX_ADVERTISED_BYTES) {
       const fix = `a node advertises at most ${MAX_ADVERTISED_BYTES} bytes of names. Serve a wildcard pattern instead.`;
-      throw new GwyhOptionsError('name', name, fix);
+      throw new GwyhArgumentError('name', name, fix);
     }
     const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
     const pattern = patternOfKey(key, matches !== undefined);

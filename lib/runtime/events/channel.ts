@@ -1,5 +1,5 @@
 import { MAX_ZONE_BYTES, type MissedInfo } from '../../engine/index.js';
-import { GwyhOptionsError } from '../base/errors.js';
+import { GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
 import type { MissedNotifier } from './missed-notifier.js';
 import type { BroadcastListener, NodeListeners } from './node-listeners.js';
 import type { Meters } from '../statistics/meters.js';
@@ -20,7 +20,11 @@ export interface GwyhChannel {
   onBroadcast(listener: BroadcastListener): () => void;
 }
 
-/** @publicApi */
+/**
+ * Options of `GwyhNode.channel()`.
+ *
+ * @publicApi
+ */
 export interface GwyhChannelOptions {
   /** Whether this node receives each sender's messages in order. Default: the node's `ordered` option. */
   readonly ordered?: boolean;
@@ -58,7 +62,7 @@ export class Channels {
   open(name: string, { ordered = this.isOrderedByDefault, onMissed }: GwyhChannelOptions): GwyhChannel {
     const maxBytes = MAX_ZONE_BYTES - PREFIX.length;
     if (typeof name !== 'string' || name === '' || Buffer.byteLength(name) > maxBytes) {
-      throw new GwyhOptionsError('name', name, `use a string of 1 to ${maxBytes} bytes of UTF-8.`);
+      throw new GwyhArgumentError('name', name, `use a string of 1 to ${maxBytes} bytes of UTF-8.`);
     }
     if (typeof ordered !== 'boolean') throw new GwyhOptionsError('ordered', ordered, 'use true or false.');
     if (onMissed !== undefined && typeof onMissed !== 'function')

@@ -8,7 +8,11 @@ import type { MemberInfo } from '../members/member-info.js';
 export type { BroadcastEvent, BroadcastMeta, LostMessage } from '../../engine/index.js';
 export type { MemberInfo } from '../members/member-info.js';
 
-/** @publicApi */
+/**
+ * Options of `GwyhNode.broadcast()`.
+ *
+ * @publicApi
+ */
 export interface BroadcastOptions {
   /** 1 to 8 zones whose nodes handle the message. Other nodes only relay it. Default: all zones. */
   readonly zones?: readonly string[];
@@ -25,7 +29,12 @@ export type BroadcastListener = (payload: Uint8Array, meta: BroadcastMeta) => vo
 /** Broadcast listener for transports built on a node. The bytes are valid until it returns. */
 export type BroadcastEventListener = (event: BroadcastEvent) => void;
 
-/** @publicApi */
+/**
+ * A change of a member's state: it joined or recovered (`up`), stopped responding (`suspect`), can be reached by no node
+ * (`down`), or shut down gracefully (`left`).
+ *
+ * @publicApi
+ */
 export type MemberEventName = 'up' | 'suspect' | 'down' | 'left';
 
 class ListenerList<Listener> {

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { GwyhOptionsError } from '../base/errors.js';
+import { GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
 
 /** Kinds of unicast messages. Unknown kinds are ignored. See docs/internals/protocol/unicast.md. */
 export const Kind = {
@@ -55,7 +55,7 @@ export interface ServiceName {
 /** Throws a GwyhOptionsError if either part is invalid. */
 export function serviceName(namespace: string, name: string): ServiceName {
   if (!isName(name) || name === '') {
-    throw new GwyhOptionsError('name', name, `use a string of 1 to ${MAX_NAME_BYTES} bytes of UTF-8.`);
+    throw new GwyhArgumentError('name', name, `use a string of 1 to ${MAX_NAME_BYTES} bytes of UTF-8.`);
   }
   if (!isName(namespace) || namespace.includes('\0')) {
     throw new GwyhOptionsError('namespace', namespace, `use at most ${MAX_NAME_BYTES} bytes of UTF-8, without NUL.`);

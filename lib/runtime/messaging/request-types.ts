@@ -2,15 +2,23 @@ import type { NodeId } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import type { MemberInfo } from '../members/member-info.js';
 
-/** @publicApi */
+/**
+ * The caller of a request, or the member that answers it.
+ *
+ * @publicApi
+ */
 export interface MemberIdentity {
   readonly id: NodeId;
   readonly zone: string;
 }
 
-/** @publicApi */
+/**
+ * Options of `GwyhNode.serve()`.
+ *
+ * @publicApi
+ */
 export interface ServeOptions {
-  /** Keeps a library's names apart from all others. Default: `''`. */
+  /** Keeps a library's names apart from all others. `nest` and those that start with `gwyh` are reserved. Default: `''`. */
   readonly namespace?: string;
   /** Whether the name is a pattern with `*` and `>`. An exact name wins, then the first pattern. Default: false. */
   readonly wildcards?: boolean;
@@ -57,7 +65,11 @@ export interface IncomingRequest {
   fail(error: unknown): void;
 }
 
-/** @publicApi */
+/**
+ * Options of `GwyhNode.request()` and `GwyhNode.requestStream()`.
+ *
+ * @publicApi
+ */
 export interface RequestOptions {
   /** The namespace in which the name is served. Default: `''`. */
   readonly namespace?: string;
@@ -80,7 +92,11 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-/** @publicApi */
+/**
+ * Options of `GwyhNode.requestAll()`.
+ *
+ * @publicApi
+ */
 export interface RequestAllOptions extends RequestOptions {
   /** Called with each result as it arrives. */
   readonly onResult?: (result: MemberResult) => void;
@@ -88,10 +104,18 @@ export interface RequestAllOptions extends RequestOptions {
   readonly includeSelf?: boolean;
 }
 
-/** @publicApi */
+/**
+ * Options of `GwyhNode.findMembers()`.
+ *
+ * @publicApi
+ */
 export type FindMembersOptions = Pick<RequestAllOptions, 'namespace' | 'timeoutMs' | 'signal' | 'includeSelf'>;
 
-/** @publicApi */
+/**
+ * The result of `GwyhNode.request()`.
+ *
+ * @publicApi
+ */
 export interface Reply {
   readonly member: MemberIdentity;
   /** Empty if the handler ended without a reply. */

@@ -23,6 +23,12 @@ export function compilePattern(pattern: string): (name: string) => boolean {
   };
 }
 
+/**
+ * Whether a name matches a pattern. Both consist of tokens separated by dots. As in NATS, `*` matches one token, and a
+ * final `>` one or more.
+ *
+ * @publicApi
+ */
 export function matchesPattern(pattern: string, name: string): boolean {
   return compilePattern(pattern)(name);
 }

@@ -2,7 +2,7 @@ import type { NodeSettings } from '../config/node-settings.js';
 import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
-import { GwyhMessageTooLargeError, GwyhOptionsError } from '../base/errors.js';
+import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { encodeRequest, isBytes, type ServiceName, serviceName } from '../messaging/messages.js';
@@ -43,7 +43,7 @@ export class QueryParser {
     const { maxMessageBytes, requestTimeoutMs, network } = this.settings;
     const { namespace = '', member, signal, advertised = true, idempotent = false } = options;
     const service = this.serviceOf(namespace, name);
-    if (!isBytes(payload)) throw new GwyhOptionsError('payload', payload, 'use a Uint8Array or Buffer.');
+    if (!isBytes(payload)) throw new GwyhArgumentError('payload', payload, 'use a Uint8Array or Buffer.');
     if (payload.length > maxMessageBytes) throw new GwyhMessageTooLargeError(payload.length, maxMessageBytes);
     if (member !== undefined && (typeof member !== 'string' || !/^[0-9a-f]{32}$/.test(member))) {
       throw new GwyhOptionsError('member', member, 'use an "id" from members().');

@@ -1,13 +1,14 @@
 import type { NodeId } from '../../engine/index.js';
-import { describeValue } from '../base/errors.js';
+import { describeValue, GwyhError } from '../base/errors.js';
 
 /**
  * Base class of the errors that are specific to requests.
  *
  * @publicApi
  */
-export class GwyhRequestError extends Error {
+export class GwyhRequestError extends GwyhError {
   constructor(
+    /** The requested name or pattern. */
     readonly requestName: string,
     /** The member that was asked, if one was chosen. */
     readonly member: NodeId | undefined,

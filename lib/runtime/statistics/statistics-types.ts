@@ -12,7 +12,11 @@ export const OTHER_PATTERNS = '(other)';
  */
 export const LATENCY_BOUNDS_MS: readonly number[] = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1e3, 2.5e3, 1e4, 3e4];
 
-/** @publicApi */
+/**
+ * Identifies a pattern in the statistics.
+ *
+ * @publicApi
+ */
 export interface PatternInfo {
   readonly kind: 'event' | 'request';
   /** An object pattern is given as JSON. A name in a library's namespace is `namespace:name`, and a channel `channel:name`. */
@@ -55,7 +59,11 @@ export interface AvoidedMember {
   readonly reason: 'unreachable' | 'failing' | 'slow';
 }
 
-/** @publicApi */
+/**
+ * The result of `GwyhNode.statistics()`.
+ *
+ * @publicApi
+ */
 export interface NodeStatistics {
   /** Every handler, also an idle one, and every pattern that was sent. */
   readonly patterns: readonly PatternStatistics[];

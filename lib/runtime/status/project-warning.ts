@@ -21,7 +21,7 @@ interface ProjectHost {
   readonly zone: string;
   readonly tags: Tags;
   on(event: 'up', listener: (member: MemberInfo) => void): () => void;
-  serve(name: string, handler: RequestHandler, options: ServeOptions): unknown;
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
   request(name: string, payload: Uint8Array, options: RequestOptions): Promise<Reply>;
 }
 
@@ -45,7 +45,7 @@ export function warnOfOtherProjects(node: ProjectHost, settings: NodeSettings): 
         'them, or to one name if they belong together.',
     );
   };
-  node.serve('project', ({ payload }) => (compare(payload), ownProject()), {
+  node.serveReserved('project', ({ payload }) => (compare(payload), ownProject()), {
     namespace: STATUS_NAMESPACE,
     advertise: false,
   });

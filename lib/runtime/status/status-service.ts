@@ -36,8 +36,8 @@ interface StatusHost {
   statistics(): NodeStatistics;
   links(): LinkInfo[];
   metrics(): NodeStatus['metrics'];
-  channel(name: string): GwyhChannel;
-  serve(name: string, handler: RequestHandler, options: ServeOptions): unknown;
+  reservedChannel(name: string): GwyhChannel;
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
   request(name: string, payload: Uint8Array, options: RequestOptions): Promise<unknown>;
 }
 
@@ -57,16 +57,16 @@ export class StatusService {
     private readonly peerOf: GwyhEngine['peer'],
   ) {
     this.createdAt = settings.network.now();
-    this.channel = node.channel(PROBE_CHANNEL);
+    this.channel = node.reservedChannel(PROBE_CHANNEL);
     this.channel.onBroadcast((payload, { receivedFrom, hops }) => {
       const id = Buffer.from(payload.subarray(0, MAX_PROBE_ID_BYTES)).toString();
       if (this.probes.push({ id, receivedFrom, hops }) > MAX_PROBES) this.probes.shift();
     });
     const options = { namespace: STATUS_NAMESPACE, advertise: false };
-    node.serve('ping', () => NO_BYTES, options);
-    node.serve('status', request => reply(request, this.status()), options);
-    node.serve('probe', async request => reply(request, await this.sendProbe()), options);
-    node.serve('path', async request => reply(request, await this.checkPath(request.payload)), options);
+    node.serveReserved('ping', () => NO_BYTES, options);
+    node.serveReserved('status', request => reply(request, this.status()), options);
+    node.serveReserved('probe', async request => reply(request, await this.sendProbe()), options);
+    node.serveReserved('path', async request => reply(request, await this.checkPath(request.payload)), options);
   }
 
   keysChanged({ keys }: Keyring): void {

@@ -49,7 +49,11 @@ export interface NodeStatus {
   readonly receiveBufferBytes?: number;
 }
 
-/** @publicApi */
+/**
+ * How a probe, a test broadcast that `GwyhInspector` asked for, reached a node.
+ *
+ * @publicApi
+ */
 export interface ProbeArrival {
   readonly id: string;
   /** The node that forwarded the first copy. */

@@ -101,7 +101,7 @@ export class RequestHandlers {
     }
     for (const [pattern, entry] of this.handlers) {
       const options = { namespace: NAMESPACE, wildcards: entry.matches !== undefined };
-      entry.stop ??= this.node.serve(pattern, request => this.receive(entry.handler, request), options);
+      entry.stop ??= this.node.serveReserved(pattern, request => this.receive(entry.handler, request), options);
       this.isServing = true;
     }
   }

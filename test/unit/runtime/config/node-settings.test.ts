@@ -70,7 +70,7 @@ describe('an option that cannot be used', () => {
     ['zone', 'é'.repeat(33), `"${'é'.repeat(33)}"`, '1 to 64 bytes'],
     ['zone', 5, '5', 'use a string'],
     ['cluster', '', '""', '1 to 255 bytes'],
-    ['cluster', 'c'.repeat(256), `"${'c'.repeat(256)}"`, '1 to 255 bytes'],
+    ['cluster', 'c'.repeat(256), `"${'c'.repeat(200)}... (56 more characters)"`, '1 to 255 bytes'],
     ['strategy', 'random', '"random"', 'uniform, hub-and-spoke, prefer-local, prefer-remote, nearest'],
     ['subscriptions', 0, '0', '1 to 32'],
     ['subscriptions', 33, '33', '1 to 32'],

@@ -1,0 +1,55 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import ts from 'typescript';
+import { expect, it } from 'vitest';
+
+const ROOT = join(import.meta.dirname, '../..');
+const LIB = join(ROOT, 'dist/lib');
+const { exports: entries } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const files = Object.values<{ types?: { default: string } }>(entries).flatMap(({ types }) =>
+  types === undefined ? [] : join(ROOT, types.default),
+);
+
+// Without the types of other packages, which would take seconds to read.
+const host = ts.createCompilerHost({});
+const program = ts.createProgram(
+  files,
+  { noLib: true, types: [], module: ts.ModuleKind.NodeNext },
+  { ...host, fileExists: path => !path.includes('node_modules') && host.fileExists(path) },
+);
+const checker = program.getTypeChecker();
+const resolve = (symbol: ts.Symbol) =>
+  symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+const exportsOf = (file: string) =>
+  checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!).map(resolve);
+const exported = new Set(files.flatMap(exportsOf));
+const checked = new Set(files.filter(file => !file.includes('adapters')).flatMap(exportsOf));
+
+/** The library's own types that a declaration names. The definition of an alias and protected members are not signatures. */
+function typesIn(node: ts.Node): ts.Symbol[] {
+  if (ts.isTypeAliasDeclaration(node)) return [];
+  if (ts.isClassElement(node) && ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Protected) return [];
+  // Only Nest calls it. Release 0.2.0 published it, so it cannot be internal.
+  if (ts.isConstructorDeclaration(node) && node.parent.name?.text === 'GwyhModule') return [];
+  const symbol = ts.isTypeReferenceNode(node) ? checker.getSymbolAtLocation(node.typeName) : undefined;
+  const found = symbol && !(symbol.flags & ts.SymbolFlags.TypeParameter) ? [resolve(symbol)] : [];
+  ts.forEachChild(node, child => void found.push(...typesIn(child)));
+  return found.filter(type => type.declarations !== undefined);
+}
+
+it('every type in a public signature is exported', () => {
+  const used = [...checked].flatMap(symbol => symbol.declarations!.flatMap(typesIn));
+  expect(used.map(({ name }) => name)).toContain('NodeId');
+  expect(used.filter(type => !exported.has(type)).map(({ name }) => name)).toEqual([]);
+});
+
+it('every export has a doc comment', () => {
+  const bare = [...checked].filter(symbol => symbol.getDocumentationComment(checker).length === 0);
+  expect(bare.map(({ name }) => name)).toEqual([]);
+});
+
+it('the published types have no internal members', () => {
+  const sources = program.getSourceFiles();
+  expect(sources.map(({ fileName }) => fileName)).toContain(join(LIB, 'runtime/gwyh-node.d.ts'));
+  expect(sources.filter(({ text }) => text.includes('@internal')).map(({ fileName }) => fileName)).toEqual([]);
+});
