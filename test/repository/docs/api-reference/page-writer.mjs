@@ -136,8 +136,15 @@ export class PageWriter {
   }
 }
 
+/** An override without a comment gets that of its base class. If that is another package's, so is the documentation. */
+function isDescribedElsewhere(member) {
+  const comments = (member.signatures ?? [member]).map(({ comment }) => comment);
+  return comments.every(comment => comment?.sourcePath?.includes('node_modules'));
+}
+
 /** Leaves out what only Nest or the library calls, default constructors, and the `name` of an error. */
 function isForUsers(member, owner) {
+  if (isDescribedElsewhere(member)) return false;
   const isError = owner.name.endsWith('Error');
   if (!member.kindOf(ReflectionKind.Constructor))
     return !NEST_HOOK.test(member.name) && !(isError && member.name === 'name');
