@@ -2,7 +2,8 @@ export * from './runtime/index.js';
 
 export { gwyh } from './nest/module/gwyh.bootstrap.js';
 export { GwyhClientProxy } from './nest/client/gwyh.client.js';
-export type { DataArgument, GwyhClientOptions } from './nest/client/gwyh.client.js';
+export type { DataArgument } from './nest/client/gwyh.client.js';
+export type { GwyhClientOptions } from './nest/client/gwyh.client-options.js';
 export { GWYH_TRANSPORT } from './nest/common/gwyh.constants.js';
 export { GwyhContext } from './nest/context/gwyh.context.js';
 export type { GwyhContextArgs } from './nest/context/gwyh.context.js';
@@ -21,7 +22,7 @@ export type { GwyhClientMetricName, GwyhServerMetricName } from './nest/common/g
 export { GwyhModule } from './nest/module/gwyh.module.js';
 export { GwyhRecord, GwyhRecordBuilder } from './nest/client/gwyh.record.js';
 export { GwyhServer } from './nest/server/gwyh.server.js';
-export type { GwyhServerOptions } from './nest/server/gwyh.server.js';
+export type { GwyhServerOptions } from './nest/server/gwyh.server-options.js';
 export { OnGwyhMissed } from './nest/module/on-gwyh-missed.decorator.js';
 export { getGwyhToken, gwyhTransport, InjectGwyh } from './nest/module/named-clusters.js';
 export type { GwyhTransportOptions } from './nest/options/standalone.js';

@@ -1,24 +1,18 @@
 import { Logger } from '@nestjs/common';
-import { ClientProxy, type ProducerSerializer, type ReadPacket, type WritePacket } from '@nestjs/microservices';
-import { AsyncSubject, Observable, of, type ReplaySubject } from 'rxjs';
+import { ClientProxy, type WritePacket } from '@nestjs/microservices';
+import { Observable, type ReplaySubject } from 'rxjs';
 import { map } from 'rxjs/operators';
-import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
 import { checkNames, readOptions } from '../../runtime/config/option-reader.js';
 import { CLIENT_OPTIONS } from '../../runtime/config/option-table.js';
 import { GwyhArgumentError } from '../../runtime/base/errors.js';
-import type { BroadcastOptions, GwyhNode } from '../../runtime/gwyh-node.js';
-import { isPromise } from '../../runtime/base/is-promise.js';
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { GwyhMetrics } from '../../runtime/statistics/node-metrics.js';
-import type { EventMetadata } from '../codec/event-codec.js';
-import { isError } from '../codec/event-types.js';
 import { PayloadEncoder } from '../codec/payload-encoder.js';
 import { GWYH_LOG_CONTEXT } from '../common/gwyh.constants.js';
-import { GwyhEncodeError, GwyhEventsOnlyError } from '../common/gwyh.errors.js';
-import { followStatus, type GwyhEvents, type GwyhStatus, listenTo } from '../common/gwyh.events.js';
+import { GwyhEventsOnlyError } from '../common/gwyh.errors.js';
+import { type GwyhEvents, type GwyhStatus, listenTo } from '../common/gwyh.events.js';
 import type { GwyhClientMetricName } from '../common/gwyh.metrics.js';
-import { GwyhRecord } from './gwyh.record.js';
-import { InFlight } from '../common/in-flight.js';
+import type { GwyhRecord } from './gwyh.record.js';
 import {
   callAll,
   callOne,
@@ -29,36 +23,12 @@ import {
   SEND_ALL_OPTIONS,
   SEND_OPTIONS,
 } from './request-calls.js';
-import { isErrorReply, NAMESPACE } from '../codec/request-codec.js';
 import { deferNode, type GwyhTransportOptions, isNode, resolveStandalone } from '../options/standalone.js';
-import { ThrottledWarning } from '../common/throttled-warning.js';
-import { inspect } from 'node:util';
-
-/** Options of a {@link GwyhClientProxy}. `GwyhModule` forwards the options of the same names. */
-export interface GwyhClientOptions {
-  /** Enables `send()` and `sendAll()`. Default: false. */
-  requests?: boolean;
-  /**
-   * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
-   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
-   */
-  payloads?: 'lenient' | 'strict';
-  /** Transforms the packet `{ pattern, data, metadata }` before it is encoded. Default: none. */
-  serializer?: ProducerSerializer;
-  /** Default: Nest's logger, context `Gwyh`. */
-  logger?: GwyhLogger;
-}
-
-/** Estimated memory of the subscription that waits for a reply, with an operator or two. */
-const CALL_OVERHEAD_BYTES = 2_048;
-
-/** Shared result of every emit that is accepted synchronously. */
-const ACCEPTED_EMIT: Observable<void> = of(undefined);
-
-/** Nest 12's packet; on Nest 11 metadata comes from records alone. */
-type Packet = ReadPacket & { metadata?: EventMetadata };
-
-type RequestPacket = Packet & { options?: GwyhSendOptions };
+import type { GwyhClientOptions } from './gwyh.client-options.js';
+import { ClientConnection } from './client-connection.js';
+import { MessageEncoder, type Packet } from './message-encoder.js';
+import { EventSender } from './event-sender.js';
+import { RequestEncoder, type RequestPacket } from './request-encoder.js';
 
 /**
  * The data argument of `emit()` with an event map: a value or a `GwyhRecord`, optional if the value may be `undefined`.
@@ -78,23 +48,12 @@ export type DataArgument<Data> = undefined extends Data
 export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, GwyhStatus> {
   // oxlint-disable-next-line typescript/no-explicit-any, no-underscore-dangle -- keeps the class assignable to a plain ClientProxy
   declare protected _status$: ReplaySubject<any>;
-  private readonly serializerOption: ProducerSerializer | undefined;
-  private readonly sendsRequests: boolean;
-  private readonly encoder: PayloadEncoder;
-  private readonly lost: ThrottledWarning;
-  private readonly counters = { emitsAccepted: 0, emitsFailed: 0, emitsLost: 0 };
-
-  /** Accepted emits that only pause the sender share one promise, and so can share its Observable. */
-  private followed: { readonly sending: Promise<void>; readonly result: Observable<unknown> } | undefined;
-  private isConnected = false;
-  /** Emits that wait for the connection. While there are any, later ones queue up behind them. */
-  private waiting = 0;
-  /** Emits that have not reached the node yet: they wait for the connection or for an async serializer. */
-  private readonly preparing = new InFlight();
-  private endStatus: (() => void) | undefined;
-  private current: GwyhNode | undefined;
-  /** Set if the client creates its own node. */
-  private readonly own: { createNode: () => GwyhNode; gracePeriodMs: number } | undefined;
+  private readonly connection: ClientConnection;
+  private readonly events: EventSender;
+  /** Undefined without the `requests` option. */
+  private readonly requests: RequestEncoder | undefined;
+  /** Set if the client creates its own node: how long `close()` waits for emits before it closes the node. */
+  private readonly ownGracePeriodMs: number | undefined;
   private closing: Promise<void> | undefined;
 
   /** Creates its own node on first use, which {@link close} closes. Throws a GwyhOptionsError for invalid options. */
@@ -104,22 +63,24 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
   constructor(source: GwyhNode | GwyhTransportOptions = {}, given?: GwyhClientOptions) {
     super();
     let options = given ?? {};
-    if (isNode(source, given)) this.current = source;
+    let getNode: () => GwyhNode;
+    if (isNode(source, given)) getNode = () => source;
     else {
       const settings = resolveStandalone(source);
-      this.own = { createNode: deferNode(settings), gracePeriodMs: settings.gracePeriodMs };
+      getNode = deferNode(settings);
+      this.ownGracePeriodMs = settings.gracePeriodMs;
       options = settings;
     }
     const { requests, payloads } = readOptions(CLIENT_OPTIONS, options, process.env);
     const logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);
-    this.sendsRequests = requests;
-    this.encoder = new PayloadEncoder(payloads, logger);
-    this.serializerOption = options.serializer;
-    this.lost = new ThrottledWarning(logger);
-  }
-
-  private get node(): GwyhNode {
-    return (this.current ??= this.own!.createNode());
+    // oxlint-disable-next-line no-underscore-dangle -- the name is Nest's
+    this.connection = new ClientConnection(getNode, this._status$, () => this.connect());
+    if (this.ownGracePeriodMs === undefined) this.connection.attach();
+    const encoder = new MessageEncoder(new PayloadEncoder(payloads, logger), this.connection, pattern =>
+      this.normalizePattern(pattern),
+    );
+    this.events = new EventSender(this.connection, encoder, options.serializer, logger);
+    this.requests = requests ? new RequestEncoder(this.connection, encoder, options.serializer) : undefined;
   }
 
   /** Sends an event of the event map. The Observable completes when the event is accepted for sending. */
@@ -150,9 +111,7 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     } catch (error) {
       sending = Promise.reject(error);
     }
-    if (sending !== ACCEPTED && sending !== this.followed?.sending) return this.follow<TResult>(pattern, sending);
-    this.counters.emitsAccepted++;
-    return (sending === ACCEPTED ? ACCEPTED_EMIT : this.followed!.result) as Observable<TResult>;
+    return this.events.observe(pattern, sending);
   }
 
   /**
@@ -194,14 +153,8 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
 
   /** Starts the node if necessary. Rejects with a `GwyhBindError` if the socket cannot be bound; may be retried. */
   async connect(): Promise<void> {
-    await this.node.start();
-    this.markConnected();
-  }
-
-  private markConnected(): void {
-    this.isConnected = true;
-    // oxlint-disable-next-line no-underscore-dangle -- the name is Nest's
-    this.endStatus ??= followStatus(this.node, this._status$);
+    await this.connection.node.start();
+    this.connection.markConnected();
   }
 
   /**
@@ -212,22 +165,19 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
    */
   // oxlint-disable-next-line typescript/no-explicit-any -- as in Nest; fits both `void` of 0.1.0 and the promise of 0.2.0
   close(): any {
-    if (this.own === undefined) return this.disconnect();
-    return (this.closing ??= this.closeOwnNode(this.own.gracePeriodMs));
+    if (this.ownGracePeriodMs === undefined) return this.disconnect();
+    return (this.closing ??= this.closeOwnNode(this.ownGracePeriodMs));
   }
 
   private async closeOwnNode(gracePeriodMs: number): Promise<void> {
     await this.settled(gracePeriodMs);
-    await this.current?.close();
-    this.current = undefined;
+    await this.connection.closeNode();
     this.closing = undefined;
     this.disconnect();
   }
 
   private disconnect(): void {
-    this.isConnected = false;
-    this.endStatus?.();
-    this.endStatus = undefined;
+    this.connection.disconnect();
     this.flushWarnings();
   }
 
@@ -237,12 +187,12 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
    * @internal
    */
   async settled(timeoutMs: number): Promise<void> {
-    await this.preparing.settled(timeoutMs);
+    await this.connection.preparing.settled(timeoutMs);
   }
 
   /** @internal */
   flushWarnings(): void {
-    this.lost.flush();
+    this.events.flushWarnings();
   }
 
   /** Adds a listener for `missed`, membership or readiness events. Returns a function that removes it. */
@@ -250,7 +200,7 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     event: Event,
     callback: Callback,
   ): () => void {
-    return listenTo(this.node, event, callback);
+    return listenTo(this.connection.node, event, callback);
   }
 
   /**
@@ -267,16 +217,16 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
 
   /** The {@link GwyhNode}. */
   unwrap<T = GwyhNode>(): T {
-    return this.node as T;
+    return this.connection.node as T;
   }
 
   /** Counters since startup. `emitsLost` counts the failed emits that had no subscriber. */
   metrics(): GwyhMetrics<GwyhClientMetricName> {
-    return { ...this.counters };
+    return { ...this.events.counters };
   }
 
   protected override dispatchEvent<T = void>(packet: Packet): Promise<T> {
-    return this.dispatch(packet.pattern, packet.data, packet.metadata) as Promise<T>;
+    return this.events.send(packet.pattern, packet.data, packet.metadata) as Promise<T>;
   }
 
   protected override publish(packet: RequestPacket, callback: (packet: WritePacket) => void): () => void {
@@ -309,184 +259,16 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     return packet;
   }
 
-  /** Synchronous on a connected client without a serializer. A serializer does not affect routing. */
   private encodeRequest(packet: RequestPacket): EncodedRequest | Promise<EncodedRequest> {
-    if (!this.sendsRequests) throw new GwyhEventsOnlyError();
-    const { node, serializerOption } = this;
-    const name = this.routeOf(packet.pattern, 'send');
-    const record = packet.data instanceof GwyhRecord ? packet.data : undefined;
-    const data: unknown = record === undefined ? packet.data : record.data;
-    const metadata = mergeMetadata(packet.metadata, record?.headers);
-    const options = {
-      ...packet.options,
-      namespace: NAMESPACE,
-      zones: packet.options?.zones ?? record?.zones,
-      isFailure: isErrorReply,
-      overheadBytes: CALL_OVERHEAD_BYTES,
-    };
-    if (this.isConnected && serializerOption === undefined) {
-      return { node, name, options, payload: this.encode(name, data, metadata, 'send') };
-    }
-    const plain = { pattern: packet.pattern, data, ...(metadata && { metadata }) };
-    return this.serializeAndConnect(plain).then(payload => ({ node, name, options, payload }));
+    if (this.requests === undefined) throw new GwyhEventsOnlyError();
+    return this.requests.encode(packet);
   }
 
-  private async serializeAndConnect(plain: Packet): Promise<Uint8Array> {
-    this.preparing.begin();
-    try {
-      const serialized = (this.serializerOption?.serialize(plain) ?? plain) as Packet | Promise<Packet>;
-      const { pattern, data, metadata } = isPromise(serialized) ? await serialized : serialized;
-      const payload = this.encode(pattern, data, metadata, 'send').slice();
-      if (!this.isConnected) await this.connect();
-      return payload;
-    } finally {
-      this.preparing.end();
-    }
-  }
-
-  /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
   private sendPacket(pattern: unknown, data: unknown): Promise<void> {
     const { dispatchHook } = this;
-    if (dispatchHook === undefined) return this.dispatch(pattern, data, undefined);
+    if (dispatchHook === undefined) return this.events.send(pattern, data, undefined);
     const packet: Packet = { pattern, data };
     dispatchHook(packet);
-    return this.dispatch(packet.pattern, packet.data, packet.metadata);
+    return this.events.send(packet.pattern, packet.data, packet.metadata);
   }
-
-  private dispatch(pattern: unknown, data: unknown, hookMetadata: EventMetadata | undefined): Promise<void> {
-    const record = data instanceof GwyhRecord ? data : undefined;
-    const plainData: unknown = record === undefined ? data : record.data;
-    const metadata = mergeMetadata(hookMetadata, record?.headers);
-    const options = record?.zones === undefined ? undefined : { zones: record.zones };
-    if (this.serializerOption !== undefined) {
-      return this.serialize(
-        this.serializerOption,
-        { pattern, data: plainData, ...(metadata && { metadata }) },
-        options,
-      );
-    }
-    const route = this.routeOf(pattern, 'emit');
-    return this.transmit(route, this.encode(route, plainData, metadata), options);
-  }
-
-  /** Separate from `dispatch`, where the closure would allocate a context for every event. */
-  private serialize(
-    serializer: ProducerSerializer,
-    plain: Packet,
-    options: BroadcastOptions | undefined,
-  ): Promise<void> {
-    // As for requests, a serializer does not affect routing to queue groups.
-    const route = String(this.normalizePattern(plain.pattern));
-    const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
-    const transmit = (packet: Packet) =>
-      this.transmit(route, this.encode(packet.pattern, packet.data, packet.metadata), options);
-    if (!isPromise(serialized)) return transmit(serialized);
-    const serializing = Promise.resolve(serialized);
-    const sending = serializing.then(transmit);
-    const end = () => this.preparing.end();
-    this.preparing.begin();
-    serializing.then(end, end);
-    return sending;
-  }
-
-  private encode(
-    pattern: unknown,
-    data: unknown,
-    metadata: EventMetadata | undefined,
-    action: 'emit' | 'send' = 'emit',
-  ): Uint8Array {
-    return this.encoder.encodeMessage(this.routeOf(pattern, action), data, metadata, this.node.maxMessageBytes, action);
-  }
-
-  private routeOf(pattern: unknown, action: 'emit' | 'send'): string {
-    const route: unknown =
-      pattern === null || pattern === undefined ? pattern : this.normalizePattern(pattern as string);
-    if (typeof route !== 'string')
-      throw new GwyhEncodeError(
-        String(route),
-        'the pattern must be a string, a number or an object',
-        undefined,
-        action,
-      );
-    return route;
-  }
-
-  /** Reports the outcome of an emit that was not accepted synchronously. */
-  private follow<TResult>(pattern: unknown, sending: Promise<void>): Observable<TResult> {
-    const outcome = new AsyncSubject<TResult>();
-    sending.then(
-      () => {
-        this.counters.emitsAccepted++;
-        outcome.next(undefined as TResult);
-        outcome.complete();
-      },
-      error => {
-        this.countFailure(pattern, error, outcome.observed);
-        outcome.error(error);
-      },
-    );
-    const result = outcome.asObservable();
-    this.followed = { sending, result };
-    return result;
-  }
-
-  private transmit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
-    if (!this.isConnected && this.node.isRunning) this.markConnected();
-    if (this.isConnected && this.waiting === 0) return this.passToNode(route, payload, options);
-    this.waiting++;
-    this.preparing.begin();
-    const copy = payload.slice();
-    return this.connect().then(
-      () => {
-        this.waiting--;
-        this.preparing.end();
-        return this.passToNode(route, copy, options);
-      },
-      (error: unknown) => {
-        this.waiting--;
-        this.preparing.end();
-        throw error;
-      },
-    );
-  }
-
-  private passToNode(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
-    const { node } = this;
-    // A test may replace the node with a mock.
-    return (node as Partial<GwyhNode>).emitEvent?.(route, payload, options) ?? node.broadcast(payload, options);
-  }
-
-  /** The node counts only the events that it has taken. */
-  private countInStatistics(pattern: unknown): void {
-    try {
-      const meter = this.current!.meters.emitted(this.routeOf(pattern, 'emit'));
-      meter.count++;
-      meter.errors++;
-    } catch {
-      // The pattern itself was invalid, or there is no node.
-    }
-  }
-
-  private countFailure(pattern: unknown, error: unknown, isObserved: boolean): void {
-    this.counters.emitsFailed++;
-    this.countInStatistics(pattern);
-    if (isObserved) return;
-    this.counters.emitsLost++;
-    const reason = isError(error) ? error.message : String(error);
-    this.lost.warn(
-      `Event ${describePattern(pattern)} was not sent (subscribe to emit() to handle this error): ${reason}`,
-    );
-  }
-}
-
-function mergeMetadata(
-  hookMetadata: EventMetadata | undefined,
-  headers: EventMetadata | undefined,
-): EventMetadata | undefined {
-  if (hookMetadata === undefined || headers === undefined) return headers ?? hookMetadata;
-  return { ...hookMetadata, ...headers };
-}
-
-function describePattern(pattern: unknown): string {
-  return typeof pattern === 'string' ? JSON.stringify(pattern) : inspect(pattern, { customInspect: false });
 }

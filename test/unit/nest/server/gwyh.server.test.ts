@@ -26,10 +26,11 @@ import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
 import { GWYH_TRANSPORT } from '../../../../lib/nest/common/gwyh.constants.js';
 import { GwyhContext } from '../../../../lib/nest/context/gwyh.context.js';
 import { GwyhModule } from '../../../../lib/nest/module/gwyh.module.js';
-import { GwyhServer, type GwyhServerOptions } from '../../../../lib/nest/server/gwyh.server.js';
+import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
 import { FakeNode } from '../fake-node.js';
 import { MemoryLogger } from '../memory-logger.js';
+import type { GwyhServerOptions } from '../../../../lib/nest/server/gwyh.server-options.js';
 
 type Handler = (data: unknown, context: GwyhContext) => unknown;
 

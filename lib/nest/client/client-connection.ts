@@ -1,0 +1,67 @@
+import type { ReplaySubject } from 'rxjs';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { followStatus, type GwyhStatus } from '../common/gwyh.events.js';
+import { InFlight } from '../common/in-flight.js';
+import { internalsOf, type NodeInternals } from '../common/node-internals.js';
+
+interface Attachment {
+  readonly node: GwyhNode;
+  readonly internals: NodeInternals;
+}
+
+/** A client's node, and whether the client has seen it running. */
+export class ClientConnection {
+  /** Messages that have not reached the node yet: they wait for the connection or for an async serializer. */
+  readonly preparing = new InFlight();
+  private current: Attachment | undefined;
+  private connected = false;
+  private endStatus: (() => void) | undefined;
+
+  /**
+   * @param getNode Called on first use, and again after {@link closeNode}.
+   * @param connect The client's method, which a subclass may override.
+   */
+  constructor(
+    private readonly getNode: () => GwyhNode,
+    private readonly status$: ReplaySubject<GwyhStatus>,
+    readonly connect: () => Promise<void>,
+  ) {}
+
+  get isConnected(): boolean {
+    return this.connected;
+  }
+
+  get node(): GwyhNode {
+    return (this.current ?? this.attach()).node;
+  }
+
+  get internals(): NodeInternals {
+    return (this.current ?? this.attach()).internals;
+  }
+
+  /** Undefined if there is no node yet. Unlike `node`, it creates none. */
+  get meters(): NodeInternals['meters'] | undefined {
+    return this.current?.internals.meters;
+  }
+
+  attach(): Attachment {
+    const node = this.getNode();
+    return (this.current = { node, internals: internalsOf(node) });
+  }
+
+  markConnected(): void {
+    this.connected = true;
+    this.endStatus ??= followStatus(this.node, this.status$);
+  }
+
+  disconnect(): void {
+    this.connected = false;
+    this.endStatus?.();
+    this.endStatus = undefined;
+  }
+
+  async closeNode(): Promise<void> {
+    await this.current?.node.close();
+    this.current = undefined;
+  }
+}

@@ -1,0 +1,145 @@
+import type { ProducerSerializer } from '@nestjs/microservices';
+import { AsyncSubject, type Observable, of } from 'rxjs';
+import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
+import type { BroadcastOptions } from '../../runtime/gwyh-node.js';
+import { isPromise } from '../../runtime/base/is-promise.js';
+import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { EventMetadata } from '../codec/event-codec.js';
+import { isError } from '../codec/event-types.js';
+import { GwyhRecord } from './gwyh.record.js';
+import { ThrottledWarning } from '../common/throttled-warning.js';
+import { inspect } from 'node:util';
+import type { ClientConnection } from './client-connection.js';
+import { mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
+
+/** Shared result of every emit that is accepted synchronously. */
+const ACCEPTED_EMIT: Observable<void> = of(undefined);
+
+/** Encodes a client's events, passes them to the node in call order, and reports what became of each. */
+export class EventSender {
+  readonly counters = { emitsAccepted: 0, emitsFailed: 0, emitsLost: 0 };
+  private readonly lost: ThrottledWarning;
+  /** Accepted emits that only pause the sender share one promise, and so can share its Observable. */
+  private followed: { readonly sending: Promise<void>; readonly result: Observable<unknown> } | undefined;
+  /** Emits that wait for the connection. While there are any, later ones queue up behind them. */
+  private waiting = 0;
+
+  constructor(
+    private readonly connection: ClientConnection,
+    private readonly encoder: MessageEncoder,
+    private readonly serializer: ProducerSerializer | undefined,
+    logger: Pick<GwyhLogger, 'warn'>,
+  ) {
+    this.lost = new ThrottledWarning(logger);
+  }
+
+  /** Counts an emit, and returns its Observable. */
+  observe<TResult>(pattern: unknown, sending: Promise<void>): Observable<TResult> {
+    if (sending !== ACCEPTED && sending !== this.followed?.sending) return this.follow<TResult>(pattern, sending);
+    this.counters.emitsAccepted++;
+    return (sending === ACCEPTED ? ACCEPTED_EMIT : this.followed!.result) as Observable<TResult>;
+  }
+
+  flushWarnings(): void {
+    this.lost.flush();
+  }
+
+  /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
+  send(pattern: unknown, data: unknown, hookMetadata: EventMetadata | undefined): Promise<void> {
+    const record = data instanceof GwyhRecord ? data : undefined;
+    const plainData: unknown = record === undefined ? data : record.data;
+    const metadata = mergeMetadata(hookMetadata, record?.headers);
+    const options = record?.zones === undefined ? undefined : { zones: record.zones };
+    if (this.serializer !== undefined) {
+      return this.serialize(this.serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, options);
+    }
+    const route = this.encoder.routeOf(pattern, 'emit');
+    return this.transmit(route, this.encoder.encode(route, plainData, metadata), options);
+  }
+
+  /** Separate from `send`, where the closure would allocate a context for every event. */
+  private serialize(
+    serializer: ProducerSerializer,
+    plain: Packet,
+    options: BroadcastOptions | undefined,
+  ): Promise<void> {
+    // As for requests, a serializer does not affect routing to queue groups.
+    const route = String(this.encoder.normalizePattern(plain.pattern));
+    const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
+    const transmit = (packet: Packet) =>
+      this.transmit(route, this.encoder.encode(packet.pattern, packet.data, packet.metadata), options);
+    if (!isPromise(serialized)) return transmit(serialized);
+    const serializing = Promise.resolve(serialized);
+    const sending = serializing.then(transmit);
+    const end = () => this.connection.preparing.end();
+    this.connection.preparing.begin();
+    serializing.then(end, end);
+    return sending;
+  }
+
+  /** Reports the outcome of an emit that was not accepted synchronously. */
+  private follow<TResult>(pattern: unknown, sending: Promise<void>): Observable<TResult> {
+    const outcome = new AsyncSubject<TResult>();
+    sending.then(
+      () => {
+        this.counters.emitsAccepted++;
+        outcome.next(undefined as TResult);
+        outcome.complete();
+      },
+      error => {
+        this.countFailure(pattern, error, outcome.observed);
+        outcome.error(error);
+      },
+    );
+    const result = outcome.asObservable();
+    this.followed = { sending, result };
+    return result;
+  }
+
+  private transmit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+    const { connection } = this;
+    if (!connection.isConnected && connection.node.isRunning) connection.markConnected();
+    if (connection.isConnected && this.waiting === 0) return connection.internals.emitEvent(route, payload, options);
+    this.waiting++;
+    connection.preparing.begin();
+    const copy = payload.slice();
+    return connection.connect().then(
+      () => {
+        this.waiting--;
+        connection.preparing.end();
+        return connection.internals.emitEvent(route, copy, options);
+      },
+      (error: unknown) => {
+        this.waiting--;
+        connection.preparing.end();
+        throw error;
+      },
+    );
+  }
+
+  /** The node counts only the events that it has taken. */
+  private countInStatistics(pattern: unknown): void {
+    try {
+      const meter = this.connection.meters!.emitted(this.encoder.routeOf(pattern, 'emit'));
+      meter.count++;
+      meter.errors++;
+    } catch {
+      // The pattern itself was invalid, or there is no node.
+    }
+  }
+
+  private countFailure(pattern: unknown, error: unknown, isObserved: boolean): void {
+    this.counters.emitsFailed++;
+    this.countInStatistics(pattern);
+    if (isObserved) return;
+    this.counters.emitsLost++;
+    const reason = isError(error) ? error.message : String(error);
+    this.lost.warn(
+      `Event ${describePattern(pattern)} was not sent (subscribe to emit() to handle this error): ${reason}`,
+    );
+  }
+}
+
+function describePattern(pattern: unknown): string {
+  return typeof pattern === 'string' ? JSON.stringify(pattern) : inspect(pattern, { customInspect: false });
+}

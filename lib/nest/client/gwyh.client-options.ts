@@ -1,0 +1,17 @@
+import type { ProducerSerializer } from '@nestjs/microservices';
+import type { GwyhLogger } from '../../runtime/logging/logger.js';
+
+/** Options of a `GwyhClientProxy`. `GwyhModule` forwards the options of the same names. */
+export interface GwyhClientOptions {
+  /** Enables `send()` and `sendAll()`. Default: false. */
+  requests?: boolean;
+  /**
+   * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
+   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
+   */
+  payloads?: 'lenient' | 'strict';
+  /** Transforms the packet `{ pattern, data, metadata }` before it is encoded. Default: none. */
+  serializer?: ProducerSerializer;
+  /** Default: Nest's logger, context `Gwyh`. */
+  logger?: GwyhLogger;
+}

@@ -1,0 +1,24 @@
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { Meters } from '../../runtime/statistics/meters.js';
+import type { MemberLabels } from '../../runtime/warnings/member-labels.js';
+
+/** What a server and a client use of a node beyond its published API. */
+export interface NodeInternals extends Pick<GwyhNode, 'meters' | 'onBroadcastEvent' | 'setHandlerLoad' | 'emitEvent'> {
+  readonly labels: Pick<MemberLabels, 'labelOf'>;
+}
+
+/**
+ * Returns the node itself. An application's test may override the `GwyhNode` provider with an object that has only
+ * published methods, as every release has allowed. Such an object gets substitutes here, so that no caller has to check.
+ */
+export function internalsOf(node: GwyhNode): NodeInternals {
+  if (node.meters instanceof Meters) return node;
+  const substitute: Partial<GwyhNode> = node;
+  return {
+    meters: new Meters(performance),
+    labels: { labelOf: id => id },
+    onBroadcastEvent: listener => substitute.onBroadcastEvent?.(listener) ?? (() => undefined),
+    setHandlerLoad: () => undefined,
+    emitEvent: (_pattern, payload, options) => node.broadcast(payload, options),
+  };
+}

@@ -1,0 +1,324 @@
+import type { LoggerService } from '@nestjs/common';
+import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
+import { BroadcastEvent } from '../../../engine/index.js';
+import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
+import { isPromise } from '../../../runtime/base/is-promise.js';
+import type { GwyhMetrics } from '../../../runtime/statistics/node-metrics.js';
+import type { Listing } from '../../../runtime/statistics/meters.js';
+import {
+  type EventMetadata,
+  type GossipEvent,
+  isRouted,
+  readData,
+  readMetadata,
+  readPattern,
+} from '../../codec/event-codec.js';
+import { EventRoute, type EventRouteHost } from './event-route.js';
+import { EventRouter } from './event-router.js';
+import { isError } from '../../codec/event-types.js';
+import { GwyhContext } from '../../context/gwyh.context.js';
+import type { GwyhServerMetricName } from '../../common/gwyh.metrics.js';
+import { HandlerBacklog } from './handler-backlog.js';
+import { describeHandlerError } from '../errors/handler-errors.js';
+import { DEFAULT_CONCURRENCY, type HandlerQueue } from './handler-queue.js';
+import { InFlight } from '../../common/in-flight.js';
+import { OriginTally } from './origin-tally.js';
+import { GroupHandlers } from './group-handlers.js';
+import { ThrottledWarning } from '../../common/throttled-warning.js';
+import { internalsOf, type NodeInternals } from '../../common/node-internals.js';
+
+/** Limits on logging unhandled patterns, which come from other nodes: how many, and how many characters of each. */
+const MAX_LOGGED_PATTERNS = 100;
+const MAX_LOGGED_LENGTH = 100;
+
+/** How long events may wait for startup before `missed` is raised, ms. Generous, since that flushes a warmed cache. */
+const MAX_STARTUP_WAIT_MS = 10_000;
+
+/** Shared by all events without headers. */
+const NO_METADATA: EventMetadata = Object.freeze({});
+
+/** What the dispatcher needs from its server. */
+export interface DispatcherHost {
+  readonly logger: LoggerService;
+  readonly deserializer: ConsumerDeserializer | undefined;
+  readonly concurrency: number | undefined;
+  readonly maxBacklogBytes: number;
+  normalizePattern(pattern: unknown): string;
+  /** Whether the application has set processing hooks. */
+  hasHooks(): boolean;
+  handleWithHooks(pattern: string, data: unknown, context: GwyhContext): Promise<unknown>;
+  withHooks(context: GwyhContext, run: () => Promise<void>): unknown;
+  reportStreamError(pattern: string, error: unknown): void;
+  onUnhandled(pattern: string): void;
+}
+
+/** Holds a server's event handlers. Decodes each broadcast, and runs its handlers at once or through the backlog. */
+export class EventDispatcher implements EventRouteHost {
+  readonly groups: GroupHandlers;
+  readonly inFlight = new InFlight();
+  /** Events in {@link runAll}, whose start hook may not have called a handler yet. */
+  private readonly inHooks = new InFlight();
+  /** All event handlers. They get the broadcasts of older releases, which send nothing to queue groups. */
+  private router = new EventRouter();
+  /** Those outside queue groups. */
+  private plainRouter = new EventRouter();
+  private readonly listings: Listing[] = [];
+  private readonly logger: LoggerService;
+  private readonly deserializer: ConsumerDeserializer | undefined;
+  private readonly internals: NodeInternals;
+  private readonly loggedPatterns = new Set<string>();
+  private readonly undecodable: ThrottledWarning;
+  private readonly counters = { eventsHandled: 0, eventsWithoutHandler: 0, eventsUndecodable: 0, handlerErrors: 0 };
+  private readonly tally = new OriginTally();
+  private readonly backlog: HandlerBacklog;
+  /** Holds events until the first {@link start}: the node may start earlier, through `emit()` or `ready()`. */
+  private readonly startupQueue: HandlerQueue;
+  private readonly deserializerQueue: HandlerQueue;
+  private ignoreEvents: (() => void) | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly host: DispatcherHost,
+  ) {
+    const { logger, deserializer, maxBacklogBytes } = host;
+    this.logger = logger;
+    this.deserializer = deserializer;
+    this.internals = internalsOf(node);
+    this.backlog = new HandlerBacklog(node, maxBacklogBytes, logger);
+    this.startupQueue = this.backlog.createQueue('the application to start', 0, MAX_STARTUP_WAIT_MS);
+    this.deserializerQueue = this.backlog.createQueue('the deserializer', undefined);
+    this.groups = new GroupHandlers(node, {
+      logger,
+      concurrency: host.concurrency ?? DEFAULT_CONCURRENCY,
+      maxBacklogBytes,
+      deserializer,
+      counters: this.counters,
+      withHooks: host.withHooks,
+      hookFailed: (pattern, error) => this.handlerRejected(pattern, error),
+      dropUndecodable: (error, meta) => this.dropUndecodable(error, meta),
+    });
+    this.undecodable = new ThrottledWarning(logger);
+    this.ignoreEvents = this.internals.onBroadcastEvent(event => this.receive(event));
+    // A deserializer may change the pattern.
+    if (deserializer !== undefined) this.internals.meters.catchAlls.add(this);
+    this.internals.setHandlerLoad(origin => ({ ...this.backlog.loadOf(origin), ...this.tally.of(origin) }));
+  }
+
+  get patterns(): string[] {
+    return this.router.patterns;
+  }
+
+  get hasPendingEvents(): boolean {
+    return this.unfinished !== undefined || this.groups.running.size > 0;
+  }
+
+  metrics(): GwyhMetrics<GwyhServerMetricName> {
+    const groups = this.groups.counters;
+    return {
+      ...this.counters,
+      eventsInFlight: this.inFlight.size,
+      eventsWaiting: this.backlog.waiting.size + groups.waiting,
+      eventsWaitingBytes: this.backlog.bytes + groups.waitingBytes,
+      eventsDropped: this.backlog.dropped + groups.dropped,
+    };
+  }
+
+  /** @param method Identifies the decorated method. */
+  add(pattern: string, wildcards: boolean, group: string | false, handler: MessageHandler, method: object): void {
+    const queue =
+      this.router.first(pattern)?.queue ??
+      this.backlog.createQueue(`the handler of "${pattern}"`, this.host.concurrency);
+    const info = { pattern, queue: group || undefined, wildcards: wildcards || undefined };
+    const listing = this.internals.meters.addHandler({ kind: 'event', ...info });
+    this.listings.push(listing);
+    queue.meter ??= listing.meter;
+    const route = new EventRoute(pattern, handler, this, queue, listing);
+    this.router.add(pattern, wildcards, route, method);
+    if (group === false) this.plainRouter.add(pattern, wildcards, route, method);
+    else this.groups.add(group, pattern, wildcards, route, method);
+  }
+
+  routesOf(pattern: string): EventRoute[] | undefined {
+    return this.router.find(pattern);
+  }
+
+  removeHandlers(): void {
+    this.router = new EventRouter();
+    this.plainRouter = new EventRouter();
+    this.groups.clear();
+    for (const listing of this.listings.splice(0)) listing.remove();
+  }
+
+  /** Runs the events that waited for the application to start, and then those that arrive. */
+  start(): void {
+    // The node kept running while the server was closed.
+    if (this.ignoreEvents === undefined && this.node.isRunning) this.node.reportMissed({ reason: 'lost' });
+    this.ignoreEvents ??= this.internals.onBroadcastEvent(event => this.receive(event));
+    this.startupQueue.release();
+  }
+
+  stopIntake(): void {
+    this.ignoreEvents?.();
+    this.ignoreEvents = undefined;
+  }
+
+  /** Waits for accepted events until `deadline`, on the `performance.now()` clock. Returns how many handlers still run. */
+  async finish(deadline: number): Promise<number> {
+    // An async deserializer may add to the backlog after it has emptied.
+    while (this.unfinished !== undefined) {
+      if (!(await this.unfinished.settled(Math.max(0, deadline - performance.now())))) break;
+    }
+    return Math.max(this.inFlight.size, this.inHooks.size);
+  }
+
+  /** Drops the events that still wait, and logs what was held back. */
+  close(): void {
+    this.backlog.clear();
+    this.undecodable.flush();
+  }
+
+  handlerRejected(pattern: string, error: unknown): void {
+    this.counters.handlerErrors++;
+    this.logger.error(`Event "${pattern}" could not be handled: ${describeHandlerError(error)}`);
+  }
+
+  streamFailed(pattern: string, error: unknown): void {
+    this.counters.handlerErrors++;
+    this.host.reportStreamError(pattern, error);
+  }
+
+  /** The first stage that still holds events. */
+  private get unfinished(): InFlight | undefined {
+    return [this.backlog.waiting, this.inHooks, this.inFlight].find(stage => stage.size > 0);
+  }
+
+  private receive(broadcast: BroadcastEvent): void {
+    if (this.startupQueue.isBusy) this.hold(this.startupQueue, broadcast);
+    else this.decode(broadcast, undefined);
+  }
+
+  /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
+  private hold(queue: HandlerQueue, { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent): void {
+    const copy = new BroadcastEvent(origin, sequence, hops, receivedFrom, payload.slice(), 0, payload.length);
+    this.backlog.add(queue, copy, payload.length, () => {
+      this.decode(copy, queue);
+      copy.release();
+    });
+  }
+
+  /** @param admittedBy The queue that the event has waited in. */
+  private decode(broadcast: BroadcastEvent, admittedBy: HandlerQueue | undefined): void {
+    const { deserializer } = this;
+    const router = isRouted(broadcast.bytes, broadcast.start) ? this.plainRouter : this.router;
+    let pattern: string;
+    let routes: EventRoute[] | undefined;
+    let data: unknown;
+    let metadata: EventMetadata | undefined;
+    try {
+      pattern = readPattern(broadcast.bytes, broadcast.start, broadcast.end);
+      routes = router.find(pattern);
+      // A deserializer may change the pattern, so it must see every event.
+      if (routes === undefined && deserializer === undefined) return this.skip(pattern, broadcast);
+      const queue = deserializer === undefined ? routes![0]!.queue : this.deserializerQueue;
+      if (queue.isBusy && queue !== admittedBy) return this.hold(queue, broadcast);
+      data = readData();
+      metadata = readMetadata();
+    } catch (error) {
+      return this.dropUndecodable(error, broadcast);
+    }
+    if (deserializer === undefined) return this.dispatch(pattern, routes!, data, metadata, broadcast);
+    this.deserialize(
+      deserializer,
+      router,
+      metadata === undefined ? { pattern, data } : { pattern, data, metadata },
+      broadcast,
+    );
+  }
+
+  private deserialize(
+    deserializer: ConsumerDeserializer,
+    router: EventRouter,
+    event: GossipEvent,
+    meta: BroadcastEvent,
+  ): void {
+    const bytes = meta.end - meta.start;
+    const dispatch = ({ pattern, data, metadata = event.metadata }: IncomingEvent & Pick<GossipEvent, 'metadata'>) => {
+      const wanted = this.host.normalizePattern(pattern);
+      const routes = router.find(wanted);
+      if (routes === undefined) return this.skip(wanted, meta);
+      const { queue } = routes[0]!;
+      const run = () => this.dispatch(wanted, routes, data, metadata, meta);
+      if (queue.isBusy) this.backlog.add(queue, meta, bytes, run);
+      else run();
+    };
+    try {
+      const packet = deserializer.deserialize(event, { channel: event.pattern });
+      if (!isPromise(packet)) return dispatch(packet);
+      // Counted as in flight already, so that shutdown waits for the handler that follows.
+      this.inFlight.begin();
+      this.deserializerQueue.begin();
+      void Promise.resolve(packet)
+        .then(dispatch)
+        .catch(error => this.dropUndecodable(error, meta))
+        .finally(() => {
+          this.inFlight.end();
+          this.deserializerQueue.end();
+        });
+    } catch (error) {
+      this.dropUndecodable(error, meta);
+    }
+  }
+
+  private dispatch(
+    pattern: string,
+    routes: readonly EventRoute[],
+    data: unknown,
+    metadata: EventMetadata | undefined,
+    meta: BroadcastMeta,
+  ): void {
+    this.counters.eventsHandled++;
+    this.tally.count(meta.origin.id, true);
+    const context = new GwyhContext(pattern, meta, metadata ?? NO_METADATA);
+    if (routes.length === 1 && !this.host.hasHooks()) routes[0]!.run(data, context);
+    else this.runAll(pattern, routes, data, context);
+  }
+
+  /** The event occupies one slot of its queue until all handlers and hooks have finished. */
+  private runAll(pattern: string, routes: readonly EventRoute[], data: unknown, context: GwyhContext): void {
+    const { queue } = routes[0]!;
+    queue.begin();
+    this.inHooks.begin();
+    const running = this.host.hasHooks()
+      ? this.host.handleWithHooks(pattern, data, context)
+      : Promise.all(routes.map(route => route.runToEnd(data, context)));
+    void running
+      .catch(error => this.handlerRejected(pattern, error))
+      .then(() => {
+        this.inHooks.end();
+        queue.end();
+      });
+  }
+
+  private skip(pattern: string, { origin }: BroadcastMeta): void {
+    this.tally.count(origin.id, false);
+    // The broadcast of an event that only queue groups handle.
+    if (this.router.find(pattern) !== undefined) return;
+    this.counters.eventsWithoutHandler++;
+    this.host.onUnhandled(pattern);
+    if (this.loggedPatterns.size >= MAX_LOGGED_PATTERNS) return;
+    const quoted = JSON.stringify(pattern.slice(0, MAX_LOGGED_LENGTH));
+    if (this.loggedPatterns.has(quoted)) return;
+    this.loggedPatterns.add(quoted);
+    this.logger.debug?.(`No handler for ${quoted} on this node: events with this pattern are ignored`);
+  }
+
+  private dropUndecodable(error: unknown, meta: BroadcastMeta): void {
+    this.counters.eventsUndecodable++;
+    this.node.reportMissed({ reason: 'undecodable', origin: meta.origin, count: 1 });
+    const reason = isError(error) ? error.message : String(error);
+    const origin = this.internals.labels.labelOf(meta.origin.id);
+    this.undecodable.warn(
+      `Dropped an event from node ${origin} that cannot be decoded: ${reason}. Check that the sender uses emit(), not a raw broadcast().`,
+    );
+  }
+}

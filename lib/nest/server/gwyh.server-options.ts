@@ -1,0 +1,37 @@
+import type { ConsumerDeserializer } from '@nestjs/microservices';
+import type { GwyhLogger } from '../../runtime/logging/logger.js';
+
+/** Options of a `GwyhServer`. `GwyhModule` forwards the options of the same names. */
+export interface GwyhServerOptions {
+  /**
+   * How long shutdown waits for running handlers, in milliseconds, including time spent draining HTTP requests.
+   * Default: 10,000.
+   */
+  gracePeriodMs?: number;
+  /**
+   * How many events of each pattern are handled at a time, 1 to 1,000,000,000. The others wait in the backlog, in order,
+   * where events of other patterns can overtake them.
+   * Default: 10,000, exceeded gradually while none of them finishes.
+   */
+  concurrency?: number;
+  /**
+   * Memory for events that wait for a handler, 65,536 to 4,294,967,296 bytes. Beyond it, events are dropped and `missed` is
+   * raised. Default: 67,108,864.
+   */
+  maxHandlerBacklogBytes?: number;
+  /** Whether `@MessagePattern()` handlers are served. Default: false. */
+  requests?: boolean;
+  /** `strict` fails a request whose reply cannot arrive intact. `lenient` sends what JSON would. Default: `lenient`. */
+  payloads?: 'lenient' | 'strict';
+  /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
+  wildcards?: boolean;
+  /**
+   * The queue group of every event handler that sets no `queue` of its own. One member of a group handles each event.
+   * Default: false, so that every instance does.
+   */
+  queue?: string | false;
+  /** Transforms the decoded `{ pattern, data, metadata }` before it is handled. Default: none. */
+  deserializer?: ConsumerDeserializer;
+  /** Default: Nest's logger, context `Gwyh`. */
+  logger?: GwyhLogger;
+}
