@@ -15,15 +15,13 @@ export interface EventSample extends Partial<TransportFigures> {
 }
 
 export function eventSamples(results: readonly { listeners: number; transports: object }[]): EventSample[] {
-  return results
-    .flatMap(({ listeners, transports }) =>
-      Object.entries(transports).map(([transport, figures]) => ({
-        ...figures,
-        transport,
-        listeners: Math.min(listeners, mostListeners(transport as TransportName)),
-      })),
-    )
-    .toSorted((a, b) => a.listeners - b.listeners);
+  return results.flatMap(({ listeners, transports }) =>
+    Object.entries(transports).map(([transport, figures]) => ({
+      ...figures,
+      transport,
+      listeners: Math.min(listeners, mostListeners(transport as TransportName)),
+    })),
+  );
 }
 
 /** What the rows are whose names do not say it. */
@@ -94,7 +92,7 @@ export const bareEvents: Section<BareResult> = {
   name: 'bare',
   title: 'Without Nest',
   body: runs => [
-    `\`GwyhNode\` and unencrypted nats.js carry events of ${EVENT_BYTES} bytes, with no Nest on either side. The processes run
+    `\`GwyhNode\` and unencrypted nats.js carry events of ${EVENT_BYTES} bytes, with no Nest on either side. They are separate processes,
 ${pathText(runs[0]!.path)}. The method is that of the benchmark of events with Nest.`,
     ...tables(eventSamples(runs)),
   ],

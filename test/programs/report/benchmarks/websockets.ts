@@ -12,7 +12,7 @@ export const websockets: Section<WebSocketsResult> = {
       runs.flatMap(run => Object.entries(run).map(([adapter, arrivals]) => ({ ...arrivals, adapter, perServer }))),
     );
     return [
-      `Three socket.io servers and their clients run ${pathText(path)}.
+      `Three socket.io servers and their clients are separate processes, ${pathText(path)}.
 One server broadcasts messages with 100 bytes of text: as fast as it can for the throughput, and one every 2 ms for the
 latency to the other servers' clients. \`redis\` is \`@socket.io/redis-adapter\` with Redis ${redisVersion}, without TLS.`,
       `After a minute of warm-up the adapters take turns, and each run gives ${runs.length} samples. The median and range are those
