@@ -73,7 +73,7 @@ describe('the time, addresses and bytes of every datagram', () => {
       hash.update(`${network.now().toFixed(3)} ${from.address} ${to.address} `).update(datagram);
     };
     for (let i = 0; i < 5; i++) cluster.add();
-    expect(cluster.join()).toBe(true);
+    cluster.join();
     SCENARIOS[name](cluster);
     deliver(cluster, 1);
     expect(`${network.counts.sent} datagrams, ${hash.digest('hex').slice(0, 32)}`).toMatchSnapshot();

@@ -1,13 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const LATENCY_MS = 5;
 
 /** So many nodes that most are no links of each other. */
-function startCluster(seed: number): VirtualCluster {
-  const cluster = new VirtualCluster({ seed, conditions: { latencyMs: LATENCY_MS }, checkEvery: 100 });
-  for (let i = 0; i < 24; i++) cluster.add();
-  cluster.join();
+function setUp(seed: number): VirtualCluster {
+  const cluster = startCluster(24, { seed, conditions: { latencyMs: LATENCY_MS }, checkEvery: 100 });
   cluster.advance(10_000);
   return cluster;
 }
@@ -45,7 +43,7 @@ describe('the first events of origins reach nodes that were cut off', () => {
     { nodes: 8, ms: 500, loss: 0 },
     { nodes: 8, ms: 12_000, loss: 0 },
   ])('$nodes for $ms ms, with a loss of $loss afterwards', ({ nodes, ms, loss }) => {
-    const cluster = startCluster(1);
+    const cluster = setUp(1);
     const cutOff = cluster.nodes.slice(-nodes);
     outage(cluster, cutOff, ms, () => emit(cluster.nodes.slice(0, 16), 3), loss);
     expect(cutOff.map(({ arrivals }) => arrivals.length)).toEqual(cutOff.map(() => 16 * 3));
@@ -55,7 +53,7 @@ describe('the first events of origins reach nodes that were cut off', () => {
     { events: 2_000, bytes: 10 },
     { events: 3, bytes: 20_000 },
   ])('$events of $bytes bytes', ({ events, bytes }) => {
-    const cluster = startCluster(2);
+    const cluster = setUp(2);
     const origin = cluster.nodes[0]!;
     const far = cluster.nodes.findLast(({ id }) => origin.engine.links.every(link => link.id !== id))!;
     outage(cluster, [far], 2_000, () => {
@@ -70,7 +68,7 @@ describe('the first events of origins reach nodes that were cut off', () => {
 
 /** One more node joins a cluster in which all have emitted. */
 function joinLate(seed: number) {
-  const cluster = startCluster(seed);
+  const cluster = setUp(seed);
   const origins = [...cluster.nodes];
   emit(origins, 2);
   cluster.advance(1_000);
@@ -96,7 +94,7 @@ describe('a newcomer', () => {
   });
 
   it('is heard with what it emitted before its first link', () => {
-    const cluster = startCluster(5);
+    const cluster = setUp(5);
     const others = [...cluster.nodes];
     const newcomer = cluster.add();
     emit([newcomer], 2);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster } from '../../support/engine/virtual-cluster.js';
 import type { SimulationOptions } from '../../programs/simulator/options.js';
 import { isSound } from '../../programs/simulator/result.js';
 import { runSimulation } from '../../programs/simulator/simulation.js';
@@ -100,9 +100,7 @@ describe('the death of four nodes in five', () => {
 
 describe('a busy stream whose feeds die', () => {
   it('stalls for some of its intervals, not until the dead are known to be dead', () => {
-    const cluster = new VirtualCluster({ seed: 4, conditions: { latencyMs: 20 }, checkEvery: 0 });
-    for (let i = 0; i < 60; i++) cluster.add();
-    if (!cluster.join()) throw new Error('the cluster did not form');
+    const cluster = startCluster(60, { seed: 4, conditions: { latencyMs: 20 }, checkEvery: 0 });
     const [origin, ...others] = cluster.nodes;
     const sentAt: number[] = [];
     const send = (count: number) => {

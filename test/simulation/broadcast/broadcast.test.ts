@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
 
-function startCluster(nodes: number, options: VirtualClusterOptions = {}, zones = 1): VirtualCluster {
-  const cluster = new VirtualCluster({ seed: 2, ...options });
-  for (let i = 0; i < nodes; i++) cluster.add({ zone: `zone-${i % zones}` });
-  if (!cluster.join()) throw new Error('the cluster did not form');
-  return cluster;
+function setUp(nodes: number, options: VirtualClusterOptions = {}, zones = 1): VirtualCluster {
+  return startCluster(nodes, { seed: 2, ...options }, i => ({ zone: `zone-${i % zones}` }));
 }
 
 /** Bytes that differ everywhere, so that a segment in the wrong place is seen. */
@@ -15,7 +12,7 @@ function pattern(bytes: number): Uint8Array {
 
 describe('a broadcast', () => {
   it('of one byte, or of none, arrives as it was', () => {
-    const cluster = startCluster(3);
+    const cluster = setUp(3);
     cluster.nodes[0]!.broadcast(new Uint8Array(0));
     cluster.nodes[0]!.broadcast(Uint8Array.of(42));
     cluster.advance(100);
@@ -25,7 +22,7 @@ describe('a broadcast', () => {
   });
 
   it('tells its origin, zone, place in the stream and hops', () => {
-    const cluster = startCluster(2, {}, 2);
+    const cluster = setUp(2, {}, 2);
     const [sender, receiver] = cluster.nodes;
     sender!.broadcast(Uint8Array.of(1));
     sender!.broadcast(Uint8Array.of(2));
@@ -39,7 +36,7 @@ describe('a broadcast', () => {
   });
 
   it('is handled only in the zones it names, and still crosses the others', () => {
-    const cluster = startCluster(30, { engine: { subscriptions: 2 } }, 3);
+    const cluster = setUp(30, { engine: { subscriptions: 2 } }, 3);
     cluster.nodes[0]!.broadcast(Uint8Array.of(1), ['zone-2', 'elsewhere']);
     cluster.advance(500);
     for (const node of cluster.nodes.slice(1)) {
@@ -48,7 +45,7 @@ describe('a broadcast', () => {
   });
 
   it('larger than the limit is refused and nothing is sent', () => {
-    const cluster = startCluster(2, { engine: { maxMessageBytes: 10_000 } });
+    const cluster = setUp(2, { engine: { maxMessageBytes: 10_000 } });
     cluster.advance(1_000);
     const sent = cluster.network.counts.sent;
     expect(cluster.nodes[0]!.broadcast(new Uint8Array(10_001))).toBe('too_large');
@@ -59,7 +56,7 @@ describe('a broadcast', () => {
   });
 
   it('of 64 KiB crosses a network that reorders and duplicates 5 % of the datagrams', () => {
-    const cluster = startCluster(20, {
+    const cluster = setUp(20, {
       conditions: { latencyMs: 10, reordering: 0.05, reorderingMs: 15, duplication: 0.05 },
     });
     const payload = pattern(65_536);
@@ -73,7 +70,7 @@ describe('a broadcast', () => {
   });
 
   it('of 1 MiB is whole everywhere at 10 % loss', () => {
-    const cluster = startCluster(6, { conditions: { latencyMs: 10, loss: 0.1 }, checkEvery: 100 });
+    const cluster = setUp(6, { conditions: { latencyMs: 10, loss: 0.1 }, checkEvery: 100 });
     const payload = pattern(1_048_576);
     cluster.nodes[0]!.broadcast(payload);
     cluster.advance(10_000);
@@ -84,7 +81,7 @@ describe('a broadcast', () => {
   });
 
   it('that was lost at the end of a burst is found by the digest that follows', () => {
-    const cluster = startCluster(2);
+    const cluster = setUp(2);
     const [sender, receiver] = cluster.nodes;
     cluster.advance(6_000);
     sender!.broadcast(Uint8Array.of(1));
@@ -98,7 +95,7 @@ describe('a broadcast', () => {
   });
 
   it('that nobody can bring any more is counted as lost, once', () => {
-    const cluster = startCluster(2);
+    const cluster = setUp(2);
     const [sender, receiver] = cluster.nodes;
     sender!.broadcast(Uint8Array.of(1));
     cluster.advance(100);
@@ -115,7 +112,7 @@ describe('a broadcast', () => {
   });
 
   it('that is large and overtaken by a small one reaches all, also as the first of its origin', () => {
-    const cluster = startCluster(20, { conditions: { latencyMs: 1 } });
+    const cluster = setUp(20, { conditions: { latencyMs: 1 } });
     const [origin, ...others] = cluster.nodes;
     cluster.advance(10_000);
     origin!.broadcast(pattern(50_000));
@@ -126,7 +123,7 @@ describe('a broadcast', () => {
   });
 
   it('that is large is not lost among others of an origin that was silent so far', () => {
-    const cluster = startCluster(12, { conditions: { latencyMs: 1 } });
+    const cluster = setUp(12, { conditions: { latencyMs: 1 } });
     const [origin, ...others] = cluster.nodes;
     cluster.advance(10_000);
     for (let i = 0; i < 10; i++) origin!.broadcast(pattern(20_000));
@@ -135,7 +132,7 @@ describe('a broadcast', () => {
   });
 
   it('is missed when its datagram is lost, also as one of the first of its origin and after a long silence', () => {
-    const cluster = startCluster(2, { conditions: { latencyMs: 1 } });
+    const cluster = setUp(2, { conditions: { latencyMs: 1 } });
     const [origin, receiver] = cluster.nodes;
     const sent: number[] = [];
     for (let round = 0; round < 3; round++) {
@@ -149,7 +146,7 @@ describe('a broadcast', () => {
   });
 
   it('that waits for a node that stalled is there soon after it goes on', () => {
-    const cluster = startCluster(2, { conditions: { latencyMs: 0.2 } });
+    const cluster = setUp(2, { conditions: { latencyMs: 0.2 } });
     const [origin, receiver] = cluster.nodes;
     // Its link has found a rate.
     for (let i = 0; i < 40; i++) {
@@ -166,7 +163,7 @@ describe('a broadcast', () => {
   });
 
   it('of a node that started anew under its old id is told from those of its former life', () => {
-    const cluster = startCluster(3);
+    const cluster = setUp(3);
     const former = cluster.nodes[2]!;
     former.broadcast(Uint8Array.of(1));
     cluster.advance(100);

@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { Capability } from '../../../lib/engine/wire/hello-payload.js';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const EVENTS = 5_000;
 const EVENT_BYTES = 100;
 
 function idleLan(size: number, seed: number, loss = 0) {
-  const cluster = new VirtualCluster({ seed, checkEvery: 0, conditions: { latencyMs: 0.25, jitterMs: 0.025, loss } });
-  for (let i = 0; i < size; i++) cluster.add();
-  cluster.join();
+  const cluster = startCluster(size, { seed, checkEvery: 0, conditions: { latencyMs: 0.25, jitterMs: 0.025, loss } });
   cluster.advance(20_000);
   return cluster;
 }

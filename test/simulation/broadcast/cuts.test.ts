@@ -1,13 +1,11 @@
 import { expect, it } from 'vitest';
 import { CACHE_MS } from '../../../lib/engine/context/engine-options.js';
-import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const LATENCY_MS = 5;
 
-function startCluster(nodes: number): VirtualCluster {
-  const cluster = new VirtualCluster({ conditions: { latencyMs: LATENCY_MS }, checkEvery: 0 });
-  for (let i = 0; i < nodes; i++) cluster.add();
-  expect(cluster.join()).toBe(true);
+function setUp(nodes: number): VirtualCluster {
+  const cluster = startCluster(nodes, { conditions: { latencyMs: LATENCY_MS }, checkEvery: 0 });
   cluster.advance(10_000);
   return cluster;
 }
@@ -26,7 +24,7 @@ function heal({ network }: VirtualCluster): void {
 it.each([100_000, 1_000_000])(
   'a message of %i bytes arrives everywhere though the network was in halves for 20 s in the middle of it',
   bytes => {
-    const cluster = startCluster(10);
+    const cluster = setUp(10);
     cluster.nodes[0]!.broadcast(new Uint8Array(bytes));
     cluster.advance(bytes === 1_000_000 ? 60 : 20);
     expect(cluster.nodes.slice(5).flatMap(({ arrivals }) => arrivals)).toEqual([]);
@@ -39,7 +37,7 @@ it.each([100_000, 1_000_000])(
 );
 
 it('who was cut off for a minute gets what the others keep still, however much of what it missed is gone', () => {
-  const cluster = startCluster(4);
+  const cluster = setUp(4);
   const [origin, , , victim] = cluster.nodes;
   const said: number[] = [];
   const talk = (ms: number) => {

@@ -1,18 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { cacheBytes } from '../../../lib/engine/broadcast/stream/segment-cache.js';
 import { REASSEMBLY_STALL_MS } from '../../../lib/engine/broadcast/message/reassembly.js';
-import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const MIB = 1_048_576;
 
 function cluster(nodes: number, maxMessageBytes: number, loss = 0): VirtualCluster {
-  const made = new VirtualCluster({
+  const made = startCluster(nodes, {
     checkEvery: 10_000,
     conditions: { latencyMs: 2, loss },
     engine: { maxMessageBytes, repairCache: { maxBytes: cacheBytes(maxMessageBytes), maxAgeMs: 30_000 } },
   });
-  for (let i = 0; i < nodes; i++) made.add();
-  expect(made.join()).toBe(true);
   return made;
 }
 
@@ -87,14 +85,12 @@ describe('a message of 2 MiB', () => {
 
 describe('large messages', () => {
   it('of many origins at once: as many arrive as there is room for', () => {
-    const cluster = new VirtualCluster({
+    const cluster = startCluster(30, {
       seed: 3,
       conditions: { latencyMs: 10, jitterMs: 1 },
       checkEvery: 500,
       engine: { maxMessageBytes: 32_768 },
     });
-    for (let i = 0; i < 30; i++) cluster.add();
-    expect(cluster.join()).toBe(true);
     cluster.advance(2_000);
     for (const node of cluster.nodes) node.broadcast(new Uint8Array(32_000));
     cluster.advance(50_000);
@@ -107,9 +103,7 @@ describe('large messages', () => {
 
   it('wait for each other where only one fits what is kept for others: links take them from there', () => {
     const repairCache = { maxBytes: 1_200_000, maxAgeMs: 30_000 };
-    const cluster = new VirtualCluster({ conditions: { latencyMs: 20 }, checkEvery: 0, engine: { repairCache } });
-    for (let i = 0; i < 5; i++) cluster.add();
-    cluster.join();
+    const cluster = startCluster(5, { conditions: { latencyMs: 20 }, checkEvery: 0, engine: { repairCache } });
     cluster.advance(10_000);
     const [origin, ...others] = cluster.nodes;
     for (let i = 0; i < 4; i++) {

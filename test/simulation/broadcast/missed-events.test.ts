@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Frame } from '../../../lib/engine/wire/frame.js';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { pack, sendRaw, startPair } from '../../support/engine/insider.js';
 
 const ORIGIN = new Uint8Array(16).fill(9);
@@ -8,14 +8,12 @@ const segment = (sequence: number) => pack([Frame.segment, 1, ORIGIN, 5, sequenc
 
 describe('what was missed of a member', () => {
   it('is counted though it speaks seldom and is no link', () => {
-    const cluster = new VirtualCluster({
+    const cluster = startCluster(12, {
       seed: 5,
       conditions: { latencyMs: 5 },
       checkEvery: 0,
       engine: { subscriptions: 2 },
     });
-    for (let i = 0; i < 12; i++) cluster.add();
-    cluster.join();
     cluster.advance(20_000);
     const origin = cluster.nodes[3]!;
     const far = cluster.nodes.find(({ id }) => id !== origin.id && !origin.engine.links.some(link => link.id === id))!;

@@ -28,7 +28,7 @@ function pair(maxDatagramBytes: number, mtu: number) {
   paths.mtu = mtu;
   const cluster = new VirtualCluster({ paths, checkEvery: 50, engine: { maxDatagramBytes } });
   const [origin, other] = [cluster.add(), cluster.add()];
-  expect(cluster.join()).toBe(true);
+  cluster.join();
   return { paths, cluster, origin, other };
 }
 

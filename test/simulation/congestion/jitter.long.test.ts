@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Endpoint } from '../../../lib/engine/base/endpoint.js';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const place = ({ address }: Endpoint) => Number(address.split('.')[3]);
 
@@ -28,13 +28,11 @@ describe('a path whose delay varies, without any queue', () => {
 });
 
 it('feeds stay while nothing changes but single delays', () => {
-  const cluster = new VirtualCluster({
+  const cluster = startCluster(16, {
     seed: 9,
     checkEvery: 0,
     conditions: (from, to) => ({ latencyMs: latencyMs(place(from), place(to)), jitterMs: 8 }),
   });
-  for (let i = 0; i < 16; i++) cluster.add();
-  cluster.join();
   cluster.advance(300_000);
   const feeds = () =>
     cluster.nodes.flatMap(({ engine }, i) => engine.links.filter(p => p.roles.isFeed).map(p => `${i} ${p.id}`));

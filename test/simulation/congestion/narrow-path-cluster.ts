@@ -1,4 +1,3 @@
-import { expect } from 'vitest';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** Makes the network drop datagrams above `path.maxBytes`. */
@@ -17,7 +16,7 @@ export function startPair(address, maxBytes, { loss = 0, seed = 1 } = {}) {
   const cluster = new VirtualCluster({ seed, conditions: { latencyMs: 2, loss }, checkEvery: 20 });
   const path = narrow(cluster.network, maxBytes);
   const [sender, receiver] = [1, 2].map(port => cluster.add({ endpoint: { address, port } }));
-  expect(cluster.join()).toBe(true);
+  cluster.join();
   cluster.advance(2_000);
   /** Returns how many of the events arrive within `ms`. */
   const deliver = (count, bytes, ms = 10_000) => {

@@ -15,7 +15,7 @@ let others: VirtualNode[];
 beforeEach(() => {
   cluster = new VirtualCluster({ checkEvery: 100, conditions: { latencyMs: 0.05 } });
   for (let i = 0; i < NODES; i++) cluster.add({ endpoint: { address: '127.0.0.1', port: 7_000 + i } });
-  if (!cluster.join()) throw new Error('the cluster does not come together');
+  cluster.join();
   [slow, ...others] = cluster.nodes as [VirtualNode, ...VirtualNode[]];
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { PathModel } from '../../../lib/testing/path-model.js';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 /** What waits for a line at most, ms of its time. */
 const BUFFER_MS = 50;
@@ -47,13 +47,15 @@ describe('no event is lost', () => {
 
   it('in a region that is 75 ms away, of many from a node that was quiet and waits for room', () => {
     const heard = new Map<string, number>();
-    const cluster = new VirtualCluster({
-      paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),
-      checkEvery: 0,
-      onEvent: ({ id }, { type }) => void (type === 'broadcast' && heard.set(id, (heard.get(id) ?? 0) + 1)),
-    });
-    for (let i = 0; i < 6; i++) cluster.add({ zone: `zone ${i % 2}` });
-    cluster.join();
+    const cluster = startCluster(
+      6,
+      {
+        paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),
+        checkEvery: 0,
+        onEvent: ({ id }, { type }) => void (type === 'broadcast' && heard.set(id, (heard.get(id) ?? 0) + 1)),
+      },
+      i => ({ zone: `zone ${i % 2}` }),
+    );
     cluster.advance(30_000);
     const [origin, ...others] = cluster.nodes;
     const events = 120_000;
@@ -66,9 +68,7 @@ describe('no event is lost', () => {
 
   it('where paths that took 1,452 bytes take 1,280 from now on, and little is said', () => {
     const paths = new Lines(125_000, () => 5);
-    const cluster = new VirtualCluster({ paths, checkEvery: 0, engine: { maxDatagramBytes: 1_452 } });
-    for (let i = 0; i < 8; i++) cluster.add();
-    cluster.join();
+    const cluster = startCluster(8, { paths, checkEvery: 0, engine: { maxDatagramBytes: 1_452 } });
     const [origin, ...others] = cluster.nodes;
     const say = (count: number) => {
       for (let i = 0; i < count; i++) expect(origin!.broadcast(new Uint8Array(120))).toBe('accepted');
@@ -83,7 +83,7 @@ describe('no event is lost', () => {
   it('where the path is long and loses 30 %, though there are thousands a second', () => {
     const cluster = new VirtualCluster({ conditions: { latencyMs: 60, loss: 0.3 }, checkEvery: 0 });
     const [origin, other] = [cluster.add(), cluster.add()];
-    expect(cluster.join()).toBe(true);
+    cluster.join();
     let accepted = 0;
     for (let ms = 0; ms < 20_000; ms++, cluster.advance(1)) {
       for (let i = 0; i < 5; i++) accepted += Number(origin.broadcast(new Uint8Array(1_000)) === 'accepted');

@@ -7,7 +7,7 @@ import { ForwardingMode, Frame, Role } from '../../../lib/engine/wire/frame.js';
 import { MessagePackWriter } from '../../../lib/engine/wire/message-pack-writer.js';
 import { MAX_SEGMENT_COUNT } from '../../../lib/engine/wire/segment-frame.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { Insider } from './insider.js';
 import { clusterWithInsider, keyring } from './insider-cluster.js';
 
@@ -438,9 +438,7 @@ describe('a member that asks others to reach members', () => {
 
 describe('a member that testifies', () => {
   it('that the dead live cannot keep them in the list: others tell of their death', () => {
-    const cluster = new VirtualCluster({ seed: 81, checkEvery: 100 });
-    for (let i = 0; i < 6; i++) cluster.add();
-    if (!cluster.join()) throw new Error('the cluster did not form');
+    const cluster = startCluster(6, { seed: 81, checkEvery: 100 });
     const [target] = cluster.nodes;
     const insider = new Insider(cluster.network, target!.endpoint, keyring, 81);
     insider.introduce();

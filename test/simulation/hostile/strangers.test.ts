@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
+import { startCluster, VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const STRANGER = { address: '10.66.6.6', port: 666 };
 
@@ -25,9 +25,7 @@ function recordedDatagrams(keyring?: Keyring): Uint8Array[] {
 }
 
 function liveCluster(): VirtualCluster {
-  const cluster = new VirtualCluster({ seed: 22, checkEvery: 1_000 });
-  for (let i = 0; i < 3; i++) cluster.add();
-  if (!cluster.join()) throw new Error('the cluster did not form');
+  const cluster = startCluster(3, { seed: 22, checkEvery: 1_000 });
   cluster.advance(10_000);
   return cluster;
 }

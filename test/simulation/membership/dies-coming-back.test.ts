@@ -6,7 +6,7 @@ function dieComingBack(seed: number): number | undefined {
   const cluster = new VirtualCluster({ seed, checkEvery: 0, conditions: { latencyMs: 20, jitterMs: 10 } });
   const { network, nodes } = cluster;
   for (let i = 0; i < 8; i++) cluster.add();
-  expect(cluster.join()).toBe(true);
+  cluster.join();
   const lost = nodes[3]!;
   network.partition([lost.endpoint.address]);
   cluster.advance(12_000);

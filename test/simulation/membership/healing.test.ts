@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster } from '../../support/engine/virtual-cluster.js';
 
 /** A joined cluster without seeds, so that only lost members lead back to the other side. */
-function startCluster(nodes, seed, loss = 0) {
-  const cluster = new VirtualCluster({ seed, conditions: { latencyMs: 2, loss }, checkEvery: 100 });
-  for (let i = 0; i < nodes; i++) cluster.add();
-  expect(cluster.join()).toBe(true);
+function setUp(nodes, seed, loss = 0) {
+  const cluster = startCluster(nodes, { seed, conditions: { latencyMs: 2, loss }, checkEvery: 100 });
   for (const node of cluster.nodes) node.seed([]);
   cluster.advance(6_000);
   return cluster;
@@ -31,19 +29,19 @@ describe.each([
 ])('at a loss rate of %d a partition heals within %d ms', (loss, maxMs) => {
   it.each([2, 3, 6])('among %d nodes', nodes => {
     for (let seed = 1; seed <= 12; seed++) {
-      const cluster = startCluster(nodes, seed, loss);
+      const cluster = setUp(nodes, seed, loss);
       expect(healingMs(cluster, cluster.nodes, seed * 3_700), `seed ${seed}`).toBeLessThan(maxMs);
     }
   });
 
   it('after 30 minutes', () => {
-    const cluster = startCluster(2, 1, loss);
+    const cluster = setUp(2, 1, loss);
     expect(healingMs(cluster, cluster.nodes, 1_800_000)).toBeLessThan(maxMs);
   });
 });
 
 it('old tombstones do not delay healing', () => {
-  const cluster = startCluster(4, 1);
+  const cluster = setUp(4, 1);
   const nodes = [...cluster.nodes];
   for (let i = 0; i < 60; i++) {
     const crashing = cluster.add();

@@ -1,16 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const OLD = new Uint8Array(32).fill(1);
 const NEW = new Uint8Array(32).fill(2);
 const keyringOf = (...keys: Uint8Array[]) => Keyring.derive('virtual', keys);
 
-function startCluster(nodes: number): VirtualCluster {
-  const cluster = new VirtualCluster({ seed: 6, engine: { keyring: keyringOf(OLD) } });
-  for (let i = 0; i < nodes; i++) cluster.add();
-  if (!cluster.join()) throw new Error('the cluster did not form');
-  return cluster;
+function setUp(nodes: number): VirtualCluster {
+  return startCluster(nodes, { seed: 6, engine: { keyring: keyringOf(OLD) } });
 }
 
 function setKeyring(cluster: VirtualCluster, keyring: Keyring): void {
@@ -23,7 +20,7 @@ function setKeyring(cluster: VirtualCluster, keyring: Keyring): void {
 
 describe('keys', () => {
   it('are rotated in three steps without a lost broadcast or a lost member', () => {
-    const cluster = startCluster(8);
+    const cluster = setUp(8);
     const sent: number[] = [];
     for (const keyring of [keyringOf(OLD, NEW), keyringOf(NEW, OLD), keyringOf(NEW)]) {
       setKeyring(cluster, keyring);
@@ -40,7 +37,7 @@ describe('keys', () => {
   });
 
   it('that are removed end every session made with them within 15 s', () => {
-    const cluster = startCluster(4);
+    const cluster = setUp(4);
     setKeyring(cluster, keyringOf(OLD, NEW));
     setKeyring(cluster, keyringOf(NEW));
     cluster.advance(16_000);
@@ -51,7 +48,7 @@ describe('keys', () => {
   });
 
   it('that only one side removes keep the others together, and leave out who has the old one only', () => {
-    const cluster = startCluster(4);
+    const cluster = setUp(4);
     for (const node of cluster.nodes.slice(1)) {
       node.engine.setKeyring(cluster.network.now(), keyringOf(NEW));
       node.afterInput();
@@ -63,7 +60,7 @@ describe('keys', () => {
   });
 
   it('that were given by mistake and taken back leave the links as they were', () => {
-    const cluster = startCluster(6);
+    const cluster = setUp(6);
     cluster.advance(60_000);
     const [origin, other] = cluster.nodes;
     const give = (...keys: Uint8Array[]) => {

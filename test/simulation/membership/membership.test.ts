@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MemberRecord } from '../../../lib/engine/base/member.js';
-import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
-import { doubts, forgetEvents, startCluster, startSettled, told } from './settled-cluster.js';
+import { startCluster, VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
+import { doubts, forgetEvents, startSettled, told } from './settled-cluster.js';
 
 /** At the default heartbeats. */
 const DETECTION_MS = 3_000;
@@ -13,14 +13,14 @@ describe('members', () => {
     const b = { address: '10.9.0.2', port: 6969 };
     cluster.add({ endpoint: a, seeds: [b] });
     cluster.add({ endpoint: b, seeds: [a] });
-    expect(cluster.join(5_000)).toBe(true);
+    expect(() => cluster.join(5_000)).not.toThrow();
   });
 
   it('find each other when all have the same list of seeds, themselves included', () => {
     const cluster = new VirtualCluster();
     const endpoints = Array.from({ length: 5 }, (_, i) => ({ address: `10.9.0.${i + 1}`, port: 6969 }));
     for (const endpoint of endpoints) cluster.add({ endpoint, seeds: endpoints });
-    expect(cluster.join(5_000)).toBe(true);
+    expect(() => cluster.join(5_000)).not.toThrow();
   });
 
   it('keep looking for a seed that starts an hour later', () => {
@@ -29,11 +29,11 @@ describe('members', () => {
     cluster.add({ seeds: [seed] });
     cluster.advance(3_600_000);
     cluster.add({ endpoint: seed, seeds: [] });
-    expect(cluster.join(20_000)).toBe(true);
+    expect(() => cluster.join(20_000)).not.toThrow();
   });
 
   it('that leave are told as left everywhere, once, and never as down', () => {
-    const cluster = startCluster(20);
+    const cluster = startCluster(20, { seed: 5 });
     cluster.advance(1_000);
     const leaver = cluster.nodes[6]!;
     leaver.leave();
@@ -47,7 +47,7 @@ describe('members', () => {
   });
 
   it('that move to another address keep their sessions and their place', () => {
-    const cluster = startCluster(4);
+    const cluster = startCluster(4, { seed: 5 });
     cluster.advance(10_000);
     const mover = cluster.nodes[2]!;
     const elsewhere = { address: '10.77.0.1', port: 1234 };
@@ -177,7 +177,7 @@ function startWithOneSeed(): { cluster: VirtualCluster; first: VirtualNode } {
   const cluster = new VirtualCluster({ seed: 5, conditions: { latencyMs: 1 } });
   const first = cluster.add({ endpoint: seed, seeds: [seed] });
   for (let i = 0; i < 4; i++) cluster.add({ seeds: [seed] });
-  expect(cluster.join()).toBe(true);
+  cluster.join();
   cluster.advance(133_000);
   return { cluster, first };
 }
@@ -385,7 +385,7 @@ describe('a seed that answers from another address of its host than the one it i
     const send = network.send.bind(network);
     network.send = (from, to, datagram) => send(from, to.address === alias.address ? seed.endpoint : to, datagram);
     for (let i = 1; i < nodes; i++) cluster.add({ seeds: [alias] });
-    expect(cluster.join()).toBe(true);
+    cluster.join();
     cluster.advance(10_000);
     const { refutations } = seed.engine.metrics();
     cluster.advance(180_000);

@@ -1,10 +1,8 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster } from '../../support/engine/virtual-cluster.js';
 
 it('spreads the rekeying of nodes that start together', () => {
-  const cluster = new VirtualCluster({ seed: 1, checkEvery: 0 });
-  for (let i = 0; i < 16; i++) cluster.add();
-  cluster.join();
+  const cluster = startCluster(16, { seed: 1, checkEvery: 0 });
   cluster.advance(10_000);
   const sessions = cluster.nodes.flatMap(({ engine }) => engine.links.map(peer => peer.current));
   const times = sessions.filter(({ role }) => role === 'initiator').map(({ rekeyAt }) => rekeyAt);

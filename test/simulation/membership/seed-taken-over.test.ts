@@ -8,7 +8,7 @@ it.each([1, 2, 3])('who takes over the old address of a seed is found, though an
   const cluster = new VirtualCluster({ seed, checkEvery: 0 });
   const first = cluster.add({ endpoint: old, seeds: [] });
   for (let i = 0; i < 4; i++) cluster.add({ seeds });
-  expect(cluster.join()).toBe(true);
+  cluster.join();
   first.move({ address: '10.5.0.9', port: 6969 });
   cluster.advance(90_000);
   const heir = cluster.add({ endpoint: old, seeds });

@@ -1,11 +1,4 @@
-import { VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
-
-export function startCluster(nodes: number, options: VirtualClusterOptions = {}): VirtualCluster {
-  const cluster = new VirtualCluster({ seed: 5, ...options });
-  for (let i = 0; i < nodes; i++) cluster.add();
-  if (!cluster.join()) throw new Error('the cluster did not form');
-  return cluster;
-}
+import { startCluster, type VirtualCluster, type VirtualClusterOptions } from '../../support/engine/virtual-cluster.js';
 
 export function told(cluster: VirtualCluster, type: string, id: string): number[] {
   return cluster.nodes
@@ -17,7 +10,12 @@ export function told(cluster: VirtualCluster, type: string, id: string): number[
 
 /** A cluster on a network with some latency, which had time to settle; what was told until then is forgotten. */
 export function startSettled(nodes: number, options: VirtualClusterOptions = {}): VirtualCluster {
-  const cluster = startCluster(nodes, { conditions: { latencyMs: 20, jitterMs: 10 }, checkEvery: 200, ...options });
+  const cluster = startCluster(nodes, {
+    seed: 5,
+    conditions: { latencyMs: 20, jitterMs: 10 },
+    checkEvery: 200,
+    ...options,
+  });
   cluster.advance(10_000);
   forgetEvents(cluster);
   return cluster;

@@ -1,13 +1,11 @@
 import { expect, it } from 'vitest';
-import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const ELSEWHERE = { address: '10.77.0.1', port: 6969 };
 
 function start(nodes: number, seed: number, loss: number, strategy: 'nearest' | 'uniform'): VirtualCluster {
   const conditions = { latencyMs: 20, jitterMs: 10, loss };
-  const cluster = new VirtualCluster({ seed, checkEvery: 0, conditions, engine: { strategy } });
-  for (let i = 0; i < nodes; i++) cluster.add();
-  expect(cluster.join()).toBe(true);
+  const cluster = startCluster(nodes, { seed, checkEvery: 0, conditions, engine: { strategy } });
   return cluster;
 }
 

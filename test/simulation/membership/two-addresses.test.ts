@@ -31,7 +31,7 @@ function startDualStack(options: VirtualClusterOptions): VirtualCluster {
 describe('nobody seems to move all the time', () => {
   it('where two who have two addresses each find each other at another one at the same moment', () => {
     const cluster = startDualStack({ seed: 1, conditions: { latencyMs: 5, jitterMs: 0.05 } });
-    expect(cluster.join()).toBe(true);
+    cluster.join();
     cluster.advance(10_000);
     const before = refutationsOf(cluster);
     const { sent } = cluster.network.counts;
@@ -43,7 +43,7 @@ describe('nobody seems to move all the time', () => {
 
   it('where hosts have an IPv4 and an IPv6 address, and the seeds both', () => {
     const cluster = startDualStack({ seed: 3 });
-    expect(cluster.join()).toBe(true);
+    cluster.join();
     const before = refutationsOf(cluster);
     cluster.advance(600_000);
     expect(refutationsOf(cluster) - before).toBe(0);
@@ -59,7 +59,7 @@ describe('nobody seems to move all the time', () => {
       const advertised = { address: `192.168.0.${i}`, port: 7000 };
       cluster.add({ endpoint: { address: `10.1.0.${i}`, port: 6969 }, advertised, seeds });
     }
-    expect(cluster.join()).toBe(true);
+    cluster.join();
     const before = refutationsOf(cluster);
     cluster.advance(300_000);
     // It was one a second and more.

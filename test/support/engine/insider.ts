@@ -13,7 +13,7 @@ export function pack(...values: unknown[]): Uint8Array {
 export function startPair(options: VirtualClusterOptions = {}) {
   const cluster = new VirtualCluster(options);
   const [first, second] = [cluster.add(), cluster.add()];
-  if (!cluster.join()) throw new Error('the two did not meet');
+  cluster.join();
   return { cluster, first, second };
 }
 

@@ -40,6 +40,18 @@ export interface VirtualNodeOptions extends Partial<EngineOptions> {
   readonly endpoint?: Endpoint;
 }
 
+/** Starts so many engines and advances time until they form one cluster. */
+export function startCluster(
+  size: number,
+  options: VirtualClusterOptions = {},
+  nodeOptions: (index: number) => VirtualNodeOptions = () => ({}),
+): VirtualCluster {
+  const cluster = new VirtualCluster(options);
+  for (let i = 0; i < size; i++) cluster.add(nodeOptions(i));
+  cluster.join();
+  return cluster;
+}
+
 /** Runs bare engines on one virtual network, to simulate whole clusters. */
 export class VirtualCluster {
   readonly network: VirtualNetwork;
@@ -85,9 +97,10 @@ export class VirtualCluster {
     this.network.advance(ms);
   }
 
-  /** Advances time until every node is ready and knows all others. Returns false on timeout. */
-  join(timeoutMs = 60_000): boolean {
-    return this.network.advanceUntil(() => this.isJoined, timeoutMs);
+  /** Advances time until every node is ready and knows all others. Throws on timeout. */
+  join(timeoutMs = 60_000): void {
+    if (this.network.advanceUntil(() => this.isJoined, timeoutMs)) return;
+    throw new Error(`The cluster did not form within ${timeoutMs} ms.`);
   }
 
   get isJoined(): boolean {

@@ -122,7 +122,7 @@ describe('a virtual node', () => {
     expect(next.id).not.toBe(node.id);
     expect(next.seeds).toEqual(node.seeds);
     expect(cluster.nodes[1]).toBe(next);
-    expect(cluster.join()).toBe(true);
+    cluster.join();
   });
 
   it('that runs cannot be started again', () => {

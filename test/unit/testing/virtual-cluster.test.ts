@@ -1,11 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import type { EngineEvent } from '../../../lib/engine/context/engine-event.js';
-import { VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
+import { startCluster, VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 it('nodes record broadcasts and other events separately', () => {
-  const cluster = new VirtualCluster();
-  for (let i = 0; i < 2; i++) cluster.add();
-  cluster.join();
+  const cluster = startCluster(2);
   cluster.nodes[0]!.broadcast(Uint8Array.of(7));
   cluster.advance(10);
   const second = cluster.nodes[1]!;
@@ -39,7 +37,7 @@ it('introduced nodes know each other at once, share their records, and form link
       expect(member.incarnation).toBe(other.record.incarnation);
     }
   }
-  expect(cluster.join(5_000)).toBe(true);
+  cluster.join(5_000);
   for (const node of cluster.nodes) expect(node.engine.metrics()['drop.member']).toBe(0);
 });
 

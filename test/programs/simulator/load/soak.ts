@@ -92,7 +92,7 @@ class Soak {
 
   run(): SoakResult {
     const { cluster, options } = this;
-    if (!cluster.join()) throw new Error('the cluster did not form');
+    cluster.join();
     // Every gauge has been used once, and is idle again.
     for (const node of cluster.nodes) this.broadcastFrom(node, LARGEST_BYTES);
     cluster.advance(CALM_MS);
@@ -134,7 +134,7 @@ class Soak {
     cluster.network.conditions = () => ({});
     this.resumeAll(Infinity);
     this.restartAll(Infinity);
-    const isJoined = cluster.join(CALM_MS);
+    const isJoined = cluster.network.advanceUntil(() => cluster.isJoined, CALM_MS);
     for (const node of cluster.nodes) this.seen.delete(node);
     const first = this.broadcastsSent;
     for (const node of cluster.nodes) this.broadcastFrom(node, 100);
