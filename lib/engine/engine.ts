@@ -122,6 +122,12 @@ export class GwyhEngine {
     this.coordinator.unicast.probe(id, now);
   }
 
+  /** An ICMP error says that nothing listens at the endpoint. It may be forged, so it only steers requests away. */
+  portClosed(now: number, endpoint: Endpoint): void {
+    this.now = now;
+    this.coordinator.unicast.portClosed(endpoint, now);
+  }
+
   /** Discards the messages that are queued for a member. */
   abandon(now: number, id: string): void {
     this.now = now;
@@ -175,8 +181,9 @@ export class GwyhEngine {
   /**
    * Returns the next datagram to send, if any.
    * @param haveLeft whether all earlier datagrams have been sent, so that their memory can be reused.
+   * @param takesRuns whether the socket takes a run of datagrams for one peer in one buffer.
    */
-  nextTransmit(haveLeft = false): Transmit | undefined {
+  nextTransmit(haveLeft = false, takesRuns = false): Transmit | undefined {
     const { membership, dissemination, flow, unicast, transmits } = this.coordinator;
     flow.window.flush(this.now);
     membership.updates.flush(this.now);
@@ -184,7 +191,7 @@ export class GwyhEngine {
     dissemination.flush(this.now);
     unicast.flush(this.now);
     if (haveLeft) transmits.reuse();
-    return transmits.next(this.now);
+    return transmits.next(this.now, takesRuns);
   }
 
   get waitingEvents(): number {

@@ -1,8 +1,8 @@
 /** The engine's interface. The rest of the library imports no other engine file. */
 export { isWrittenAs } from './base/ascii.js';
-export { type Endpoint, formatEndpoint, sameEndpoint } from './base/endpoint.js';
+export { type Endpoint, formatEndpoint, isLoopback, sameEndpoint } from './base/endpoint.js';
 export { Fifo } from './base/fifo.js';
-export { LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';
+export { JUMBO_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';
 export { isLive, type Member, type MemberRecord } from './base/member.js';
 export { NODE_ID_BYTES, type NodeId, randomNodeId } from './base/node-id.js';
 export { type RandomFill, randomUnit } from './base/random.js';

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 /** What each part of lib/ may import beside itself. */
 const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   engine: { parts: [], packages: /^$/ },
-  runtime: { parts: ['engine'], packages: /^node:/ },
+  runtime: { parts: ['engine'], packages: /^(node:|koffi$)/ },
   cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(crypto|events))$/ },
   adapters: {
     parts: ['index.ts'],
@@ -90,6 +90,7 @@ const OWNERS: Record<string, RegExp> = {
   heartbeats: /^peer\.heartbeat\./,
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,
+  packer: /^peer\.runLength$/,
   connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,

@@ -19,3 +19,6 @@ export const LOOPBACK_DATAGRAM_BYTES = 16_384;
  * up to 63,000 bytes fit in one. UDP allows at most 65,507.
  */
 export const LOOPBACK_BULK_BYTES = 65_000;
+
+/** Largest datagram in a jumbo frame of 9,000 bytes, over IPv6. */
+export const JUMBO_DATAGRAM_BYTES = 8_952;

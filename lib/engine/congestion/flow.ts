@@ -13,6 +13,15 @@ export const MIN_BURST_BYTES = 12_000;
 /** Burst allowance of a fast link, ms at its rate. Covers late timers; larger bursts build queues. */
 export const BURST_MS = 4;
 
+/**
+ * A run that the pacer has let begin may get this far ahead of the rate, ms, as in Linux's TCP. Otherwise a link that is
+ * held back would send a few datagrams at a time.
+ */
+const RUN_AHEAD_MS = 2;
+
+/** Below this rate, bytes per ms, system calls are too few to be worth any padding. */
+const MIN_RUN_RATE = 400;
+
 /** Bytes to send before a round's report is requested. More lets a queue build before the sender reacts. */
 export const REPORT_BYTES = 12_000;
 
@@ -143,20 +152,25 @@ export class Flow {
     return (this.window - DATAGRAM_COST_BYTES) / 2;
   }
 
-  /** Earliest time to send data, ms. Call only while data is queued. */
-  readyAt(now: number): number {
+  /** Whether to send runs of datagrams, if the socket takes them. Loopback has large datagrams instead. */
+  get wantsRuns(): boolean {
+    return this.isPaced && this.control.rate >= MIN_RUN_RATE;
+  }
+
+  /** Earliest time to send data, ms. Call only while data is queued. @param continuesRun whether a run has begun. */
+  readyAt(now: number, continuesRun = false): number {
     if (now - this.sentAt >= MIN_ROUND_MS) this.awake(now);
-    this.dueAt = this.nextAt(now);
+    this.dueAt = this.nextAt(now, continuesRun ? RUN_AHEAD_MS : 0);
     return this.dueAt;
   }
 
-  private nextAt(now: number): number {
+  private nextAt(now: number, aheadMs: number): number {
     if (this.inFlight >= this.maxInFlight()) {
       this.stalledAt = now;
       return Math.max(now + 1, this.retryRequestAt);
     }
     if (!this.isPaced) return now;
-    const readyAt = this.pacer.readyAt(now);
+    const readyAt = this.pacer.readyAt(now, aheadMs);
     if (readyAt > now) {
       if (this.mayBurst && this.burst.allows(this.path.bytesInFlight, now)) {
         this.burstAt = now;

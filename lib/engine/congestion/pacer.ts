@@ -27,11 +27,15 @@ export class Pacer {
     this.tokens = Math.min(this.tokens, burst);
   }
 
-  /** Earliest time to send. Call only while data is queued. */
-  readyAt(now: number): number {
+  /**
+   * Earliest time to send. Call only while data is queued.
+   * @param aheadMs how far the sender may run ahead of the rate, which delays what follows.
+   */
+  readyAt(now: number, aheadMs = 0): number {
     this.fill(now);
     this.isHolding = this.tokens <= 0;
-    return this.isHolding ? now + (1 - this.tokens) / this.bytesPerMs : now;
+    const readyAt = this.isHolding ? now + (1 - this.tokens) / this.bytesPerMs : now;
+    return readyAt < now + aheadMs ? now : readyAt;
   }
 
   take(bytes: number): void {

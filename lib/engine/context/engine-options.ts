@@ -60,6 +60,8 @@ export interface EngineOptions {
   readonly maxMessageBytes: number;
   /** Largest datagram that is tried across a network, bytes; each link is probed for what gets through. */
   readonly maxDatagramBytes: number;
+  /** Whether the socket drops a datagram that exceeds the path MTU instead of fragmenting it. Default: false. */
+  readonly forbidsFragments?: boolean;
   readonly repairCache: SegmentCacheLimits;
   /** Largest clock difference at which a Hello is answered, ms; 0 for none. */
   readonly timeLockMs: number;

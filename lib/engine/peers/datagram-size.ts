@@ -1,173 +1,284 @@
-import { DATA_OVERHEAD, LOOPBACK_BULK_BYTES, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
-import type { RandomFill } from '../base/random.js';
-import type { Counters } from '../context/counters.js';
-import type { DatagramContent, PathLimit } from './path-limit.js';
-import { PATH_TOKEN_BYTES } from './peer-address.js';
-
-/** Probe timeout, ms, or four round trips if longer (RFC 8899, section 5.1.1). */
-export const SIZE_PROBE_MS = 1_000;
-const PROBE_ROUND_TRIPS = 4;
-
-/** Precision of the search, bytes. Finer steps cost probes for little gain. */
-export const MIN_SIZE_STEP = 20;
+import {
+  DATA_OVERHEAD,
+  JUMBO_DATAGRAM_BYTES,
+  LOOPBACK_BULK_BYTES,
+  LOOPBACK_DATAGRAM_BYTES,
+  NETWORK_DATAGRAM_BYTES,
+} from '../base/limits.js';
+import { Timer } from '../base/timer-heap.js';
+import type { EngineContext } from '../context/engine-context.js';
+import type { EngineOptions } from '../context/engine-options.js';
+import { type Probe, SizeTrial } from './size-trial.js';
 
 /**
- * Time before a finished search restarts, ms (RFC 8899, section 5.1.1). Must outlast the OS's path MTU cache, 10
+ * Datagrams up to this size are assumed to pass any path that carried a handshake, bytes. Must fit a member page; a
+ * higher value keeps bursts off narrower paths.
+ */
+export const MIN_DATAGRAM_BYTES = 512;
+
+/**
+ * The sizes that a search climbs (RFC 8899, section 5.3.2): the base, then what common MTUs leave over IPv6, namely
+ * tunnels of 1,400 and 1,450, Ethernet, and jumbo frames of 8,896 and 9,000. Only one step of a search fails.
+ */
+const STEPS = [NETWORK_DATAGRAM_BYTES, 1_352, 1_402, 1_452, 8_848, JUMBO_DATAGRAM_BYTES];
+
+/** Signs of loss among larger datagrams that start a check. A single loss should not cost a probe. */
+export const LIMIT_SUSPICIONS = 3;
+
+/** A size fails when this many small probes were answered and none of that size. A wrong result only costs speed. */
+export const LIMIT_PROBES = 4;
+
+/**
+ * Replaces `LIMIT_PROBES` for sizes that single frames need, where a wrong result drops frames and logs a false
+ * warning. At 30 % loss each way, that happens once in 10 million checks.
+ */
+export const NARROW_LIMIT_PROBES = 24;
+
+/** Min time between checks of one size, ms. Trades probes on lossy paths against noticing a changed path. */
+export const LIMIT_RECHECK_MS = 5_000;
+
+/**
+ * Time before a finished search is repeated, ms (RFC 8899, section 5.1.1). Must outlast the OS's path MTU cache, 10
  * minutes on Linux, or probes are fragmented and pass.
  */
 export const SIZE_RAISE_MS = 660_000;
 
-/** Consecutive losses of enlarged datagrams that indicate a black hole. Fewer occur by chance. */
-export const BLACK_HOLE_DATAGRAMS = 6;
-
-/** Pause in probing after a black hole, ms. Limits repeated data loss on a path that passes only probes. */
+/** Pause in searching after a black hole, ms. Limits repeated data loss on a path that passes only probes. */
 export const BLACK_HOLE_PAUSE_MS = 60_000;
 
-/** Timeout for the report that `mark` awaits, ms. */
-const MARK_MS = 1_000;
+/** A round of probes lasts one round trip plus this, ms. */
+const ROUND_SLACK_MS = 25;
+
+/** `control`: nothing else. `repair`: at least one retransmission. */
+export type DatagramContent = 'control' | 'data' | 'repair';
+
+export interface DatagramSizeHost {
+  roundTripMs(): number;
+  /** `nextProbe` has a probe to send. */
+  probeReady(): void;
+  /** The path cannot carry every frame: datagrams above `maxBytes` are dropped. */
+  narrowed(maxBytes: number): void;
+}
+
+type Context = Pick<EngineContext, 'timers' | 'counters' | 'overload'> & {
+  readonly options: Pick<EngineOptions, 'maxDatagramBytes' | 'forbidsFragments'>;
+};
 
 /**
- * Path MTU discovery for one peer (RFC 8899), active only while datagrams fill up. Each size is probed once, because
- * after an ICMP error the OS would fragment the next probe, which would pass.
+ * Path MTU discovery for one peer (RFC 8899). A path starts with an assumed size. Full datagrams start a search for a
+ * larger one, and signs of loss start a check of the size in use.
  */
 export class DatagramSize {
-  /** The size used without proof, and what probes have raised it to, bytes. */
-  private assumedBytes = NETWORK_DATAGRAM_BYTES;
-  private provenBytes = NETWORK_DATAGRAM_BYTES;
   private isSameHost = false;
-  private maxProbeBytes = NETWORK_DATAGRAM_BYTES;
-  /** Whether datagrams fill up, so that larger ones would be of use. */
-  private isWanted = false;
-  /** Smallest size that failed in this search. */
-  private tooLarge = Infinity;
-  private restUntil = -Infinity;
-  private readonly token = new Uint8Array(PATH_TOKEN_BYTES);
-  /** Size of the probe in flight; 0 for none. */
-  private probing = 0;
-  private probedAt = -Infinity;
-  /** Datagrams sent above the assumed size: in total, at the pending request (`mark`) and at the last report. */
-  private largeSent = 0;
-  private mark: { counter: number; large: number; at: number } | undefined;
-  private largeReported = 0;
-  /** NaN before the first report. */
-  private missingReported = NaN;
-  private missingInRow = 0;
+  /** The largest size known to pass, and the smallest known to fail, bytes. */
+  private passedBytes = MIN_DATAGRAM_BYTES;
+  private failedBytes = Infinity;
+  private warnedBytes = Infinity;
+  /** When a size in use was last checked, and when the next search for a larger one may start. */
+  private checkedAt = -Infinity;
+  private raiseAt = -Infinity;
+  /** Since the last check: the largest datagram sent, and the signs of loss. */
+  private largestSent = 0;
+  private suspicions = 0;
+  private sentSinceReport = 0;
+  private missingAtReport = 0;
+  private trial: SizeTrial | undefined;
+  private trials = 0;
+  private readonly timer = new Timer(now => this.tick(now));
 
-  /** @param limit max size to probe across a network, bytes. The base size disables probing. */
   constructor(
-    private readonly limit: number,
-    private readonly counters: Counters,
-    /** Caps every size where the path carries less than assumed. */
-    readonly pathLimit: PathLimit,
+    private readonly context: Context,
+    private readonly host: DatagramSizeHost,
   ) {}
 
-  /** Largest datagram that may be sent, bytes. */
+  /** Largest datagram to fill, bytes. */
   get bytes(): number {
-    return Math.min(this.provenBytes, this.pathLimit.maxBytes);
+    return this.isSameHost ? this.base : Math.max(this.base, this.passedBytes);
   }
 
-  /** Largest datagram with control or repairs, bytes. */
+  /** Largest datagram with control or repairs, which must arrive after a raised size stops passing, bytes. */
   get base(): number {
-    return Math.min(this.assumedBytes, this.pathLimit.maxBytes);
-  }
-
-  /** Longest frame that is expected to reach the peer, bytes. */
-  get frameBytes(): number {
-    return Math.min(NETWORK_DATAGRAM_BYTES, this.pathLimit.maxBytes) - DATA_OVERHEAD;
-  }
-
-  /** Starts over on a new path. */
-  begin(isSameHost: boolean): void {
-    this.isSameHost = isSameHost;
-    this.pathLimit.reset();
-    this.assumedBytes = isSameHost ? LOOPBACK_DATAGRAM_BYTES : NETWORK_DATAGRAM_BYTES;
-    this.maxProbeBytes = isSameHost ? LOOPBACK_DATAGRAM_BYTES : this.limit;
-    this.restUntil = -Infinity;
-    this.fallBack();
+    return this.capped(this.isSameHost ? LOOPBACK_DATAGRAM_BYTES : NETWORK_DATAGRAM_BYTES);
   }
 
   /** Largest datagram with nothing but segments of long messages, bytes. */
   get bulkBytes(): number {
-    return this.isSameHost ? Math.min(LOOPBACK_BULK_BYTES, this.pathLimit.maxBytes) : this.bytes;
+    return this.isSameHost ? this.capped(LOOPBACK_BULK_BYTES) : this.bytes;
   }
 
-  /** A datagram was full, and more waits. */
-  wasFull(): void {
-    this.isWanted = this.provenBytes < Math.min(this.maxProbeBytes, this.pathLimit.maxBytes);
+  /** Longest frame that is expected to reach the peer, bytes. */
+  get frameBytes(): number {
+    return this.capped(NETWORK_DATAGRAM_BYTES) - DATA_OVERHEAD;
   }
 
-  /** How large a probe should be sent now, bytes; 0 for none. */
-  probeDue(roundTripMs: number, now: number): number {
-    if (!this.isWanted) return 0;
-    this.isWanted = false;
-    if (this.probing > 0) {
-      if (now - this.probedAt < Math.max(SIZE_PROBE_MS, PROBE_ROUND_TRIPS * roundTripMs)) return 0;
-      this.counters.sizeProbesLost++;
-      this.tooLarge = this.probing;
-      this.probing = 0;
+  get isChecking(): boolean {
+    return this.trial !== undefined;
+  }
+
+  get hasProbe(): boolean {
+    return this.trial?.hasProbe ?? false;
+  }
+
+  isKnownToFail(bytes: number): boolean {
+    return bytes >= this.failedBytes;
+  }
+
+  /** Starts over on a new path. */
+  begin(isSameHost: boolean): void {
+    this.stop();
+    this.isSameHost = isSameHost;
+    this.passedBytes = MIN_DATAGRAM_BYTES;
+    this.failedBytes = this.warnedBytes = Infinity;
+    this.checkedAt = this.raiseAt = -Infinity;
+  }
+
+  /** Stops probing. */
+  stop(): void {
+    this.context.timers.cancel(this.timer);
+    this.trial = undefined;
+    this.suspicions = this.largestSent = 0;
+  }
+
+  /** Records a datagram. A repair is a sign of loss. So is control of an untested size, which no report covers. */
+  sent(bytes: number, content: DatagramContent, now: number): void {
+    if (bytes > MIN_DATAGRAM_BYTES) {
+      this.sentSinceReport++;
+      if (bytes > this.largestSent) this.largestSent = bytes;
     }
-    if (now < this.restUntil) return 0;
-    const size = Math.min(this.maxProbeBytes, Math.floor((this.provenBytes + this.tooLarge) / 2));
-    if (size - this.provenBytes >= MIN_SIZE_STEP) return size;
-    this.tooLarge = Infinity;
-    this.restUntil = now + SIZE_RAISE_MS;
-    return 0;
+    // Probing as a precaution would add to the load of a node that is behind, as all are in a mass start.
+    const isUntested = content === 'control' && bytes > this.passedBytes && !this.context.overload.isBehind(now);
+    if (content === 'repair' || isUntested) this.suspect(1, now);
   }
 
-  /** Records a probe and returns the token that the response must echo. */
-  probe(bytes: number, random: RandomFill, now: number): Uint8Array {
-    this.counters.sizeProbes++;
-    this.probing = bytes;
-    this.probedAt = now;
-    random(this.token);
-    return this.token;
+  /** Records a receiver report. @param missing datagrams of the session that have not arrived. */
+  reported(missing: number, now: number): void {
+    const sent = this.sentSinceReport;
+    if (sent > 0 && missing - this.missingAtReport >= sent) this.suspect(sent, now);
+    this.sentSinceReport = 0;
+    this.missingAtReport = missing;
+  }
+
+  /** Records signs of loss. */
+  suspect(count: number, now: number): void {
+    if (this.largestSent === 0) return;
+    this.suspicions += count;
+    if (this.suspicions < LIMIT_SUSPICIONS || this.trial !== undefined) return;
+    const bytes = Math.min(this.bulkBytes, Math.max(this.largestSent, NETWORK_DATAGRAM_BYTES));
+    if (bytes > this.passedBytes || now - this.checkedAt >= LIMIT_RECHECK_MS) this.test(bytes, now);
+  }
+
+  /** A larger datagram would have been of use. */
+  wantLarger(now: number): void {
+    if (this.trial !== undefined) return;
+    if (this.isBelowAssumed) {
+      if (now - this.checkedAt < LIMIT_RECHECK_MS) return;
+      this.test(this.suspicions >= LIMIT_SUSPICIONS ? this.passedBytes : this.failedBytes, now);
+    } else if (now >= this.raiseAt && !this.isSameHost && this.bytes < this.context.options.maxDatagramBytes) {
+      this.failedBytes = Infinity;
+      this.raise(now);
+    }
+  }
+
+  nextProbe(): Probe | undefined {
+    const probe = this.trial?.nextProbe();
+    if (probe !== undefined && this.hasProbe) this.host.probeReady();
+    return probe;
   }
 
   /** Applies a path response. Returns whether the token belongs to a probe. */
   answered(token: Uint8Array): boolean {
-    if (this.pathLimit.answered(token)) return true;
-    if (this.probing === 0 || token.some((byte, i) => byte !== this.token[i])) return false;
-    this.provenBytes = this.probing;
-    this.probing = 0;
-    return true;
+    return this.trial?.answered(token) ?? false;
   }
 
-  sent(bytes: number, content: DatagramContent, now: number): void {
-    if (bytes > this.assumedBytes) this.largeSent++;
-    // Sizes that probes have raised are watched by `reported`.
-    this.pathLimit.sent(this.isSameHost ? bytes : Math.min(bytes, this.assumedBytes), content, now);
+  /** Whether the path drops a size that is used without proof. */
+  private get isBelowAssumed(): boolean {
+    return this.failedBytes <= (this.isSameHost ? LOOPBACK_BULK_BYTES : NETWORK_DATAGRAM_BYTES);
   }
 
-  /** A report is asked for in the datagram with this counter. */
-  reportRequested(counter: number, now: number): void {
-    if (this.provenBytes === this.assumedBytes || (this.mark !== undefined && now - this.mark.at < MARK_MS)) return;
-    this.mark = { counter, large: this.largeSent, at: now };
+  private capped(bytes: number): number {
+    return this.isBelowAssumed ? Math.min(bytes, this.passedBytes) : bytes;
   }
 
-  /** Checks a report for a black hole. `missing` is the total up to `counter`. */
-  reported(counter: number, missing: number, now: number): void {
-    this.pathLimit.reported(missing, now);
-    const { mark } = this;
-    if (mark === undefined || counter < mark.counter) return;
-    const large = mark.large - this.largeReported;
-    const areMissing = missing - this.missingReported >= large;
-    this.mark = undefined;
-    this.largeReported += large;
-    this.missingReported = missing;
-    if (large === 0) return;
-    this.missingInRow = areMissing ? this.missingInRow + large : 0;
-    if (this.missingInRow < BLACK_HOLE_DATAGRAMS) return;
-    this.counters.blackHoles++;
-    this.restUntil = now + BLACK_HOLE_PAUSE_MS;
-    this.fallBack();
+  private test(bytes: number, now: number, isRaise = false): void {
+    const wouldDropFrames = bytes <= NETWORK_DATAGRAM_BYTES && bytes < this.failedBytes;
+    // After an ICMP error the OS may fragment the next probe, which would then pass.
+    const isOnce = isRaise && this.context.options.forbidsFragments !== true;
+    const probes = wouldDropFrames ? NARROW_LIMIT_PROBES : LIMIT_PROBES;
+    this.trial = new SizeTrial(bytes, this.trials++, probes, isOnce, isRaise);
+    this.context.timers.set(this.timer, now);
   }
 
-  private fallBack(): void {
-    this.provenBytes = this.assumedBytes;
-    this.tooLarge = Infinity;
-    this.probing = 0;
-    this.mark = undefined;
-    this.missingReported = NaN;
-    this.missingInRow = 0;
+  private tick(now: number): void {
+    const { bytes, isRaise, verdict } = this.trial!;
+    if (verdict === undefined) {
+      this.trial!.beginRound();
+      this.host.probeReady();
+      return this.context.timers.set(this.timer, now + ROUND_SLACK_MS + this.host.roundTripMs());
+    }
+    if (isRaise) return this.raiseEnded(bytes, verdict, now);
+    if (verdict === 'passed') return this.passed(bytes, now);
+    if (verdict === 'failed') return this.failed(bytes, now);
+    this.endCheck(now);
+  }
+
+  /** Tries the next step, if there is one. */
+  private raise(now: number): void {
+    const max = this.context.options.maxDatagramBytes;
+    if (this.bytes >= max) return this.stop();
+    this.context.counters.sizeProbes++;
+    this.test(Math.min(max, STEPS.find(step => step > this.bytes) ?? max), now, true);
+  }
+
+  private raiseEnded(bytes: number, verdict: SizeTrial['verdict'], now: number): void {
+    if (verdict === 'passed') {
+      this.passedBytes = bytes;
+      return this.raise(now);
+    }
+    this.context.counters.sizeProbesLost++;
+    this.raiseAt = now + (verdict === 'failed' ? SIZE_RAISE_MS : BLACK_HOLE_PAUSE_MS);
+    this.stop();
+  }
+
+  private passed(bytes: number, now: number): void {
+    this.passedBytes = Math.max(this.passedBytes, bytes);
+    // The limit in use still holds, but the path may have widened.
+    if (this.isBelowAssumed && bytes < this.failedBytes) {
+      return this.nextSize === undefined ? this.test(this.failedBytes, now) : this.search(now);
+    }
+    this.failedBytes = this.warnedBytes = Infinity;
+    this.endCheck(now);
+  }
+
+  private failed(bytes: number, now: number): void {
+    if (!this.isBelowAssumed) this.context.counters.blackHoles++;
+    if (bytes <= this.passedBytes) this.passedBytes = MIN_DATAGRAM_BYTES;
+    this.failedBytes = bytes;
+    this.raiseAt = now + BLACK_HOLE_PAUSE_MS;
+    this.search(now);
+  }
+
+  /** The next size to try between those that passed and failed. Below the base size, the search is exact. */
+  private get nextSize(): number | undefined {
+    const { passedBytes, failedBytes } = this;
+    if (failedBytes <= NETWORK_DATAGRAM_BYTES) {
+      return failedBytes - passedBytes > 1 ? (passedBytes + failedBytes) >> 1 : undefined;
+    }
+    // After a black hole above the base size, the pause comes first.
+    const steps = this.isSameHost ? [...STEPS, LOOPBACK_DATAGRAM_BYTES] : [NETWORK_DATAGRAM_BYTES];
+    return steps.find(step => step > passedBytes && step < failedBytes);
+  }
+
+  private search(now: number): void {
+    const { passedBytes, nextSize } = this;
+    if (nextSize !== undefined) return this.test(nextSize, now);
+    this.endCheck(now);
+    if (passedBytes >= Math.min(NETWORK_DATAGRAM_BYTES, this.warnedBytes)) return;
+    this.warnedBytes = passedBytes;
+    this.host.narrowed(passedBytes);
+  }
+
+  private endCheck(now: number): void {
+    this.stop();
+    this.checkedAt = now;
   }
 }

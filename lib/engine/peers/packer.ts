@@ -1,10 +1,11 @@
 import { DATA_OVERHEAD, MAX_FRAME_BYTES, NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { writePadding } from '../wire/padding-frame.js';
 import { Priority } from './outbox.js';
-import type { Probe } from './path-limit.js';
 import { writePaddedChallenge } from './path-validation.js';
 import type { Peer } from './peer.js';
 import { REPORT_REQUEST } from './receiver-reports.js';
+import type { Probe } from './size-trial.js';
 
 /**
  * Datagrams are cut from slabs of this size: one allocation for dozens of them, and no copy, since frames are gathered
@@ -15,6 +16,9 @@ const SLAB_BYTES = 65_536;
 /** From this rate on, bytes per ms, a full datagram adds under 0.1 ms to the delay that a report request measures. */
 const PIGGYBACK_RATE = 16_000;
 
+/** Max padding in a datagram of a run. More would save system calls at the cost of bandwidth. */
+const MAX_PADDING_RATIO = 1 / 5;
+
 /** Gathers the frames that wait for a peer into one sealed datagram. */
 export class Packer {
   private slab = new Uint8Array(SLAB_BYTES);
@@ -24,36 +28,39 @@ export class Packer {
 
   constructor(private readonly context: EngineContext) {}
 
-  /** The next datagram for the peer; undefined when nothing waits or the pacer holds it back. */
-  pack(peer: Peer, now: number): Uint8Array | undefined {
+  /**
+   * The next datagram for the peer; undefined when nothing waits or the pacer holds it back.
+   * @param run its place in a run. It is then padded to the size of the peer's recent datagrams if more data waits.
+   */
+  pack(peer: Peer, now: number, run?: 'first' | 'next'): Uint8Array | undefined {
     const { outbox, flow, datagramSize } = peer;
-    const limitProbe = datagramSize.pathLimit.nextProbe();
-    if (limitProbe !== undefined) return this.probe(peer, limitProbe, now);
+    const probe = datagramSize.nextProbe();
+    if (probe !== undefined) return this.probe(peer, probe, now);
     if (outbox.isEmpty) return undefined;
-    const bytes = datagramSize.probeDue(flow.path.roundTripMs, now);
-    if (bytes > 0) {
-      return this.probe(peer, { bytes, token: datagramSize.probe(bytes, this.context.options.random, now) }, now);
-    }
     const { hasData } = outbox;
-    const readyAt = hasData ? flow.readyAt(now) : now;
+    const readyAt = hasData ? flow.readyAt(now, run === 'next') : now;
     const isRequesting = hasData && this.requestReportIfDue(peer, now, false);
     // On a slow link the request goes first and alone, so that its delay measures the queue rather than the data's
     // size, and a burst cannot crowd it out of a full buffer.
     const isDataDue = readyAt <= now && !(isRequesting && flow.hasRate && flow.rate < PIGGYBACK_RATE);
-    const datagram = this.gather(peer, isDataDue, readyAt, now);
+    const datagram = this.gather(peer, isDataDue, readyAt, run !== undefined, now);
     if (hasData && !outbox.hasData) this.requestReportIfDue(peer, now, true);
     return datagram;
   }
 
   /** Queues a report request ahead of data if one is due. Returns whether it did. */
-  private requestReportIfDue({ outbox, flow, datagramSize, current }: Peer, now: number, isLast: boolean): boolean {
-    if (!flow.shouldRequestReport(now, isLast) || !outbox.push(Priority.control, REPORT_REQUEST)) return false;
-    datagramSize.reportRequested(current.sentCount, now);
-    return true;
+  private requestReportIfDue({ outbox, flow }: Peer, now: number, isLast: boolean): boolean {
+    return flow.shouldRequestReport(now, isLast) && outbox.push(Priority.control, REPORT_REQUEST);
   }
 
   /** @param readyAt when data may go, if it may not now. */
-  private gather(peer: Peer, isDataDue: boolean, readyAt: number, now: number): Uint8Array | undefined {
+  private gather(
+    peer: Peer,
+    isDataDue: boolean,
+    readyAt: number,
+    isInRun: boolean,
+    now: number,
+  ): Uint8Array | undefined {
     const { outbox, flow, datagramSize } = peer;
     // Control frames and retransmissions use the base size, because they must arrive after the path MTU shrinks.
     const max =
@@ -73,7 +80,6 @@ export class Packer {
     let frames = 0;
     let isData = false;
     let hasRepair = false;
-    const { pathLimit } = datagramSize;
     for (;;) {
       // The first frame is taken whatever the limit, or it would block those behind it.
       const frame =
@@ -81,10 +87,10 @@ export class Packer {
           ? outbox.shift(room - length, isDataDue, roomNext)
           : outbox.shift(Math.max(room, MAX_FRAME_BYTES), isDataDue);
       if (frame === undefined) break;
-      if (DATA_OVERHEAD + frame.length >= pathLimit.failedBytes) {
+      if (datagramSize.isKnownToFail(DATA_OVERHEAD + frame.length)) {
         // Its certain loss would look like congestion, and slow down the frames that do fit.
         this.context.counters.drop('too_long');
-        pathLimit.reached(now);
+        datagramSize.wantLarger(now);
         continue;
       }
       if (outbox.lastPriority !== Priority.control) isData = true;
@@ -97,12 +103,25 @@ export class Packer {
       if (!outbox.isEmpty) this.context.timers.setEarlier(peer.paced, readyAt);
       return undefined;
     }
+    const isFull = isData && !outbox.isEmpty;
+    if (isFull && isInRun) length = this.pad(peer, start, length, room);
     datagramSize.sent(DATA_OVERHEAD + length, hasRepair ? 'repair' : isData ? 'data' : 'control', now);
-    if (isData && !outbox.isEmpty) {
-      datagramSize.wasFull();
-      pathLimit.reached(now);
-    }
+    if (isFull) datagramSize.wantLarger(now);
     return this.finish(peer, length, frames, isData, now);
+  }
+
+  /** Pads `length` bytes of frames to the peer's run length, or makes them the new one. Returns the length. */
+  private pad(peer: Peer, start: number, length: number, room: number): number {
+    const { runLength } = peer;
+    const isPadded = length < runLength && runLength <= room && runLength - length <= MAX_PADDING_RATIO * runLength;
+    if (!isPadded || start + runLength > SLAB_BYTES) return (peer.runLength = length);
+    writePadding(this.slab, start + length, start + runLength);
+    return runLength;
+  }
+
+  /** Whether the next datagram of at most `bytes` will directly follow the last one in memory. */
+  hasRoomFor(bytes: number): boolean {
+    return this.used + bytes <= SLAB_BYTES;
   }
 
   /** Builds a size probe of exactly `bytes`. */

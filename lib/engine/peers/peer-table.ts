@@ -13,7 +13,6 @@ import { Capability } from '../wire/hello-payload.js';
 import { DatagramSize } from './datagram-size.js';
 import { LINKS_PER_FEED } from './link-limits.js';
 import { Priority } from './outbox.js';
-import { PathLimit } from './path-limit.js';
 import { Peer } from './peer.js';
 
 /**
@@ -196,7 +195,7 @@ export class PeerTable {
   remove(peer: Peer): void {
     this.context.timers.cancel(peer.service);
     this.context.timers.cancel(peer.paced);
-    peer.datagramSize.pathLimit.reset();
+    peer.datagramSize.stop();
     this.context.counters.drop('peer_gone', peer.outbox.frames);
     peer.outbox.clear();
     peer.roles.releaseFeed();
@@ -299,16 +298,15 @@ export class PeerTable {
   }
 
   private create(session: Session, endpoint: Endpoint, zone: string, now: number): Peer {
-    const { maxMessageBytes, maxDatagramBytes } = this.context.options;
+    const { maxMessageBytes } = this.context.options;
     const service = new Timer(at => this.listener.serviceDue(peer, at));
     const paced = new Timer(() => this.enqueue(peer));
-    const pathLimit = new PathLimit(this.context, {
+    const size = new DatagramSize(this.context, {
       roundTripMs: () => peer.flow.path.roundTripMs,
       probeReady: () => this.enqueue(peer),
       narrowed: maxBytes =>
         this.context.events.push({ type: 'narrow_path', id: peer.id, endpoint: peer.endpoint, maxBytes }),
     });
-    const size = new DatagramSize(maxDatagramBytes, this.context.counters, pathLimit);
     const peer: Peer = new Peer(session.remoteId, endpoint, zone, session, now, service, paced, maxMessageBytes, size);
     session.spreadRekey();
     this.byId.set(peer.id, peer);

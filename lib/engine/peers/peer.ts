@@ -54,6 +54,8 @@ export class Peer {
 
   /** Whether another node's indirect probe awaits a packet from the peer. Owned by `IndirectProbes`. */
   isProbed = false;
+  /** Bytes of frames that the datagrams of a run are padded to. Owned by `Packer`. */
+  runLength = 0;
   /** When the peer last requested a report. Owned by `ReceiverReports`. */
   reportRequestedAt = -Infinity;
   /** When a unicast frame last arrived. Owned by `Unicast`. */

@@ -55,7 +55,7 @@ export class ReceiverReports {
     this.count(this.countedAt, now);
     const report = { counter, received, arrivedAt, window };
     if (!peer.flow.onReport(session, report, 1 / this.limited, now)) return;
-    peer.datagramSize.reported(counter, peer.flow.path.datagramsMissing, now);
+    peer.datagramSize.reported(peer.flow.path.datagramsMissing, now);
     if (peer.outbox.isEmpty) return;
     // The report may have opened the window or raised the rate, so the timer is outdated.
     this.context.timers.cancel(peer.paced);

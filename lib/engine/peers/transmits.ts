@@ -1,5 +1,6 @@
 import type { Endpoint } from '../base/endpoint.js';
 import { Fifo } from '../base/fifo.js';
+import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
 import type { Packer } from './packer.js';
@@ -12,14 +13,23 @@ import type { Peer } from './peer.js';
  */
 export const MAX_OFF_PATH_PACKETS = 256;
 
-/** A datagram to send. Its bytes stay valid until `Transmits.reuse()`. */
+/** Limits of `UDP_SEGMENT` on every kernel that has it. */
+const MAX_RUN_DATAGRAMS = 64;
+const MAX_RUN_BYTES = 65_000;
+
+/** A datagram to send, or a run of them. The bytes stay valid until `Transmits.reuse()`. */
 export interface Transmit {
   readonly to: Endpoint;
   readonly datagram: Uint8Array;
+  /** In a run, the size of every datagram but the last, which may be shorter. */
+  readonly segmentBytes: number | undefined;
 }
 
 /** Orders outgoing datagrams: path validation, handshakes, then peers in round robin. */
 export class Transmits {
+  /** Runs that were packed together, and are not taken yet. */
+  private readonly runs = new Fifo<Transmit>();
+
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
@@ -28,33 +38,71 @@ export class Transmits {
     private readonly handshakes: Handshakes,
   ) {}
 
-  /** The next datagram, or undefined if none is ready. */
-  next(now: number): Transmit | undefined {
-    const { peers } = this;
-    const { counters } = this.context;
+  /** The next datagram, or run if `takesRuns`; undefined if none is ready. */
+  next(now: number, takesRuns: boolean): Transmit | undefined {
+    const { peers, runs } = this;
+    if (runs.length > 0) return runs.shift();
     const first = this.offPath.shift() ?? this.handshakes.nextTransmit();
-    if (first !== undefined) return this.counted(first.to, first.datagram);
+    if (first !== undefined) return { to: first.to, datagram: this.counted(first.datagram), segmentBytes: undefined };
     for (let peer = peers.dequeue(); peer !== undefined; peer = peers.dequeue()) {
-      const datagram = this.packer.pack(peer, now);
+      const transmit = takesRuns && peer.flow.wantsRuns ? this.packRuns(peer, now) : this.packOne(peer, now);
       if (peer.outbox.hasControl || (!peer.outbox.isEmpty && !peer.paced.isSet)) peers.enqueue(peer);
-      if (datagram === undefined) continue;
-      if (!peer.isRemote) counters.bytesSentWithinZone += datagram.length;
-      else if (!peer.isObserver) counters.bytesSentAcrossZones += datagram.length;
-      return this.counted(peer.endpoint, datagram);
+      if (transmit !== undefined) return transmit;
     }
     return undefined;
   }
 
-  /** Releases all datagrams returned so far. Their slab is recycled unless off-path packets still use it. */
+  /** Releases all datagrams returned so far. Their slab is recycled unless others still use it. */
   reuse(): void {
-    if (this.offPath.isEmpty) this.packer.reuse();
+    if (this.offPath.isEmpty && this.runs.length === 0) this.packer.reuse();
   }
 
-  private counted(to: Endpoint, datagram: Uint8Array): Transmit {
+  private packOne(peer: Peer, now: number): Transmit | undefined {
+    const datagram = this.pack(peer, undefined, now);
+    return datagram && { to: peer.endpoint, datagram, segmentBytes: undefined };
+  }
+
+  /** Packs what the pacer releases, and cuts it into runs where the size changes. Returns the first. */
+  private packRuns(peer: Peer, now: number): Transmit | undefined {
+    const { runs } = this;
+    let total = 0;
+    for (let first = this.pack(peer, 'first', now); first !== undefined;) {
+      const size = first.length;
+      let bytes = size;
+      let next = this.packNext(peer, (total += size), now);
+      while (next !== undefined && next.length <= size && bytes % size === 0 && bytes < MAX_RUN_DATAGRAMS * size) {
+        bytes += next.length;
+        next = this.packNext(peer, (total += next.length), now);
+      }
+      const datagram = bytes === size ? first : new Uint8Array(first.buffer, first.byteOffset, bytes);
+      runs.push({ to: peer.endpoint, datagram, segmentBytes: bytes === size ? undefined : size });
+      first = next;
+    }
+    return runs.shift();
+  }
+
+  /** A datagram that directly follows the last one in memory. Probes go alone, or their refusal would affect data. */
+  private packNext(peer: Peer, total: number, now: number): Uint8Array | undefined {
+    const { outbox, datagramSize } = peer;
+    const max = Math.max(NETWORK_DATAGRAM_BYTES, datagramSize.bytes);
+    if (outbox.isEmpty || datagramSize.hasProbe) return undefined;
+    return total + max <= MAX_RUN_BYTES && this.packer.hasRoomFor(max) ? this.pack(peer, 'next', now) : undefined;
+  }
+
+  private pack(peer: Peer, run: 'first' | 'next' | undefined, now: number): Uint8Array | undefined {
+    const { counters } = this.context;
+    const datagram = this.packer.pack(peer, now, run);
+    if (datagram === undefined) return undefined;
+    if (!peer.isRemote) counters.bytesSentWithinZone += datagram.length;
+    else if (!peer.isObserver) counters.bytesSentAcrossZones += datagram.length;
+    return this.counted(datagram);
+  }
+
+  private counted(datagram: Uint8Array): Uint8Array {
     const { counters } = this.context;
     counters.datagramsSent++;
     counters.bytesSent += datagram.length;
-    return { to, datagram };
+    return datagram;
   }
 }
 

@@ -283,7 +283,7 @@ export class Connection {
     } else if (peer !== undefined) {
       if (now - Math.max(peer.lastReceivedAt, path.progressAt) >= REDIAL_MS) host.dial(id, now);
       // The path may drop full datagrams only.
-      peer.datagramSize.pathLimit.suspect(1, now);
+      peer.datagramSize.suspect(1, now);
     }
   }
 

@@ -103,6 +103,16 @@ export class Unicast implements ConnectionHost {
     }
   }
 
+  /** Members at the endpoint are silent until they acknowledge a probe. */
+  portClosed(endpoint: Endpoint, now: number): void {
+    for (const connection of this.connections.values()) {
+      if (!connection.hasStream || connection.path.state !== 'responsive' || !this.isAt(connection.id, endpoint))
+        continue;
+      connection.probe(now);
+      connection.path.fallSilent(this.peers.get(connection.id) !== undefined);
+    }
+  }
+
   /** Another member has tried to reach this one. */
   probedIndirectly(id: NodeId, isReached: boolean, now: number): void {
     const path = this.connections.get(id)?.path;

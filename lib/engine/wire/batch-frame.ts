@@ -33,10 +33,11 @@ export function writeBatch(
 
 /**
  * Bytes that the encoded payloads of a batch may take, so that equal batches fill a datagram. A batch stays within the
- * max frame size, because it may be forwarded over any link.
+ * max frame size, because it may be forwarded over any link. Two half-size batches cost more than one full one, so a
+ * datagram that is only a little larger than a frame is not filled.
  */
 export function batchCapacity(segment: Readonly<Segment>, datagramBytes: number): number {
-  const room = Math.max(datagramBytes - DATA_OVERHEAD, MAX_FRAME_BYTES) - SPARE_BYTES;
+  const room = (datagramBytes < 1.5 * MAX_FRAME_BYTES ? MAX_FRAME_BYTES : datagramBytes - DATA_OVERHEAD) - SPARE_BYTES;
   // A segment's header bounds that of a batch.
   return Math.floor(room / Math.ceil(room / MAX_FRAME_BYTES)) - segmentOverhead(segment);
 }

@@ -3,6 +3,8 @@
  * type. A receiver passes over types it does not know.
  */
 export const Frame = {
+  /** `[0, zeros]`: makes the datagrams of a run equally long. */
+  padding: 0,
   /** `[1, token, roles, digest]`: a liveness check that requires a reply. */
   heartbeat: 1,
   /** `[2, token, roles, digest]`: the answer, with the token of the heartbeat. */
@@ -104,7 +106,8 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.progress]: 11,
 };
 
-export const KNOWN_FRAMES: ReadonlySet<number> = new Set(Object.values(Frame));
+/** Padding is skipped like an unknown frame. */
+export const KNOWN_FRAMES: ReadonlySet<number> = new Set(Object.values(Frame).filter(type => type !== Frame.padding));
 
 /** The frames that an observer skips. */
 export const BROADCAST_FRAMES: ReadonlySet<number> = new Set([

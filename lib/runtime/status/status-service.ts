@@ -132,14 +132,14 @@ export class StatusService {
     if (peer === undefined) return 'ok';
     // Requests stop a few bytes short of the full size, so have the engine probe that too. The ping wakes it.
     const { network } = this.settings;
-    const { pathLimit } = peer.datagramSize;
-    pathLimit.suspect(Infinity, network.now());
+    const { datagramSize } = peer;
+    datagramSize.suspect(Infinity, network.now());
     await ping(0);
     const waitMs = Math.min(options.timeoutMs, SIZE_ROUNDS * (SIZE_ROUND_MS + (peer.roundTrip.smoothedMs ?? 0)));
-    for (const until = network.now() + waitMs; pathLimit.isChecking && network.now() < until;) {
+    for (const until = network.now() + waitMs; datagramSize.isChecking && network.now() < until;) {
       await new Promise<void>(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
     }
-    return pathLimit.failedBytes <= NETWORK_DATAGRAM_BYTES ? 'narrow' : 'ok';
+    return datagramSize.isKnownToFail(NETWORK_DATAGRAM_BYTES) ? 'narrow' : 'ok';
   }
 }
 

@@ -1,165 +1,147 @@
-import { beforeEach, describe, expect, it } from 'vitest';
-import { LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from '../../../../lib/engine/base/limits.js';
+import { describe, expect, it } from 'vitest';
+import { LOOPBACK_DATAGRAM_BYTES } from '../../../../lib/engine/base/limits.js';
 import { TimerHeap } from '../../../../lib/engine/base/timer-heap.js';
 import { Counters } from '../../../../lib/engine/context/counters.js';
 import {
-  BLACK_HOLE_DATAGRAMS,
   BLACK_HOLE_PAUSE_MS,
   DatagramSize,
-  MIN_SIZE_STEP,
-  SIZE_PROBE_MS,
+  LIMIT_PROBES,
   SIZE_RAISE_MS,
 } from '../../../../lib/engine/peers/datagram-size.js';
-import { PathLimit } from '../../../../lib/engine/peers/path-limit.js';
-import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 
-const MOST = 1_452;
-const ROUND_TRIP_MS = 40;
-
-let counters: Counters;
-let size: DatagramSize;
-let now: number;
-const { fill } = new SeededRandom(1);
-
-beforeEach(() => {
-  counters = new Counters();
-  size = sizeOf(MOST);
+/** One peer's search on a path that drops datagrams above `mtu`. */
+class Path {
+  mtu = 1_472;
   now = 0;
-});
+  readonly counters = new Counters();
+  readonly timers = new TimerHeap();
+  readonly size;
+  private missing = 0;
 
-function sizeOf(limit: number, isSameHost = false): DatagramSize {
-  const host = { roundTripMs: () => ROUND_TRIP_MS, probeReady() {}, narrowed() {} };
-  const made = new DatagramSize(limit, counters, new PathLimit({ counters, timers: new TimerHeap() }, host));
-  made.begin(isSameHost);
-  return made;
-}
-
-/** Full datagrams go for a while over a path that takes so many bytes. Returns the sizes of the probes. */
-function busyFor(ms: number, pathBytes: number): number[] {
-  const probes: number[] = [];
-  for (const until = now + ms; now < until; now += 10) {
-    size.wasFull();
-    const bytes = size.probeDue(ROUND_TRIP_MS, now);
-    if (bytes === 0) continue;
-    probes.push(bytes);
-    const token = size.probe(bytes, fill, now).slice();
-    if (bytes <= pathBytes) size.answered(token);
+  constructor({ maxDatagramBytes = 8_952, forbidsFragments = true, isSameHost = false } = {}) {
+    const { counters, timers } = this;
+    const context = { counters, timers, overload: {}, options: { maxDatagramBytes, forbidsFragments } };
+    this.size = new DatagramSize(context, { roundTripMs: () => 40, probeReady() {}, narrowed() {} });
+    this.size.begin(isSameHost);
   }
-  return probes;
+
+  /** Sends full datagrams for a while. Returns the sizes of the probes, without the small ones. */
+  busyFor(ms, isLost = _probe => false) {
+    const { size } = this;
+    const probes = [];
+    for (const until = this.now + ms; this.now < until; this.now += 10) {
+      size.sent(size.bytes, 'data', this.now);
+      if (size.bytes > this.mtu) this.missing++;
+      size.reported(this.missing, this.now);
+      size.wantLarger(this.now);
+      this.timers.fireDue(this.now);
+      for (let probe = size.nextProbe(); probe !== undefined; probe = size.nextProbe()) {
+        if (probe.bytes > 100) probes.push(probe.bytes);
+        if (probe.bytes <= this.mtu && !isLost(probe)) size.answered(probe.token);
+      }
+    }
+    return probes;
+  }
 }
 
-describe('datagrams to a peer', () => {
-  it('have at first the size that gets through everywhere', () => {
-    expect(size.bytes).toBe(NETWORK_DATAGRAM_BYTES);
+describe('the search for a larger datagram size', () => {
+  it.each([
+    [1_232, 1_200],
+    [1_372, 1_352],
+    [1_422, 1_402],
+    [1_472, 1_452],
+    [8_868, 8_848],
+    [8_973, 8_952],
+    [65_000, 8_952],
+  ])('on a path that carries %d bytes ends at %d, and loses the probes of one size at most', (mtu, bytes) => {
+    const path = Object.assign(new Path(), { mtu });
+    const lost = path.busyFor(60_000).filter(probe => probe > mtu);
+    expect(path.size.bytes).toBe(bytes);
+    expect(lost).toEqual(bytes === 8_952 ? [] : Array(LIMIT_PROBES).fill(lost[0]));
+    expect(path.counters).toMatchObject({ blackHoles: 0, sizeProbesLost: bytes === 8_952 ? 0 : 1 });
   });
 
-  it('have another one on the same host, where nothing is probed', () => {
-    size = sizeOf(MOST, true);
-    expect(busyFor(10_000, Infinity)).toEqual([]);
-    expect(size.bytes).toBe(LOOPBACK_DATAGRAM_BYTES);
+  it.each([1_200, 1_300, 4_000, 16_384])('ends at a configured limit of %d bytes', maxDatagramBytes => {
+    const path = Object.assign(new Path({ maxDatagramBytes }), { mtu: Infinity });
+    expect(Math.max(1_200, ...path.busyFor(10_000))).toBe(maxDatagramBytes);
+    expect(path.size.bytes).toBe(maxDatagramBytes);
   });
 
-  it('grow to the largest size with one probe where that gets through', () => {
-    expect(busyFor(10_000, 1_500)).toEqual([MOST]);
-    expect(size.bytes).toBe(MOST);
-    expect(counters).toMatchObject({ sizeProbes: 1, sizeProbesLost: 0 });
+  it('repeats a lost probe', () => {
+    const path = new Path();
+    const seen = new Set();
+    path.busyFor(10_000, ({ bytes }) => !seen.has(bytes) && !!seen.add(bytes));
+    expect(path.size.bytes).toBe(1_452);
   });
 
-  it.each([1_200, 1_232, 1_300, 1_400, 1_451])('come near to what a path takes that takes %d bytes', pathBytes => {
-    const probes = busyFor(60_000, pathBytes);
-    expect(size.bytes).toBeLessThanOrEqual(pathBytes);
-    expect(size.bytes).toBeGreaterThan(pathBytes - 2 * MIN_SIZE_STEP);
-    expect(probes.length).toBeLessThanOrEqual(5);
-    expect(new Set(probes).size).toBe(probes.length);
+  it('sends each size once if the next probe could pass in fragments', () => {
+    const path = new Path({ forbidsFragments: false });
+    expect(path.busyFor(SIZE_RAISE_MS)).toEqual([1_352, 1_402, 1_452, 8_848]);
   });
 
-  it('find jumbo frames where there are some, and an ordinary path where there are none', () => {
-    size = sizeOf(8_900);
-    expect(busyFor(10_000, 9_000)).toEqual([8_900]);
-    size = sizeOf(8_900);
-    expect(busyFor(60_000, 1_472).length).toBeLessThanOrEqual(10);
-    expect(size.bytes).toBeGreaterThan(1_452);
-    expect(size.bytes).toBeLessThanOrEqual(1_472);
+  it('is repeated after the raise timer, and finds a wider path', () => {
+    const path = new Path();
+    path.busyFor(1_000);
+    path.mtu = 9_000;
+    expect(path.busyFor(SIZE_RAISE_MS - 1_000)).toEqual([]);
+    path.busyFor(2_000);
+    expect(path.size.bytes).toBe(8_952);
   });
 
-  it('stay as they are when larger ones are not allowed', () => {
-    size = sizeOf(NETWORK_DATAGRAM_BYTES);
-    expect(busyFor(10_000, Infinity)).toEqual([]);
-  });
-});
-
-describe('a probe', () => {
-  it('is not sent while datagrams do not fill up', () => {
-    expect(size.probeDue(ROUND_TRIP_MS, 0)).toBe(0);
+  it('is retried within a minute after an outage', () => {
+    const path = new Path();
+    path.busyFor(5_000, () => true);
+    path.busyFor(BLACK_HOLE_PAUSE_MS);
+    expect(path.size.bytes).toBe(1_452);
   });
 
-  it('is waited for for a second, or four round trips', () => {
-    size.wasFull();
-    size.probe(size.probeDue(1_000, 0), fill, 0);
-    size.wasFull();
-    expect(size.probeDue(1_000, SIZE_PROBE_MS + 1)).toBe(0);
-    size.wasFull();
-    expect(size.probeDue(1_000, 4_000)).toBe((NETWORK_DATAGRAM_BYTES + MOST) / 2);
+  it('does not run on loopback', () => {
+    const path = Object.assign(new Path({ isSameHost: true }), { mtu: Infinity });
+    expect(path.busyFor(10_000)).toEqual([]);
+    expect(path.size.bytes).toBe(LOOPBACK_DATAGRAM_BYTES);
   });
 
-  it('is answered by its own token only, and once', () => {
-    size.wasFull();
-    const token = size.probe(size.probeDue(ROUND_TRIP_MS, 0), fill, 0).slice();
-    expect(size.answered(new Uint8Array(8))).toBe(false);
-    expect(size.answered(token)).toBe(true);
-    expect(size.answered(token)).toBe(false);
+  it('starts over on a new path', () => {
+    const path = new Path();
+    path.busyFor(1_000);
+    path.size.begin(false);
+    expect(path.size.bytes).toBe(1_200);
+    expect(path.busyFor(1_000)).toContain(1_452);
   });
 
-  it('of the same size is repeated only after the OS path MTU cache expires', () => {
-    expect(busyFor(SIZE_RAISE_MS, 1_200).filter(bytes => bytes === MOST)).toHaveLength(1);
-    busyFor(60_000, 1_500);
-    expect(size.bytes).toBe(MOST);
-  });
-});
-
-/** Sends full datagrams, then reports the given number as missing. */
-function report(datagrams: number, missing: number, counter: number): void {
-  for (let i = 0; i < datagrams; i++) size.sent(size.bytes, 'data', now);
-  size.reportRequested(counter, now);
-  size.reported(counter, missing, now);
-}
-
-describe('an MTU black hole', () => {
-  beforeEach(() => {
-    busyFor(100, 1_500);
-    report(20, 3, 100);
-  });
-
-  it('restores the base size and pauses probing for a minute', () => {
-    report(BLACK_HOLE_DATAGRAMS, 3 + BLACK_HOLE_DATAGRAMS, 200);
-    expect(size.bytes).toBe(NETWORK_DATAGRAM_BYTES);
-    expect(counters.blackHoles).toBe(1);
-    expect(busyFor(BLACK_HOLE_PAUSE_MS - 100, 1_500)).toEqual([]);
-    expect(busyFor(1_000, 1_500)).toEqual([MOST]);
-  });
-
-  it('is noticed in more than one report as well', () => {
-    for (let i = 1; i <= BLACK_HOLE_DATAGRAMS; i++) report(1, 3 + i, 100 + i);
-    expect(counters.blackHoles).toBe(1);
-  });
-
-  it('is not one that loses some of them', () => {
-    for (let i = 1; i < 50; i++) report(10, 3 + 9 * i, 100 + 20 * i);
-    expect(counters.blackHoles).toBe(0);
-    expect(size.bytes).toBe(MOST);
-  });
-
-  it('is not one that loses small ones', () => {
-    for (let i = 1; i < 50; i++) report(0, 3 + 10 * i, 100 + 20 * i);
-    expect(counters.blackHoles).toBe(0);
+  it('ignores a token that is not its own', () => {
+    const path = new Path();
+    path.busyFor(10, () => true);
+    expect([path.size.isChecking, path.size.answered(new Uint8Array(8))]).toEqual([true, false]);
   });
 });
 
-describe('another path', () => {
-  it('starts without a proven size', () => {
-    busyFor(100, 1_500);
-    size.begin(false);
-    expect(size.bytes).toBe(NETWORK_DATAGRAM_BYTES);
-    expect(busyFor(100, 1_500)).toEqual([MOST]);
+describe('a raised size', () => {
+  it('does not apply to control frames and retransmissions', () => {
+    const path = new Path();
+    path.busyFor(1_000);
+    expect([path.size.bytes, path.size.base]).toEqual([1_452, 1_200]);
+  });
+
+  it('falls back to the base size in a black hole, and is raised again after a pause', () => {
+    const path = new Path();
+    path.busyFor(1_000);
+    path.mtu = 1_372;
+    path.busyFor(500);
+    expect([path.size.bytes, path.counters.blackHoles]).toEqual([1_200, 1]);
+    expect(path.busyFor(BLACK_HOLE_PAUSE_MS - 1_000)).toEqual([]);
+    path.busyFor(2_000);
+    expect(path.size.bytes).toBe(1_352);
+  });
+
+  it('survives random loss', () => {
+    const path = new Path();
+    path.busyFor(1_000);
+    let count = 0;
+    for (let i = 0; i < 20; i++) {
+      path.size.suspect(3, path.now);
+      path.busyFor(6_000, () => count++ % 3 === 0);
+    }
+    expect([path.size.bytes, path.counters.blackHoles]).toEqual([1_452, 0]);
   });
 });
