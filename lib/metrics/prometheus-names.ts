@@ -59,6 +59,7 @@ export const NODE: Record<Exclude<AnyNodeMetricName, `drop.${string}`> | 'ready'
   links: ['gwyh_links', 'Peers that exchange broadcasts with this node.'],
   feeds: ['gwyh_feeds', 'Peers that this node subscribes to.'],
   subscribers: ['gwyh_subscribers', 'Peers that subscribe to this node.'],
+  socketOffload: ['gwyh_socket_offload', '1 while the socket uses segmentation offload.', 'max'],
   keyFileInvalid: ['gwyh_key_file_invalid', '1 while the key file cannot be reloaded.', 'max'],
   broadcastsWaiting: ['gwyh_broadcasts_waiting', 'Broadcasts in the send queue.'],
   broadcastsWaitingBytes: ['gwyh_broadcasts_waiting_bytes', 'Size of the send queue.'],

@@ -10,7 +10,7 @@ import {
   type NodeId,
   randomNodeId,
 } from '../engine/index.js';
-import { bindSocket } from './network/bind-socket.js';
+import { bindSocket, describeSocket } from './network/bind-socket.js';
 import { BroadcastQueue } from './pump/broadcast-queue.js';
 import { Channels, type GwyhChannel, type GwyhChannelOptions } from './events/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
@@ -516,6 +516,7 @@ export class GwyhNode {
       broadcastsWaiting: this.queue.length,
       broadcastsWaitingBytes: this.queue.bytes,
       broadcastsRefused: this.queue.refused,
+      socketOffload: this.socket?.offload?.isActive ? 1 : 0,
       keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
       ...this.pump?.metrics,
       ...this.requests?.metrics,
@@ -649,9 +650,10 @@ export class GwyhNode {
         settings,
         (from, datagram) => this.pump?.receive(from, datagram),
         () => this.portMoveDelayMs(),
+        to => this.pump?.portClosed(to),
       );
       this.socket = socket;
-      this.statusService.receiveBufferBytes = socket.receiveBufferBytes;
+      this.statusService.socket = socket;
       if (this.isClosed) return await socket.close();
       const engine = makeEngine(this.id, settings, keyring, socket, {
         isChannelOpen: this.listeners.isChannelOpen,
@@ -702,7 +704,7 @@ export class GwyhNode {
     );
     logger.log(
       `Listening on ${formatEndpoint(this.address)}: cluster ${describeValue(this.cluster)}, ` +
-        `zone ${describeValue(this.zone)}, ${keySummary}.`,
+        `zone ${describeValue(this.zone)}, ${keySummary}${describeSocket(this.socket!)}.`,
     );
     if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, keys => this.rotateKeys(keys));
     this.seeds.start();

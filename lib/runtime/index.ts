@@ -39,6 +39,7 @@ export type {
   DatagramListener,
   DatagramNetwork,
   DatagramSocket,
+  OffloadState,
   SocketErrorListener,
 } from './network/datagram-network.js';
 export type { GwyhLogger } from './logging/logger.js';

@@ -11,6 +11,7 @@ export interface Finding {
     | 'settings'
     | 'keys'
     | 'buffers'
+    | 'sockets'
     | 'versions'
     | 'local';
   readonly level: 'ok' | 'warn' | 'fail';

@@ -16,7 +16,13 @@ export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
   const silent = reports.filter(({ answer }) => answer === 'unreachable');
   const findings =
     answered.length > 0
-      ? [checkClocks(answered), ...checkSettings(answered), checkKeys(answered), ...checkBuffers(answered)]
+      ? [
+          checkClocks(answered),
+          ...checkSettings(answered),
+          checkKeys(answered),
+          ...checkBuffers(answered),
+          checkSockets(answered),
+        ]
       : [];
   if (older.length > 0) {
     const fix = ['Upgrade these members to check their paths, clocks, settings and keys.'];
@@ -52,7 +58,8 @@ function checkClocks(reports: readonly Answered[]): Finding {
 function checkSettings(reports: readonly Answered[]): Finding[] {
   const findings = Object.keys(reports[0].status.settings).flatMap((name): Finding[] => {
     const values = [...new Set(reports.flatMap(({ status }) => status.settings[name] ?? []))];
-    if (values.length === 1) return [];
+    // Each link is probed for its datagram size, so members need not agree on the limit.
+    if (values.length === 1 || name === 'maxDatagramBytes') return [];
     const groups = values.map(
       value => `${value} on ${addresses(reports.filter(({ status }) => status.settings[name] === value))}`,
     );
@@ -99,6 +106,18 @@ function checkBuffers(reports: readonly Answered[]): Finding[] {
       ],
     },
   ];
+}
+
+/** Either socket is correct, so a plain one is no warning. */
+function checkSockets(reports: readonly Answered[]): Finding {
+  const kindOf = ({ status: { offload } }: Answered): string => {
+    if (offload?.isActive) return 'Offloaded';
+    return offload?.obstacle === undefined ? 'Plain' : `Plain (no offload: ${offload.obstacle})`;
+  };
+  const kinds = [...new Set(reports.map(kindOf))];
+  const membersOf = (kind: string): string =>
+    kinds.length === 1 ? 'all members' : addresses(reports.filter(report => kindOf(report) === kind));
+  return { check: 'sockets', level: 'ok', message: kinds.map(kind => `${kind} on ${membersOf(kind)}.`).join(' ') };
 }
 
 function addresses(reports: readonly MemberReport[]): string {

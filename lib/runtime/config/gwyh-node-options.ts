@@ -52,11 +52,15 @@ export interface GwyhNodeOptions {
   /** Maximum payload size sent or accepted, 1,024 to 67,108,864 bytes. Default: 1,048,576. */
   maxMessageBytes?: number;
   /**
-   * Maximum datagram size, 1,200 to 16,384 bytes. Above 1,200, each link's path MTU is probed periodically: 1,452 suits
-   * any network, 8,900 one with jumbo frames. Loopback always uses 16,384, and 65,000 for large messages. Default:
-   * 1,200.
+   * The largest datagram that busy links are probed for, 1,200 to 16,384 bytes. Loopback always uses 16,384, and 65,000
+   * for large messages. Default: 8,952 on an offloaded socket, otherwise 1,200, which turns probing off.
    */
   maxDatagramBytes?: number;
+  /**
+   * Whether to send and receive many datagrams per system call, where that works: Node.js on Linux, with the optional
+   * package koffi. Elsewhere, and with `false`, the node uses `node:dgram`. Default: true.
+   */
+  offload?: boolean;
   /**
    * Limits of the retransmission cache. `maxBytes`: 1.1 times `maxMessageBytes` to 1,073,741,824; default 16,777,216 or
    * 2.2 times `maxMessageBytes`, whichever is greater. `maxAgeMs`: 1,000 to 600,000; default 30,000.

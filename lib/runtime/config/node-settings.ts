@@ -1,6 +1,13 @@
-import { cacheBytes, type HeartbeatOptions, MAX_ZONE_BYTES, SEGMENTED_RATIO } from '../../engine/index.js';
+import {
+  cacheBytes,
+  type HeartbeatOptions,
+  JUMBO_DATAGRAM_BYTES,
+  MAX_ZONE_BYTES,
+  NETWORK_DATAGRAM_BYTES,
+  SEGMENTED_RATIO,
+} from '../../engine/index.js';
 import type { Seed } from '../discovery/seed-provider.js';
-import type { DatagramNetwork } from '../network/datagram-network.js';
+import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
 import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { type HostPort, isLoopbackHost } from '../network/host-port.js';
 import { consoleLogger, type GwyhLogger } from '../logging/logger.js';
@@ -90,6 +97,11 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
     logger,
     network: withMethods('network', options.network ?? udpNetwork, NETWORK_METHODS),
   };
+}
+
+/** By default only an offloaded socket probes larger sizes, because a probe that may be fragmented proves nothing. */
+export function maxDatagramBytes(settings: NodeSettings, socket: DatagramSocket | undefined): number {
+  return settings.maxDatagramBytes ?? (socket?.offload?.isActive ? JUMBO_DATAGRAM_BYTES : NETWORK_DATAGRAM_BYTES);
 }
 
 function resolveBind(given: GivenValue | undefined, hasKeys: boolean): HostPort {

@@ -17,10 +17,9 @@ export const NODE_OPTIONS = {
   strategy: { parse: oneOf(STRATEGIES), default: ENGINE_DEFAULTS.strategy },
   subscriptions: { parse: integer(1, 32), default: ENGINE_DEFAULTS.subscriptions },
   maxMessageBytes: { parse: integer(1_024, 67_108_864, BYTES), default: ENGINE_DEFAULTS.maxMessageBytes },
-  maxDatagramBytes: {
-    parse: integer(NETWORK_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, BYTES),
-    default: ENGINE_DEFAULTS.maxDatagramBytes,
-  },
+  // The default depends on the socket.
+  maxDatagramBytes: { parse: integer(NETWORK_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, BYTES), default: undefined },
+  offload: { parse: boolean, default: true },
   timeLockMs: { parse: integer(0, 86_400_000, MILLISECONDS), default: ENGINE_DEFAULTS.timeLockMs },
   // Below Jest's hook timeout of 5 s, for tests that emit while their seeds are unreachable.
   closeTimeoutMs: { parse: integer(0, 600_000, MILLISECONDS), default: 4_000 },

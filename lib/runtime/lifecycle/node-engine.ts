@@ -1,7 +1,7 @@
 import { ENGINE_DEFAULTS, type EngineOptions, GwyhEngine, type Keyring, type NodeId } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import { isWildcardHost } from '../network/host-port.js';
-import type { NodeSettings } from '../config/node-settings.js';
+import { maxDatagramBytes, type NodeSettings } from '../config/node-settings.js';
 
 /** Creates the engine for a bound socket. */
 export function makeEngine(
@@ -25,7 +25,8 @@ export function makeEngine(
       isObserver: settings.observer,
       heartbeat: settings.heartbeat,
       maxMessageBytes: settings.maxMessageBytes,
-      maxDatagramBytes: settings.maxDatagramBytes,
+      maxDatagramBytes: maxDatagramBytes(settings, socket),
+      forbidsFragments: socket.offload?.isActive,
       repairCache: settings.repairCache,
       timeLockMs: settings.timeLockMs,
       receiveBufferBytes: socket.receiveBufferBytes ?? ENGINE_DEFAULTS.receiveBufferBytes,

@@ -1,6 +1,11 @@
 import { type Endpoint, formatEndpoint } from '../../engine/index.js';
 import { isClusterWorker } from './cluster-worker.js';
-import type { DatagramListener, DatagramNetwork, DatagramSocket } from './datagram-network.js';
+import {
+  type DatagramListener,
+  type DatagramNetwork,
+  type DatagramSocket,
+  OFFLOAD_REFUSED,
+} from './datagram-network.js';
 import { GwyhBindError } from '../base/errors.js';
 import { FallbackSocket } from './fallback-socket.js';
 import { formatHostPort, type HostPort } from './host-port.js';
@@ -20,6 +25,7 @@ interface BindSettings {
   readonly bind: HostPort;
   readonly isBindFlexible: boolean;
   readonly advertise: unknown;
+  readonly offload: boolean;
   readonly network: DatagramNetwork;
   readonly logger: GwyhLogger;
 }
@@ -33,10 +39,17 @@ export async function bindSocket(
   settings: BindSettings,
   listener: DatagramListener,
   moveDelayMs: () => number,
+  onClosedPort: (to: Endpoint) => void,
 ): Promise<DatagramSocket> {
   try {
     const socket = await bindOrFallBack(settings, listener, moveDelayMs);
-    socket.onError?.(logSocketErrors(settings.logger, settings.network));
+    const log = logSocketErrors(settings.logger, settings.network);
+    socket.onError?.((code, to) => {
+      if (code === OFFLOAD_REFUSED) {
+        settings.logger.warn(`Segmentation offload is now off: ${socket.offload?.obstacle}. Nothing was lost.`);
+      } else if (code === 'ECONNREFUSED' && to !== undefined) onClosedPort(to);
+      else log(code, to);
+    });
     return socket;
   } catch (cause) {
     const error = new GwyhBindError(formatHostPort(settings.bind), codeOf(cause), cause);
@@ -47,8 +60,15 @@ export async function bindSocket(
   }
 }
 
+/** Names the kind of socket, as the end of a log line. Empty on a network that has only one kind. */
+export function describeSocket({ offload }: DatagramSocket): string {
+  if (offload === undefined) return '';
+  if (offload.isActive) return ', offloaded socket';
+  return `, plain socket${offload.obstacle === undefined ? '' : ` (no offload: ${offload.obstacle})`}`;
+}
+
 async function bindOrFallBack(
-  { bind, isBindFlexible, advertise, network, logger }: BindSettings,
+  { bind, isBindFlexible, advertise, offload, network, logger }: BindSettings,
   listener: DatagramListener,
   moveDelayMs: () => number,
 ): Promise<DatagramSocket> {
@@ -57,13 +77,15 @@ async function bindOrFallBack(
   const local = { address: addresses.find(each => !each.includes(':')) ?? addresses[0]!, port: bind.port };
   // An advertised address maps to exactly one port.
   const isShared = isClusterWorker() && advertise === undefined && bind.port !== 0;
-  if (!isShared && !isBindFlexible) return network.bind(local, listener, BIND_TIMEOUT_MS);
+  const bindPort = (port: number, retryMs = 0): Promise<DatagramSocket> =>
+    network.bind({ ...local, port }, listener, retryMs, offload);
+  if (!isShared && !isBindFlexible) return bindPort(local.port, BIND_TIMEOUT_MS);
   try {
-    return await network.bind(local, listener, LEAVE_MS);
+    return await bindPort(local.port, LEAVE_MS);
   } catch (error) {
     if (codeOf(error) !== 'EADDRINUSE') throw error;
   }
-  const socket = await (isShared ? bindAbove(network, local, listener) : network.bind({ ...local, port: 0 }, listener));
+  const socket = await (isShared ? bindAbove(local.port, bindPort) : bindPort(0));
   if (isShared) {
     logger.log(
       `Port ${local.port} is in use, so this cluster worker binds ${formatEndpoint(socket.address)}. ` +
@@ -74,15 +96,11 @@ async function bindOrFallBack(
 }
 
 /** Consecutive ports, unlike ephemeral ones, fit in one firewall rule. */
-async function bindAbove(
-  network: DatagramNetwork,
-  shared: Endpoint,
-  listener: DatagramListener,
-): Promise<DatagramSocket> {
-  const lastPort = Math.min(shared.port + MAX_WORKER_OFFSET, 65_535);
-  for (let port = Math.min(shared.port + 1, lastPort); ; port++) {
+async function bindAbove(shared: number, bindPort: (port: number) => Promise<DatagramSocket>): Promise<DatagramSocket> {
+  const lastPort = Math.min(shared + MAX_WORKER_OFFSET, 65_535);
+  for (let port = Math.min(shared + 1, lastPort); ; port++) {
     try {
-      return await network.bind({ ...shared, port }, listener);
+      return await bindPort(port);
     } catch (error) {
       if (codeOf(error) !== 'EADDRINUSE' || port === lastPort) throw error;
     }

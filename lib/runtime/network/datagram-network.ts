@@ -1,5 +1,22 @@
 import type { Endpoint, RandomFill } from '../../engine/index.js';
 
+/**
+ * Socket buffers asked for, bytes; the system gives what it allows (`net.core.rmem_max`). A burst larger than the
+ * receive buffer is lost while the process is busy elsewhere.
+ */
+export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
+
+/** The error code with which a socket reports that it has turned offload off. */
+export const OFFLOAD_REFUSED = 'EOFFLOAD';
+
+/** Whether a socket uses segmentation offload. One that starts with it also forbids IP fragmentation. */
+export interface OffloadState {
+  /** Whether `send()` takes several datagrams in one call. */
+  readonly isActive: boolean;
+  /** Why not, if it was asked for. */
+  readonly obstacle?: string;
+}
+
 /** A bound datagram socket. */
 export interface DatagramSocket {
   readonly address: Endpoint & {
@@ -7,8 +24,13 @@ export interface DatagramSocket {
     /** Set only in a cluster worker that found the configured port in use: that port. */
     readonly sharedPort?: number;
   };
-  /** Sends without waiting. The socket owns the bytes from here on, unless it releases them. */
-  send(to: Endpoint, datagram: Uint8Array): void;
+  /**
+   * Sends without waiting. The socket owns the bytes from here on, unless it releases them.
+   * @param segmentBytes splits the bytes into datagrams of this size, and a shorter last one. Only with active `offload`.
+   */
+  send(to: Endpoint, bytes: Uint8Array, segmentBytes?: number): void;
+  /** Default: not active. */
+  readonly offload?: OffloadState;
   /** Bytes accepted by `send` that the network has not taken yet. */
   readonly queuedBytes: number;
   /**
@@ -24,7 +46,10 @@ export interface DatagramSocket {
   close(): Promise<void>;
 }
 
-/** Receives the system's error code, such as `EPERM`, and the destination if a send failed. */
+/**
+ * Receives the system's error code, such as `EPERM`, and the destination if a send failed. `ECONNREFUSED` means that the
+ * destination reported a closed port.
+ */
 export type SocketErrorListener = (code: string, to?: Endpoint) => void;
 
 /** What a socket calls for each datagram; the receiver owns the bytes. */
@@ -38,8 +63,9 @@ export interface DatagramNetwork {
   /**
    * Rejects with the socket's error, such as `EADDRINUSE`.
    * @param retryMs how long to retry a port that is in use, ms. A virtual network ignores it.
+   * @param offload whether to use segmentation offload where it works. Default: false.
    */
-  bind(local: Endpoint, onDatagram: DatagramListener, retryMs?: number): Promise<DatagramSocket>;
+  bind(local: Endpoint, onDatagram: DatagramListener, retryMs?: number, offload?: boolean): Promise<DatagramSocket>;
   /** All addresses of a host name; an address resolves to itself. Rejects when the name is unknown. */
   resolve(host: string, signal?: AbortSignal): Promise<string[]>;
   /** The SRV records of a name. Rejects when there are none. Needed only for `srv:` peers. */

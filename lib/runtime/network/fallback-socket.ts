@@ -71,8 +71,12 @@ export class FallbackSocket implements DatagramSocket {
     return this.earlierErrors + this.socket.sendErrors;
   }
 
-  send(to: Endpoint, datagram: Uint8Array): void {
-    this.socket.send(to, datagram);
+  get offload(): DatagramSocket['offload'] {
+    return this.socket.offload;
+  }
+
+  send(to: Endpoint, bytes: Uint8Array, segmentBytes?: number): void {
+    this.socket.send(to, bytes, segmentBytes);
   }
 
   onError(listener: SocketErrorListener): void {
@@ -98,7 +102,7 @@ export class FallbackSocket implements DatagramSocket {
 
   private async tryNow(): Promise<void> {
     const { network } = this;
-    const next = await network.bind(this.home, this.onDatagram, 0).catch(() => undefined);
+    const next = await network.bind(this.home, this.onDatagram, 0, this.offload?.isActive).catch(() => undefined);
     this.freeSince = next === undefined ? Infinity : Math.min(this.freeSince, network.now());
     const isVacant = network.now() - this.freeSince >= this.moveDelayMs();
     if (next !== undefined && isVacant && !this.isClosed) return this.moveTo(next);

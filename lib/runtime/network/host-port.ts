@@ -28,3 +28,8 @@ export function isLoopbackHost(host: string): boolean {
 export function isWildcardHost(host: string): boolean {
   return host === '0.0.0.0' || /^[0:]+$/.test(host);
 }
+
+/** IPv4 addresses mapped into IPv6, as a dual-stack socket reports them, in their usual form. */
+export function canonicalAddress(address: string): string {
+  return address.startsWith('::ffff:') && address.includes('.') ? address.slice('::ffff:'.length) : address;
+}

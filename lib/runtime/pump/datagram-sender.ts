@@ -21,7 +21,7 @@ export class DatagramSender {
 
   constructor(
     private readonly engine: GwyhEngine,
-    private readonly socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent'>,
+    private readonly socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload'>,
   ) {}
 
   /** Sends all there is. False when the socket is full before that. */
@@ -39,17 +39,18 @@ export class DatagramSender {
     const { engine, socket, transmits } = this;
     let count = 0;
     let bytes = 0;
-    let transmit = engine.nextTransmit(haveLeft);
+    const takesRuns = socket.offload?.isActive === true;
+    let transmit = engine.nextTransmit(haveLeft, takesRuns);
     while (transmit !== undefined) {
       transmits[count++] = transmit;
       bytes += transmit.datagram.length;
       if (count === DATAGRAMS_AT_ONCE || bytes >= BYTES_AT_ONCE) break;
-      transmit = engine.nextTransmit();
+      transmit = engine.nextTransmit(false, takesRuns);
     }
     for (let i = 0; i < count; i++) {
-      const { to, datagram } = transmits[i]!;
+      const { to, datagram, segmentBytes } = transmits[i]!;
       transmits[i] = undefined;
-      socket.send(to, datagram);
+      socket.send(to, datagram, segmentBytes);
     }
     return transmit !== undefined;
   }

@@ -49,6 +49,13 @@ export const QUIET_MS = 0.2;
 export const SMALL_BYTES = 1_024;
 
 /**
+ * While every turn brings more small local messages, they are gathered up to these limits. Each send costs a system call
+ * per peer and wakes that peer, whatever it carries. Higher limits add latency under load.
+ */
+export const GATHER_MS = 2;
+export const GATHER_BYTES = 49_152;
+
+/**
  * Local messages in one turn that share a clock reading, which costs as much as encrypting a small message. With more,
  * computation between messages would look like queueing delay.
  */
@@ -77,6 +84,12 @@ export class EnginePump {
   private messagesAtOneTime = 0;
   /** Whether the last message of our own left at once, and nothing was left to do. */
   private hasSentAtOnce = false;
+  /** Payload of the local messages that wait for the next turn: in all, and as of the last look. */
+  private gatheredBytes = 0;
+  private gatheredBefore = 0;
+  private gatherUntil = 0;
+  /** Whether the last local messages were a burst, so that the next one is unlikely to be alone. */
+  private wasBurst = false;
   private isDispatching = false;
   private dispatchUntil = 0;
   private isStopped = false;
@@ -90,7 +103,7 @@ export class EnginePump {
   constructor(
     private readonly engine: GwyhEngine,
     private readonly network: Pick<DatagramNetwork, 'now' | 'schedule' | 'endOfTurn' | 'afterReactions'>,
-    socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent'>,
+    socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload'>,
     private readonly onEvent: (event: EngineEvent) => void,
     private readonly onTurn: () => void = () => undefined,
   ) {
@@ -111,6 +124,12 @@ export class EnginePump {
     else this.drainLater(this.turn);
   }
 
+  portClosed(endpoint: Endpoint): void {
+    if (this.isStopped) return;
+    this.engine.portClosed(this.network.now(), endpoint);
+    this.drainSoon();
+  }
+
   /** Drains at the end of this turn, so that frames for one peer share datagrams. */
   drainSoon(): void {
     this.drainLater(this.turn);
@@ -118,16 +137,20 @@ export class EnginePump {
 
   /**
    * Drains after a local message: at once on a quiet node, and after promise callbacks for messages that directly
-   * follow. A busy node batches small messages with those of the next turn.
+   * follow. A busy node gathers small messages for as long as more keep coming.
    */
   drainAfterMessage(bytes: number): void {
+    this.gatheredBytes += bytes;
     if (this.isTurnDue) return;
     // `engine.now` was just set for this message.
-    const isQuiet = this.isQuiet(bytes, this.engine.now);
+    const isQuiet = !this.wasBurst && this.isQuiet(bytes, this.engine.now);
+    this.gatheredBytes = isQuiet ? 0 : bytes;
+    this.gatheredBefore = 0;
+    this.gatherUntil = this.engine.now + GATHER_MS;
     const isSoon = isQuiet || (this.hasSentAtOnce && bytes <= SMALL_BYTES);
     this.hasSentAtOnce = isQuiet && this.send() && this.engine.waitingEvents === 0;
     if (this.hasSentAtOnce) return this.wakeAt(this.engine.deadline());
-    if (!isSoon) return this.drainLater(bytes > SMALL_BYTES ? this.turn : this.oneMoreTurn);
+    if (!isSoon) return this.drainLater(bytes > SMALL_BYTES ? this.turn : this.gather);
     this.isTurnDue = true;
     this.network.afterReactions!(this.turn);
   }
@@ -188,10 +211,18 @@ export class EnginePump {
     this.network.endOfTurn(turn);
   }
 
-  private readonly oneMoreTurn = (): void => this.network.endOfTurn(this.turn);
+  private readonly gather = (): void => {
+    const { gatheredBytes, network } = this;
+    const isGrowing = gatheredBytes > this.gatheredBefore && gatheredBytes < GATHER_BYTES;
+    if (!isGrowing || network.now() >= this.gatherUntil) return this.turn();
+    this.gatheredBefore = gatheredBytes;
+    network.endOfTurn(this.gather);
+  };
 
   private readonly turn = (): void => {
     this.isTurnDue = false;
+    if (this.gatheredBytes > 0) this.wasBurst = this.gatheredBytes > SMALL_BYTES;
+    this.gatheredBytes = 0;
     if (this.isStopped) return;
     this.catchUpBacklog();
     this.drain();

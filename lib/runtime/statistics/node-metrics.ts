@@ -88,6 +88,7 @@ const LATER_NAMES = [
   'groupEventsLost',
   'groupEventsReceived',
   'groupEventsPending',
+  'socketOffload',
 ] as const;
 
 export type AnyNodeMetricName = GwyhNodeMetricName | (typeof LATER_NAMES)[number];

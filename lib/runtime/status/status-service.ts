@@ -7,7 +7,8 @@ import {
   type NodeId,
 } from '../../engine/index.js';
 import type { GwyhChannel } from '../events/channel.js';
-import type { NodeSettings } from '../config/node-settings.js';
+import type { DatagramSocket } from '../network/datagram-network.js';
+import { maxDatagramBytes, type NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import type { LinkInfo } from '../members/link-info.js';
 import { NO_BYTES } from '../messaging/messages.js';
@@ -44,7 +45,7 @@ interface StatusHost {
 /** Answers a `GwyhInspector`. It is not advertised, and sends nothing until it is asked. */
 export class StatusService {
   seeds: readonly Endpoint[] = [];
-  receiveBufferBytes: number | undefined;
+  socket: DatagramSocket | undefined;
   private keyFingerprints: readonly string[] = [];
   private readonly probes: ProbeArrival[] = [];
   private probesSent = 0;
@@ -88,7 +89,7 @@ export class StatusService {
         subscriptions: settings.subscriptions,
         detectionTimeMs: heartbeat.intervalMs * heartbeat.missed,
         maxMessageBytes: settings.maxMessageBytes,
-        maxDatagramBytes: settings.maxDatagramBytes,
+        maxDatagramBytes: maxDatagramBytes(settings, this.socket),
         timeLockMs: settings.timeLockMs,
         'repairCache.maxBytes': repairCache.maxBytes,
         'repairCache.maxAgeMs': repairCache.maxAgeMs,
@@ -98,7 +99,8 @@ export class StatusService {
       probes,
       instance: node.instance,
       statistics: node.statistics(),
-      receiveBufferBytes: this.receiveBufferBytes,
+      receiveBufferBytes: this.socket?.receiveBufferBytes,
+      offload: this.socket?.offload,
     };
   }
 

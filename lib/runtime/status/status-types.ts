@@ -2,6 +2,7 @@ import type { NodeId } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 import type { LinkInfo } from '../members/link-info.js';
 import type { NodeStatistics } from '../statistics/statistics-types.js';
+import type { OffloadState } from '../network/datagram-network.js';
 
 /**
  * Where and what a node runs.
@@ -47,6 +48,8 @@ export interface NodeStatus {
   readonly statistics?: NodeStatistics;
   /** The size of the socket's receive buffer as the operating system reports it. Absent on a virtual network. */
   readonly receiveBufferBytes?: number;
+  /** Whether the socket uses segmentation offload, and if not, why. Absent on a virtual network and before 0.3.0. */
+  readonly offload?: OffloadState;
 }
 
 /**

@@ -36,7 +36,11 @@ describe('the demo, one round', { timeout: TIMEOUT }, () => {
     const wires = mkdtempSync(join(tmpdir(), 'gwyh-wires-'));
     onTestFinished(() => rmSync(wires, { recursive: true }));
     const cutWire = new URL('fixtures/cut-wire.mjs', import.meta.url).href;
-    const run = new DemoRun(['--once'], { NODE_OPTIONS: `--import=${cutWire}`, CUT_WIRE_DIRECTORY: wires });
+    const run = new DemoRun(['--once'], {
+      NODE_OPTIONS: `--import=${cutWire}`,
+      CUT_WIRE_DIRECTORY: wires,
+      GWYH_OFFLOAD: 'false',
+    });
     await run.shows('Ready after');
     writeFileSync(join(wires, String(run.pidOf('oak'))), '');
 

@@ -1,16 +1,15 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { KEY, LoopbackCluster, pause, until } from '../../support/nodes/loopback-cluster.js';
+import { KEY, LoopbackCluster, pause, SOCKETS, until } from '../../support/nodes/loopback-cluster.js';
 
 let cluster: LoopbackCluster;
-beforeEach(() => {
-  cluster = new LoopbackCluster();
-});
 afterEach(() => cluster.close());
 
 /** Long enough for a second copy to be delivered, were there one. */
 const GRACE_MS = 500;
 
-describe('real nodes on loopback', () => {
+describe.each(SOCKETS)('nodes on loopback with %s', (_, offloads) => {
+  beforeEach(() => void (cluster = new LoopbackCluster(offloads)));
+
   it('two that name each other as seeds: one broadcast, handled exactly once', async () => {
     const first = await cluster.add();
     const second = await cluster.add();

@@ -1,9 +1,9 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterEach, expect, it } from 'vitest';
-import { LoopbackCluster, until } from '../../support/nodes/loopback-cluster.js';
+import { LoopbackCluster, SOCKETS, until } from '../../support/nodes/loopback-cluster.js';
 
-const cluster = new LoopbackCluster();
+let cluster;
 afterEach(() => cluster.close());
 
 /** Stands between two nodes on real sockets, passes everything on, and keeps a copy. */
@@ -31,7 +31,8 @@ async function startRelay(target: number) {
   return { port: front.address().port, copies, close };
 }
 
-it('who reads along sees no plaintext: no payload, no zone, no node id, no frame', async () => {
+it.each(SOCKETS)('an eavesdropper sees no payload, zone or node id from %s', async (_, offloads) => {
+  cluster = new LoopbackCluster(offloads);
   await cluster.add({ zone: 'secret-zone-one' });
   const relay = await startRelay(cluster.nodes[0]!.address.port);
   await cluster.add({ zone: 'secret-zone-two', peers: [`127.0.0.1:${relay.port}`] });

@@ -10,12 +10,16 @@ export class LoopbackCluster {
   /** What each node received, in the order of `nodes`. */
   readonly received: { payload: Buffer; meta: BroadcastMeta }[][] = [];
 
+  /** @param offloads the `offload` option of the nodes, in turns. */
+  constructor(private readonly offloads = [true]) {}
+
   /** Starts one more; the first is the seed of the others unless they name their own. */
   async add(options: GwyhNodeOptions = {}): Promise<GwyhNode> {
     const seed = this.nodes[0];
     const node = new GwyhNode({
       bind: '127.0.0.1:0',
       keys: [KEY],
+      offload: this.offloads[this.nodes.length % this.offloads.length],
       peers: seed === undefined ? [] : [`127.0.0.1:${seed.address.port}`],
       ...options,
     });
@@ -47,3 +51,10 @@ export async function until(condition: () => boolean, timeoutMs = 45_000): Promi
 export function pause(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms));
 }
+
+/** Arguments for `describe.each()`: a title and the `offloads` of a cluster. */
+export const SOCKETS: [string, boolean[]][] = [
+  ['offloaded sockets', [true]],
+  ['plain sockets', [false]],
+  ['one socket of each kind', [true, false]],
+];

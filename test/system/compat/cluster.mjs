@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { fork } from 'node:child_process';
+import { fork, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { appDirectory, ENVIRONMENT } from './installations.mjs';
+import { appDirectory, CURRENT, ENVIRONMENT } from './installations.mjs';
 
 /** Generous, because only a failing run waits this long. */
 const TIMEOUT_MS = 30_000;
@@ -41,10 +42,17 @@ class Instance {
   isStopping = false;
   #calls = [];
 
-  constructor(version, name) {
+  /** `prefix` is a command that runs Node.js in a namespace. */
+  constructor(version, name, prefix) {
+    const [execPath, ...execArgv] = [...prefix, process.execPath];
     this.version = version;
     this.name = name;
-    this.child = fork(join(appDirectory(version), 'instance.mjs'), { env: ENVIRONMENT, serialization: 'advanced' });
+    this.child = fork(join(appDirectory(version), 'instance.mjs'), {
+      execPath,
+      execArgv,
+      env: ENVIRONMENT,
+      serialization: 'advanced',
+    });
     this.child.on('message', message => this.#onMessage(message));
     const fail = reason => this.#calls.forEach(settle => settle({ error: `the process ended (${reason})` }));
     this.child.on('error', fail).on('exit', (code, signal) => fail(signal ?? code));
@@ -84,26 +92,49 @@ class Instance {
 export class Cluster {
   all = [];
   running = [];
+  #address = '127.0.0.1';
+  #prefix = [];
+  #holder;
 
-  constructor(options) {
+  /** `currentOptions` go only to instances of the working tree. */
+  constructor(options, currentOptions) {
     this.options = options;
+    this.currentOptions = currentOptions;
   }
 
   get warnings() {
     return this.all.flatMap(instance => instance.warnings);
   }
 
+  /** Moves to an address that is not loopback, in a network namespace, so that nodes pace, probe and send runs. */
+  async isolate() {
+    this.#address = '10.9.0.1';
+    const script = `ip link set lo up mtu 1500 && ip address add ${this.#address} dev lo && echo && exec cat`;
+    this.#holder = spawn('unshare', ['-rn', 'sh', '-c', script], { stdio: ['pipe', 'pipe', 'inherit'] });
+    await Promise.race([once(this.#holder.stdout, 'data'), once(this.#holder, 'exit')]);
+    assert.equal(this.#holder.exitCode, null, 'this scenario needs unshare and ip');
+    this.#prefix = ['nsenter', '-t', String(this.#holder.pid), '-U', '-n', '--preserve-credentials'];
+  }
+
   /** Starts an instance for each `{ version, ...moduleOptions }`, and waits until all nodes know each other. */
   async add(...specs) {
-    const added = specs.map(({ version }, i) => new Instance(version, `${version}#${this.all.length + i}`));
+    const added = specs.map(
+      ({ version }, i) => new Instance(version, `${version}#${this.all.length + i}`, this.#prefix),
+    );
     this.all.push(...added);
     // Load all first: a node that stays alone for long logs a warning.
     await Promise.all(added.map(instance => instance.call('loaded')));
-    for (const [i, { version: _, ...options }] of specs.entries()) {
+    for (const [i, { version, ...options }] of specs.entries()) {
       const peers = this.running.map(({ address }) => address);
       Object.assign(
         added[i],
-        await added[i].call('start', { bind: '127.0.0.1:0', peers, ...this.options, ...options }),
+        await added[i].call('start', {
+          bind: `${this.#address}:0`,
+          peers,
+          ...this.options,
+          ...(version === CURRENT && this.currentOptions),
+          ...options,
+        }),
       );
       this.running.push(added[i]);
     }
@@ -142,6 +173,7 @@ export class Cluster {
 
   kill() {
     for (const { child } of this.all) child.kill('SIGKILL');
+    this.#holder?.kill('SIGKILL');
   }
 }
 

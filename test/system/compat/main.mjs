@@ -16,6 +16,9 @@ import { sampleApp } from './scenarios/sample-app.mjs';
 import { settings } from './scenarios/settings.mjs';
 import { zones } from './scenarios/zones.mjs';
 
+/** GWYH_OFFLOAD=false runs every scenario on the plain socket. */
+const offload = process.env.GWYH_OFFLOAD;
+
 const ALL = Object.keys(RELEASES);
 
 /** `options` are the module options of the scenario's instances. */
@@ -34,7 +37,15 @@ const SCENARIOS = [
   // One feed each makes a ring, so each version has to relay the others' events.
   { name: 'mixed ring with a hex key', releases: ALL, run: mixedCluster, options: { subscriptions: 1 } },
   {
-    name: 'mixed cluster with a passphrase',
+    name: 'mixed ring with padded runs and size probes',
+    releases: ALL,
+    run: mixedCluster,
+    options: { subscriptions: 1 },
+    isIsolated: true,
+  },
+  {
+    name: 'mixed cluster with a passphrase, on the plain socket',
+    offload: false,
     releases: ALL,
     run: mixedCluster,
     options: { keys: ['Grüße from 2 Versions'], cluster: 'Shop' },
@@ -74,9 +85,13 @@ console.log(`Installing ${versions.join(', ')}`);
 await installVersions(versions);
 
 for (const scenario of selected) {
-  const cluster = new Cluster({ keys: [`hex:${randomBytes(32).toString('hex')}`], ...scenario.options });
+  const cluster = new Cluster(
+    { keys: [`hex:${randomBytes(32).toString('hex')}`], ...scenario.options },
+    { offload: scenario.offload ?? offload },
+  );
   const started = performance.now();
   try {
+    if (scenario.isIsolated) await cluster.isolate();
     const summary = await scenario.run(cluster, scenario.releases);
     await cluster.stopAndCheck();
     console.log(`ok    ${titleOf(scenario)}: ${summary} (${Math.round((performance.now() - started) / 1_000)} s)`);

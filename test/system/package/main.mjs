@@ -38,6 +38,9 @@ const OLDEST = {
 /** What "npm install @nestjs/cache-manager cache-manager" gives on Node.js 24. */
 const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6'];
 
+const installWithout = directory => install(directory, ['--omit=optional', '--ignore-scripts']);
+const DEFAULT_SOCKET = process.platform === 'linux' ? /offloaded socket/ : /plain socket/;
+
 const temporary = mkdtempSync(join(tmpdir(), 'gwyh-package-'));
 process.once('exit', () => {
   killAll();
@@ -64,8 +67,12 @@ try {
   await checkKeyv6(modern, NODES.at(-1));
   await checkAdapters(modern, installWithPnpm, 12, own);
 
-  console.log('The oldest peers, CommonJS: npm, tarball');
-  await createApplication(oldest, { ...common, ...OLDEST, install });
+  console.log('The oldest peers, CommonJS: npm without optional dependencies and install scripts, tarball');
+  await createApplication(oldest, { ...common, ...OLDEST, install: installWithout });
+  await check(oldest, process.execPath, /plain socket \(no offload: .*"koffi"/);
+
+  console.log('The same with optional dependencies, still without install scripts');
+  await install(oldest, ['--ignore-scripts']);
   await check(oldest);
   await install(oldest, ['--save-exact', ...specifiers(OLDEST.peers.optional)]);
   await checkPeers(oldest);
@@ -89,9 +96,9 @@ try {
   process.exit(1);
 }
 
-async function check(directory, node = process.execPath) {
+async function check(directory, node = process.execPath, socket = DEFAULT_SOCKET) {
   await checkEntryPoints(directory, node, ENTRY_POINTS);
-  await checkGossip(directory, node);
+  await checkGossip(directory, node, socket);
   console.log(`  Node.js ${(await run(node, ['--version'], {})).trim()}: the example's event was handled once`);
 }
 

@@ -81,8 +81,17 @@ it('finds clock skew, a differing setting and a key that was promoted too early'
 });
 
 it('warns of a small socket buffer, and names the member', async () => {
-  await site.start({ GWYH_BIND: '10.9.0.1', BUFFER_BYTES: '100000' });
+  await site.start({ GWYH_BIND: '10.9.0.1', BUFFER_BYTES: '100000', GWYH_OFFLOAD: 'false' });
   const { code, stdout } = await site.cli(['doctor']).ended;
   expect(stdout).toMatch(/WARN +buffers .* 195 KiB.*: 10.9.0.1:6969 \(shop-api on .*\n.*net.core.rmem_max=4194304/);
   expect(code).toBe(0);
+});
+
+it('says which socket each member uses', async () => {
+  await start({ GWYH_OFFLOAD: 'false' });
+  const { code, values } = await site.cli(['doctor', '--json']).ended;
+  const [settings, sockets] = ['settings', 'sockets'].map(name => values[0].findings.find(each => each.check === name));
+  expect(sockets.message).toMatch(/Plain on 10.9.0.1:6969 \([^,]*\)\./);
+  expect(sockets.message).toMatch(/Offloaded on 10.9.0.[23]:6969 .*, 10.9.0.[23]:6969/);
+  expect([code, settings.level]).toEqual([0, 'ok']);
 });

@@ -28,9 +28,10 @@ afterEach(() => jest.useRealTimers());
 it.each(['useRealTimers', 'useFakeTimers'])('delivers Date, Buffer and Map and closes with %s', async timers => {
   jest[timers]();
   const first = await start({});
-  const second = await start({ peers: [`127.0.0.1:${first.get(GwyhNode).address.port}`] });
+  const second = await start({ offload: false, peers: [`127.0.0.1:${first.get(GwyhNode).address.port}`] });
   try {
     await Promise.all([first, second].map(app => app.get(GwyhNode).ready()));
+    expect(first.get(GwyhNode).metrics().socketOffload).toBe(process.platform === 'linux' ? 1 : 0);
     const payload = { date: new Date(1e12), bytes: Buffer.from('abc'), map: new Map([['a', [1]]]) };
     const received = firstValueFrom(events);
     await firstValueFrom(second.get(GwyhClientProxy).emit('probe', payload));

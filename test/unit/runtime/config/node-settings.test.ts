@@ -41,7 +41,7 @@ describe('without options', () => {
       advertise: undefined,
       heartbeat: { intervalMs: 1_500, missed: 2 },
       maxMessageBytes: 1_048_576,
-      maxDatagramBytes: 1_200,
+      offload: true,
       repairCache: { maxBytes: 16_777_216, maxAgeMs: 30_000 },
       timeLockMs: 60_000,
       closeTimeoutMs: 4_000,

@@ -5,22 +5,43 @@ import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
 
 const LOCAL = { address: '127.0.0.1', port: 0 };
 
-it('a UDP socket has a copy of what it sent, unless that is queued', async () => {
-  const texts: string[] = [];
-  const listener = await udpNetwork.bind(LOCAL, (_from, datagram) => texts.push(new TextDecoder().decode(datagram)));
-  const sender = await udpNetwork.bind(LOCAL, () => {});
-  const datagram = new Uint8Array(3);
-  for (const text of ['one', 'two', 'six']) {
-    datagram.set(new TextEncoder().encode(text));
-    sender.send(listener.address, datagram);
-    expect([sender.releasesSent, sender.queuedBytes]).toEqual([true, 0]);
-  }
-  await vi.waitUntil(() => texts.length === 3);
-  await Promise.all([listener.close(), sender.close()]);
-  expect(texts).toEqual(['one', 'two', 'six']);
+describe.each([true, false])('with offload %s', offload => {
+  const bind = (local, listener, retryMs = 0) => udpNetwork.bind(local, listener, retryMs, offload);
+
+  it('a UDP socket has a copy of what it sent, unless that is queued', async () => {
+    const texts: string[] = [];
+    const listener = await bind(LOCAL, (_from, datagram) => texts.push(new TextDecoder().decode(datagram)));
+    const sender = await bind(LOCAL, () => {});
+    const datagram = new Uint8Array(3);
+    for (const text of ['one', 'two', 'six']) {
+      datagram.set(new TextEncoder().encode(text));
+      sender.send(listener.address, datagram);
+      expect([sender.releasesSent, sender.queuedBytes]).toEqual([true, 0]);
+    }
+    await vi.waitUntil(() => texts.length === 3);
+    await Promise.all([listener.close(), sender.close()]);
+    expect(texts).toEqual(['one', 'two', 'six']);
+  });
+
+  it('a datagram from port 0 gets no answer and does not crash the process', async () => {
+    const socket = await bind(LOCAL, () => {});
+    socket.send({ address: '127.0.0.1', port: 0 }, new Uint8Array(3));
+    expect([socket.sendErrors, socket.releasesSent]).toEqual([1, true]);
+    await socket.close();
+  });
+
+  it('a port in use is bound if it becomes free in time', async () => {
+    const socket = await bind(LOCAL, () => {});
+    await expect(bind(socket.address, () => {}, 30)).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    const next = bind(socket.address, () => {}, 60_000);
+    await new Promise(resolve => setTimeout(resolve, 50));
+    await socket.close();
+    expect((await next).address).toEqual(socket.address);
+    await (await next).close();
+  });
 });
 
-it('a UDP socket reports its send queue while a send is pending', async () => {
+it('a dgram socket reports its send queue while a send is pending', async () => {
   const queueSize = vi.spyOn(Socket.prototype, 'getSendQueueSize').mockReturnValue(3);
   const socket = await udpNetwork.bind(LOCAL, () => {});
   socket.send(socket.address, new Uint8Array(3));
@@ -32,14 +53,7 @@ it('a UDP socket reports its send queue while a send is pending', async () => {
   expect([pending, completed]).toEqual([3, 0]);
 });
 
-it('a datagram from port 0 gets no answer and does not crash the process', async () => {
-  const socket = await udpNetwork.bind(LOCAL, () => {});
-  socket.send({ address: '127.0.0.1', port: 0 }, new Uint8Array(3));
-  expect([socket.sendErrors, socket.releasesSent]).toEqual([1, true]);
-  await socket.close();
-});
-
-it('a UDP socket that cannot be bound is closed', async () => {
+it('a dgram socket that cannot be bound is closed', async () => {
   const socket = await udpNetwork.bind(LOCAL, () => {});
   for (let i = 0; i < 3; i++) {
     await expect(udpNetwork.bind(socket.address, () => {})).rejects.toMatchObject({ code: 'EADDRINUSE' });
@@ -47,16 +61,6 @@ it('a UDP socket that cannot be bound is closed', async () => {
   // Only the first one is left.
   await vi.waitUntil(() => process.getActiveResourcesInfo().filter(name => name === 'UDPWrap').length === 1);
   await socket.close();
-});
-
-it('a port in use is bound if it becomes free in time', async () => {
-  const socket = await udpNetwork.bind(LOCAL, () => {});
-  await expect(udpNetwork.bind(socket.address, () => {}, 30)).rejects.toMatchObject({ code: 'EADDRINUSE' });
-  const next = udpNetwork.bind(socket.address, () => {}, 60_000);
-  await new Promise(resolve => setTimeout(resolve, 50));
-  await socket.close();
-  expect((await next).address).toEqual(socket.address);
-  await (await next).close();
 });
 
 it.each([
@@ -85,16 +89,19 @@ describe('the context of a request that calls the network', () => {
     expect(seen).toBeUndefined();
   });
 
-  it('is preserved, and does not leak into the listener of a socket that it bound', async () => {
-    const seen: unknown[] = [];
-    const socket = await request.run('request', async () => {
-      const bound = await udpNetwork.bind(LOCAL, () => seen.push(request.getStore()));
-      expect(request.getStore()).toBe('request');
-      return bound;
-    });
-    socket.send(socket.address, new Uint8Array(1));
-    await vi.waitUntil(() => seen.length === 1);
-    await socket.close();
-    expect(seen).toEqual([undefined]);
-  });
+  it.each([true, false])(
+    'is preserved, and does not leak into the listener of a socket (offload: %s)',
+    async offload => {
+      const seen: unknown[] = [];
+      const socket = await request.run('request', async () => {
+        const bound = await udpNetwork.bind(LOCAL, () => seen.push(request.getStore()), 0, offload);
+        expect(request.getStore()).toBe('request');
+        return bound;
+      });
+      socket.send(socket.address, new Uint8Array(1));
+      await vi.waitUntil(() => seen.length === 1);
+      await socket.close();
+      expect(seen).toEqual([undefined]);
+    },
+  );
 });

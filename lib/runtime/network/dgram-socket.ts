@@ -1,0 +1,117 @@
+import { createSocket, type Socket, type SocketOptions } from 'node:dgram';
+import type { Endpoint } from '../../engine/index.js';
+import {
+  type DatagramListener,
+  type DatagramSocket,
+  type OffloadState,
+  SOCKET_BUFFER_BYTES,
+  type SocketErrorListener,
+} from './datagram-network.js';
+import { canonicalAddress } from './host-port.js';
+import { ownContext } from './own-context.js';
+
+/** Binds a socket of `node:dgram`. @param obstacle why offload is not used, if it was asked for. */
+export function bindDgram(local: Endpoint, onDatagram: DatagramListener, obstacle?: string): Promise<DatagramSocket> {
+  const isIpv6 = local.address.includes(':');
+  const lookups = { count: 0 };
+  const options: SocketOptions = {
+    type: isIpv6 ? 'udp6' : 'udp4',
+    // Destinations are always IP literals, so answer synchronously to avoid delaying sends.
+    lookup: (host, _options, callback) => {
+      lookups.count++;
+      callback(null, host, isIpv6 ? 6 : 4);
+    },
+  };
+  // Message events run in the async context in which the socket was created.
+  const socket = ownContext.runInAsyncScope(() => createSocket(options));
+  return new Promise((resolve, reject) => {
+    const fail = (error: Error) => socket.close(() => reject(error));
+    socket.once('error', fail);
+    socket.bind({ address: local.address, port: local.port, exclusive: true }, () => {
+      socket.off('error', fail);
+      lookups.count = 0;
+      resolve(new DgramSocket(socket, isIpv6, lookups, { isActive: false, obstacle }, onDatagram));
+    });
+  });
+}
+
+class DgramSocket implements DatagramSocket {
+  readonly address: DatagramSocket['address'];
+  sendErrors = 0;
+  private sends = 0;
+  private completedSends = 0;
+  private errorListener: SocketErrorListener | undefined;
+  private isClosed = false;
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly isIpv6: boolean,
+    private readonly lookups: { readonly count: number },
+    readonly offload: OffloadState,
+    onDatagram: DatagramListener,
+  ) {
+    const { address, port } = socket.address();
+    this.address = { address: canonicalAddress(address), port, family: isIpv6 ? 'IPv6' : 'IPv4' };
+    for (const grow of [socket.setRecvBufferSize, socket.setSendBufferSize]) {
+      try {
+        grow.call(socket, SOCKET_BUFFER_BYTES);
+      } catch {
+        // The default size serves too, with more loss in bursts.
+      }
+    }
+    socket.on('error', error => this.fail(error));
+    if (isIpv6) {
+      socket.on('message', (datagram, from) =>
+        onDatagram({ address: canonicalAddress(from.address), port: from.port }, datagram),
+      );
+    } else socket.on('message', (datagram, from) => onDatagram(from, datagram));
+  }
+
+  get receiveBufferBytes(): number {
+    return this.socket.getRecvBufferSize();
+  }
+
+  get queuedBytes(): number {
+    // Spares a quiet node a native call before each send and each dispatch.
+    return this.isClosed || this.completedSends === this.sends ? 0 : this.socket.getSendQueueSize();
+  }
+
+  /** Node.js passes a datagram to the kernel or the send queue as soon as its lookup has completed. */
+  get releasesSent(): boolean {
+    return this.lookups.count === this.sends;
+  }
+
+  send(to: Endpoint, datagram: Uint8Array): void {
+    if (this.isClosed) return;
+    const isIpv4 = !to.address.includes(':');
+    // Only a forged datagram comes from port 0. Node.js would throw on the reply.
+    if (to.port === 0) this.sendErrors++;
+    else if (!isIpv4 && !this.isIpv6) this.fail({ code: 'EAFNOSUPPORT', ...to });
+    else {
+      this.sends++;
+      this.socket.send(datagram, to.port, isIpv4 && this.isIpv6 ? `::ffff:${to.address}` : to.address, this.onSent);
+    }
+  }
+
+  onError(listener: SocketErrorListener): void {
+    this.errorListener = listener;
+  }
+
+  close(): Promise<void> {
+    if (this.isClosed) return Promise.resolve();
+    this.isClosed = true;
+    return new Promise(resolve => this.socket.close(() => resolve()));
+  }
+
+  private readonly onSent = (error: Error | null): void => {
+    this.completedSends++;
+    if (error !== null) this.fail(error);
+  };
+
+  private fail({ code = 'UNKNOWN', address, port }: Partial<NodeJS.ErrnoException & Endpoint>): void {
+    this.sendErrors++;
+    // Closing cancels the queued sends, which is no failure to report.
+    if (this.isClosed) return;
+    this.errorListener?.(code, address && port ? { address: canonicalAddress(address), port } : undefined);
+  }
+}

@@ -1,0 +1,282 @@
+import { getSystemErrorName } from 'node:util';
+import {
+  type Endpoint,
+  Fifo,
+  isLoopback,
+  LOOPBACK_DATAGRAM_BYTES,
+  NETWORK_DATAGRAM_BYTES,
+} from '../../engine/index.js';
+import {
+  type DatagramListener,
+  type DatagramSocket,
+  OFFLOAD_REFUSED,
+  type OffloadState,
+  SOCKET_BUFFER_BYTES,
+  type SocketErrorListener,
+} from './datagram-network.js';
+import * as c from './libc.js';
+import { ownContext } from './own-context.js';
+import { SocketAddresses } from './socket-addresses.js';
+import { nextTick, setImmediate } from './system-timers.js';
+
+/** Reads per turn of the event loop, as many as `dgram` does. */
+const READS_AT_ONCE = 32;
+
+/** An ICMP error fails the next send, whatever its destination. An error that repeats this often is the send's own. */
+const SEND_ATTEMPTS = 4;
+
+/** Errors with which a kernel or driver refuses `UDP_SEGMENT`. */
+const REFUSALS = new Set(['EIO', 'EINVAL', 'ENOPROTOOPT', 'EOPNOTSUPP', 'ENOTSUP']);
+
+const READABLE = { readable: true, writable: false };
+const WRITABLE_TOO = { readable: true, writable: true };
+
+/** Shared by the sockets of a process, because each read is copied out at once. */
+let inbox: c.Inbox | undefined;
+
+interface Run {
+  readonly to: Endpoint;
+  readonly bytes: Uint8Array;
+  readonly segmentBytes: number;
+}
+
+/** A Linux UDP socket that sends and receives many datagrams in one system call, with GSO and GRO: see udp(7). */
+export class OffloadSocket implements DatagramSocket {
+  readonly address: DatagramSocket['address'];
+  readonly releasesSent = true;
+  readonly receiveBufferBytes: number;
+  sendErrors = 0;
+  queuedBytes = 0;
+  offload: OffloadState = { isActive: true };
+  private readonly fd: number;
+  private readonly isIpv6: boolean;
+  private readonly addresses: SocketAddresses;
+  private readonly poll: c.Poll;
+  /** What waits for room in the kernel's send buffer. */
+  private readonly queue = new Fifo<Run>();
+  /** Bytes of the run in progress that have left. */
+  private sentBytes = 0;
+  private errorListener: SocketErrorListener | undefined;
+  private isClosed = false;
+
+  /** Throws an error with a `code`, such as `EADDRINUSE`. */
+  constructor(
+    private readonly libc: c.Libc,
+    local: Endpoint,
+    private readonly onDatagram: DatagramListener,
+  ) {
+    this.isIpv6 = local.address.includes(':');
+    this.addresses = new SocketAddresses(libc, this.isIpv6);
+    const family = this.isIpv6 ? c.AF_INET6 : c.AF_INET;
+    this.fd = this.check(libc.socket(family, c.SOCK_DGRAM | c.SOCK_NONBLOCK | c.SOCK_CLOEXEC, 0), 'socket');
+    try {
+      this.address = { ...this.open(local), family: this.isIpv6 ? 'IPv6' : 'IPv4' };
+      const size = new Int32Array(1);
+      libc.getsockopt(this.fd, ...c.SO_RCVBUF, size, Int32Array.of(4));
+      this.receiveBufferBytes = size[0]!;
+      this.poll = libc.poll(this.fd, READABLE, this.onPoll);
+    } catch (error) {
+      libc.close(this.fd);
+      throw error;
+    }
+  }
+
+  send(to: Endpoint, bytes: Uint8Array, segmentBytes = bytes.length): void {
+    if (this.isClosed) return;
+    if (this.queue.length === 0) {
+      if (this.transmit(to, bytes, segmentBytes)) return;
+      this.poll.start(WRITABLE_TOO, this.onPoll);
+    }
+    this.queue.push({ to, bytes, segmentBytes });
+    this.queuedBytes += bytes.length;
+  }
+
+  onError(listener: SocketErrorListener): void {
+    this.errorListener = listener;
+  }
+
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.queue.clear();
+    this.queuedBytes = 0;
+    this.poll.close();
+    this.libc.close(this.fd);
+  }
+
+  private open(local: Endpoint): Endpoint {
+    const { libc, fd } = this;
+    // The default sizes serve too, with more loss in bursts.
+    this.setOption(c.SO_RCVBUF, SOCKET_BUFFER_BYTES);
+    this.setOption(c.SO_SNDBUF, SOCKET_BUFFER_BYTES);
+    this.check(this.setOption(c.UDP_GRO, 1), 'setsockopt');
+    this.check(this.setIpOption(c.IP_RECVERR, c.IPV6_RECVERR, 1), 'setsockopt');
+    this.check(this.setIpOption(c.IP_MTU_DISCOVER, c.IPV6_MTU_DISCOVER, c.IP_PMTUDISC_DO), 'setsockopt');
+    const address = this.addresses.encode(local) ?? new Uint8Array(0);
+    this.check(libc.bind(fd, address, address.length), 'bind');
+    const bound = Buffer.alloc(c.ADDRESS_BYTES);
+    this.check(libc.getsockname(fd, bound, Int32Array.of(bound.length)), 'getsockname');
+    return this.addresses.decode(bound);
+  }
+
+  private check(result: number, call: string): number {
+    if (result >= 0) return result;
+    const code = this.lastError();
+    throw Object.assign(new Error(`${call} ${code}`), { code });
+  }
+
+  private setOption(option: c.Option, value: number): number {
+    return this.libc.setsockopt(this.fd, ...option, Int32Array.of(value), 4);
+  }
+
+  /** An IPv6 socket carries IPv4 too. */
+  private setIpOption(ipv4: c.Option, ipv6: c.Option, value: number): number {
+    return Math.min(this.setOption(ipv4, value), this.isIpv6 ? this.setOption(ipv6, value) : 0);
+  }
+
+  /** Returns false if the send buffer is full. Call again with the same run then. */
+  private transmit(to: Endpoint, bytes: Uint8Array, segmentBytes: number): boolean {
+    const address = this.addresses.encode(to);
+    // Only a forged datagram comes from port 0.
+    if (to.port === 0) this.sendErrors++;
+    else if (address === undefined) this.fail('EAFNOSUPPORT', to);
+    else if (bytes.length <= segmentBytes) return this.sendOne(to, address, bytes) !== 'EAGAIN';
+    else if (!this.offload.isActive || this.sentBytes > 0) return this.sendEach(to, address, bytes, segmentBytes);
+    else {
+      const code = this.call(address, bytes, segmentBytes);
+      if (code === undefined || code === 'EAGAIN') return code === undefined;
+      return this.sendEach(to, address, bytes, segmentBytes, code);
+    }
+    return true;
+  }
+
+  /** @param runError why the datagrams could not leave together. */
+  private sendEach(to: Endpoint, address: Uint8Array, bytes: Uint8Array, size: number, runError = ''): boolean {
+    for (; this.sentBytes < bytes.length; this.sentBytes += size) {
+      const code = this.sendOne(to, address, bytes.subarray(this.sentBytes, this.sentBytes + size));
+      if (code === 'EAGAIN') return false;
+      // Only if a datagram passes alone was the offload at fault, rather than the route or the size.
+      if (this.sentBytes > 0 || code !== undefined || !REFUSALS.has(runError)) continue;
+      this.offload = { isActive: false, obstacle: `the kernel or the network driver refused it with ${runError}` };
+      this.errorListener?.(OFFLOAD_REFUSED);
+    }
+    this.sentBytes = 0;
+    return true;
+  }
+
+  /** Returns the error code, if any. */
+  private sendOne(to: Endpoint, address: Uint8Array, datagram: Uint8Array): string | undefined {
+    const code = this.call(address, datagram, 0);
+    if (code === undefined || code === 'EAGAIN') return code;
+    if (code !== 'EMSGSIZE') this.fail(code, to);
+    // The engine uses these sizes without probing, so they may be fragmented. Any other is lost, which it detects.
+    else if (datagram.length <= NETWORK_DATAGRAM_BYTES || isLoopback(to)) {
+      this.setIpOption(c.IP_MTU_DISCOVER, c.IPV6_MTU_DISCOVER, c.IP_PMTUDISC_WANT);
+      const fragmentError = this.call(address, datagram, 0);
+      this.setIpOption(c.IP_MTU_DISCOVER, c.IPV6_MTU_DISCOVER, c.IP_PMTUDISC_DO);
+      if (fragmentError === 'EAGAIN') return fragmentError;
+      if (fragmentError !== undefined) this.fail(fragmentError, to);
+    }
+    return code;
+  }
+
+  /** Returns the error code, if any. @param segmentBytes 0 for a single datagram. */
+  private call(address: Uint8Array, bytes: Uint8Array, segmentBytes: number): string | undefined {
+    const { libc, fd } = this;
+    for (let attempt = 1; ; attempt++) {
+      const result =
+        segmentBytes === 0
+          ? libc.sendto(fd, bytes, bytes.length, 0, address, address.length)
+          : libc.sendSegments(fd, bytes, segmentBytes, address);
+      if (result >= 0) return undefined;
+      const code = this.lastError();
+      // A full interface queue is packet loss, which the kernel reports only because of IP_RECVERR.
+      if (code === 'ENOBUFS') return undefined;
+      if (code === 'EAGAIN' || attempt === SEND_ATTEMPTS) return code;
+    }
+  }
+
+  private readonly onPoll = (status: number): void => {
+    ownContext.runInAsyncScope(this.handleEvents, this, status);
+  };
+
+  private handleEvents(status: number): void {
+    // koffi neither runs promise callbacks after its call nor reports exceptions. An immediate makes Node.js do both.
+    setImmediate(noop);
+    try {
+      const wasBlocked = this.queue.length > 0;
+      if (wasBlocked) this.flush();
+      // libuv stops polling a socket with a pending error.
+      if (status < 0 || (wasBlocked && this.queue.length === 0)) {
+        this.poll.start(this.queue.length > 0 ? WRITABLE_TOO : READABLE, this.onPoll);
+      }
+      if (status < 0) this.read(c.MSG_ERRQUEUE, this.deliverError);
+      this.read(0, this.deliver);
+    } catch (error) {
+      nextTick(() => {
+        throw error;
+      });
+    }
+  }
+
+  private flush(): void {
+    for (let run = this.queue.peek(); run !== undefined; run = this.queue.peek()) {
+      if (!this.transmit(run.to, run.bytes, run.segmentBytes) || this.isClosed) return;
+      this.queue.shift();
+      this.queuedBytes -= run.bytes.length;
+    }
+  }
+
+  /** A failure needs no handling: it is a pending ICMP error or an empty socket, and polling is level-triggered. */
+  private read(flags: number, handle: (this: this, message: c.ReceivedMessage) => void): void {
+    if (this.isClosed) return;
+    inbox ??= this.libc.createInbox(READS_AT_ONCE);
+    const count = this.libc.receive(this.fd, inbox, flags);
+    for (let i = 0; i < count && !this.isClosed; i++) handle.call(this, inbox.messages[i]!);
+  }
+
+  /**
+   * Copies a run in pieces and hands out views of them. A view keeps its piece alive, so a piece is no larger than a
+   * datagram on loopback.
+   */
+  private deliver(message: c.ReceivedMessage): void {
+    if ((message.flags() & c.MSG_TRUNC) !== 0) return;
+    const from = this.addresses.decode(message.address);
+    const length = message.length();
+    const size = message.control(c.UDP_GRO) || length;
+    if (size >= length) return this.onDatagram(from, copyOf(message.bytes, 0, length));
+    const pieceBytes = size * Math.max(1, Math.floor(LOOPBACK_DATAGRAM_BYTES / size));
+    for (let start = 0; start < length; start += pieceBytes) {
+      const { buffer, length: end } = copyOf(message.bytes, start, Math.min(length, start + pieceBytes));
+      for (let at = 0; at < end && !this.isClosed; at += size) {
+        this.onDatagram(from, new Uint8Array(buffer, at, Math.min(size, end - at)));
+      }
+    }
+  }
+
+  /** The address of a queued error is the destination of the datagram that caused it. */
+  private deliverError(message: c.ReceivedMessage): void {
+    const errno = message.control(this.isIpv6 ? c.IPV6_RECVERR : c.IP_RECVERR);
+    if (errno > 0 && getSystemErrorName(-errno) === 'ECONNREFUSED') {
+      this.errorListener?.('ECONNREFUSED', this.addresses.decode(message.address));
+    }
+  }
+
+  private lastError(): string {
+    return getSystemErrorName(-this.libc.errno());
+  }
+
+  private fail(code: string, to: Endpoint): void {
+    this.sendErrors++;
+    this.errorListener?.(code, to);
+  }
+}
+
+/** `slice()` would put a small copy on the JavaScript heap, from where reading its `buffer` is slow. */
+function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  const copy = Buffer.allocUnsafeSlow(end - start);
+  copy.set(bytes.subarray(start, end));
+  return copy;
+}
+
+function noop(): void {}

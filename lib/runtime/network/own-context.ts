@@ -1,0 +1,7 @@
+import { AsyncResource } from 'node:async_hooks';
+
+/**
+ * The async context of all callbacks. Otherwise handlers of remote events would inherit the `AsyncLocalStorage` state
+ * (user, tenant, trace) of the request that emitted last.
+ */
+export const ownContext = new AsyncResource('gwyh');

@@ -1,0 +1,82 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { GwyhNode } from '../../../lib/runtime/index.js';
+import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
+import { simulateOffload } from '../../support/nodes/offload.js';
+import { narrow } from './narrow-path-cluster.js';
+
+const logger = { log() {}, warn() {}, error() {} };
+const keys = [`hex:${'5a'.repeat(32)}`];
+
+async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu = 1_472 } = {}) {
+  const network = new VirtualNetwork({ seed, conditions: { latencyMs: 1, loss } });
+  const runs = offload ? simulateOffload(network) : [];
+  const path = narrow(network, mtu);
+  const nodes = Array.from(
+    { length: size },
+    (_, i) => new GwyhNode({ network, logger, keys, bind: `10.0.0.${i + 1}:7000`, peers: ['10.0.0.1:7000'] }),
+  );
+  onTestFinished(() => network.until(Promise.all(nodes.map(node => node.close()))).then(() => {}));
+  await network.until(Promise.all(nodes.map(node => node.ready())));
+  await network.run(3_000);
+  /** Broadcasts from the first node, and expects every event in order at the others. */
+  const burst = async (count, sizeOf) => {
+    const sizes = Array.from({ length: count }, (_, i) => sizeOf(i));
+    const received = nodes.slice(1).map(node => {
+      const lengths = [];
+      return { lengths, stop: node.onBroadcast(payload => lengths.push(payload.length)) };
+    });
+    await network.until(Promise.all(sizes.map(bytes => nodes[0].broadcast(new Uint8Array(bytes)))));
+    await network.run(10_000);
+    for (const { lengths, stop } of received) {
+      stop();
+      expect(lengths.join() === sizes.join(), `${lengths.length} of ${count} events, in order`).toBe(true);
+    }
+  };
+  return { network, nodes, runs, path, burst };
+}
+
+const mixed = i => (i % 400 === 0 ? 30_000 : 20 + ((i * 37) % 300));
+
+describe('runs of datagrams', () => {
+  it.each([1, 2, 3])('deliver mixed sizes in order at 5 %% loss, seed %d', async seed => {
+    const { nodes, runs, burst } = await startCluster({ size: 4, loss: 0.05, seed });
+    await burst(3_000, mixed);
+    expect(runs.length).toBeGreaterThan(50);
+    expect(nodes.map(node => node.metrics()['drop.malformed'])).toEqual([0, 0, 0, 0]);
+  });
+
+  it.each([
+    ['equal events', () => 100, 1.03],
+    ['mixed events', mixed, 1.1],
+    ['large events', () => 50_000, 1.01],
+  ])('carry most datagrams of %s, with little padding', async (name, sizeOf, maxRatio) => {
+    const count = name === 'large events' ? 100 : 20_000;
+    const [plain, offloaded] = [await startCluster({ offload: false }), await startCluster()];
+    for (const { burst } of [plain, offloaded]) await burst(count, sizeOf);
+    const [before, { bytesSent }] = [plain, offloaded].map(({ nodes }) => nodes[0].metrics());
+    expect(bytesSent / before.bytesSent).toBeLessThan(maxRatio);
+    expect(offloaded.runs.reduce((sum, run) => sum + run.bytes, 0) / bytesSent).toBeGreaterThan(0.8);
+    for (const { bytes, size } of offloaded.runs) expect(bytes <= 65_000 && bytes / size <= 64).toBe(true);
+  });
+
+  it('do not delay or pad a lone event', async () => {
+    const { network, nodes, runs, burst } = await startCluster();
+    await burst(2_000, () => 100);
+    const [count, { bytesSent }] = [runs.length, nodes[0].metrics()];
+    let received = 0;
+    nodes[1].onBroadcast(() => received++);
+    void nodes[0].broadcast(new Uint8Array(100));
+    await network.run(1.1);
+    expect([received, runs.length]).toEqual([1, count]);
+    expect(nodes[0].metrics().bytesSent - bytesSent).toBeLessThan(250);
+  });
+
+  it('grow to jumbo frames by default, and lose no event when the path shrinks', async () => {
+    const { nodes, path, burst } = await startCluster({ mtu: 8_972 });
+    await burst(20_000, () => 100);
+    expect(nodes[0].links()[0].datagramBytes).toBe(8_952);
+    path.maxBytes = 1_472;
+    await burst(20_000, () => 100);
+    expect(nodes[0].links()[0].datagramBytes).toBe(1_200);
+  });
+});
