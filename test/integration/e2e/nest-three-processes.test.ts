@@ -11,7 +11,7 @@ let c: NodeProcess;
 async function linked(node: NodeProcess, others: number): Promise<void> {
   await vi.waitFor(async () => {
     const links = { members: others, feeds: others, subscribers: others };
-    expect(await node.ask({ type: 'links' })).toEqual(links);
+    expect(await node.ask('links')).toEqual(links);
   }, PATIENCE);
 }
 
@@ -121,7 +121,7 @@ describe('three Nest processes', () => {
   });
 
   it('receive what was emitted without waiting for it', async () => {
-    await a.ask({ type: 'emit-unawaited', pattern: 'series', count: 200 });
+    await a.ask('emitUnawaited', 'series', 200);
     for (const node of [b, c]) {
       await node.first('event', () => node.events('series').length === 200);
       expect(new Set(node.events('series').map(({ data }) => data)).size).toBe(200);
@@ -155,7 +155,7 @@ describe('three Nest processes', () => {
   });
 
   it('fail send() at once, and say to use emit()', async () => {
-    await expect(a.ask({ type: 'send', pattern: 'sum' })).rejects.toThrow(/GwyhEventsOnlyError: .*use emit\(\)/);
+    await expect(a.ask('send', 'sum')).rejects.toThrow(/GwyhEventsOnlyError: .*use emit\(\)/);
   });
 
   it('fail an emit() of what cannot be sent, with the path to it', async () => {
@@ -180,7 +180,7 @@ describe('three Nest processes', () => {
     await passMarker(a, [b], 'while c closes');
     expect(a.changes(c.id)).toEqual(['up']);
 
-    await c.ask({ type: 'finish' });
+    await c.ask('finish');
     expect(await c.ended()).toBe('SIGTERM');
     expect(c.steps.at(-1)).toBe('slow ends');
     await Promise.all([a, b].map(node => node.first('member', ({ change, id }) => change === 'left' && id === c.id)));
@@ -191,12 +191,12 @@ describe('three Nest processes', () => {
   });
 
   it('go on without the one that left', async () => {
-    await b.ask({ type: 'finish' });
+    await b.ask('finish');
     await b.emit('any', 'to a');
     await a.emit('any', 'to b');
     const heard = [a.first('event', ({ data }) => data === 'to a'), b.first('event', ({ data }) => data === 'to b')];
     expect((await Promise.all(heard)).map(({ pattern }) => pattern)).toEqual(['any', 'any']);
-    expect(await a.ask({ type: 'links' })).toMatchObject({ members: 1 });
+    expect(await a.ask('links')).toMatchObject({ members: 1 });
   });
 });
 

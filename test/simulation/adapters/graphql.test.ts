@@ -1,10 +1,10 @@
 import { withFilter } from 'graphql-subscriptions';
 import { expect, it } from 'vitest';
 import { GwyhPubSub } from '../../../lib/adapters/graphql/index.js';
-import { RequestCluster } from '../../support/nodes/request-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 async function startEngines(size: number, seed = 1) {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const nodes = await cluster.add(size);
   return { cluster, network: cluster.network, nodes, engines: nodes.map(node => new GwyhPubSub(node)) };
 }

@@ -1,11 +1,11 @@
 import { Server } from 'socket.io';
 import { expect, it } from 'vitest';
 import { createAdapter } from '../../../lib/adapters/socket.io/index.js';
-import { RequestCluster } from '../../support/nodes/request-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { labNode } from '../../support/nodes/request-lab.js';
 
 /** A server without clients. It has a room of its name, and answers `who` with it. */
-function addServer(cluster: RequestCluster, name: string, adapterOptions = {}, nodeOptions = {}) {
+function addServer(cluster: NodeCluster, name: string, adapterOptions = {}, nodeOptions = {}) {
   const host = labNode(cluster, { serves: false, ...nodeOptions });
   const io = new Server({ adapter: createAdapter(host.node, adapterOptions) });
   const { adapter } = io.sockets;
@@ -16,7 +16,7 @@ function addServer(cluster: RequestCluster, name: string, adapterOptions = {}, n
 }
 
 async function startServers(names: string, seed = 1) {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const servers = [];
   for (const name of names) {
     servers.push(addServer(cluster, name));

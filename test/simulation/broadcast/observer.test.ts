@@ -2,19 +2,18 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { OBSERVING } from '../../../lib/cli/visit.js';
 import { Peer } from '../../../lib/engine/peers/peer.js';
 import { BROADCAST_FRAMES } from '../../../lib/engine/wire/frame.js';
-import { GwyhInspector, GwyhNode } from '../../../lib/runtime/index.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { GwyhInspector } from '../../../lib/runtime/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 afterEach(() => vi.restoreAllMocks());
 
 function createCluster(seed) {
-  const network = new VirtualNetwork({ seed });
-  const logger = { log() {}, warn() {}, error() {} };
-  const shared = { network, logger, keys: `hex:${'ab'.repeat(32)}`, peers: '10.0.0.1', tags: { role: 'api' } };
+  const cluster = new NodeCluster(seed);
+  const { network } = cluster;
+  const shared = { keys: `hex:${'ab'.repeat(32)}`, peers: '10.0.0.1', tags: { role: 'api' } };
   const alarms = [];
-  let hosts = 0;
   async function start(options = {}) {
-    const node = new GwyhNode({ ...shared, bind: `10.0.0.${++hosts}`, ...options });
+    const node = cluster.create({ ...shared, ...options });
     for (const event of ['suspect', 'missed']) node.on(event, () => alarms.push(event));
     await node.start();
     return node;

@@ -1,5 +1,4 @@
-import { GwyhNode } from '../../../lib/runtime/index.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** What a switch queues for a port before it drops, ms. */
 const BUFFER_MS = 50;
@@ -17,16 +16,14 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
     },
     received: (_host, _bytes, now) => now,
   };
-  const network = new VirtualNetwork({ seed, paths });
+  const cluster = new NodeCluster(seed, paths);
+  const { network } = cluster;
   const hosts = [];
   for (const index of rates.keys()) {
-    const address = `10.0.0.${index + 1}`;
-    network.numberOf({ address, port: 6969 });
+    network.numberOf({ address: `10.0.0.${index + 1}`, port: 6969 });
     const warnings = [];
     const warn = line => void warnings.push(line);
-    const node = new GwyhNode({
-      network,
-      bind: `${address}:6969`,
+    const node = cluster.create({
       peers: ['10.0.0.1:6969'],
       keys: [`hex:${'3d5f0b17'.repeat(8)}`],
       logger: { log() {}, warn, error: warn },

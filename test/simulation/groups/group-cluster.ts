@@ -1,10 +1,10 @@
 import 'reflect-metadata';
 import { lastValueFrom } from 'rxjs';
 import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
-import { RequestCluster } from '../../support/nodes/request-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** Standalone servers and clients on a virtual network whose clock stands still between calls. */
-export class GroupCluster extends RequestCluster {
+export class GroupCluster extends NodeCluster {
   /** Starts an instance, without waiting for its join. Each handler is `[pattern, queue, function]`. */
   async start(handlers = [], { server: serverOptions = {}, ...options } = {}) {
     const node = this.create(options);

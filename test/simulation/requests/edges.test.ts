@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 import { labNode, startLab } from '../../support/nodes/request-lab.js';
 
 it('a node that has long been unable to join fails a request at once, and says why', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const node = cluster.create({ peers: ['10.9.9.9:6969'] });
   await node.start();
@@ -41,7 +41,7 @@ it.each([
   ['a peers function', network => () => network.names.get('workers') ?? []],
   ['a name from a peers function', () => () => ['10.0.0.2', 'workers']],
 ])('%s that starts to resolve is found within 10 s', async (_seed, peersOf) => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const [gateway] = await cluster.add([{ peers: peersOf(network) }, {}]);
   for (let i = 0; i < 71; i++) {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { bytes, record, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, record, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 3) }, (_, i) => i + 1);
 
 /** Numbered requests, whose handlers take `handlerMs` and record each run. */
-function workload({ network }: RequestCluster, handlerMs: number) {
+function workload({ network }: NodeCluster, handlerMs: number) {
   const runs = [];
   const logs = [];
   return {
@@ -21,7 +21,7 @@ function workload({ network }: RequestCluster, handlerMs: number) {
 }
 
 it.each(SEEDS)('answers 10,000 requests once each at a tenth loss, seed %i', async seed => {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const { runs, serve, send, failures } = workload(cluster, 0);
   const nodes = await cluster.add(20, (node, i) => i >= 5 && serve(node));
   cluster.network.conditions = () => ({ loss: 0.1, jitterMs: 2, duplication: 0.02 });
@@ -35,7 +35,7 @@ it.each(SEEDS)('answers 10,000 requests once each at a tenth loss, seed %i', asy
 });
 
 it.each(SEEDS)('fails no request in a rolling restart at a tenth loss, seed %i', async seed => {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const { runs, logs, serve, send, failures } = workload(cluster, 100);
   const old = await cluster.add(5, serve);
@@ -59,7 +59,7 @@ it.each(SEEDS)('fails no request in a rolling restart at a tenth loss, seed %i',
 });
 
 it.each(SEEDS)('ends every request, and runs none twice, when sessions are lost, seed %i', async seed => {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const { runs, logs, serve, send, failures } = workload(cluster, 300);
   const nodes = await cluster.add(4, serve);
@@ -92,7 +92,7 @@ it.each([
   ['loss', 2 ** 20, 0.1, Infinity],
   ['a narrow path', 3_000, 0, 900],
 ])('carries a large message despite %s', async (_fault, size, loss, maxDatagram) => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const [a] = await cluster.add(2, (node, i) => i > 0 && node.serve('echo', ({ payload }) => payload));
   let length = 0;
@@ -106,7 +106,7 @@ it.each([
 });
 
 it('shares a link between requests and broadcasts', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [a, b] = await cluster.add(2, (node, i) => i > 0 && node.serve('job', () => bytes()));
   let received = 0;
   b.onBroadcast(() => received++);
@@ -117,7 +117,7 @@ it('shares a link between requests and broadcasts', async () => {
 });
 
 it.each([0, 20, 40])("answers a caller's first request %i ms into a distant server's close", async delayMs => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   network.conditions = () => ({ latencyMs: 40 });
   const [caller, leaving] = await cluster.add(
@@ -132,7 +132,7 @@ it.each([0, 20, 40])("answers a caller's first request %i ms into a distant serv
 });
 
 it('keeps serving and sending while one caller does not take its stream', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const small = { maxSendQueueBytes: 65_536 };
   const [server, stalled, other] = await cluster.add([small, {}, {}]);
   const streams = [];
@@ -150,7 +150,7 @@ it('keeps serving and sending while one caller does not take its stream', async 
 });
 
 it('counts a handler that outlives its request until it ends', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [caller, server] = await cluster.add([{}, { maxSendQueueBytes: 65_536 }]);
   const stuck = [];
   server.serve('job', () => new Promise(resolve => stuck.push(resolve)));
@@ -163,7 +163,7 @@ it('counts a handler that outlives its request until it ends', async () => {
 });
 
 it.each(['default', 'far'])('avoids a member that only the caller cannot reach, for one in zone %s', async zone => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const [caller, cut] = await cluster.add(
     [{}, {}, { zone }, {}],

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Router } from '../../../lib/runtime/load-balancing/router.js';
-import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 import { limitRate, startLab, tally } from '../../support/nodes/request-lab.js';
 
 /** A server whose send queue holds about two replies for one caller. */
@@ -78,7 +78,7 @@ function countChoices() {
 
 describe('waiting calls', () => {
   it('do no work while the node joins', async () => {
-    const cluster = new RequestCluster();
+    const cluster = new NodeCluster();
     const { network } = cluster;
     const node = cluster.create({ peers: ['10.9.9.9:6969'] });
     await node.start();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { GwyhInspector } from '../../../lib/runtime/index.js';
-import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 import { startLab } from '../../support/nodes/request-lab.js';
 
 const labelOf = ({ id, address: { address } }, service) => `${id} (${service} on "${address}", ${address}:6969)`;
@@ -16,7 +16,7 @@ it('an error names the service and host of a killed member, and escapes them', a
 });
 
 it('a warning asks a member without a profile for its name', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [listener, emitter] = await cluster.add([{ maxMessageBytes: 1_024 }, { service: 'billing' }]);
   expect(listener.members()[0].service).toBeUndefined();
   await emitter.broadcast(Buffer.alloc(5_000));
@@ -25,7 +25,7 @@ it('a warning asks a member without a profile for its name', async () => {
 });
 
 it.each(['times out', 'is cut short by close()'])('a warning is logged once if that question %s', async ending => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [listener, emitter] = await cluster.add([{ maxMessageBytes: 1_024, closeTimeoutMs: 0 }, {}]);
   listener.on('missed', () => ending === 'times out' || void listener.close());
   await emitter.broadcast(Buffer.alloc(5_000));
@@ -37,7 +37,7 @@ it.each(['times out', 'is cut short by close()'])('a warning is logged once if t
 });
 
 const idleBytes = async isUsed => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const nodes = await cluster.add(10, node => isUsed && node.serve('job', () => bytes()));
   if (isUsed) {
     const inspector = new GwyhInspector(nodes[0]);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 async function startPair(options = {}, seed = 1) {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const [a, b] = await cluster.add([options, {}]);
   const received: string[] = [];
   b.serve('inbox', ({ payload }) => void received.push(text(payload).trim()));

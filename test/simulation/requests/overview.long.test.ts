@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { ClusterMonitor } from '../../../lib/dashboard/cluster-monitor.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
-import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 import { labNode, limitRate } from '../../support/nodes/request-lab.js';
 
 /** A gateway that sends 40 requests a second to three replicas of `users`, and a dashboard with an open page. */
 async function startShop(zones = ['a', 'a', 'a']) {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const members = [];
   for (const options of [

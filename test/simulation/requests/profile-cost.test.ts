@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const SIZE = 100;
 
@@ -11,7 +11,7 @@ function replica(node) {
 
 /** Traffic while all nodes start at once, and the bytes that one more node receives when it joins. */
 async function measure(setUp) {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   await cluster.add(1, setUp);
   const peers = [`${cluster.nodes[0].address.address}:6969`];

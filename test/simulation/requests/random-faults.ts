@@ -1,6 +1,6 @@
 import { randomUnit } from '../../../lib/engine/base/random.js';
 import { freezable } from '../../support/nodes/request-lab.js';
-import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const FAULTS = ['kill', 'restart', 'stuck', 'slow', 'failing', 'block', 'firewall', 'deploy'] as const;
 
@@ -14,7 +14,7 @@ const RECOVERY_MS = 60_000;
 
 /** Twelve workers of one caller keep four servers busy, while one server after another has a random fault. */
 export async function runRandomFaults(seed: number) {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const random = () => randomUnit(bytesOut => network.random(bytesOut));
   const choose = list => list[Math.floor(random() * list.length)];

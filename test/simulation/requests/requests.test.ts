@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { bytes, record, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, record, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const echo = node => node.serve('echo', ({ payload }) => payload);
 const idsOf = nodes => nodes.map(({ id }) => id).sort();
 
 async function pair(handler, callerOptions = {}, serverOptions = {}) {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const served = [];
   const [caller, server] = await cluster.add([callerOptions, serverOptions]);
   server.serve('job', request => (served.push(request), handler(request)));
@@ -25,7 +25,7 @@ describe('a request', () => {
   });
 
   it('waits for the start and the join', async () => {
-    const cluster = new RequestCluster();
+    const cluster = new NodeCluster();
     const servers = await cluster.add(12, echo);
     const late = cluster.create();
     void late.start();
@@ -38,7 +38,7 @@ describe('a request', () => {
   });
 
   it('reaches a node that is alone, and says so when the join never happens', async () => {
-    const cluster = new RequestCluster();
+    const cluster = new NodeCluster();
     const [node] = await cluster.add([{ peers: ['10.9.9.9:6969'] }], echo);
     expect((await cluster.outcome(node.request('echo', bytes()))).member.id).toBe(node.id);
     expect(await cluster.outcome(node.requestAll('echo', bytes()))).toHaveLength(1);
@@ -46,7 +46,7 @@ describe('a request', () => {
   });
 
   it('is balanced within the own zone, and can be narrowed', async () => {
-    const cluster = new RequestCluster();
+    const cluster = new NodeCluster();
     const [a, b, c, d] = await cluster.add([{}, {}, { zone: 'far' }, { zone: 'far', tags: 'gpu=yes' }], echo);
     const targets = async options => {
       const replies = Promise.all([1, 2, 3, 4].map(i => a.request('echo', bytes(i), options)));
@@ -161,7 +161,7 @@ describe('a reply stream', () => {
 
 describe('requestAll()', () => {
   it('yields a reply or an error for each serving member', async () => {
-    const cluster = new RequestCluster();
+    const cluster = new NodeCluster();
     const handlers = [() => bytes('self'), () => bytes('ok'), () => Promise.reject('no'), () => {}, () => bytes()];
     const nodes = await cluster.add(6, (node, i) => i < 5 && node.serve('job', handlers[i]));
     cluster.isolate(nodes[4]);
@@ -180,7 +180,7 @@ describe('requestAll()', () => {
   });
 
   it('reaches names that are not advertised, also on a draining node', async () => {
-    const cluster = new RequestCluster();
+    const cluster = new NodeCluster();
     const [a, b] = await cluster.add(
       3,
       (node, i) => i < 2 && node.serve('status', () => bytes(), { advertise: false }),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
-import { bytes } from '../../support/nodes/request-cluster.js';
+import { bytes } from '../../support/nodes/node-cluster.js';
 import { labNode, startLab, tally } from '../../support/nodes/request-lab.js';
 
 const cutLogs = nodes => nodes.flatMap(({ logs }) => logs.filter(line => line.includes('answers other members')));

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { GwyhBindError, GwyhClosedError } from '../../../lib/runtime/index.js';
-import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const tagsOf = list => Object.fromEntries(list.map(({ id, tags }) => [id, tags]));
 
 it.each([1, 2, 3])('spreads tags under loss, after a partition and to late joiners, seed %i', async seed => {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const { network, nodes } = cluster;
   await cluster.add(12, (node, i) => node.setTags({ n: `${i}` }));
   network.conditions = () => ({ loss: 0.1 });
@@ -21,7 +21,7 @@ it.each([1, 2, 3])('spreads tags under loss, after a partition and to late joine
 });
 
 it('reports each change of tags once, and is silent otherwise', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [a, b] = await cluster.add(4, node => node.serve('job', () => {}));
   const seen = [];
   b.on('tags', ({ id, tags }) => seen.push([id, tags]));
@@ -32,7 +32,7 @@ it('reports each change of tags once, and is silent otherwise', async () => {
 });
 
 it('does not delay close() for tags that nobody acknowledges', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [a] = await cluster.add(3, node => node.serve('job', () => {}));
   cluster.isolate(a);
   a.setTags({ role: 'api' });
@@ -44,7 +44,7 @@ it('does not delay close() for tags that nobody acknowledges', async () => {
 });
 
 it('delivers a channel to its listeners alone, and reports its losses', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const seen = [];
   const [a, b] = await cluster.add([{ deliverToSelf: true }, { zone: 'far' }], (node, i) => {
     node.onBroadcast(() => seen.push('application'));
@@ -68,7 +68,7 @@ it('delivers a channel to its listeners alone, and reports its losses', async ()
 });
 
 it('rejects a channel broadcast like any other, and does not take channel names for misspelled zones', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const node = cluster.create();
   await expect(node.channel('jobs').broadcast('text')).rejects.toThrow(/"payload"/);
   await node.channel('jobs').broadcast(bytes());
@@ -79,7 +79,7 @@ it('rejects a channel broadcast like any other, and does not take channel names 
 });
 
 it('a channel broadcast starts the node, and stays ahead of later ones', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const received = [];
   await cluster.add(1, node => node.channel('jobs').onBroadcast(payload => received.push(text(payload))));
   const node = cluster.create();
@@ -95,7 +95,7 @@ it('a channel broadcast starts the node, and stays ahead of later ones', async (
 });
 
 it('a channel broadcast rejects if the node cannot start', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [{ address }] = await cluster.add(1);
   const node = cluster.create({ bind: `${address.address}:${address.port}` });
   await expect(node.channel('jobs').broadcast(bytes())).rejects.toThrow(GwyhBindError);
@@ -103,7 +103,7 @@ it('a channel broadcast rejects if the node cannot start', async () => {
 });
 
 it('setTag() changes or removes one tag and keeps the others', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const [a, b] = await cluster.add([{ tags: { role: 'api', old: 'x' } }, {}]);
   a.setTag('shard', '7');
   a.setTag('old', undefined);

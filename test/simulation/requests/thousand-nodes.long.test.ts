@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { bytes, RequestCluster, text } from '../../support/nodes/request-cluster.js';
+import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const serve = node => node.serve('id', () => bytes(node.id));
 
 it('requestAll() accounts for each of 1,000 members at a tenth loss', { timeout: 900_000 }, async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network, nodes } = cluster;
   await cluster.add(1, serve);
   const peers = [`${nodes[0].address.address}:6969`];

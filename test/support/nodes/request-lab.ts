@@ -1,5 +1,5 @@
 import { randomUnit } from '../../../lib/engine/base/random.js';
-import { bytes, RequestCluster } from './request-cluster.js';
+import { bytes, NodeCluster } from './node-cluster.js';
 
 /** The datagrams of a host whose event loop is blocked wait in its socket, and its timers do not fire. */
 export function freezable(network) {
@@ -36,7 +36,7 @@ export function limitRate(network, bitsPerSecond: number) {
 }
 
 /** One node of a lab. By default its `job` handler replies after `handlerMs()`; assign `handle` to change that. */
-export function labNode(cluster: RequestCluster, { serves = true, ...options }) {
+export function labNode(cluster: NodeCluster, { serves = true, ...options }) {
   const { network, freeze } = freezable(cluster.network);
   const logs: string[] = [];
   const log = line => void logs.push(line);
@@ -61,7 +61,7 @@ export function labNode(cluster: RequestCluster, { serves = true, ...options }) 
 
 /** A cluster whose first node is the caller. It serves nothing unless its options say `serves: true`. */
 export async function startLab(servers: number | object[], callerOptions = {}, seed = 1) {
-  const cluster = new RequestCluster(seed);
+  const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const specs = typeof servers === 'number' ? Array.from({ length: servers }, () => ({})) : servers;
   const all: ReturnType<typeof labNode>[] = [];

@@ -10,7 +10,7 @@ export class Worker<Programs extends Commands> {
   /** Waits for the end of its input to let the process go on. */
   private resumer: ChildProcess | undefined;
 
-  private constructor(private readonly child: ChildProcess) {
+  private constructor(readonly child: ChildProcess) {
     child.on('message', (reply: Reply) => {
       this.waiting.get(reply.id)?.(reply);
       this.waiting.delete(reply.id);
@@ -25,8 +25,12 @@ export class Worker<Programs extends Commands> {
    * @param program file of the program, which calls `serve()`.
    * @param prefix command that runs another one, such as `ip netns exec <name>`; it must not fork.
    */
-  static start<Programs extends Commands>(program: URL, prefix: readonly string[] = []): Worker<Programs> {
-    const [command, ...args] = [...prefix, process.execPath, fileURLToPath(program)];
+  static start<Programs extends Commands>(
+    program: URL,
+    prefix: readonly string[] = [],
+    programArgs: readonly string[] = [],
+  ): Worker<Programs> {
+    const [command, ...args] = [...prefix, process.execPath, fileURLToPath(program), ...programArgs];
     const stdio = ['ignore', 'inherit', 'inherit', 'ipc'] as const;
     return new Worker(spawn(command!, args, { stdio: [...stdio], serialization: 'advanced' }));
   }
@@ -70,7 +74,7 @@ export class Worker<Programs extends Commands> {
     if (!this.hasEnded) await once(this.child, 'exit');
   }
 
-  private get hasEnded(): boolean {
+  get hasEnded(): boolean {
     return this.child.exitCode !== null || this.child.signalCode !== null;
   }
 }

@@ -4,13 +4,13 @@ import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { GwyhClientProxy, GwyhInspector, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
-import { RequestCluster } from '../../support/nodes/request-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc');
 
 it('100,000 distinct patterns leave memory, series and the status bounded', async () => {
-  const cluster = new RequestCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const [caller, replica] = await cluster.add(2);
   const server = new GwyhServer(replica, { requests: true, wildcards: true });

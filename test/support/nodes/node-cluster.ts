@@ -1,32 +1,34 @@
 import assert from 'node:assert/strict';
 import { GwyhNode } from '../../../lib/runtime/index.js';
+import type { PathModel } from '../../../lib/testing/path-model.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 
 export const bytes = (value: unknown = '') => Buffer.from(String(value));
 export const text = (payload: Uint8Array) => Buffer.from(payload).toString();
 
-/** Nodes on a virtual network. */
-export class RequestCluster {
+/** `GwyhNode`s on a virtual network. For stalls, crashes and a record of each delivery, use a `Deployment`. */
+export class NodeCluster {
   readonly network: VirtualNetwork;
   readonly nodes: GwyhNode[] = [];
   /** Warnings, errors and `missed` events of all nodes. */
   readonly complaints = [];
 
-  constructor(seed = 1) {
-    this.network = new VirtualNetwork({ seed });
+  constructor(seed = 1, paths?: PathModel) {
+    this.network = new VirtualNetwork({ seed, paths });
   }
 
   get running() {
     return this.nodes.filter(node => !node.isClosed);
   }
 
-  create(options = {}) {
+  /** Creates a node without starting it. By default, its peers are the two latest nodes. */
+  create({ peers = this.running.slice(-2).map(({ address }) => `${address.address}:6969`), ...options } = {}) {
     const complain = complaint => void this.complaints.push(complaint);
     const node = new GwyhNode({
       network: this.network,
       bind: `${this.network.newAddress()}:6969`,
       keys: [`hex:${'7b1e40c9'.repeat(8)}`],
-      peers: this.running.slice(-2).map(({ address }) => `${address.address}:6969`),
+      peers,
       logger: { log() {}, warn: complain, error: complain },
       ...options,
     });
