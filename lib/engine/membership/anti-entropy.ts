@@ -4,7 +4,7 @@ import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Peer } from '../peers/peer.js';
 import type { MessagePackWriter } from '../wire/message-pack-writer.js';
-import { writeMembersPage } from './member-frames.js';
+import { writeMembersPage } from '../wire/member-frames.js';
 import type { MemberTable } from './member-table.js';
 
 /** Min time between syncs, ms. While a cluster forms, all digests differ and every heartbeat would start one. */

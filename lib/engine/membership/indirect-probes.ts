@@ -1,13 +1,13 @@
-import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
+import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { Frame } from '../wire/frame.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { detectionMs } from './failure-detector.js';
 import type { LocalHealth } from './local-health.js';
+import { readProbeRequest, readProbeResult, writeProbeRequest, writeProbeResult } from '../wire/probe-frames.js';
 
 /** How long a helper probes, in detection times. Below `VERDICT_RATIO`, so that its nack arrives in time. */
 export const INDIRECT_PROBE_RATIO = 0.3;
@@ -52,18 +52,12 @@ export class IndirectProbes {
 
   /** Asks the peer to reach the member. */
   request(helper: Peer, id: NodeId): void {
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(2);
-    writer.uint(Frame.probeRequest);
-    writer.bytes(nodeIdToBytes(id));
-    this.peers.send(helper, Priority.control, writer.take());
+    this.peers.send(helper, Priority.control, writeProbeRequest(this.context.writer, id));
   }
 
   onRequest(requester: Peer, reader: MessagePackReader, now: number): void {
-    const bytes = reader.bytesOf(NODE_ID_BYTES);
-    if (reader.failed) return;
-    const id = nodeIdFromBytes(bytes);
+    const id = readProbeRequest(reader);
+    if (id === undefined) return;
     if (id === this.context.options.id) return this.answer(requester, id, true);
     const known = this.relayed.get(id);
     if (known !== undefined) {
@@ -82,11 +76,8 @@ export class IndirectProbes {
   }
 
   onResult(helper: Peer, reader: MessagePackReader): void {
-    const bytes = reader.bytesOf(NODE_ID_BYTES);
-    const isReached = reader.uint();
-    if (isReached > 1) reader.fail();
-    if (reader.failed) return;
-    this.host.probeAnswered(helper, nodeIdFromBytes(bytes), isReached === 1);
+    const result = readProbeResult(reader);
+    if (result !== undefined) this.host.probeAnswered(helper, result.id, result.isReached);
   }
 
   /** Acks the pending probe of a member that has responded. */
@@ -120,12 +111,6 @@ export class IndirectProbes {
   }
 
   private answer(requester: Peer, id: NodeId, isReached: boolean): void {
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(3);
-    writer.uint(Frame.probeResult);
-    writer.bytes(nodeIdToBytes(id));
-    writer.uint(isReached ? 1 : 0);
-    this.peers.send(requester, Priority.control, writer.take());
+    this.peers.send(requester, Priority.control, writeProbeResult(this.context.writer, id, isReached));
   }
 }

@@ -5,7 +5,7 @@ import type { EngineContext } from '../context/engine-context.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { writeUpdates } from './member-frames.js';
+import { writeUpdates } from '../wire/member-frames.js';
 
 /**
  * Min time between flushes, ms; the first after an idle period is immediate. Batches updates when many nodes start

@@ -23,7 +23,7 @@ import { AntiEntropy, pagesAfter, propagationMs } from './anti-entropy.js';
 import { detectionMs, stallThresholdMs } from './failure-detector.js';
 import { Isolation } from './isolation.js';
 import type { LocalHealth } from './local-health.js';
-import { writeMembersRequest, writeUpdates } from './member-frames.js';
+import { writeMembersRequest, writeUpdates } from '../wire/member-frames.js';
 import { MemberTable } from './member-table.js';
 import { MembershipUpdates, type UpdateResult } from './membership-updates.js';
 import { OwnRecord } from './own-record.js';

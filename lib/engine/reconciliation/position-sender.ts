@@ -5,8 +5,7 @@ import { rendezvousScore } from '../overlay/rendezvous.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { Frame } from '../wire/frame.js';
-import { type PositionRecord, writePositionRecord } from '../wire/position-codec.js';
+import { type PositionRecord, writePositions } from '../wire/position-codec.js';
 
 /** As many of the longest records as fit the narrowest path. Several pages share a larger datagram. */
 const RECORDS_PER_PAGE = 6;
@@ -163,13 +162,7 @@ export class PositionSender {
   private send(records: readonly PositionRecord[], now: number): void {
     const { writer, counters } = this.context;
     const pageId = this.nextPageId();
-    writer.reset();
-    writer.array(3);
-    writer.uint(Frame.positions);
-    writer.uint(pageId);
-    writer.array(records.length);
-    for (const record of records) writePositionRecord(writer, record);
-    const frame = writer.take();
+    const frame = writePositions(writer, pageId, records);
     this.inFlight.set(pageId, { sentAt: now, frame });
     counters.positionsSent += records.length;
     this.transmit(frame, now);

@@ -8,10 +8,9 @@ import type { MemberTable } from '../membership/member-table.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { Frame } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
-import { type PositionRecord, readPositionRecord } from '../wire/position-codec.js';
+import { type PositionRecord, readPositions, readPositionsAck, writePositionsAck } from '../wire/position-codec.js';
 import { LossDetector, RECONCILE_TICK_MS } from './loss-detector.js';
 import { PositionSender, type PositionSource } from './position-sender.js';
 
@@ -104,14 +103,11 @@ export class Reconciliation implements PositionSource {
     return behind.length === 0 && this.joinedAt <= now;
   }
 
-  /** `[20, page, [record...]]` */
   onPositions(peer: Peer, reader: MessagePackReader, now: number): void {
-    const pageId = reader.uint();
-    for (let left = reader.array(); left > 0 && !reader.failed; left--) {
-      const record = readPositionRecord(reader);
-      if (record !== undefined && record.id !== this.context.options.id) this.merge(peer, record, now);
-    }
-    if (!reader.failed) this.acknowledge(peer, pageId, now);
+    const pageId = readPositions(reader, record => {
+      if (record.id !== this.context.options.id) this.merge(peer, record, now);
+    });
+    if (pageId !== undefined) this.acknowledge(peer, pageId, now);
   }
 
   /** Tells each link what has arrived of its stream, which it would otherwise ask only seconds later. */
@@ -119,17 +115,15 @@ export class Reconciliation implements PositionSource {
     for (const peer of this.senders.keys()) if (this.receivedFrom(peer) > 0) this.acknowledge(peer, NO_PAGE, now);
   }
 
-  /** `[21, page, memberFor, received]` */
   onAck(peer: Peer, reader: MessagePackReader, now: number): void {
     const { streams, handover, markers } = this.dissemination;
-    const pageId = reader.uint();
-    const memberForMs = reader.uint();
-    const received = Math.min(reader.uint(), streams.own.newest);
-    if (reader.failed) return;
+    const ack = readPositionsAck(reader);
+    if (ack === undefined) return;
+    const received = Math.min(ack.received, streams.own.newest);
     if (received > this.confirmedBy(peer)) this.confirmations.set(peer, received);
     handover.confirmed(Math.min(received, markers.firstWithheld(peer, handover.settled + 1, received, now) - 1));
     const sender = this.senders.get(peer);
-    sender?.acknowledged(pageId, memberForMs, now);
+    sender?.acknowledged(ack.pageId, ack.memberForMs, now);
     if (received < streams.own.newest && handover.unconfirmed > 0) sender?.queue(streams.own.position, false, now);
   }
 
@@ -181,14 +175,8 @@ export class Reconciliation implements PositionSource {
   }
 
   private acknowledge(peer: Peer, pageId: number, now: number): void {
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(4);
-    writer.uint(Frame.positionsAck);
-    writer.uint(pageId);
-    writer.uint(this.memberForMs(now));
-    writer.uint(this.receivedFrom(peer));
-    this.peers.send(peer, Priority.control, writer.take());
+    const ack = { pageId, memberForMs: this.memberForMs(now), received: this.receivedFrom(peer) };
+    this.peers.send(peer, Priority.control, writePositionsAck(this.context.writer, ack));
   }
 
   private merge(peer: Peer, record: PositionRecord, now: number): void {

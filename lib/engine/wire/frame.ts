@@ -140,3 +140,9 @@ export const ForwardingMode = {
   silent: 3,
 } as const;
 export type ForwardingMode = (typeof ForwardingMode)[keyof typeof ForwardingMode];
+
+/** How control frames name a stream: by its origin, and the number that the origin chose at its start. */
+export interface StreamName {
+  readonly idBytes: Uint8Array;
+  readonly boot: number;
+}

@@ -1,7 +1,7 @@
 import { NODE_ID_BYTES } from '../base/node-id.js';
-import { Frame } from './frame.js';
+import { Frame, type StreamName } from './frame.js';
 import { type MessagePackWriter, uintSize } from './message-pack-writer.js';
-import type { StreamIdentity } from './segment-frame.js';
+import type { MessagePackReader } from './message-pack-reader.js';
 
 /** Max segments per NACK, and max retransmissions queued per peer. More would crowd out new segments. */
 export const REPAIR_SEGMENTS = 512;
@@ -18,7 +18,7 @@ export function fittingRanges(ranges: readonly number[], highest: number, frameB
 /** `[8, origin, boot, first, length, ...]`, or with `hops` the relay request `[27, hops, origin, boot, ...]`. */
 export function writeNack(
   writer: MessagePackWriter,
-  { idBytes, boot }: StreamIdentity,
+  { idBytes, boot }: StreamName,
   ranges: readonly number[],
   hops?: number,
 ): Uint8Array {
@@ -30,4 +30,20 @@ export function writeNack(
   writer.uint(boot);
   for (const value of ranges) writer.uint(value);
   return writer.take();
+}
+
+/** Undefined if malformed. */
+export function readNack(
+  reader: MessagePackReader,
+  length: number,
+  isRelay: boolean,
+): (StreamName & { hops: number; ranges: number[] }) | undefined {
+  const hops = isRelay ? reader.uint() : 0;
+  const idBytes = reader.bytesOf(NODE_ID_BYTES);
+  const boot = reader.uint();
+  const ranges: number[] = [];
+  let left = length - (isRelay ? 4 : 3);
+  for (; left >= 2 && !reader.failed; left -= 2) ranges.push(reader.uint(), reader.uint());
+  if (left > 0) reader.skip();
+  return reader.failed ? undefined : { idBytes, boot, hops, ranges };
 }

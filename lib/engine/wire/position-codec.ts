@@ -1,6 +1,7 @@
 import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
+import { Frame } from './frame.js';
 
 /** A node's position in one origin's stream, as sent to a link. */
 export interface PositionRecord {
@@ -57,4 +58,57 @@ export function readPositionRecord(reader: MessagePackReader): PositionRecord | 
   if (reader.failed || highest > MAX_SEQUENCE || Math.max(1, settled, expired, baseline) > highest) return undefined;
   const isExact = (flags & EXACT) !== 0;
   return { id, boot, highest, ageMs, settled, expired, baseline, isExact, isTracked: (flags & TRACKED) !== 0 };
+}
+
+/** `[20, page, [record...]]` */
+export function writePositions(
+  writer: MessagePackWriter,
+  pageId: number,
+  records: readonly PositionRecord[],
+): Uint8Array {
+  writer.reset();
+  writer.array(3);
+  writer.uint(Frame.positions);
+  writer.uint(pageId);
+  writer.array(records.length);
+  for (const record of records) writePositionRecord(writer, record);
+  return writer.take();
+}
+
+/** Calls `onRecord` for each valid record, and returns the page's id. Undefined if malformed. */
+export function readPositions(
+  reader: MessagePackReader,
+  onRecord: (record: PositionRecord) => void,
+): number | undefined {
+  const pageId = reader.uint();
+  for (let left = reader.array(); left > 0 && !reader.failed; left--) {
+    const record = readPositionRecord(reader);
+    if (record !== undefined) onRecord(record);
+  }
+  return reader.failed ? undefined : pageId;
+}
+
+export interface PositionsAck {
+  readonly pageId: number;
+  /** Time since the sender joined. */
+  readonly memberForMs: number;
+  /** The sender's position in the receiver's stream. */
+  readonly received: number;
+}
+
+/** `[21, page, memberFor, received]` */
+export function writePositionsAck(writer: MessagePackWriter, ack: PositionsAck): Uint8Array {
+  writer.reset();
+  writer.array(4);
+  writer.uint(Frame.positionsAck);
+  writer.uint(ack.pageId);
+  writer.uint(ack.memberForMs);
+  writer.uint(ack.received);
+  return writer.take();
+}
+
+/** Undefined if malformed. */
+export function readPositionsAck(reader: MessagePackReader): PositionsAck | undefined {
+  const ack = { pageId: reader.uint(), memberForMs: reader.uint(), received: reader.uint() };
+  return reader.failed ? undefined : ack;
 }

@@ -1,16 +1,20 @@
-import { NODE_ID_BYTES } from '../../base/node-id.js';
 import { Timer } from '../../base/timer-heap.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { Frame } from '../../wire/frame.js';
 import type { MessagePackReader } from '../../wire/message-pack-reader.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import type { Streams } from '../stream/streams.js';
 import { chooseHolder } from './holder-selection.js';
 import { REPAIR_RETRY_ROUND_TRIPS, type Retransmission } from './retransmission.js';
+import {
+  readBackfillReply,
+  readBackfillRequest,
+  writeBackfillReply,
+  writeBackfillRequest,
+} from '../../wire/stream-control-frames.js';
 
 /**
  * Delay before the first request, ms. A shorter one requests segments that were only reordered; a longer one delays
@@ -62,25 +66,24 @@ export class Backfill {
     stream.isBackfilling = false;
   }
 
-  /** `[18, origin, boot, before, age]`. A node that cannot answer stays silent, and the requester tries another. */
+  /** A node that cannot answer stays silent, and the requester tries another. */
   onRequest(peer: Peer, reader: MessagePackReader, now: number): void {
-    const stream = this.readStream(reader);
-    const before = reader.uint();
-    const ageMs = reader.uint();
-    if (reader.failed || stream === undefined) return;
+    const request = readBackfillRequest(reader);
+    const stream = request && this.streams.table.findBoot(request);
+    if (request === undefined || stream === undefined) return;
+    const { before, ageMs } = request;
     const count = this.cache.countSince(stream, before, now - ageMs);
     if (count > 0 || this.knowsOfNone(stream, before, ageMs, now)) {
-      this.send(peer, Frame.backfillReply, stream, before, count);
+      this.peers.send(peer, Priority.control, writeBackfillReply(this.context.writer, stream, before, count));
     }
   }
 
-  /** `[19, origin, boot, before, count]`. Returns the stream if its start is now known. */
+  /** Returns the stream if its start is now known. */
   onReply(reader: MessagePackReader, now: number): OriginStream | undefined {
-    const stream = this.readStream(reader);
-    const before = reader.uint();
-    const count = reader.uint();
-    if (count >= before) reader.fail();
-    if (reader.failed || stream === undefined) return undefined;
+    const reply = readBackfillReply(reader);
+    const stream = reply && this.streams.table.findBoot(reply);
+    if (reply === undefined || stream === undefined) return undefined;
+    const { before, count } = reply;
     const query = this.queries.get(stream);
     if (query === undefined) return undefined;
     const { expectedFrom } = stream.window;
@@ -98,7 +101,8 @@ export class Backfill {
     const wanted = { upTo: expectedFrom - 1, isOverdue: query.attempts > 0 };
     const peer = chooseHolder(this.peers.broadcastLinks, stream, wanted, query.attempts++);
     if (peer !== undefined) {
-      this.send(peer, Frame.backfillRequest, stream, expectedFrom, Math.floor(this.streams.expectedSpanMs(now)));
+      const ageMs = Math.floor(this.streams.expectedSpanMs(now));
+      this.peers.send(peer, Priority.control, writeBackfillRequest(this.context.writer, stream, expectedFrom, ageMs));
       this.context.counters.backfillsRequested++;
     }
     const roundTripsMs = REPAIR_RETRY_ROUND_TRIPS * (peer?.roundTrip.smoothedMs ?? 0);
@@ -111,23 +115,5 @@ export class Backfill {
     const { window } = stream;
     if (before > window.expectedFrom) return window.has(before - 1);
     return !this.queries.has(stream) && ageMs <= this.streams.expectedSpanMs(now);
-  }
-
-  /** Undefined if this boot of the origin is unknown. */
-  private readStream(reader: MessagePackReader): OriginStream | undefined {
-    const stream = this.streams.table.find(reader.bytesOf(NODE_ID_BYTES));
-    return reader.uint() === stream?.boot ? stream : undefined;
-  }
-
-  private send(peer: Peer, type: number, stream: OriginStream, before: number, ageOrCount: number): void {
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(5);
-    writer.uint(type);
-    writer.bytes(stream.idBytes);
-    writer.uint(stream.boot);
-    writer.uint(before);
-    writer.uint(ageOrCount);
-    this.peers.send(peer, Priority.control, writer.take());
   }
 }

@@ -1,4 +1,3 @@
-import { NODE_ID_BYTES } from '../../base/node-id.js';
 import { randomUint32 } from '../../base/random.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
@@ -7,7 +6,7 @@ import type { Peer } from '../../peers/peer.js';
 import { Capability } from '../../wire/hello-payload.js';
 import { type Scope, writeMarker } from '../../wire/marker-frame.js';
 import type { MessagePackReader } from '../../wire/message-pack-reader.js';
-import { fittingRanges, REPAIR_SEGMENTS, writeNack } from '../../wire/nack-frame.js';
+import { fittingRanges, readNack, REPAIR_SEGMENTS, writeNack } from '../../wire/nack-frame.js';
 import { MAX_MARKER_SPAN, segmentOf } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { OriginTable } from '../stream/origin-table.js';
@@ -28,7 +27,7 @@ export class CacheServer {
     private readonly cache: SegmentCache,
   ) {}
 
-  /** `[8, origin, boot, first, length, ...]`, or a relay request. Returns the stream if some segments have expired. */
+  /** Serves a NACK or a relay request. Returns the stream if some segments have expired. */
   onNack(
     peer: Peer,
     reader: MessagePackReader,
@@ -36,14 +35,10 @@ export class CacheServer {
     isRelay: boolean,
     now: number,
   ): OriginStream | undefined {
-    const hops = isRelay ? reader.uint() : 0;
-    const stream = this.origins.find(reader.bytesOf(NODE_ID_BYTES));
-    const boot = reader.uint();
-    const ranges: number[] = [];
-    let left = length - (isRelay ? 4 : 3);
-    for (; left >= 2 && !reader.failed; left -= 2) ranges.push(reader.uint(), reader.uint());
-    if (left > 0) reader.skip();
-    if (reader.failed || stream?.boot !== boot) return undefined;
+    const nack = readNack(reader, length, isRelay);
+    const stream = nack && this.origins.findBoot(nack);
+    if (nack === undefined || stream === undefined) return undefined;
+    const { hops, ranges } = nack;
     if (isRelay) stream.link(peer).relay(now + RELAY_LEASE_MS);
     const isRenewal = isRelay && ranges.length === 0;
     if (isRenewal && !stream.isLocal && stream.upstream !== peer && hops < MAX_RELAY_HOPS)

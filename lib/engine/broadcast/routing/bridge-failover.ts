@@ -2,11 +2,11 @@ import { Timer } from '../../base/timer-heap.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
-import { writeForwardingMode } from '../../wire/forwarding-mode-frame.js';
 import { ForwardingMode, ORIGIN_CLASSES } from '../../wire/frame.js';
 import { roundTripMs } from '../repair/holder-selection.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import { LEASE_MS } from '../stream/send-mode.js';
+import { writeForwardingMode } from '../../wire/stream-control-frames.js';
 
 /** A stream has stalled when nothing arrives for this long, ms. A sender that waits for a report pauses for a round trip. */
 export const STALL_MS = 100;

@@ -3,7 +3,6 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { writeForwardingMode } from '../../wire/forwarding-mode-frame.js';
 import { ForwardingMode } from '../../wire/frame.js';
 import { mayHold } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
@@ -12,6 +11,7 @@ import { LARGE_TREE_IDLE_MS, type OriginStream, type StreamLink } from '../strea
 import { isLargeInFlight } from '../stream/queued-segments.js';
 import { sendModeOf } from '../stream/send-mode.js';
 import { chooseEagerPeers, chooseLazyPeers } from './peer-selection.js';
+import { writeForwardingMode } from '../../wire/stream-control-frames.js';
 
 /**
  * Heat is a leaky bucket: plus one per small segment, minus one per `COOLING_MS`. A stream builds a tree from

@@ -1,4 +1,3 @@
-import { NODE_ID_BYTES } from '../../base/node-id.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode } from '../../wire/frame.js';
@@ -9,6 +8,7 @@ import type { OriginTable } from '../stream/origin-table.js';
 import { LEASE_MS, sendModeOf } from '../stream/send-mode.js';
 import type { IhaveSender } from './ihave-sender.js';
 import type { LargeMessages } from './large-messages.js';
+import { readForwardingMode } from '../../wire/stream-control-frames.js';
 
 /** Min time between cache scans for one link's grafts, ms. If longer, a repeated graft falls back to NACKs. */
 export const MIN_SERVICE_MS = 50;
@@ -33,18 +33,16 @@ export class ForwardingRequests {
     private readonly ihaves: IhaveSender,
   ) {}
 
-  /** `[11, origin, boot, mode, from]`. `from` is the first cached sequence to send; 0 for none. */
   onRequest(peer: Peer, reader: MessagePackReader, now: number): void {
-    const stream = this.origins.find(reader.bytesOf(NODE_ID_BYTES));
-    const boot = reader.uint();
-    const mode = reader.uint();
-    const from = reader.uint();
-    if (reader.failed || stream?.boot !== boot || mode > ForwardingMode.silent) return;
+    const request = readForwardingMode(reader);
+    const stream = request && this.origins.findBoot(request);
+    if (request === undefined || stream === undefined) return;
+    const { mode, from } = request;
     const link = stream.link(peer);
     const before = sendModeOf(stream, peer, now);
     if (peer.isBorder) link.lease(mode <= ForwardingMode.eager, now + LEASE_MS);
     else {
-      link.sendMode = mode as ForwardingMode;
+      link.sendMode = mode;
       stream.routing.modeRequested();
     }
     // A link that was already pruned has nothing to retract.

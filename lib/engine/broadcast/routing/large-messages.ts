@@ -3,13 +3,14 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority, SEGMENTED_RATIO } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { ForwardingMode, Frame } from '../../wire/frame.js';
+import { ForwardingMode } from '../../wire/frame.js';
 import { MAX_SEGMENT_COUNT, restrictionOf, type Segment } from '../../wire/segment-frame.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import { LargeMessage } from '../stream/large-message.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import { isWithheld, sendModeOf } from '../stream/send-mode.js';
 import type { BroadcastTree } from './broadcast-tree.js';
+import { writeOffer } from '../../wire/stream-control-frames.js';
 
 /**
  * Min time without a segment before a large message has stalled, ms. A shorter time causes needless grafts; a longer
@@ -126,7 +127,7 @@ export class LargeMessages {
   /** Offers the message to the non-eager links that may lack it. */
   private offer(stream: OriginStream, first: number, count: number, from: Peer | undefined, now: number): void {
     const zones = stream.scopes?.find(first)?.zones;
-    const frame = this.encode(stream, first, count);
+    const frame = writeOffer(this.context.writer, stream, first, count);
     for (const peer of this.peers.broadcastLinks) {
       if (peer === from || peer.id === stream.id || peer.isBorder || isWithheld(stream, peer, zones, now)) continue;
       const link = stream.links.get(peer);
@@ -198,17 +199,5 @@ export class LargeMessages {
     return (
       Math.max(STALL_MS, 2 * (this.eagerLinkOf(stream)?.peer.roundTrip.smoothedMs ?? 0)) + stream.reordering.timeoutMs
     );
-  }
-
-  private encode(stream: OriginStream, first: number, count: number): Uint8Array {
-    const { writer } = this.context;
-    writer.reset();
-    writer.array(5);
-    writer.uint(Frame.offer);
-    writer.bytes(stream.idBytes);
-    writer.uint(stream.boot);
-    writer.uint(first);
-    writer.uint(count);
-    return writer.take();
   }
 }

@@ -1,5 +1,6 @@
 import { idPrefix, sameNodeId } from '../../base/node-id.js';
 import type { OriginStream } from './origin-stream.js';
+import type { StreamName } from '../../wire/frame.js';
 
 /**
  * Max streams, at about 1.2 kB each when idle. Above the largest member table, so only mass restarts reach it. New
@@ -23,6 +24,12 @@ export class OriginTable {
     while (stream !== undefined && !sameNodeId(stream.idBytes, idBytes)) stream = stream.next;
     this.last = stream;
     return stream;
+  }
+
+  /** The stream that a frame names. Undefined if this boot of the origin is unknown. */
+  findBoot({ idBytes, boot }: StreamName): OriginStream | undefined {
+    const stream = this.find(idBytes);
+    return stream?.boot === boot ? stream : undefined;
   }
 
   /** False when the table is full. */

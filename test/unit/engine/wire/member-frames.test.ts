@@ -3,11 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MAX_FRAME_BYTES } from '../../../../lib/engine/base/limits.js';
 import { type MemberRecord, NOBODY } from '../../../../lib/engine/base/member.js';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
-import {
-  writeMembersPage,
-  writeMembersRequest,
-  writeUpdates,
-} from '../../../../lib/engine/membership/member-frames.js';
+import { writeMembersPage, writeMembersRequest, writeUpdates } from '../../../../lib/engine/wire/member-frames.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { MAX_ZONE_BYTES } from '../../../../lib/engine/wire/member-codec.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';

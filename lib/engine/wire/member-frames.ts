@@ -1,9 +1,9 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { MemberRecord } from '../base/member.js';
 import { NODE_ID_BYTES, type NodeId, nodeIdToBytes } from '../base/node-id.js';
-import { Frame } from '../wire/frame.js';
-import { MAX_RECORD_BYTES, recordBytes, writeMemberRecord } from '../wire/member-codec.js';
-import type { MessagePackWriter } from '../wire/message-pack-writer.js';
+import { Frame } from './frame.js';
+import { MAX_RECORD_BYTES, recordBytes, writeMemberRecord } from './member-codec.js';
+import type { MessagePackWriter } from './message-pack-writer.js';
 
 /** Max records per frame. The array header takes at most three bytes. */
 const MAX_RECORDS = 64;
