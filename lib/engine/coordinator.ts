@@ -83,7 +83,8 @@ export class Coordinator
     this.feeds = new Feeds(context, peers, members, handshakes, this.heartbeats, this.liveness, this);
 
     this.dissemination = new Dissemination(context, peers, members, incarnation, clock.now);
-    this.reconciliation = new Reconciliation(context, peers, members, this.dissemination);
+    const { streams } = this.dissemination;
+    this.reconciliation = new Reconciliation(context, peers, members, streams.positions, this.dissemination);
     this.flow = new FlowControl(context, peers, members, this.dissemination, clock.now);
     this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes);
     this.frames = new FrameDispatch(context, this);

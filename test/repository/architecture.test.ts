@@ -83,7 +83,7 @@ const NEST_LAYERS = [
 
 const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS];
 
-/** The file that may assign to each field of a `Peer` or `OriginStream`. All others call methods. */
+/** The file that may assign to each field of a `Peer`, `OriginStream`, `StreamLink`, `StreamPosition` or `Member`. All others call methods. */
 const OWNERS: Record<string, RegExp> = {
   'peer-table':
     /^peer\.(current|attachedAt|previous|previousUntil|lastReceivedAt|zone|capabilities|isRemote|isBorder|getsMarkers|wasLink|isQueued)$/,
@@ -99,10 +99,15 @@ const OWNERS: Record<string, RegExp> = {
   ordering: /^stream\.order\./,
   'segment-cache': /^stream\.cached$/,
   retransmission: /^stream\.(gap|lastRequest)$/,
-  'broadcast-tree': /^stream\.routing\./,
-  'ihave-sender': /^stream\.pause/,
+  'broadcast-tree': /^(link\.)?stream\.routing\.|^link\.(ihaveSequence|ihaveAt|burstDuplicates|receiveMode)$/,
+  'ihave-sender': /^stream\.pause|^link\.(answered|unanswered|isIhaveQueued)$/,
+  'forwarding-requests': /^link\.(sendMode|servedAt)$/,
+  'position-table': /^position\.(isChanged|presentAt)$/,
+  reconciliation: /^position\.reported$/,
+  'member-table': /^member\.(state|changedAt|endpoint)$/,
+  feeds: /^member\.score$/,
   'large-messages': /^stream\.large$/,
-  dissemination: /^stream\.(isOwn|isBulk|beganUnreconciled|upstream)$/,
+  dissemination: /^stream\.(isOwn|isBulk|beganUnreconciled|upstream)$|^link\.minHops$/,
 };
 
 /** What would make the engine depend on when and where it runs. */
@@ -170,9 +175,12 @@ function deepImportsOfNest(sources: Sources) {
   );
 }
 
-/** Relies on the convention that the variables are named `peer` and `stream`. */
+/** Relies on the convention that the variables are named `peer`, `stream`, `link`, `position` and `member`. */
 function foreignWrites(sources: Sources): string[] {
-  return matchesInEngine(sources, /\b(peer|stream)\.[\w.]+(?= [-+*|&?]*= |\+\+|--)|(?<=\+\+|--)(peer|stream)\.[\w.]+/g)
+  return matchesInEngine(
+    sources,
+    /\b(peer|stream|link|position|member)\.[\w.]+(?= [-+*|&?]*= |\+\+|--)|(?<=\+\+|--)(peer|stream|link|position|member)\.[\w.]+/g,
+  )
     .filter(({ file, text }) => !OWNERS[posix.basename(file, '.ts')]?.test(text))
     .map(({ file, text }) => `${file} assigns to ${text}`);
 }

@@ -88,6 +88,18 @@ export class MemberTable {
     this.byId.delete(member.id);
   }
 
+  /** Like `forget()`, and marks the member as down for those who still refer to it. */
+  drop(member: Member, now: number): void {
+    this.forget(member);
+    member.state = 'down';
+    member.changedAt = now;
+  }
+
+  /** Records an address that was observed here. */
+  move(member: Member, endpoint: Endpoint): void {
+    member.endpoint = endpoint;
+  }
+
   /** Removes expired and excess tombstones. */
   forgetOld(now: number): void {
     for (const oldest of this.tombstones) {

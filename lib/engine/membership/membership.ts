@@ -121,7 +121,7 @@ export class Membership {
     // The member may have moved while it was unreachable.
     if (held !== undefined && (isLoopback(held.endpoint) || !isLoopback(endpoint))) {
       if (!sameEndpoint(held.endpoint, endpoint)) peer.address.foundAwayFrom(held.endpoint);
-      held.endpoint = endpoint;
+      this.table.move(held, endpoint);
     }
     // Send the member the record that supersedes its own, so that it can refute it.
     if (result === 'stale') this.sendHeld(peer, [peer.id]);
@@ -132,7 +132,7 @@ export class Membership {
     const member = this.table.get(peer.id);
     if (member === undefined || !isLive(member.state) || peer.address.isAdvertised) return;
     const hasMoved = peer.address.movedFrom(member.endpoint, member.incarnation);
-    member.endpoint = peer.endpoint;
+    this.table.move(member, peer.endpoint);
     if (hasMoved) this.send(peer, [asSuspect(member, this.context.options.id)]);
   }
 
@@ -328,10 +328,8 @@ export class Membership {
   private forgetAll(now: number): void {
     const members = this.table.live.slice();
     for (const member of members) {
-      this.table.forget(member);
       const before = member.state;
-      member.state = 'down';
-      member.changedAt = now;
+      this.table.drop(member, now);
       this.suspicions.changed(member, false, now);
       this.emitChange(member, before);
     }

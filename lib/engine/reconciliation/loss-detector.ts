@@ -7,6 +7,7 @@ import type { MissedReason } from '../context/engine-event.js';
 import type { MemberTable } from '../membership/member-table.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
+import type { PositionTable } from '../broadcast/stream/position-table.js';
 
 /** The detector counts ticks of this many ms instead of reading the clock, so that a stalled process loses no time. */
 export const RECONCILE_TICK_MS = 250;
@@ -42,6 +43,7 @@ export class LossDetector {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly members: MemberTable,
+    private readonly positions: PositionTable,
     private readonly dissemination: Dissemination,
   ) {}
 
@@ -74,7 +76,7 @@ export class LossDetector {
   /** @param onCaughtUp called for each stream whose gap has closed after links may have heard of it. */
   tick(now: number, onCaughtUp: (position: StreamPosition) => void): void {
     for (const [position, watch] of this.watches) {
-      const isCurrent = this.dissemination.streams.positions.get(position.id) === position;
+      const isCurrent = this.positions.get(position.id) === position;
       if (isCurrent && this.examine(position, watch, now)) continue;
       this.watches.delete(position);
       if (isCurrent && watch.sources !== undefined && watch.ticks > 1) onCaughtUp(position);

@@ -13,6 +13,7 @@ import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { type PositionRecord, readPositions, readPositionsAck, writePositionsAck } from '../wire/position-codec.js';
 import { LossDetector, RECONCILE_TICK_MS } from './loss-detector.js';
 import { PositionSender, type PositionSource } from './position-sender.js';
+import type { PositionTable } from '../broadcast/stream/position-table.js';
 
 /** A sequence first heard of at this age in ms has slipped past the broadcast, and links are told without delay. */
 const OVERDUE_MS = 2_000;
@@ -52,10 +53,11 @@ export class Reconciliation implements PositionSource {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly members: MemberTable,
+    private readonly positions: PositionTable,
     private readonly dissemination: Dissemination,
   ) {
-    this.detector = new LossDetector(context, peers, members, dissemination);
-    dissemination.streams.positions.onChange = now => this.tickSoon(now);
+    this.detector = new LossDetector(context, peers, members, positions, dissemination);
+    positions.watch(now => this.tickSoon(now));
   }
 
   get memberCount(): number {
@@ -76,7 +78,7 @@ export class Reconciliation implements PositionSource {
     } else if (reconciles(peer) && !this.senders.has(peer)) {
       const sender = new PositionSender(this.context, this.peers, peer, this, () => ++this.pages);
       this.senders.set(peer, sender);
-      for (const position of this.dissemination.streams.positions.reported()) sender.sendBy(position, now);
+      for (const position of this.positions.reported()) sender.sendBy(position, now);
     }
   }
 
@@ -136,7 +138,7 @@ export class Reconciliation implements PositionSource {
   ): PositionRecord | undefined {
     const { streams, cache } = this.dissemination;
     const { id, boot, highest, highestAt, expired, isTracked } = position;
-    if (id === peer.id || highest === 0 || streams.positions.get(id) !== position) return undefined;
+    if (id === peer.id || highest === 0 || this.positions.get(id) !== position) return undefined;
     const stream = streams.ofPosition(position);
     if (isRoutine && (stream?.links.get(peer)?.held ?? 0) >= highest) return undefined;
 
@@ -187,7 +189,7 @@ export class Reconciliation implements PositionSource {
     const { highest, expired, isTracked } = position;
     position.advance(record.highest, now - record.ageMs);
     position.expire(record.expired);
-    position.isTracked ||= record.isTracked;
+    if (record.isTracked) position.markTracked();
     const hasRisen = this.mergeBaseline(position, stream, record, now);
 
     const settled = this.detector.settledOf(position);
@@ -233,8 +235,8 @@ export class Reconciliation implements PositionSource {
 
   private tick(now: number): void {
     const { streams } = this.dissemination;
-    const { positions, own } = streams;
-    for (const position of positions.takeChanged()) {
+    const { own } = streams;
+    for (const position of this.positions.takeChanged()) {
       if (position !== own.position) this.detector.watch(position);
       // The own position asks for a confirmation, and a new one carries a baseline that the link may lack.
       const { reported, highest } = position;
@@ -262,7 +264,7 @@ export class Reconciliation implements PositionSource {
   /** The sequence up to which nothing of the peer's own stream is awaited. */
   private receivedFrom(peer: Peer): number {
     const { streams } = this.dissemination;
-    const position = streams.positions.get(peer.id);
+    const position = this.positions.get(peer.id);
     const window = position && streams.ofPosition(position)?.window;
     // Without a baseline, earlier sequences may still turn out to be wanted.
     if (position === undefined || (position.baseline === undefined && window?.expectedFrom !== 1)) return 0;

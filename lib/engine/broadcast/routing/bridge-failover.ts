@@ -67,7 +67,7 @@ export class BridgeFailover {
   duplicateReceived(link: StreamLink, span: number, now: number): void {
     const sinceGraft = now - (link.modeSentAt ?? -Infinity) < LEASE_MS ? this.grafted.get(link) : undefined;
     if (sinceGraft !== undefined) this.grafted.set(link, sinceGraft + span);
-    link.excessDuplicates += span;
+    link.countDuplicates(span);
     if (Math.max(link.excessDuplicates, sinceGraft ?? 0) >= BORDER_DUPLICATES)
       this.request(link, ForwardingMode.silent, 0, now);
   }
@@ -92,8 +92,8 @@ export class BridgeFailover {
   }
 
   private request(link: StreamLink, mode: ForwardingMode, from: number, now: number): void {
-    link.excessDuplicates = 0;
-    link.modeSentAt = now;
+    link.resetDuplicates();
+    link.recordModeSent(now);
     if (mode === ForwardingMode.eager && (link.peer.roles.bridgeClasses & link.stream.originClass) === 0)
       this.grafted.set(link, 0);
     else this.grafted.delete(link);

@@ -146,7 +146,7 @@ export class BroadcastTree {
     span = 1,
   ): void {
     link.peer.timeliness.sample(0);
-    link.excessDuplicates = Math.max(0, link.excessDuplicates - span);
+    link.countFirstCopies(span);
     if (link.isOrigin && !wasRetransmitted) this.noteDirect(stream, link, now);
     const times = stream.routing.arrivalTimes;
     if (times === undefined) return;
@@ -268,9 +268,9 @@ export class BroadcastTree {
   /** Counts a duplicate during overload, and prunes its sender at the limit. */
   private pruneIfOverloaded(stream: OriginStream, link: StreamLink, span: number, now: number): void {
     if (link.peer.id === stream.id || !this.context.overload.isBehind(now)) return;
-    link.excessDuplicates += span;
+    link.countDuplicates(span);
     if (link.excessDuplicates < OVERLOAD_EXCESS_DUPLICATES) return;
-    link.excessDuplicates = 0;
+    link.resetDuplicates();
     for (const other of stream.links.values()) {
       if (other !== link && other.isEager && other.isIndependent && other.peer.isLink) return this.prune(link, now);
     }
@@ -389,7 +389,7 @@ export class BroadcastTree {
     const { stream, peer } = link;
     if (peer.isBorder) return;
     link.receiveMode = mode;
-    link.modeSentAt = now;
+    link.recordModeSent(now);
     stream.routing.modeRequested();
     this.peers.send(peer, Priority.control, writeForwardingMode(this.context.writer, stream, mode, from));
   }

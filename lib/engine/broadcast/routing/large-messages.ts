@@ -82,15 +82,16 @@ export class LargeMessages {
 
   /** The first copy of a segment of a large message. */
   arrived(link: StreamLink): void {
-    link.excessDuplicates = Math.max(0, link.excessDuplicates - 1);
+    link.countFirstCopies(1);
   }
 
   /** Prunes a redundant eager peer, or repeats a prune that may have been lost. */
   duplicateReceived(stream: OriginStream, link: StreamLink, now: number): void {
     if (!link.isEager) return this.tree.repeatMode(link, now);
     // Includes links without a requested mode: the peer may still follow a graft that this node has reset.
-    if (++link.excessDuplicates < MAX_EXCESS_DUPLICATES) return;
-    link.excessDuplicates = 0;
+    link.countDuplicates(1);
+    if (link.excessDuplicates < MAX_EXCESS_DUPLICATES) return;
+    link.resetDuplicates();
     for (const other of stream.links.values()) {
       if (other !== link && other.receiveMode === ForwardingMode.eager && other.peer.isLink)
         return this.tree.prune(link, now);

@@ -173,7 +173,7 @@ export class OriginStream {
     this.activeAt = now;
     this.hasStaleSegments = false;
     this.position.advance(sequence, now);
-    if (sequence === 1) this.position.isTracked = true;
+    if (sequence === 1) this.position.markTracked();
     if (sequence <= this.newest) return;
     this.newest = sequence;
     this.newestAt = now;
@@ -245,6 +245,23 @@ export class StreamLink {
 
   provedToHold(sequence: number): void {
     if (sequence > this.held) this.held = sequence;
+  }
+
+  countDuplicates(segments: number): void {
+    this.excessDuplicates += segments;
+  }
+
+  /** Each first copy makes up for one duplicate. */
+  countFirstCopies(segments: number): void {
+    this.excessDuplicates = Math.max(0, this.excessDuplicates - segments);
+  }
+
+  resetDuplicates(): void {
+    this.excessDuplicates = 0;
+  }
+
+  recordModeSent(now: number): void {
+    this.modeSentAt = now;
   }
 
   /** Records a segment that needs an acknowledging IHAVE, because the peer gets no copy back. */

@@ -13,8 +13,7 @@ const MAX_DEPARTED = 4 * MAX_REPORTED_DEPARTED;
 
 /** The positions of all known origins, and which of them have changed. */
 export class PositionTable {
-  /** Called at the first change after `takeChanged()`. */
-  onChange: ((now: number) => void) | undefined;
+  private onChange: ((now: number) => void) | undefined;
   private readonly byId = new Map<NodeId, StreamPosition>();
   private changed: StreamPosition[] = [];
   private reportedSince = -Infinity;
@@ -39,6 +38,11 @@ export class PositionTable {
 
   remove(id: NodeId): void {
     this.byId.delete(id);
+  }
+
+  /** Sets the function that is called at the first change after `takeChanged()`. */
+  watch(onChange: (now: number) => void): void {
+    this.onChange = onChange;
   }
 
   markChanged(position: StreamPosition, now: number): void {

@@ -50,6 +50,10 @@ export class StreamPosition {
     this.expire(sequence);
   }
 
+  markTracked(): void {
+    this.isTracked = true;
+  }
+
   expire(sequence: number): void {
     if (sequence > this.expired) this.expired = sequence;
   }

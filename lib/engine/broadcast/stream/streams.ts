@@ -33,7 +33,7 @@ export class Streams {
   ) {
     this.table.add(own);
     this.register(own, this.positions.obtain(own.id, own.boot)!);
-    own.position.isTracked = true;
+    own.position.markTracked();
   }
 
   /** Looks up the origin's zone, unless it is known. */
