@@ -1,24 +1,16 @@
 import { inspect } from 'node:util';
 import {
-  BroadcastEvent,
-  type BroadcastResult,
-  type EngineEvent,
+  type BroadcastEvent,
   formatEndpoint,
   type GwyhEngine,
   type HandlerLoad,
   type MissedInfo,
   type NodeId,
-  randomNodeId,
 } from '../engine/index.js';
 import { bindSocket, describeSocket } from './network/bind-socket.js';
-import { BroadcastQueue } from './pump/broadcast-queue.js';
-import { Channels, type GwyhChannel, type GwyhChannelOptions } from './events/channel.js';
+import type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
-import { EnginePump } from './pump/engine-pump.js';
 import { describeValue, GwyhClosedError, GwyhArgumentError, GwyhOptionsError } from './base/errors.js';
-import { VACANT_MS } from './network/fallback-socket.js';
-import { FreezeDetector } from './lifecycle/freeze-detector.js';
-import { leaveGracefully } from './lifecycle/graceful-leave.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
 import { parseKeys } from './config/key-sources.js';
 import { describeKeyring, makeKeyring } from './config/keys.js';
@@ -27,31 +19,22 @@ import { delay } from './config/scalars.js';
 import { Secret } from './config/secret.js';
 import { isUnset } from './config/spelling.js';
 import { parseTags, type Tags } from './config/tags.js';
-import { parseZones, ZoneSpellings } from './config/zones.js';
-import { KeyFileWatcher } from './config/key-file-watcher.js';
-import { LeftBehindWarnings } from './warnings/left-behind-warnings.js';
+import { parseZones } from './config/zones.js';
 import { describeLink, type LinkInfo } from './members/link-info.js';
-import { MemberLabels } from './warnings/member-labels.js';
+import type { MemberLabels } from './warnings/member-labels.js';
 import { warnOfOtherProjects } from './status/project-warning.js';
 import type { GwyhLogger } from './logging/logger.js';
-import { describeMember } from './members/member-info.js';
-import { MissedNotifier } from './events/missed-notifier.js';
-import { makeEngine } from './lifecycle/node-engine.js';
-import {
-  type BroadcastListener,
-  type BroadcastOptions,
-  type MemberEventName,
-  type LostMessage,
-  type MemberInfo,
-  NodeListeners,
+import type {
+  BroadcastListener,
+  BroadcastOptions,
+  LostMessage,
+  MemberEventName,
+  MemberInfo,
 } from './events/node-listeners.js';
 import { type GwyhMetrics, ZERO_METRICS } from './statistics/node-metrics.js';
-import { SeedResolver } from './discovery/seed-resolver.js';
-import { ConnectionWarnings } from './warnings/connection-warnings.js';
 import { deferCall } from './requests/deferred-call.js';
 import type { GroupListener, GroupPattern } from './directory/own-groups.js';
 import { isBytes, NO_BYTES } from './messaging/messages.js';
-import { QueryParser } from './requests/query.js';
 import type { CallMode } from './requests/call.js';
 import type {
   FindMembersOptions,
@@ -63,17 +46,16 @@ import type {
   RequestOptions,
   ServeOptions,
 } from './messaging/request-types.js';
-import { Requests } from './requests/requests.js';
-import { Services } from './directory/services.js';
-import { Meters } from './statistics/meters.js';
+import type { Requests } from './requests/requests.js';
+import type { Meters } from './statistics/meters.js';
 import { patternOfKey } from './statistics/pattern-of-key.js';
 import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.js';
-import { describeInstance } from './status/instance.js';
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
-import { UndeliveredWarnings } from './warnings/undelivered-warnings.js';
 import { untilReady } from './lifecycle/until-ready.js';
 import { isReservedChannel, isReservedNamespace } from './base/reserved-names.js';
+import { RunningNode } from './lifecycle/running-node.js';
+import { NodeParts } from './lifecycle/node-parts.js';
 
 export type { LinkInfo } from './members/link-info.js';
 export type {
@@ -114,69 +96,40 @@ export class GwyhNode {
   readonly labels: MemberLabels;
 
   private readonly settings: NodeSettings;
+  private readonly parts: NodeParts;
+  private readonly statusService: StatusService;
   private state: NodeState = 'new';
   private starting: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
-  /** The parts that hold derived keys. A `#private` field would fail when instrumentation wraps the node in a Proxy. */
-  private core: Secret<{ engine: GwyhEngine; pump: EnginePump; requests: Requests }> | undefined;
+  /** Holds derived keys. A `#private` field would fail when instrumentation wraps the node in a Proxy. */
+  private core: Secret<RunningNode> | undefined;
   private socket: DatagramSocket | undefined;
-  private seeds: SeedResolver | undefined;
-  private keyFile: KeyFileWatcher | undefined;
-  private connectionWarnings: ConnectionWarnings | undefined;
-  private freezes: FreezeDetector | undefined;
-  private readonly queue: BroadcastQueue;
   /** The number of `rotateKeys()` calls, and the call that supplied the current keys. */
   private rotations = 0;
   private rotationInUse = 0;
-  private readonly listeners: NodeListeners;
-  private readonly services: Services;
-  private readonly statusService: StatusService;
-  private readonly queries: QueryParser;
-  private readonly missed: MissedNotifier;
-  private readonly undelivered: UndeliveredWarnings;
-  private readonly leftBehind: LeftBehindWarnings;
-  private readonly channels: Channels;
-  private handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
-  private readonly zoneSpellings: ZoneSpellings;
 
   /** Throws a GwyhOptionsError that names the option, its value and the fix. */
   constructor(options: GwyhNodeOptionsInput = {}) {
     this.settings = resolveSettings(options, process.env);
-    this.instance = describeInstance(this.settings);
-    this.meters = new Meters(this.settings.network);
-    this.labels = new MemberLabels(this.settings, {
+    this.parts = new NodeParts(this.settings, {
       nameOf: id => this.requests?.directory.nameOf(id),
       addressOf: id => {
         const member = this.engine?.member(id);
         return member && formatEndpoint(member.endpoint);
       },
       fetchName: id => this.isRunning && this.requests!.directory.fetch(id),
+      // Before the start, a broadcast stays in the queue.
+      send: (payload, zones, isEvent, isForced) =>
+        this.running?.send(payload, zones, isEvent, isForced) ?? 'queue_full',
+      broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
+      servicesChanged: () => this.requests?.servicesChanged(),
     });
-    this.listeners = new NodeListeners(this.settings.logger);
-    this.missed = new MissedNotifier(this.settings.network, this.labels, info => this.listeners.emitMissed(info));
-    this.undelivered = new UndeliveredWarnings(this.settings.logger);
-    this.leftBehind = new LeftBehindWarnings(this.settings.network, this.labels);
-    const { network } = this.settings;
-    this.queue = new BroadcastQueue(
-      (payload, zones, isEvent, isForced) => this.send(payload, zones, isEvent, isForced),
-      this.settings.maxSendQueueBytes,
-      // On a virtual clock, a send loop that yields would wait forever.
-      callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
-      this.settings.maxMessageBytes,
-    );
-    this.channels = new Channels(this.settings.ordered, this.listeners, this.missed, this.meters, (payload, zones) =>
-      this.broadcastOnChannel(payload, zones),
-    );
-    const { service, host } = this.instance;
-    this.services = new Services({ service, host }, this.settings.tags, this.meters, () =>
-      this.requests?.servicesChanged(),
-    );
-    this.queries = new QueryParser(this.settings);
+    this.id = this.parts.id;
     this.zone = this.settings.zone;
     this.cluster = this.settings.cluster;
-    this.zoneSpellings = new ZoneSpellings(this.settings.logger);
-    this.zoneSpellings.note(this.zone);
-    this.id = randomNodeId(this.settings.network.random, this.settings.observer);
+    this.instance = this.parts.instance;
+    this.meters = this.parts.meters;
+    this.labels = this.parts.labels;
     this.statusService = new StatusService(this, this.settings, id => this.engine?.peer(id));
     warnOfOtherProjects(this, this.settings);
   }
@@ -209,7 +162,7 @@ export class GwyhNode {
 
   /** Whether the node can exchange broadcasts with the cluster. Links to other new nodes may not be enough. */
   get isReady(): boolean {
-    return this.state === 'running' && this.engine!.isReady;
+    return this.running?.isReady ?? false;
   }
 
   /** Whether `close()` was called. It cannot be started again. */
@@ -225,12 +178,12 @@ export class GwyhNode {
     if (typeof timeoutMs !== 'number') timeoutMs = isUnset(timeoutMs) ? undefined : delay(timeoutMs, 'timeoutMs');
     if (this.isReady) return;
     if (this.isClosed) throw new GwyhClosedError('The node was closed.');
-    await untilReady(this, this.listeners, this.settings, timeoutMs);
+    await untilReady(this, this.parts.listeners, this.settings, timeoutMs);
   }
 
   /** Adds a broadcast listener. Returns a function that removes it. */
   onBroadcast(listener: BroadcastListener): () => void {
-    const remove = this.listeners.onBroadcast(listener);
+    const remove = this.parts.listeners.onBroadcast(listener);
     this.meters.catchAlls.add(remove);
     return () => {
       this.meters.catchAlls.delete(remove);
@@ -244,7 +197,7 @@ export class GwyhNode {
    * @internal
    */
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
-    return this.listeners.onBroadcastEvent(listener);
+    return this.parts.listeners.onBroadcastEvent(listener);
   }
 
   /**
@@ -260,11 +213,11 @@ export class GwyhNode {
     event: MemberEventName | 'tags' | 'ready' | 'unready' | 'messageLost' | 'missed',
     listener: (value: never) => void,
   ): () => void {
-    if (event === 'missed') return this.listeners.onMissed(listener as (info: MissedInfo) => void);
-    if (event === 'messageLost') return this.listeners.onMessageLost(listener as (message: LostMessage) => void);
+    if (event === 'missed') return this.parts.listeners.onMissed(listener as (info: MissedInfo) => void);
+    if (event === 'messageLost') return this.parts.listeners.onMessageLost(listener as (message: LostMessage) => void);
     if (event !== 'ready' && event !== 'unready')
-      return this.listeners.onMember(event, listener as (member: MemberInfo) => void);
-    return this.listeners.onReadiness(isReady => {
+      return this.parts.listeners.onMember(event, listener as (member: MemberInfo) => void);
+    return this.parts.listeners.onReadiness(isReady => {
       if (isReady === (event === 'ready')) (listener as () => void)();
     });
   }
@@ -279,15 +232,15 @@ export class GwyhNode {
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
     const rejected = this.rejectIfUnsendable(payload, this.state === 'running');
     if (rejected !== undefined) return rejected;
-    if (options?.zones === undefined) return this.queue.broadcast(payload, undefined);
+    if (options?.zones === undefined) return this.parts.queue.broadcast(payload, undefined);
     let zones: readonly string[];
     try {
       zones = parseZones(options.zones);
     } catch (error) {
       return Promise.reject(error as Error);
     }
-    for (const zone of zones) this.zoneSpellings.note(zone);
-    return this.queue.broadcast(payload, zones);
+    for (const zone of zones) this.parts.zoneSpellings.note(zone);
+    return this.parts.queue.broadcast(payload, zones);
   }
 
   /**
@@ -297,9 +250,9 @@ export class GwyhNode {
    * @internal
    */
   emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
-    const taken = this.queue.taken;
+    const taken = this.parts.queue.taken;
     const sending = this.broadcast(payload, options);
-    if (this.queue.taken === taken) return sending;
+    if (this.parts.queue.taken === taken) return sending;
     this.meters.emitted(pattern).count++;
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
     const pressure = this.requests!.groups.emitter.emit(pattern, payload, zones);
@@ -312,7 +265,7 @@ export class GwyhNode {
    * @internal
    */
   joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void {
-    return this.services.groups.join(patterns, listener);
+    return this.parts.services.groups.join(patterns, listener);
   }
 
   /**
@@ -326,7 +279,7 @@ export class GwyhNode {
 
   /** @internal */
   reservedChannel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
-    return this.channels.open(name, options);
+    return this.parts.channels.open(name, options);
   }
 
   /**
@@ -341,7 +294,7 @@ export class GwyhNode {
 
   /** @internal */
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
-    return this.services.add(name, handler, options);
+    return this.parts.services.add(name, handler, options);
   }
 
   /**
@@ -372,7 +325,7 @@ export class GwyhNode {
    * timeout has passed. Rejects like `request()` only if it is aborted, or fails before anything is sent.
    */
   async requestAll(name: string, payload: Uint8Array, options: RequestAllOptions = {}): Promise<MemberResult[]> {
-    const query = this.queries.parse(name, payload, options);
+    const query = this.parts.queries.parse(name, payload, options);
     if (this.state === 'new') await this.starting;
     return this.startedRequests().callAll(query, options);
   }
@@ -382,7 +335,7 @@ export class GwyhNode {
    * joins and for up to 2 s for the names of a new member. Rejects like `start()` and `requestAll()`.
    */
   async findMembers(name: string, options: FindMembersOptions = {}): Promise<MemberInfo[]> {
-    const query = this.queries.parse(name, NO_BYTES, options);
+    const query = this.parts.queries.parse(name, NO_BYTES, options);
     if (this.state === 'new') await this.start();
     return this.startedRequests().findMembers(query, options);
   }
@@ -402,7 +355,7 @@ export class GwyhNode {
     { namespace }: Pick<RequestOptions, 'namespace'> = {},
   ): Promise<void> {
     // An undefined member would pass as "any".
-    const query = this.queries.parse(name, payload, { namespace, member: member ?? '' });
+    const query = this.parts.queries.parse(name, payload, { namespace, member: member ?? '' });
     this.startedRequests().sendTo(member, query);
   }
 
@@ -411,18 +364,18 @@ export class GwyhNode {
    * handlers have ended, or after `closeTimeoutMs`. The node can still send. `close()` drains too.
    */
   async drain(): Promise<void> {
-    this.services.drain();
+    this.parts.services.drain();
     await this.requests?.drain();
   }
 
   /** This node's current tags. */
   get tags(): Tags {
-    return this.services.tags;
+    return this.parts.services.tags;
   }
 
   /** Replaces this node's tags. Throws a GwyhOptionsError unless they are strings, of 4,096 bytes at most in total. */
   setTags(tags: Tags): void {
-    this.services.setTags(parseTags(tags, 'tags'));
+    this.parts.services.setTags(parseTags(tags, 'tags'));
   }
 
   /** Sets one tag, or removes it if the value is `undefined`, and keeps the others. Throws like `setTags()`. */
@@ -437,7 +390,7 @@ export class GwyhNode {
    * @internal
    */
   reportMissed(info: MissedInfo): void {
-    if (this.state === 'running') this.missed.add(info, null);
+    if (this.state === 'running') this.parts.missed.add(info, null);
   }
 
   /**
@@ -446,7 +399,7 @@ export class GwyhNode {
    * @internal
    */
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void {
-    this.handlerLoad = read;
+    this.parts.handlerLoad = read;
   }
 
   /**
@@ -457,7 +410,7 @@ export class GwyhNode {
   handlersBehind(origin: NodeId): void {
     if (this.state !== 'running' || origin === this.id) return;
     this.engine!.handlersBehind(this.clock.now(), origin);
-    this.pump!.drainAfterReactions();
+    this.running!.pump.drainAfterReactions();
   }
 
   /**
@@ -465,8 +418,7 @@ export class GwyhNode {
    * runs again, before `missed` can. Counting starts with the first read while the node is running.
    */
   get freezeCount(): number {
-    if (this.state === 'running') this.freezes ??= new FreezeDetector(this.settings.network);
-    return this.freezes?.count ?? 0;
+    return this.running?.freezeCount ?? 0;
   }
 
   /** The node's monotonic time in milliseconds, and timers on it. On a `VirtualNetwork` both are virtual. */
@@ -486,7 +438,8 @@ export class GwyhNode {
 
   /** All live members, excluding this node. */
   members(): MemberInfo[] {
-    return this.engine?.members.map(member => this.describe(member)) ?? [];
+    const { running } = this;
+    return running?.engine.members.map(member => running.describe(member)) ?? [];
   }
 
   /** Send rate, round-trip time, loss and queue size of each link to a feed or subscriber. */
@@ -506,22 +459,7 @@ export class GwyhNode {
 
   /** Cumulative counters and current gauges, by name. */
   metrics(): GwyhMetrics {
-    return {
-      ...ZERO_METRICS,
-      ...this.engine?.metrics(),
-      missed: this.missed.raised,
-      listenerErrors: this.listeners.errors,
-      sendErrors: this.socket?.sendErrors ?? 0,
-      socketQueueBytes: this.socket?.queuedBytes ?? 0,
-      broadcastsWaiting: this.queue.length,
-      broadcastsWaitingBytes: this.queue.bytes,
-      broadcastsRefused: this.queue.refused,
-      socketOffload: this.socket?.offload?.isActive ? 1 : 0,
-      keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
-      ...this.pump?.metrics,
-      ...this.requests?.metrics,
-      ...this.requests?.groups.metrics,
-    };
+    return { ...ZERO_METRICS, ...this.running?.metrics(), ...this.parts.metrics() };
   }
 
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
@@ -549,16 +487,13 @@ export class GwyhNode {
     const parsed = parseKeys(keys, this.settings.logger);
     const rotation = ++this.rotations;
     const keyring = await makeKeyring(this.settings.cluster, parsed);
-    if (this.engine === undefined || this.state !== 'running') {
+    if (this.state !== 'running') {
       throw new GwyhClosedError('The node is not running: pass the keys to its constructor, or await start() first.');
     }
     // Passphrase derivation is slow, so a later call may have finished first.
     if (rotation < this.rotationInUse) return;
     this.rotationInUse = rotation;
-    this.engine.setKeyring(this.settings.network.now(), keyring);
-    this.statusService.keysChanged(keyring);
-    this.settings.logger.log(`Keys replaced: ${describeKeyring(keyring)}.`);
-    this.pump?.drainSoon();
+    this.running!.setKeyring(keyring);
   }
 
   /**
@@ -580,16 +515,16 @@ export class GwyhNode {
     return `GwyhNode ${inspect(this.toJSON())}`;
   }
 
-  private get engine(): GwyhEngine | undefined {
-    return this.core?.reveal().engine;
+  private get running(): RunningNode | undefined {
+    return this.core?.reveal();
   }
 
-  private get pump(): EnginePump | undefined {
-    return this.core?.reveal().pump;
+  private get engine(): GwyhEngine | undefined {
+    return this.running?.engine;
   }
 
   private get requests(): Requests | undefined {
-    return this.core?.reveal().requests;
+    return this.running?.requests;
   }
 
   private startedRequests(): Requests {
@@ -606,7 +541,7 @@ export class GwyhNode {
     observer: ReplyObserver,
   ): () => void {
     try {
-      const query = this.queries.parse(name, payload, options);
+      const query = this.parts.queries.parse(name, payload, options);
       const starting = this.state === 'new' ? this.starting : undefined;
       if (starting === undefined && options.signal === undefined)
         return this.startedRequests().call(query, mode, observer);
@@ -617,28 +552,8 @@ export class GwyhNode {
     }
   }
 
-  private describe(member: Parameters<typeof describeMember>[0]): MemberInfo {
-    const { id } = member;
-    return describeMember(
-      member,
-      this.engine!.peer(id),
-      this.requests!.tagsOf(id),
-      this.requests!.directory.nameOf(id),
-    );
-  }
-
-  private get hasPeers(): boolean {
-    return (this.engine?.peerCount ?? 0) > 0;
-  }
-
-  private portMoveDelayMs(): number {
-    if (this.state !== 'running') return Infinity;
-    return this.hasPeers ? VACANT_MS : 0;
-  }
-
   private async open(): Promise<void> {
     const { settings } = this;
-    const { network, logger } = settings;
     let keySummary = 'no keys (loopback only)';
     try {
       const keyring = await makeKeyring(settings.cluster, settings.keys?.reveal());
@@ -648,149 +563,40 @@ export class GwyhNode {
       }
       const socket = await bindSocket(
         settings,
-        (from, datagram) => this.pump?.receive(from, datagram),
-        () => this.portMoveDelayMs(),
-        to => this.pump?.portClosed(to),
+        (from, datagram) => this.running?.pump.receive(from, datagram),
+        () => this.running?.portMoveDelayMs ?? Infinity,
+        to => this.running?.pump.portClosed(to),
       );
       this.socket = socket;
       this.statusService.socket = socket;
       if (this.isClosed) return await socket.close();
-      const engine = makeEngine(this.id, settings, keyring, socket, {
-        isChannelOpen: this.listeners.isChannelOpen,
-        isChannelOrdered: this.channels.isOrdered,
-        handlerLoad: origin => this.handlerLoad?.(origin),
-      });
-      const pump = new EnginePump(
-        engine,
-        network,
-        socket,
-        event => this.dispatch(event),
-        () => {
-          this.queue.retry();
-          requests.resumeWriters();
-        },
-      );
-      const self = Object.freeze({ id: this.id, zone: this.zone });
-      const requests: Requests = new Requests(self, settings, engine, pump, this.services, {
-        describe: id => this.describe(engine.member(id) ?? { ...self, endpoint: socket.address, state: 'up' }),
-        labels: this.labels,
-        tagsChanged: id => this.listeners.emitMember('tags', this.describe(engine.member(id)!)),
-        explainIsolation: () => this.connectionWarnings!.explainIsolation(),
-        onListenerError: error => this.listeners.failed(error),
-      });
-      this.core = new Secret({ engine, pump, requests });
+      this.core = new Secret(new RunningNode(this.parts, this.statusService, keyring, socket));
       this.state = 'running';
     } catch (error) {
       this.starting = undefined;
-      this.queue.close(error as Error);
+      this.parts.queue.close(error as Error);
       throw error;
     }
-    this.connectionWarnings = new ConnectionWarnings(
-      settings,
-      () => this.hasPeers,
-      () => this.address.port,
-    );
-    this.seeds = new SeedResolver(
-      network,
-      this.address,
-      settings.peers,
-      logger,
-      () => this.isReady,
-      endpoints => {
-        this.statusService.seeds = endpoints;
-        this.engine?.setSeeds(network.now(), endpoints);
-        this.pump?.drainSoon();
-      },
-    );
-    logger.log(
+    settings.logger.log(
       `Listening on ${formatEndpoint(this.address)}: cluster ${describeValue(this.cluster)}, ` +
-        `zone ${describeValue(this.zone)}, ${keySummary}${describeSocket(this.socket!)}.`,
+        `zone ${describeValue(this.zone)}, ${keySummary}${describeSocket(this.socket)}.`,
     );
-    if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, keys => this.rotateKeys(keys));
-    this.seeds.start();
-    this.queue.retry();
+    this.running!.start(keys => this.rotateKeys(keys));
   }
 
   private async shut(): Promise<void> {
-    const wasRunning = this.state === 'running';
-    const { starting } = this;
+    const { running, starting } = this;
     this.state = 'closed';
-    this.connectionWarnings?.stop();
-    this.keyFile?.stop();
-    this.freezes?.stop();
+    running?.beginClose();
     // Yield so that `closing` is set before a listener can call `close()` again.
     await undefined;
     // A pending start aborts when it sees the state.
-    if (!wasRunning && starting !== undefined) await starting.catch(() => undefined);
-    this.engine?.ignoreHandlers();
-    this.services.drain();
-    await this.requests?.close();
-    if (wasRunning)
-      await leaveGracefully(this.settings, this.engine!, this.queue, this.pump!, this.socket!, this.requests!.groups);
-    // Not earlier: a job may close before its seeds are resolved.
-    this.seeds?.stop();
-    this.undelivered.flush((this.engine?.discardUnconfirmed() ?? 0) + this.queue.length);
-    this.missed.flush();
-    this.labels.flush();
-    this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
-    this.requests?.stop();
-    this.pump?.stop();
-    this.engine?.wipe();
+    if (running === undefined) await starting?.catch(() => undefined);
+    this.parts.close((await running?.leave()) ?? 0);
+    running?.stop();
     await this.socket?.close();
-    this.listeners.emitReadiness(false);
-    this.listeners.clear();
-  }
-
-  private dispatch(event: EngineEvent): void {
-    switch (event.type) {
-      case 'broadcast':
-        return this.listeners.emitBroadcast(event);
-      case 'unicast':
-        return this.requests!.receive(event);
-      case 'unicast_path':
-        return this.requests!.pathChanged(event.id, event.state);
-      case 'unicast_failed':
-        return this.requests!.abandon(event.id, event.reason === 'unsupported');
-      case 'channel':
-        return this.listeners.emitChannel(event.zone, event.broadcast);
-      case 'message_lost':
-        return this.listeners.emitMessageLost(event.message);
-      case 'missed':
-        return this.state === 'running' ? this.missed.add(event, event.channel) : undefined;
-      case 'gap_skipped':
-        return this.missed.raise();
-      case 'listener_left_behind':
-        return this.leftBehind.listenerLeftBehind(event.listener, event.reason);
-      case 'left_behind':
-        return this.leftBehind.leftBehind(event.origin);
-      case 'undelivered':
-        return this.undelivered.add(event.count);
-      case 'seed_vacant':
-        return this.seeds?.start();
-      case 'no_key_fits':
-        return this.connectionWarnings?.noKeyFits(event.endpoint);
-      case 'clock_skew':
-        return this.connectionWarnings?.clockSkew(event.endpoint, event.skewMs);
-      case 'narrow_path':
-        return this.labels.warn(
-          `The path to node ${event.id} drops UDP datagrams above ${event.maxBytes} bytes. ` +
-            'Small events still pass, but those that do not fit one such datagram cannot use this path. ' +
-            'Raise the MTU of the network or tunnel to 1280 or more.',
-        );
-      case 'unready':
-        // Resolve the seeds now: the lost peers may have new addresses.
-        this.seeds?.start();
-        return this.listeners.emitReadiness(false);
-      case 'ready':
-        this.requests!.ready();
-        this.undelivered.flush();
-        return this.listeners.emitReadiness(true);
-      default:
-        this.requests!.memberChanged(event);
-        this.zoneSpellings.note(event.member.zone);
-        if (!this.listeners.hasMemberListeners(event.type)) return;
-        this.listeners.emitMember(event.type, this.describe(event.member));
-    }
+    this.parts.listeners.emitReadiness(false);
+    this.parts.listeners.clear();
   }
 
   private broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void> {
@@ -798,7 +604,7 @@ export class GwyhNode {
     if (rejected !== undefined) return rejected;
     // A failure rejects the queued broadcasts.
     if (this.state === 'new') this.start().catch(() => undefined);
-    return this.queue.broadcast(payload, zones);
+    return this.parts.queue.broadcast(payload, zones);
   }
 
   private rejectIfUnsendable(payload: Uint8Array, isOpen: boolean): Promise<never> | undefined {
@@ -812,31 +618,5 @@ export class GwyhNode {
       return Promise.reject(new GwyhArgumentError('payload', payload, 'use a Uint8Array or Buffer.'));
     }
     return undefined;
-  }
-
-  /** Hands a broadcast to the engine. Before the start, it stays in the queue. */
-  private send(
-    payload: Uint8Array,
-    zones: readonly string[] | undefined,
-    isEvent: boolean,
-    isForced: boolean,
-  ): BroadcastResult {
-    const { settings, engine } = this;
-    if (engine === undefined) return 'queue_full';
-    const sequence = engine.lastSequence + 1;
-    const result = engine.broadcast(this.pump!.timeOfMessage(), payload, zones, isEvent, isForced);
-    if (result !== 'accepted') return result;
-    this.pump!.drainAfterMessage(payload.length);
-    if (settings.deliverToSelf && (zones === undefined || zones.includes(this.zone))) {
-      // `Buffer.slice()` would share memory, which the caller may change.
-      this.deliverToSelf(new Uint8Array(payload), sequence);
-    }
-    return result;
-  }
-
-  private deliverToSelf(payload: Uint8Array, sequence: number): void {
-    const { id, zone } = this;
-    const event = new BroadcastEvent({ id, zone }, sequence, 0, id, payload, 0, payload.length);
-    this.settings.network.endOfTurn(() => this.listeners.emitBroadcast(event));
   }
 }

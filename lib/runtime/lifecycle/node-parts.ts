@@ -1,0 +1,86 @@
+import { type HandlerLoad, type NodeId, randomNodeId } from '../../engine/index.js';
+import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
+import { Channels } from '../events/channel.js';
+import { GwyhClosedError } from '../base/errors.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import { ZoneSpellings } from '../config/zones.js';
+import { type LabelSource, MemberLabels } from '../warnings/member-labels.js';
+import { MissedNotifier } from '../events/missed-notifier.js';
+import { NodeListeners } from '../events/node-listeners.js';
+import { QueryParser } from '../requests/query.js';
+import { Services } from '../directory/services.js';
+import { Meters } from '../statistics/meters.js';
+import { describeInstance } from '../status/instance.js';
+import type { InstanceInfo } from '../status/status-types.js';
+import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
+
+/** How the parts reach the engine. Each method also works before the node runs. */
+export interface PartsHost extends LabelSource {
+  readonly send: Send;
+  broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
+  servicesChanged(): void;
+}
+
+/** The parts of a node that exist before it starts, and so can take handlers, listeners and broadcasts. */
+export class NodeParts {
+  readonly id: NodeId;
+  readonly instance: InstanceInfo;
+  readonly meters: Meters;
+  readonly labels: MemberLabels;
+  readonly listeners: NodeListeners;
+  readonly missed: MissedNotifier;
+  readonly undelivered: UndeliveredWarnings;
+  readonly queue: BroadcastQueue;
+  readonly channels: Channels;
+  readonly services: Services;
+  readonly queries: QueryParser;
+  readonly zoneSpellings: ZoneSpellings;
+  /** Reads the backlog of a layer above the node. */
+  handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
+
+  constructor(
+    readonly settings: NodeSettings,
+    host: PartsHost,
+  ) {
+    const { network, logger } = settings;
+    this.id = randomNodeId(network.random, settings.observer);
+    this.instance = describeInstance(settings);
+    this.meters = new Meters(network);
+    this.labels = new MemberLabels(settings, host);
+    this.listeners = new NodeListeners(logger);
+    this.missed = new MissedNotifier(network, this.labels, info => this.listeners.emitMissed(info));
+    this.undelivered = new UndeliveredWarnings(logger);
+    this.queue = new BroadcastQueue(
+      host.send,
+      settings.maxSendQueueBytes,
+      // On a virtual clock, a send loop that yields would wait forever.
+      callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
+      settings.maxMessageBytes,
+    );
+    this.channels = new Channels(settings.ordered, this.listeners, this.missed, this.meters, host.broadcastOnChannel);
+    const name = { service: this.instance.service, host: this.instance.host };
+    this.services = new Services(name, settings.tags, this.meters, host.servicesChanged);
+    this.queries = new QueryParser(settings);
+    this.zoneSpellings = new ZoneSpellings(logger);
+    this.zoneSpellings.note(settings.zone);
+  }
+
+  metrics(): Record<string, number> {
+    const { queue } = this;
+    return {
+      missed: this.missed.raised,
+      listenerErrors: this.listeners.errors,
+      broadcastsWaiting: queue.length,
+      broadcastsWaitingBytes: queue.bytes,
+      broadcastsRefused: queue.refused,
+    };
+  }
+
+  /** Logs what was held back, and rejects the broadcasts that still wait. */
+  close(unconfirmedBroadcasts: number): void {
+    this.undelivered.flush(unconfirmedBroadcasts + this.queue.length);
+    this.missed.flush();
+    this.labels.flush();
+    this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
+  }
+}

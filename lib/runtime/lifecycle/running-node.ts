@@ -1,0 +1,244 @@
+import {
+  BroadcastEvent,
+  type BroadcastResult,
+  type EngineEvent,
+  type GwyhEngine,
+  type Keyring,
+} from '../../engine/index.js';
+import type { DatagramSocket } from '../network/datagram-network.js';
+import { EnginePump } from '../pump/engine-pump.js';
+import { VACANT_MS } from '../network/fallback-socket.js';
+import { FreezeDetector } from './freeze-detector.js';
+import { leaveGracefully } from './graceful-leave.js';
+import { describeKeyring } from '../config/keys.js';
+import { KeyFileWatcher } from '../config/key-file-watcher.js';
+import { LeftBehindWarnings } from '../warnings/left-behind-warnings.js';
+import { describeMember } from '../members/member-info.js';
+import { makeEngine } from './node-engine.js';
+import type { MemberInfo } from '../events/node-listeners.js';
+import { SeedResolver } from '../discovery/seed-resolver.js';
+import { ConnectionWarnings } from '../warnings/connection-warnings.js';
+import { Requests } from '../requests/requests.js';
+import type { StatusService } from '../status/status-service.js';
+import type { NodeParts } from './node-parts.js';
+
+/** Runs an engine on a bound socket, and passes its events to the node's other parts. Holds derived keys. */
+export class RunningNode {
+  readonly engine: GwyhEngine;
+  readonly pump: EnginePump;
+  readonly requests: Requests;
+  private readonly seeds: SeedResolver;
+  private readonly connectionWarnings: ConnectionWarnings;
+  private readonly leftBehind: LeftBehindWarnings;
+  private keyFile: KeyFileWatcher | undefined;
+  private freezes: FreezeDetector | undefined;
+  private isClosing = false;
+
+  constructor(
+    private readonly parts: NodeParts,
+    private readonly statusService: StatusService,
+    keyring: Keyring,
+    private readonly socket: DatagramSocket,
+  ) {
+    const { id, settings, listeners, labels } = parts;
+    const { network } = settings;
+    const engine = (this.engine = makeEngine(id, settings, keyring, socket, {
+      isChannelOpen: listeners.isChannelOpen,
+      isChannelOrdered: parts.channels.isOrdered,
+      handlerLoad: origin => parts.handlerLoad?.(origin),
+    }));
+    this.pump = new EnginePump(
+      engine,
+      network,
+      socket,
+      event => this.dispatch(event),
+      () => {
+        parts.queue.retry();
+        this.requests.resumeWriters();
+      },
+    );
+    const self = Object.freeze({ id, zone: settings.zone });
+    this.requests = new Requests(self, settings, engine, this.pump, parts.services, {
+      describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
+      labels,
+      tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
+      explainIsolation: () => this.connectionWarnings.explainIsolation(),
+      onListenerError: error => listeners.failed(error),
+    });
+    this.leftBehind = new LeftBehindWarnings(network, labels);
+    this.connectionWarnings = new ConnectionWarnings(
+      settings,
+      () => engine.peerCount > 0,
+      () => socket.address.port,
+    );
+    this.seeds = new SeedResolver(
+      network,
+      socket.address,
+      settings.peers,
+      settings.logger,
+      () => this.isReady,
+      endpoints => {
+        statusService.seeds = endpoints;
+        engine.setSeeds(network.now(), endpoints);
+        this.pump.drainSoon();
+      },
+    );
+  }
+
+  get isReady(): boolean {
+    return !this.isClosing && this.engine.isReady;
+  }
+
+  /** Starts counting at the first read, because that takes a timer. */
+  get freezeCount(): number {
+    if (!this.isClosing) this.freezes ??= new FreezeDetector(this.parts.settings.network);
+    return this.freezes?.count ?? 0;
+  }
+
+  /** How long the preferred port must have been free before the socket moves there. */
+  get portMoveDelayMs(): number {
+    if (this.isClosing) return Infinity;
+    return this.engine.peerCount > 0 ? VACANT_MS : 0;
+  }
+
+  /** Connects to the seeds, watches the key file, and sends the broadcasts that waited for the start. */
+  start(rotateKeys: (keys: readonly string[]) => Promise<void>): void {
+    const { settings, queue } = this.parts;
+    if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, rotateKeys);
+    this.seeds.start();
+    queue.retry();
+  }
+
+  metrics(): Record<string, number> {
+    const { socket, requests } = this;
+    return {
+      ...this.engine.metrics(),
+      sendErrors: socket.sendErrors,
+      socketQueueBytes: socket.queuedBytes,
+      socketOffload: socket.offload?.isActive ? 1 : 0,
+      keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
+      ...this.pump.metrics,
+      ...requests.metrics,
+      ...requests.groups.metrics,
+    };
+  }
+
+  describe(member: Parameters<typeof describeMember>[0]): MemberInfo {
+    const { id } = member;
+    return describeMember(member, this.engine.peer(id), this.requests.tagsOf(id), this.requests.directory.nameOf(id));
+  }
+
+  setKeyring(keyring: Keyring): void {
+    const { settings } = this.parts;
+    this.engine.setKeyring(settings.network.now(), keyring);
+    this.statusService.keysChanged(keyring);
+    settings.logger.log(`Keys replaced: ${describeKeyring(keyring)}.`);
+    this.pump.drainSoon();
+  }
+
+  /** Hands a broadcast to the engine. */
+  send(
+    payload: Uint8Array,
+    zones: readonly string[] | undefined,
+    isEvent: boolean,
+    isForced: boolean,
+  ): BroadcastResult {
+    const { engine, pump } = this;
+    const { settings } = this.parts;
+    const sequence = engine.lastSequence + 1;
+    const result = engine.broadcast(pump.timeOfMessage(), payload, zones, isEvent, isForced);
+    if (result !== 'accepted') return result;
+    pump.drainAfterMessage(payload.length);
+    if (settings.deliverToSelf && (zones === undefined || zones.includes(settings.zone))) {
+      // `Buffer.slice()` would share memory, which the caller may change.
+      this.deliverToSelf(new Uint8Array(payload), sequence);
+    }
+    return result;
+  }
+
+  /** The first step of closing. Silences what a node that leaves need not report. */
+  beginClose(): void {
+    this.isClosing = true;
+    this.connectionWarnings.stop();
+    this.keyFile?.stop();
+    this.freezes?.stop();
+  }
+
+  /** Waits for requests and the last broadcasts, and leaves the cluster. Returns how many no peer has confirmed. */
+  async leave(): Promise<number> {
+    const { engine, requests, parts } = this;
+    engine.ignoreHandlers();
+    parts.services.drain();
+    await requests.close();
+    await leaveGracefully(parts.settings, engine, parts.queue, this.pump, this.socket, requests.groups);
+    // Not earlier: a job may close before its seeds are resolved.
+    this.seeds.stop();
+    return engine.discardUnconfirmed();
+  }
+
+  /** Stops the timers and erases the keys. */
+  stop(): void {
+    this.requests.stop();
+    this.pump.stop();
+    this.engine.wipe();
+  }
+
+  private dispatch(event: EngineEvent): void {
+    const { parts } = this;
+    switch (event.type) {
+      case 'broadcast':
+        return parts.listeners.emitBroadcast(event);
+      case 'unicast':
+        return this.requests.receive(event);
+      case 'unicast_path':
+        return this.requests.pathChanged(event.id, event.state);
+      case 'unicast_failed':
+        return this.requests.abandon(event.id, event.reason === 'unsupported');
+      case 'channel':
+        return parts.listeners.emitChannel(event.zone, event.broadcast);
+      case 'message_lost':
+        return parts.listeners.emitMessageLost(event.message);
+      case 'missed':
+        return this.isClosing ? undefined : parts.missed.add(event, event.channel);
+      case 'gap_skipped':
+        return parts.missed.raise();
+      case 'listener_left_behind':
+        return this.leftBehind.listenerLeftBehind(event.listener, event.reason);
+      case 'left_behind':
+        return this.leftBehind.leftBehind(event.origin);
+      case 'undelivered':
+        return parts.undelivered.add(event.count);
+      case 'seed_vacant':
+        return this.seeds.start();
+      case 'no_key_fits':
+        return this.connectionWarnings.noKeyFits(event.endpoint);
+      case 'clock_skew':
+        return this.connectionWarnings.clockSkew(event.endpoint, event.skewMs);
+      case 'narrow_path':
+        return parts.labels.warn(
+          `The path to node ${event.id} drops UDP datagrams above ${event.maxBytes} bytes. ` +
+            'Small events still pass, but those that do not fit one such datagram cannot use this path. ' +
+            'Raise the MTU of the network or tunnel to 1280 or more.',
+        );
+      case 'unready':
+        // Resolve the seeds now: the lost peers may have new addresses.
+        this.seeds.start();
+        return parts.listeners.emitReadiness(false);
+      case 'ready':
+        this.requests.ready();
+        parts.undelivered.flush();
+        return parts.listeners.emitReadiness(true);
+      default:
+        this.requests.memberChanged(event);
+        parts.zoneSpellings.note(event.member.zone);
+        if (!parts.listeners.hasMemberListeners(event.type)) return;
+        parts.listeners.emitMember(event.type, this.describe(event.member));
+    }
+  }
+
+  private deliverToSelf(payload: Uint8Array, sequence: number): void {
+    const { id, settings, listeners } = this.parts;
+    const event = new BroadcastEvent({ id, zone: settings.zone }, sequence, 0, id, payload, 0, payload.length);
+    settings.network.endOfTurn(() => listeners.emitBroadcast(event));
+  }
+}
