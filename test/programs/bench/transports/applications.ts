@@ -7,6 +7,8 @@ import {
   EventPattern,
   type MicroserviceOptions,
   Payload,
+  BaseRpcContext,
+  Server,
   Transport,
 } from '@nestjs/microservices';
 import { EMPTY, lastValueFrom, type Observable } from 'rxjs';
@@ -25,7 +27,7 @@ const LOGGING = { logger: ['error', 'warn'] as ('error' | 'warn')[] };
 const CLIENT = 'BENCH_CLIENT';
 
 /** Options of Nest's own transports, as an application would write them: address and nothing else. */
-function nestOptions(transport: Exclude<TransportName, 'gwyh'>, { host, port }: Addresses) {
+function nestOptions(transport: Exclude<TransportName, 'gwyh' | 'pipeline'>, { host, port }: Addresses) {
   switch (transport) {
     case 'redis':
       return { transport: Transport.REDIS as const, options: { host, port } };
@@ -38,11 +40,43 @@ function nestOptions(transport: Exclude<TransportName, 'gwyh'>, { host, port }: 
   }
 }
 
+/** A server without a transport. */
+class DirectServer extends Server {
+  listen(callback: () => void): void {
+    callback();
+  }
+  close(): void {}
+  on(): void {}
+  unwrap(): never {
+    throw new Error('There is no transport.');
+  }
+}
+
+const directServer = new DirectServer();
+
+function eventOf(run: number, version: number, sentAtUs: number): BenchEvent {
+  return { run, version, key: `product:${version}`, sentAtUs };
+}
+
+/** Calls the handlers of this process, as a transport would after decoding an event. */
+function directEmitter(): Emitter {
+  const context = new BaseRpcContext([]);
+  let last: Promise<unknown> | undefined;
+  return {
+    port: 0,
+    reaches: () => true,
+    emit(run, version) {
+      last = directServer.getHandlerByPattern(BENCH_PATTERN)!(eventOf(run, version, 0), context);
+    },
+    accepted: () => last,
+  };
+}
+
 function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
   let last: Observable<unknown> = EMPTY;
   return {
     emit(run, version, sentAtUs) {
-      last = client.emit(BENCH_PATTERN, { run, version, key: `product:${version}`, sentAtUs } satisfies BenchEvent);
+      last = client.emit(BENCH_PATTERN, eventOf(run, version, sentAtUs));
     },
     accepted: () => lastValueFrom(last, { defaultValue: undefined }),
   };
@@ -50,6 +84,7 @@ function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
 
 /** Starts a Nest application that emits. */
 export async function createEmitter(transport: TransportName, addresses: Addresses): Promise<Emitter> {
+  if (transport === 'pipeline') return directEmitter();
   if (transport === 'gwyh') {
     @Module({ imports: [GwyhModule.forRoot({ zone: 'bench', bind: `${addresses.local}:0`, peers: [] })] })
     class EmitterModule {}
@@ -92,7 +127,10 @@ export async function createListener(
   }
   @Module({ controllers: [BenchController] })
   class ListenerModule {}
-  const options = { ...nestOptions(transport, addresses), ...LOGGING };
+  const options = {
+    ...(transport === 'pipeline' ? { strategy: directServer } : nestOptions(transport, addresses)),
+    ...LOGGING,
+  };
   const app = await NestFactory.createMicroservice<MicroserviceOptions>(ListenerModule, options);
   await app.listen();
   return () => ({});

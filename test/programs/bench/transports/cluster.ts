@@ -3,7 +3,8 @@ import type { Host, Hosts } from '../hosts.js';
 import { cpuSeconds, pause, residentMib, until, Worker } from '../processes.js';
 import { percentile } from '../statistics.js';
 import { type Broker, freePort, startBroker } from './broker.js';
-import type { EmitterQuestion, EmitterReport } from './emitter.js';
+import type { EmitQuestion, EmitterReport } from './emit-run.js';
+import type { EmitterQuestion } from './emitter.js';
 import type { ListenerQuestion, ListenerReport } from './listener.js';
 import { type ClusterTransport, isBroker, type WorkerSetup } from './transport.js';
 
@@ -12,8 +13,6 @@ const FORMING_MS = 60_000;
 
 /** A run is over when nothing came for this long, ms: longer than the longest wait between the first repair requests. */
 const SILENCE_MS = 1_500;
-
-const IP_AND_UDP_BYTES = 48;
 
 /** Of all events of a run, ms. */
 export interface Latency {
@@ -60,8 +59,8 @@ export class Cluster {
     const env = {
       ...process.env,
       ...variables,
+      ...(transport === 'dgram' && { GWYH_OFFLOAD: 'false' }),
       GWYH_KEYS: `hex:${randomBytes(32).toString('hex')}`,
-      ...(hosts.mtu !== undefined && { GWYH_MAX_DATAGRAM_BYTES: String(hosts.mtu - IP_AND_UDP_BYTES) }),
     };
     const modules = {
       emitter: new URL('./emitter.js', import.meta.url),
@@ -70,7 +69,13 @@ export class Cluster {
     const host = (broker !== undefined ? brokerHost : transport === 'tcp' ? hosts.at(0) : emitterHost).address;
     let port = broker?.port ?? (transport === 'tcp' ? await freePort() : 0);
     const start = <Hello>(module: keyof typeof modules, { address, prefix }: Host) => {
-      const setup: WorkerSetup = { transport, hasNest, local: address, host, port };
+      const setup: WorkerSetup = {
+        transport: transport === 'dgram' ? 'gwyh' : transport,
+        hasNest,
+        local: address,
+        host,
+        port,
+      };
       return Worker.start<Hello>(modules[module], [JSON.stringify(setup)], { env, prefix });
     };
     let listeners: Worker[] = [];
@@ -80,7 +85,7 @@ export class Cluster {
       );
     };
     // Without a broker the listeners look for the emitter; over TCP the emitter looks for the listener.
-    const looksForEmitter = transport === 'gwyh' || transport === 'sealed';
+    const looksForEmitter = ['gwyh', 'dgram', 'sealed'].includes(transport);
     if (!looksForEmitter) await startListeners();
     const [emitter, hello] = await start<{ port: number }>('emitter', emitterHost);
     if (looksForEmitter) {
@@ -102,8 +107,12 @@ export class Cluster {
     const run = ++this.run;
     await this.askAll({ kind: 'begin', run, events });
     const cpuBefore = cpuSeconds(this.pids);
-    const question: EmitterQuestion = { kind: 'emit', run, events, ...(perSecond !== undefined && { perSecond }) };
-    const { begunUs, tookUs } = await this.emitter.ask<EmitterReport>(question);
+    const question: EmitQuestion = { kind: 'emit', run, events, ...(perSecond !== undefined && { perSecond }) };
+    // Without a transport, each listener emits to itself.
+    const emitters = this.transport === 'pipeline' ? this.listeners : [this.emitter];
+    const emitted = await Promise.all(emitters.map(emitter => emitter.ask<EmitterReport>(question)));
+    const begunUs = Math.min(...emitted.map(report => report.begunUs));
+    const tookUs = Math.max(...emitted.map(report => report.tookUs));
     const reports = await this.untilSilent(events);
     const cpu = cpuSeconds(this.pids) - cpuBefore;
     const latenciesUs = reports.flatMap(report => report.latenciesUs);

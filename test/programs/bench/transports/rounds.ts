@@ -25,6 +25,8 @@ export interface TransportFigures extends RunFigures {
   readonly copies?: number;
   /** Time until every listener has a burst that follows an idle period. Absent from quick runs. */
   readonly burstMs?: number;
+  /** Events handled per second in the first second of new processes. */
+  readonly coldPerSecond?: number;
 }
 
 export function roundsOf({ isQuick }: BenchOptions): number {
@@ -36,12 +38,25 @@ export async function measureInRounds(
   clusters: readonly Cluster[],
   options: BenchOptions,
 ): Promise<Record<string, TransportFigures>> {
-  const entries = clusters.map(cluster => ({ cluster, rate: 0, idleSince: 0, rounds: [] as TransportFigures[] }));
+  const entries = clusters.map(cluster => ({
+    cluster,
+    rate: 0,
+    coldRate: 0,
+    idleSince: 0,
+    rounds: [] as TransportFigures[],
+  }));
   for (const entry of entries) {
     const until = performance.now() + (options.isQuick ? 1 : JIT_SECONDS * entry.cluster.size) * 1_000;
+    const cold = { events: 0, seconds: 0 };
     while (performance.now() < until) {
-      entry.rate = (await entry.cluster.emit(Math.ceil(entry.rate / 2) || FIRST_EVENTS)).receivedPerSecond;
+      const events = Math.ceil(entry.rate / 2) || FIRST_EVENTS;
+      entry.rate = (await entry.cluster.emit(events)).receivedPerSecond;
+      // A run that crosses the end of the first second counts in part.
+      const seconds = Math.min(events / entry.rate, 1 - cold.seconds);
+      cold.events += seconds * entry.rate;
+      cold.seconds += seconds;
     }
+    entry.coldRate = cold.events / cold.seconds;
   }
   for (let round = 0; round < roundsOf(options); round++) {
     for (const entry of entries) {
@@ -53,10 +68,11 @@ export async function measureInRounds(
     }
   }
   const result: Record<string, TransportFigures> = {};
-  for (const { cluster, idleSince, rounds } of entries) {
+  for (const { cluster, coldRate, idleSince, rounds } of entries) {
     const burst = options.isQuick ? undefined : await burstAfterIdle(cluster, idleSince);
     result[cluster.transport] = roundedAll({
       ...medians(rounds),
+      coldPerSecond: coldRate,
       ...faultsOf(burst === undefined ? rounds : [...rounds, burst]),
       ...(burst !== undefined && { burstMs: (1_000 * BURST_EVENTS) / burst.receivedPerSecond }),
     });

@@ -1,9 +1,9 @@
-/** What is compared: ours first, then what a Nest team would pick instead. */
-export const TRANSPORTS = ['gwyh', 'redis', 'nats', 'mqtt', 'tcp'] as const;
+/** What is compared: ours first, then what a Nest team would pick instead. `pipeline` is Nest's handlers without a transport. */
+export const TRANSPORTS = ['gwyh', 'redis', 'nats', 'mqtt', 'tcp', 'pipeline'] as const;
 export type TransportName = (typeof TRANSPORTS)[number];
 
-/** Measured without Nest. `sealed` is encrypted datagrams without a protocol. */
-export const BARE_TRANSPORTS = ['gwyh', 'nats', 'sealed'] as const;
+/** Measured without Nest. `dgram` is gwyh without offload, and `sealed` is encrypted datagrams without a protocol. */
+export const BARE_TRANSPORTS = ['gwyh', 'dgram', 'nats', 'sealed'] as const;
 export type BareTransport = (typeof BARE_TRANSPORTS)[number];
 
 export type ClusterTransport = TransportName | BareTransport;
