@@ -7,6 +7,8 @@ import {
   EnginePump,
   EVENTS_AT_ONCE,
   MESSAGES_AT_ONE_TIME,
+  GATHER_BYTES,
+  GATHER_MS,
   MAX_EVENTS,
   QUIET_MS,
   SMALL_BYTES,
@@ -178,6 +180,34 @@ describe('an input, where promises react in between', () => {
     expect([turns.length, socket.sent]).toEqual([1, 9]);
     turns.shift()!();
     expect([turns.length, socket.sent]).toEqual([0, 10]);
+  });
+
+  it.each([
+    ['time', 10, GATHER_MS / 4],
+    ['size', GATHER_BYTES / 4, 0],
+  ])('in a stream of small local messages is gathered up to the %s limit', (_, bytesPerTurn, msPerTurn) => {
+    pump.drain();
+    engine.transmits.push(...datagrams(1));
+    const sent = [1, 2, 3, 4].map(() => {
+      for (let i = 0; i < 16; i++) pump.drainAfterMessage(bytesPerTurn / 16);
+      now += msPerTurn;
+      turns.shift()!();
+      return socket.sent;
+    });
+    expect(sent).toEqual([9, 9, 9, 10]);
+  });
+
+  it('that follows a burst is gathered too, but the next lone one is sent at once', () => {
+    pump.drain();
+    const sentAtOnce = [100, 1, 1].map(messages => {
+      engine.transmits.push(...datagrams(1));
+      for (let i = 0; i < messages; i++) pump.drainAfterMessage(100);
+      const isSent = engine.transmits.length === 0;
+      while (turns.length > 0) turns.shift()!();
+      now += 10;
+      return isSent;
+    });
+    expect(sentAtOnce).toEqual([false, false, true]);
   });
 });
 
