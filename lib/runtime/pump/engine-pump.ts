@@ -157,6 +157,7 @@ export class EnginePump {
 
   /** Drains once pending promise callbacks have run, so that a request or reply never waits for the event loop. */
   drainAfterReactions(): void {
+    this.gatherUntil = -Infinity;
     if (this.isTurnDue || this.network.afterReactions === undefined) return this.drainSoon();
     this.isTurnDue = true;
     this.network.afterReactions(this.turn);
@@ -214,7 +215,7 @@ export class EnginePump {
   private readonly gather = (): void => {
     const { gatheredBytes, network } = this;
     const isGrowing = gatheredBytes > this.gatheredBefore && gatheredBytes < GATHER_BYTES;
-    if (!isGrowing || network.now() >= this.gatherUntil) return this.turn();
+    if (!isGrowing || this.engine.waitingEvents > 0 || network.now() >= this.gatherUntil) return this.turn();
     this.gatheredBefore = gatheredBytes;
     network.endOfTurn(this.gather);
   };

@@ -197,6 +197,18 @@ describe('an input, where promises react in between', () => {
     expect(sent).toEqual([9, 9, 9, 10]);
   });
 
+  it.each([
+    ['a request', () => pump.drainAfterReactions()],
+    ['an incoming event', () => engine.events.push(READY)],
+  ])('such as %s ends the gathering with its turn', (_, input) => {
+    pump.drain();
+    engine.transmits.push(...datagrams(1));
+    pump.drainAfterMessage(10);
+    input();
+    turns.shift()!();
+    expect([socket.sent, turns.length]).toEqual([10, 0]);
+  });
+
   it('that follows a burst is gathered too, but the next lone one is sent at once', () => {
     pump.drain();
     const sentAtOnce = [100, 1, 1].map(messages => {
@@ -204,7 +216,7 @@ describe('an input, where promises react in between', () => {
       for (let i = 0; i < messages; i++) pump.drainAfterMessage(100);
       const isSent = engine.transmits.length === 0;
       while (turns.length > 0) turns.shift()!();
-      now += 10;
+      engine.now = now += 10;
       return isSent;
     });
     expect(sentAtOnce).toEqual([false, false, true]);
