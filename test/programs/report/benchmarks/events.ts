@@ -28,7 +28,8 @@ export function eventSamples(results: readonly { listeners: number; transports: 
 const LEGEND: Record<string, string> = {
   dgram: 'gwyh with `offload: false`. It uses `node:dgram`, as on systems other than Linux.',
   tcp: "Nest's TCP transport. Its client connects to a single server, so it has one listener.",
-  pipeline: "Nest's handlers, called directly in each listener's process, without an emitter or a transport. No transport can be faster.",
+  pipeline:
+    "Nest's handlers, called directly in each listener's process, without an emitter or a transport. No transport can be faster.",
   sealed: 'the events packed into encrypted 1,200-byte datagrams on `node:dgram`, without gossip or retransmission.',
 };
 
