@@ -2,6 +2,7 @@ import { type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from './cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
 import { ALL, type Invalidation, type MemberId } from './invalidation.js';
+import { LogThrottle } from '../runtime/logging/log-throttle.js';
 
 /** Longer than the 5 s for which a lone node holds requests after its start. */
 const CONFIRM_TIMEOUT_MS = 10_000;
@@ -15,7 +16,7 @@ export class BusClient {
   sendErrors = 0;
   private readonly bus: InvalidationBus;
   private readonly removeListeners: (() => void)[];
-  private readonly warnedAt: Partial<Record<WarningKind, number>> = {};
+  private readonly throttle: LogThrottle;
   private pendingClear: Promise<void> | undefined;
   private isClosed = false;
   private freezeCount: number;
@@ -25,6 +26,7 @@ export class BusClient {
     private readonly settings: StoreSettings,
     private readonly subscriber: Subscriber,
   ) {
+    this.throttle = new LogThrottle(node.clock, WARNING_INTERVAL_MS);
     this.bus = InvalidationBus.of(node);
     this.bus.subscribers.add(subscriber);
     this.freezeCount = node.freezeCount;
@@ -86,10 +88,7 @@ export class BusClient {
 
   /** Logs at most one warning of each kind per interval. */
   warn(kind: WarningKind, message: string): void {
-    const now = this.node.clock.now();
-    if (now < (this.warnedAt[kind] ?? -Infinity) + WARNING_INTERVAL_MS) return;
-    this.warnedAt[kind] = now;
-    this.settings.logger.warn(message);
+    if (this.throttle.admit(kind)) this.settings.logger.warn(message);
   }
 
   close(): void {

@@ -222,11 +222,11 @@ it('the command line and the dashboard import only entry points and the spelling
   );
 });
 
-it('the cache imports only the public entry point', () => {
+it('the cache imports only the entry point and the log throttle', () => {
   const targets = importsOf(library)
     .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
     .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(new Set(['runtime/index.ts']));
+  expect(new Set(targets)).toEqual(new Set(['runtime/index.ts', 'runtime/logging/log-throttle.ts']));
 });
 
 describe.each([

@@ -1,34 +1,36 @@
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import { type Clock, Coalescer } from '../../runtime/base/coalescer.js';
 
 /** Minimum time between two warnings of one kind, so that bad events cannot flood the log. */
 const INTERVAL_MS = 10_000;
 
+/** Its timers do not keep the process alive. */
+const CLOCK: Clock = {
+  now: () => performance.now(),
+  schedule(at, callback) {
+    const timer = setTimeout(callback, at - performance.now()).unref();
+    return () => clearTimeout(timer);
+  },
+};
+
 /** Logs the first warning at once, and the latest one with a count at the end of each interval. */
 export class ThrottledWarning {
-  private timer: NodeJS.Timeout | undefined;
-  private latest = '';
-  private count = 0;
+  private readonly warnings: Coalescer<{ latest: string; count: number }>;
 
-  constructor(private readonly logger: Pick<GwyhLogger, 'warn'>) {}
+  constructor(logger: Pick<GwyhLogger, 'warn'>) {
+    this.warnings = new Coalescer(CLOCK, {
+      intervalMs: INTERVAL_MS,
+      merge: (pending, { latest }) => ({ latest, count: (pending?.count ?? 0) + 1 }),
+      emit: ({ latest, count }) => logger.warn(count === 1 ? latest : `${latest} (and ${count - 1} more like this)`),
+    });
+  }
 
   warn(message: string): void {
-    this.latest = message;
-    this.count++;
-    if (this.timer === undefined) this.endInterval();
+    this.warnings.add({ latest: message, count: 1 });
   }
 
-  /** Logs what was suppressed and stops the timer. */
+  /** Logs what was suppressed, and lets the next warning through at once. */
   flush(): void {
-    const { latest, count } = this;
-    clearTimeout(this.timer);
-    this.timer = undefined;
-    this.count = 0;
-    if (count > 0) this.logger.warn(count === 1 ? latest : `${latest} (and ${count - 1} more like this)`);
+    this.warnings.reset();
   }
-
-  private readonly endInterval = (): void => {
-    const isActive = this.count > 0;
-    this.flush();
-    if (isActive) this.timer = setTimeout(this.endInterval, INTERVAL_MS).unref();
-  };
 }

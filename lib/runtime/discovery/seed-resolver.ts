@@ -3,6 +3,7 @@ import type { DatagramNetwork, DatagramSocket } from '../network/datagram-networ
 import { formatHostPort, type HostPort, isWildcardHost } from '../network/host-port.js';
 import type { GwyhLogger } from '../logging/logger.js';
 import { formatSeed, isProvider, type Seed, type SeedProvider } from './seed-provider.js';
+import { LogThrottle } from '../logging/log-throttle.js';
 
 /** How often names are resolved before and after joining, ms. One without an address keeps the first interval. */
 const RESOLVE_MS = 5_000;
@@ -29,7 +30,9 @@ const MAX_LISTED = 256;
 /** Periodically asks the providers for seeds, and resolves the seeds' names. */
 export class SeedResolver {
   private readonly resolved = new Map<string, readonly Endpoint[]>();
-  private readonly warnedAt = new Map<string, number>();
+  /** The names whose lookup has failed at least once. */
+  private readonly failed = new Set<string>();
+  private readonly throttle: LogThrottle;
   /** Pending lookups, which may outlast the resolve interval. */
   private readonly unanswered = new Map<string, AbortController>();
   private readonly listed = new Map<Seed, readonly HostPort[]>();
@@ -48,6 +51,7 @@ export class SeedResolver {
     private readonly isJoined: () => boolean,
     private readonly onResolved: (endpoints: readonly Endpoint[]) => void,
   ) {
+    this.throttle = new LogThrottle(network, WARN_MS);
     this.seeds = [...seeds, ...siblingSeeds(local)];
   }
 
@@ -139,7 +143,7 @@ export class SeedResolver {
   private forgetUnlisted(): void {
     const names = new Set([this.seeds, ...this.listed.values()].flat().map(formatSeed));
     for (const [name, lookup] of this.unanswered) if (!names.has(name)) lookup.abort();
-    for (const table of [this.resolved, this.warnedAt]) {
+    for (const table of [this.resolved, this.failed]) {
       for (const name of table.keys()) if (!names.has(name)) table.delete(name);
     }
   }
@@ -161,7 +165,7 @@ export class SeedResolver {
   }
 
   private warnOfDelay(seed: Seed, name: string): void {
-    if (this.resolved.has(name) || this.listed.has(seed) || this.warnedAt.has(name)) return;
+    if (this.resolved.has(name) || this.listed.has(seed) || this.failed.has(name)) return;
     this.logger.warn(
       `The lookup of the peer "${name}" has had no answer for ${SLOW_MS} ms. ` +
         `Still waiting; check "peers" (GWYH_PEERS)${isProvider(seed) ? '' : ' and the DNS server'}.`,
@@ -169,9 +173,8 @@ export class SeedResolver {
   }
 
   private warnOfFailure(name: string, error: unknown): void {
-    const now = this.network.now();
-    if (this.isStopped || now - (this.warnedAt.get(name) ?? -Infinity) < WARN_MS) return;
-    this.warnedAt.set(name, now);
+    this.failed.add(name);
+    if (this.isStopped || !this.throttle.admit(name)) return;
     const code = (error as { code?: unknown } | undefined)?.code;
     const cause = typeof code === 'string' ? code : String(error);
     this.logger.warn(`Cannot resolve the peer "${name}" (${cause}). Retrying; check "peers" (GWYH_PEERS).`);

@@ -1,6 +1,6 @@
 import type { MissedEvent, MissedInfo, MissedReason } from '../../engine/index.js';
-import type { DatagramNetwork } from '../network/datagram-network.js';
 import type { GwyhLogger } from '../logging/logger.js';
+import { type Clock, Coalescer } from '../base/coalescer.js';
 
 /** Losses found within this many ms of the first are reported with it: one outage affects many origins. */
 const COLLECT_MS = 300;
@@ -19,8 +19,6 @@ const CAUSES: Record<MissedReason, string> = {
   undecodable: 'could not be decoded. Use the same serializer on all instances',
 };
 
-type Clock = Pick<DatagramNetwork, 'now' | 'schedule'>;
-
 /** Combines two losses, with the reason of the first. */
 export function mergeMissed(first: MissedInfo | undefined, { reason, origin, count }: MissedInfo): MissedInfo {
   if (first === undefined) return { reason, origin, count };
@@ -31,57 +29,31 @@ export function mergeMissed(first: MissedInfo | undefined, { reason, origin, cou
   };
 }
 
-/** Passes merged losses on, `collectMs` after the first and at most once per `intervalMs`. */
-class Coalescer {
-  private pending: MissedInfo | undefined;
-  private emittedAt = -Infinity;
-  private cancel: (() => void) | undefined;
-
-  constructor(
-    private readonly clock: Clock,
-    private readonly collectMs: number,
-    private readonly intervalMs: number,
-    private readonly emit: (info: MissedInfo) => void,
-  ) {}
-
-  add(info: MissedInfo): void {
-    this.pending = mergeMissed(this.pending, info);
-    if (this.cancel !== undefined) return;
-    const now = this.clock.now();
-    const at = Math.max(now + this.collectMs, this.emittedAt + this.intervalMs);
-    if (at > now) this.cancel = this.clock.schedule(at, this.flush);
-    else this.flush();
-  }
-
-  readonly flush = (): void => {
-    const info = this.pending;
-    if (info === undefined) return;
-    this.cancel?.();
-    this.cancel = undefined;
-    this.pending = undefined;
-    this.emittedAt = this.clock.now();
-    this.emit(info);
-  };
-}
-
 /** Coalesces losses into `missed` notifications, and those into log lines. A loss is never reported before it occurred. */
 export class MissedNotifier {
   /** Notifications so far. */
   raised = 0;
-  private readonly notifications: Coalescer;
+  private readonly notifications: Coalescer<MissedInfo>;
   /** The channels that the pending notification concerns, and the one being raised. Undefined stands for all. */
   private pendingChannels = new Set<MissedEvent['channel']>();
   private raisedChannels = new Set<MissedEvent['channel']>();
-  private readonly logs: Partial<Record<MissedReason, Coalescer>> = {};
+  private readonly logs: Partial<Record<MissedReason, Coalescer<MissedInfo>>> = {};
 
   constructor(clock: Clock, logger: GwyhLogger, notify: (info: MissedInfo) => void) {
     const log = (info: MissedInfo): void => logger.warn(describeMissed(info));
-    this.notifications = new Coalescer(clock, COLLECT_MS, MIN_INTERVAL_MS, info => {
+    const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
+    const emit = (info: MissedInfo): void => {
       this.raised++;
       this.raisedChannels = this.pendingChannels;
       this.pendingChannels = new Set();
-      (this.logs[info.reason] ??= new Coalescer(clock, 0, LOG_INTERVAL_MS, log)).add(info);
+      (this.logs[info.reason] ??= new Coalescer(clock, logOptions)).add(info);
       notify(info);
+    };
+    this.notifications = new Coalescer(clock, {
+      collectMs: COLLECT_MS,
+      intervalMs: MIN_INTERVAL_MS,
+      merge: mergeMissed,
+      emit,
     });
   }
 

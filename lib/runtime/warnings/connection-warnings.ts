@@ -1,6 +1,7 @@
 import { type Endpoint, formatEndpoint, sameEndpoint } from '../../engine/index.js';
 import { formatSeed } from '../discovery/seed-provider.js';
 import type { NodeSettings } from '../config/node-settings.js';
+import { LogThrottle } from '../logging/log-throttle.js';
 
 /** Minimum interval between warnings of one kind. */
 const WARN_MS = 60_000;
@@ -19,10 +20,9 @@ const FORGET_MS = 150_000;
 
 /** Logs why nodes fail to connect. The remote side cannot report it: unauthenticated senders get no reply. */
 export class ConnectionWarnings {
-  private keyWarnedAt = -Infinity;
+  private readonly throttle: LogThrottle;
   /** The tracked unauthenticated sender, with the times of its first and latest datagram. */
   private unknownSender: { endpoint: Endpoint; since: number; at: number } | undefined;
-  private clockWarnedAt = -Infinity;
   /** The last warning about keys or clocks. */
   private finding: string | undefined;
   private hasWarnedOfNoPeers = false;
@@ -34,6 +34,7 @@ export class ConnectionWarnings {
     /** The port that the node has now. */
     private readonly port: () => number,
   ) {
+    this.throttle = new LogThrottle(settings.network, WARN_MS);
     if (settings.peers.length > 0) this.listenForSilence(SILENCE_MS);
   }
 
@@ -45,8 +46,7 @@ export class ConnectionWarnings {
       this.unknownSender = { endpoint, since: now, at: now };
     else if (sameEndpoint(unknownSender.endpoint, endpoint)) unknownSender.at = now;
     else return;
-    if (now - this.unknownSender!.since < RESTART_GRACE_MS || now - this.keyWarnedAt < WARN_MS) return;
-    this.keyWarnedAt = now;
+    if (now - this.unknownSender!.since < RESTART_GRACE_MS || !this.throttle.admit('keys')) return;
     this.warn(
       `Cannot authenticate datagrams from ${formatEndpoint(endpoint)} with any configured key. ` +
         'Check that "keys" and "cluster" are the same everywhere.',
@@ -55,9 +55,7 @@ export class ConnectionWarnings {
 
   /** A peer with the right key has a clock too far from ours. */
   clockSkew(endpoint: Endpoint, skewMs: number): void {
-    const now = this.settings.network.now();
-    if (now - this.clockWarnedAt < WARN_MS) return;
-    this.clockWarnedAt = now;
+    if (!this.throttle.admit('clock')) return;
     this.warn(
       `The clock of ${formatEndpoint(endpoint)} differs from ours by ${Math.round(skewMs / 1_000)} s, more than ` +
         `"timeLockMs" (${this.settings.timeLockMs} ms) allows. Synchronize the clocks, or raise the limit.`,

@@ -1,5 +1,6 @@
 import type { LeftBehindReason, NodeId } from '../../engine/index.js';
 import type { GwyhLogger } from '../logging/logger.js';
+import { LogThrottle } from '../logging/log-throttle.js';
 
 /** Min time between two warnings about one node, ms. */
 const INTERVAL_MS = 30_000;
@@ -15,15 +16,17 @@ const CAUSES: Record<LeftBehindReason, string> = {
 
 /** Logs, on both sides, that an emitter has stopped waiting for a listener. */
 export class LeftBehindWarnings {
-  private readonly warnedAt = new Map<string, number>();
+  private readonly throttle: LogThrottle;
 
   constructor(
-    private readonly clock: { now(): number },
+    clock: { now(): number },
     private readonly logger: GwyhLogger,
-  ) {}
+  ) {
+    this.throttle = new LogThrottle(clock, INTERVAL_MS, MAX_WARNINGS);
+  }
 
   listenerLeftBehind(id: NodeId, reason: LeftBehindReason): void {
-    if (!this.isDue(`to ${id}`)) return;
+    if (!this.throttle.admit(`to ${id}`)) return;
     this.logger.warn(
       `Node ${id} ${CAUSES[reason]}, so this node no longer waits for it, and it may miss events. ` +
         'Check its network, CPU and handlers, or emit more slowly.',
@@ -31,18 +34,10 @@ export class LeftBehindWarnings {
   }
 
   leftBehind(origin: NodeId): void {
-    if (!this.isDue(`from ${origin}`)) return;
+    if (!this.throttle.admit(`from ${origin}`)) return;
     this.logger.warn(
       `This node does not keep up with node ${origin}, which no longer waits for it, so it may miss events. ` +
         'Check its network, CPU and handlers, and "concurrency".',
     );
-  }
-
-  private isDue(key: string): boolean {
-    const now = this.clock.now();
-    for (const [other, at] of this.warnedAt) if (now - at >= INTERVAL_MS) this.warnedAt.delete(other);
-    if (this.warnedAt.has(key) || this.warnedAt.size >= MAX_WARNINGS) return false;
-    this.warnedAt.set(key, now);
-    return true;
   }
 }
