@@ -52,7 +52,7 @@ export interface MemberView {
   readonly actions: readonly string[];
 }
 
-export interface LinkView {
+interface LinkView {
   readonly id: string;
   readonly roundTripMs?: number;
   readonly lossShare: number;

@@ -15,7 +15,7 @@ import type { Unicast } from './unicast/unicast.js';
 import { BROADCAST_FRAMES, FIXED_ELEMENTS, Frame, KNOWN_FRAMES } from './wire/frame.js';
 import { MessagePackReader } from './wire/message-pack-reader.js';
 
-export interface FrameHandlers {
+interface FrameHandlers {
   readonly heartbeats: Heartbeats;
   readonly membership: Membership;
   readonly liveness: Liveness;

@@ -21,7 +21,7 @@ export const MIN_RATE = 2.4;
 /** Start-up doubles the rate each round, as slow start does, until the queue grows or the rate of arrival does not. */
 const START_UP_GAIN = 2;
 /** Queueing delay that ends start-up, ms: above delay noise, but low enough not to fill the path's buffer. */
-export const START_UP_QUEUE_MS = 8;
+const START_UP_QUEUE_MS = 8;
 /** Start-up ends when the arrival rate fails to grow by this factor for several rounds in a row, as in BBR. */
 const START_UP_GROWTH = 1.25;
 const START_UP_FLAT_ROUNDS = 3;
@@ -39,7 +39,7 @@ export const AFTER_DRAIN_RATIO = 0.95;
  * kept to let it catch up (fast convergence, RFC 9438, section 4.7). A lower ratio keeps a large flow ahead for
  * minutes; a higher one reacts to noise.
  */
-export const SHRINKING_RATIO = 0.98;
+const SHRINKING_RATIO = 0.98;
 
 /**
  * Without loss, the bottleneck estimate falls to no less than this ratio in one round. A lower ratio mistakes a process
@@ -110,7 +110,7 @@ const NO_REPORT_DATAGRAMS = 8;
  */
 export const IDLE_HALVING_MS = 5_000;
 
-export type CongestionMode = 'start' | 'steady' | 'drain' | 'cubic' | 'queue_probe';
+type CongestionMode = 'start' | 'steady' | 'drain' | 'cubic' | 'queue_probe';
 
 /** The measurements of one round. */
 export interface Round {
@@ -387,16 +387,16 @@ export function isEmpty({ queueMs, noiseMs }: Round): boolean {
 }
 
 /** Half way to a standing queue. */
-export function isFilling({ queueMs, noiseMs }: Round): boolean {
+function isFilling({ queueMs, noiseMs }: Round): boolean {
   return queueMs > (QUEUE_MS + EMPTY_QUEUE_MS + (QUEUE_DEVIATIONS + EMPTY_DEVIATIONS) * noiseMs) / 2;
 }
 
 /** Whether the queue has to be drained. */
-export function isStanding({ queueMs, noiseMs }: Round): boolean {
+function isStanding({ queueMs, noiseMs }: Round): boolean {
   return isLonger(QUEUE_MS, queueMs, noiseMs);
 }
 
 /** Whether the queueing delay exceeds `ms` plus a noise margin. */
-export function isLonger(ms: number, queueMs: number, noiseMs: number): boolean {
+function isLonger(ms: number, queueMs: number, noiseMs: number): boolean {
   return queueMs > ms + QUEUE_DEVIATIONS * noiseMs;
 }

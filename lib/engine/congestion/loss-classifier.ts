@@ -8,7 +8,7 @@ import { WindowedMinimum } from './windowed-minimum.js';
  * shorter one mistakes congestion for background loss.
  */
 export const EXCESS_LOSS = 0.02;
-export const PATH_LOSS_WINDOW_MS = 15_000;
+const PATH_LOSS_WINDOW_MS = 15_000;
 /** Min sample for a loss ratio, in datagrams and ms. Smaller samples are too noisy. */
 const LOSS_SAMPLE = 200;
 const LOSS_SAMPLE_MS = 500;
@@ -18,7 +18,7 @@ const CLEAN_ROUNDS = 3;
 const LOSS_DEVIATIONS = 5;
 
 /** Datagrams whose fate is known, and how many of them were lost. */
-export interface SettledDatagrams {
+interface SettledDatagrams {
   readonly settled: number;
   readonly lost: number;
 }

@@ -105,7 +105,7 @@ let viewed: Uint8Array = NO_BYTES;
 let { buffer: memory, byteOffset: offset } = viewed;
 
 /** A partly received message was discarded. */
-export interface MessageLostEvent {
+interface MessageLostEvent {
   readonly type: 'message_lost';
   readonly message: LostMessage;
 }
@@ -166,12 +166,12 @@ export interface MissedEvent extends MissedInfo {
 }
 
 /** The events that follow have overtaken a gap that was only just reported. */
-export interface GapSkippedEvent {
+interface GapSkippedEvent {
   readonly type: 'gap_skipped';
 }
 
 /** Own messages were discarded before any peer had confirmed them. */
-export interface UndeliveredEvent {
+interface UndeliveredEvent {
   readonly type: 'undelivered';
   readonly count: number;
 }
@@ -184,14 +184,14 @@ export interface UndeliveredEvent {
 export type LeftBehindReason = 'slow' | 'silent' | 'stalled';
 
 /** This node has stopped waiting for a listener. */
-export interface ListenerLeftBehindEvent {
+interface ListenerLeftBehindEvent {
   readonly type: 'listener_left_behind';
   readonly listener: NodeId;
   readonly reason: LeftBehindReason;
 }
 
 /** An origin has stopped waiting for this node. Repeated while that lasts. */
-export interface LeftBehindEvent {
+interface LeftBehindEvent {
   readonly type: 'left_behind';
   readonly origin: NodeId;
 }
@@ -208,7 +208,7 @@ export interface MemberEvent {
 }
 
 /** The node gained its first feed and subscriber, or lost the last. */
-export interface ReadinessEvent {
+interface ReadinessEvent {
   readonly type: 'ready' | 'unready';
 }
 
@@ -218,13 +218,13 @@ export interface SeedVacantEvent {
 }
 
 /** No key opens the handshake-sized datagrams from this endpoint. Emitted at most every 10 s. */
-export interface NoKeyFitsEvent {
+interface NoKeyFitsEvent {
   readonly type: 'no_key_fits';
   readonly endpoint: Endpoint;
 }
 
 /** A node with a valid key exceeded the clock skew limit. Emitted at most every 10 s. */
-export interface ClockSkewEvent {
+interface ClockSkewEvent {
   readonly type: 'clock_skew';
   readonly endpoint: Endpoint;
   readonly skewMs: number;
@@ -233,7 +233,7 @@ export interface ClockSkewEvent {
 /**
  * The path to a peer drops datagrams above `maxBytes`, which is too small for a full segment. Once per path and size.
  */
-export interface NarrowPathEvent {
+interface NarrowPathEvent {
   readonly type: 'narrow_path';
   readonly id: NodeId;
   readonly endpoint: Endpoint;
@@ -264,14 +264,14 @@ export interface UnicastEvent {
  */
 export type PathState = 'responsive' | 'silent' | 'cut';
 
-export interface UnicastPathEvent {
+interface UnicastPathEvent {
   readonly type: 'unicast_path';
   readonly id: NodeId;
   readonly state: PathState;
 }
 
 /** Messages to a member cannot be delivered, and the host must abandon them. `replaced`: another node has its address. */
-export interface UnicastFailedEvent {
+interface UnicastFailedEvent {
   readonly type: 'unicast_failed';
   readonly id: NodeId;
   readonly reason: 'unsupported' | 'unreachable' | 'replaced';

@@ -9,9 +9,9 @@ import sodium from '../base/sodium.cjs';
  * Starts every label. The version in it separates protocol versions completely: another version derives other keys and
  * cannot even open our envelopes. Changing it cuts a node off from every node that has not changed.
  */
-export const PROTOCOL_LABEL = 'gwyh/1 ';
+const PROTOCOL_LABEL = 'gwyh/1 ';
 /** Width of a label, zero padded. Fixed, so that no label can be the beginning of another label plus data. */
-export const LABEL_BYTES = 16;
+const LABEL_BYTES = 16;
 /** Raw pre-shared keys are 256 bits: guessing one offline from a recorded Hello must be out of reach. */
 export const RAW_KEY_BYTES = 32;
 /** All BLAKE2b MACs on the wire. 128 bits would do against forgery; 256 keep the envelope committing to its key. */

@@ -9,7 +9,7 @@ const WORD_BITS = 32;
  */
 export const REPLAY_WINDOW = (RING_WORDS - 1) * WORD_BITS;
 
-export type ReplayVerdict = 'fresh' | 'replayed' | 'too_old';
+type ReplayVerdict = 'fresh' | 'replayed' | 'too_old';
 
 /** The anti-replay window of RFC 6479, for counters below 2^32. */
 export class ReplayWindow {

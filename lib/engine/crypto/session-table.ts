@@ -22,7 +22,7 @@ export interface SessionTableLimits {
   readonly maxPerNode: number;
 }
 
-export const SESSION_TABLE_LIMITS: SessionTableLimits = {
+const SESSION_TABLE_LIMITS: SessionTableLimits = {
   maxSessions: 4096,
   maxUnconfirmed: 1000,
   unconfirmedMs: 10_000,

@@ -14,10 +14,10 @@ export const SYNC_PAUSE_MS = 1_000;
  * Max doublings (to 64 s) of the pause after syncs that changed neither table. Tables can differ permanently, for
  * example by a member at a loopback address. A longer pause delays recovery from a lost page.
  */
-export const MAX_PAUSE_DOUBLINGS = 6;
+const MAX_PAUSE_DOUBLINGS = 6;
 
 /** Max remote digests tracked for backoff. With more permanently different tables than this, backoff fails. */
-export const FETCHED_DIGESTS = 64;
+const FETCHED_DIGESTS = 64;
 
 /** How long digests must differ before a sync, ms. Gives updates in flight time to arrive. */
 export const PROPAGATION_MS = 500;
@@ -29,7 +29,7 @@ export const PROPAGATION_MS = 500;
 export const BUSY_PROPAGATION_MS = 3_000;
 
 /** Past local digests kept, enough to recognise a peer that lags slightly during a burst. */
-export const RECENT_DIGESTS = 32;
+const RECENT_DIGESTS = 32;
 
 /** How long a peer may lag before that counts as a difference, ms. Covers several hops with loss. */
 export const BEHIND_MS = 3_000;
@@ -50,8 +50,8 @@ export const PAGES_PER_REQUEST = 8;
  * after `PAGE_TIMEOUT_MS`. Shorter timeouts duplicate pages in flight; longer ones slow joins on lossy paths. The sync
  * is abandoned after `PAGE_TRIES` requests without progress.
  */
-export const PAGE_ROUND_TRIPS = 2;
-export const PAGE_SPREAD_MS = 50;
+const PAGE_ROUND_TRIPS = 2;
+const PAGE_SPREAD_MS = 50;
 export const PAGE_TIMEOUT_MS = 500;
 export const PAGE_TRIES = 4;
 
@@ -212,7 +212,7 @@ export function* pagesAfter(
 }
 
 /** Recent local digests. A peer that reports one of them is only lagging, so a sync would gain nothing. */
-export class RecentDigests {
+class RecentDigests {
   private readonly digests = new Float64Array(RECENT_DIGESTS).fill(-1);
   private readonly replacedAt = new Float64Array(RECENT_DIGESTS).fill(-Infinity);
   private next = 0;

@@ -62,10 +62,10 @@ export function triesForVerdict(answerRate: number): number {
  * Nacks needed to suspect a member, since one may result from packet loss. With at most two helpers one nack is enough,
  * because their answers can be lost too.
  */
-export const MIN_NACKS = 2;
+const MIN_NACKS = 2;
 
 /** Results of the indirect probes of a silent member. */
-export interface ProbeResults {
+interface ProbeResults {
   /** Helpers asked. */
   readonly asked: number;
   /** Helpers that reached the member. */
@@ -92,7 +92,7 @@ export function judge({ asked, acks, nacks, hasOthers, isSuspected }: ProbeResul
   return nacks >= Math.max(1, Math.min(MIN_NACKS, asked - 1)) ? 'suspect' : 'local_fault';
 }
 
-export interface FailureDetectorHost {
+interface FailureDetectorHost {
   /** Counts the live members, excluding the given one and this node. */
   othersThan(id: NodeId): number;
   isSuspected(id: NodeId): boolean;

@@ -18,7 +18,7 @@ export const MAX_RELAYED_PROBES = 64;
 /** Max requesters per probe. All links of a failed member may ask at once. */
 export const MAX_REQUESTERS = 32;
 
-export interface IndirectProbesHost {
+interface IndirectProbesHost {
   /** Sends a heartbeat at once and repeats it until it is answered. */
   ping(peer: Peer, now: number): void;
   /** Starts a handshake. Returns false if the member's address is unknown. */

@@ -12,7 +12,7 @@ export const ALONE_FACTOR = 10;
 /** Random members dialled per detection time while isolated. Enough to find a survivor of a mass failure in time. */
 export const RECONNECT_DIALS = 8;
 
-export interface IsolationHost {
+interface IsolationHost {
   /** Starts a handshake with the member. */
   reconnect(member: Member, now: number): void;
   /** Called when no member has answered within `ALONE_FACTOR` detection times. */

@@ -15,9 +15,9 @@ export const TOMBSTONE_MS = 24 * 3_600_000;
  * Max suspects skipped when looking for a ring neighbour. Lower values leave the middle of a run of failed members
  * unmonitored; higher ones lengthen the walk for each suspicion.
  */
-export const MAX_LOOKED_PAST = 4;
+const MAX_LOOKED_PAST = 4;
 
-export type MergeResult = 'new' | 'changed' | 'confirmed' | 'known' | 'stale' | 'full' | 'unreachable';
+type MergeResult = 'new' | 'changed' | 'confirmed' | 'known' | 'stale' | 'full' | 'unreachable';
 
 /** All other members this node knows, live ones in order of id (the ring), and the tombstones of the others. */
 export class MemberTable {

@@ -196,7 +196,7 @@ export class MembershipUpdates {
 }
 
 /** Pause between flushes with `count` pending updates. */
-export function updatePauseMs(count: number): number {
+function updatePauseMs(count: number): number {
   return Math.min(Math.max(UPDATE_PAUSE_MS, PAUSE_PER_UPDATE_MS * count), MAX_UPDATE_PAUSE_MS);
 }
 

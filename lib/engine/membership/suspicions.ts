@@ -10,7 +10,7 @@ import type { MemberTable } from './member-table.js';
  * Confirmations that reduce the suspicion timeout to its min (2 in memberlist too). With fewer, two unhealthy nodes can
  * quickly remove a member; more delay detection for nodes with few links. Must be below `MAX_SUSPECTERS`.
  */
-export const CONFIRMATIONS = 2;
+const CONFIRMATIONS = 2;
 
 /**
  * Timeout multiplier for an unconfirmed suspicion (6 in memberlist). Lower values let packet loss at one monitor remove
@@ -35,7 +35,7 @@ export function suspicionMs(confirmations: number, possible: number, min: number
   return max - ((max - min) * Math.log(confirmations + 1)) / Math.log(wanted + 1);
 }
 
-export interface SuspicionsHost {
+interface SuspicionsHost {
   /** Live members, ourselves included. */
   liveCount(): number;
   /** Whether we have a session with the member. */

@@ -14,7 +14,7 @@ export const QUICK_PROBE_MS = 500;
 
 /** Probes before the interval starts to grow by `PROBE_BACKOFF`. With fewer, near members are found late. */
 export const QUICK_PROBES = 32;
-export const PROBE_BACKOFF = 1.2;
+const PROBE_BACKOFF = 1.2;
 
 /** Max probe interval, ms. Trades idle handshakes against noticing network changes. */
 export const SLOW_PROBE_MS = 120_000;

@@ -10,7 +10,7 @@ export const REVIEW_SAMPLES = 100;
  * A feed is replaced when it lags the second slowest by both this factor and this many ms. The margins protect
  * long-distance links, which are late for local origins but fastest for remote ones.
  */
-export const LATE_FACTOR = 2;
+const LATE_FACTOR = 2;
 export const LATE_MS = 50;
 
 /** How long a replaced feed is not chosen, ms. Spans many reviews, to avoid flapping. */

@@ -32,7 +32,7 @@ export const AVOID_MS = 30_000;
  * Max doublings of `AVOID_MS` (to 16 min) after consecutive refusals of a strategy slot. Trades requests to a popular
  * member against noticing its free capacity.
  */
-export const MAX_REFUSAL_DOUBLINGS = 5;
+const MAX_REFUSAL_DOUBLINGS = 5;
 
 /**
  * Detection times without an answer before a dialled feed is reported silent: four Hellos by default. Lower values
@@ -47,7 +47,7 @@ export const DIAL_TIMEOUT_FACTOR = 2;
 export const UNWANTED_MS = 5_000;
 
 /** A node that stops being a hub keeps its bridge for this long, ms, so that the new hub has time to connect. */
-export const HANDOVER_MS = 2_000;
+const HANDOVER_MS = 2_000;
 
 export interface FeedsListener {
   /** A role of the peer changed. */

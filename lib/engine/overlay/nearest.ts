@@ -5,18 +5,18 @@ import { best, type Candidate, isBetter } from './candidate.js';
  * Fraction of the strategy slots for near members. Higher values need more hops across the cluster and leave few links
  * between regions; lower ones make the last hops long.
  */
-export const NEAR_RATIO = 0.5;
+const NEAR_RATIO = 0.5;
 
 /** A replacement must be nearer by both this fraction and this many ms, so that jitter does not change feeds. */
-export const NEARER_RATIO = 0.1;
-export const NEARER_MS = 0.5;
+const NEARER_RATIO = 0.1;
+const NEARER_MS = 0.5;
 
 /**
  * The local zone is presumed near until there are `ZONE_SAMPLES` measurements both inside and outside it. After that,
  * its median round trip must be at most this fraction of the others', because a zone may span the world.
  */
-export const ZONE_SAMPLES = 3;
-export const NEAR_ZONE_RATIO = 0.5;
+const ZONE_SAMPLES = 3;
+const NEAR_ZONE_RATIO = 0.5;
 
 /** Number of near slots. A single slot is near; of several, at least one is far. */
 export function nearSlots(slots: number): number {

@@ -6,7 +6,7 @@ import type { Candidate } from './candidate.js';
 import { ringPredecessor } from './feed-selection.js';
 
 /** Max bridges between two zones. Each carries a share of the origins, and stands by for the others. */
-export const MAX_BRIDGES = 3;
+const MAX_BRIDGES = 3;
 
 /** The subscribers of a node that bridges may take up, per strategy slot. */
 const SUBSCRIBERS_PER_SLOT = 2;

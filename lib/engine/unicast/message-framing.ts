@@ -19,7 +19,7 @@ export function sizeClassOf(bodyBytes: number): number {
 }
 
 /** Called for each message. `body` is undefined if its `length` exceeds the limit. */
-export type MessageListener = (kind: number, id: number, body: Uint8Array | undefined, length: number) => void;
+type MessageListener = (kind: number, id: number, body: Uint8Array | undefined, length: number) => void;
 
 export function writeHeader(target: Uint8Array, at: number, kind: number, id: number, length: number): void {
   for (let i = 3, rest = length; i >= 0; i--, rest >>>= 8) target[at + i] = rest;

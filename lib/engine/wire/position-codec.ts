@@ -88,7 +88,7 @@ export function readPositions(
   return reader.failed ? undefined : pageId;
 }
 
-export interface PositionsAck {
+interface PositionsAck {
   readonly pageId: number;
   /** Time since the sender joined. */
   readonly memberForMs: number;

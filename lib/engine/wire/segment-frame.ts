@@ -16,7 +16,7 @@ export const HOPS_OFFSET = 2;
 export const MAX_SCOPE_ZONES = 8;
 
 /** Marks a segment that carries `origin` and `boot` instead of a tag. */
-export const NO_TAG = -1;
+const NO_TAG = -1;
 
 /** Max segments per message: the largest `maxMessageBytes` (64 MiB) in segments of about 1,100 bytes. */
 export const MAX_SEGMENT_COUNT = 65_536;

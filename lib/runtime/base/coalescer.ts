@@ -3,7 +3,7 @@ export interface Clock {
   schedule(at: number, callback: () => void): () => void;
 }
 
-export interface CoalescerOptions<T> {
+interface CoalescerOptions<T> {
   /** How long the first value waits for others, ms. Default: 0. */
   readonly collectMs?: number;
   /** Min time between two calls of `emit`, ms. */

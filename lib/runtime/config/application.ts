@@ -6,7 +6,7 @@ import { unquote } from './spelling.js';
 /** The longest name that npm allows. */
 const MAX_SERVICE_BYTES = 214;
 
-export interface Manifest {
+interface Manifest {
   readonly name?: unknown;
   readonly version?: unknown;
   readonly workspaces?: unknown;

@@ -15,7 +15,7 @@ import type { InstanceInfo } from '../status/status-types.js';
 import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
 
 /** How the parts reach the engine. Each method also works before the node runs. */
-export interface PartsHost extends LabelSource {
+interface PartsHost extends LabelSource {
   readonly send: Send;
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   servicesChanged(): void;

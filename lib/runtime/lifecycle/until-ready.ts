@@ -4,7 +4,7 @@ import type { NodeListeners } from '../events/node-listeners.js';
 import type { NodeSettings } from '../config/node-settings.js';
 
 /** The part of the node that `untilReady()` uses. */
-export interface ReadinessSource {
+interface ReadinessSource {
   readonly isClosed: boolean;
   start(): Promise<void>;
 }

@@ -42,7 +42,7 @@ export type Target =
 export type Delay = 'unknown' | 'joining' | 'silent' | 'down';
 
 /** Why there is no target at all. `absent`: the requested member is not in the cluster. */
-export type NoTarget = 'none' | 'absent' | 'unreachable' | 'unjoined';
+type NoTarget = 'none' | 'absent' | 'unreachable' | 'unjoined';
 
 /** Finds the members that may get a request. */
 export class Router {

@@ -3,7 +3,7 @@ import { Fifo } from '../../engine/index.js';
 const PAGE_BYTES = 65_536;
 const PAGE_EVENTS = 1_024;
 
-export interface RecentEvent {
+interface RecentEvent {
   readonly sequence: number;
   readonly pattern: string;
   readonly zones: readonly string[] | undefined;
@@ -21,7 +21,7 @@ interface Page {
   count: number;
 }
 
-export interface RecentEventsHost {
+interface RecentEventsHost {
   /** How much to keep now. Asked once per page. */
   maxBytes(): number;
   /** Called with the patterns of events that are discarded for their age or the limit. */

@@ -19,7 +19,7 @@ const ALL_PROFILES = 'profiles';
 /** How long after a member has come up `find()` waits for its profile, ms. */
 const PROFILE_MS = 2_000;
 
-export interface MemberDescriber {
+interface MemberDescriber {
   /** Describes a live member, or the node itself. */
   describe(id: NodeId): MemberInfo;
   tagsOf(id: NodeId): Tags;

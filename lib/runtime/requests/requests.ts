@@ -35,7 +35,7 @@ import { WaitList } from './wait-list.js';
 const DRAIN_POLL_MS = 5;
 
 /** What requests need from their node. */
-export interface RequestsHost {
+interface RequestsHost {
   /** Describes a live member, or the node itself. */
   describe(id: NodeId): MemberInfo;
   readonly labels: MemberLabels;

@@ -3,7 +3,7 @@ import type { BroadcastEvent, ChannelEvent } from '../../context/engine-event.js
 /** Estimated memory of a held message besides the bytes that it keeps alive. */
 const ENTRY_BYTES = 160;
 
-export interface HeldMessage {
+interface HeldMessage {
   readonly sequence: number;
   readonly event: BroadcastEvent | ChannelEvent;
   readonly bytes: number;

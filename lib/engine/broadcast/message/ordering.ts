@@ -35,7 +35,7 @@ class Hold {
   graceTicks = 0;
 }
 
-export interface OrderingHost {
+interface OrderingHost {
   hasResponsiveLink(now: number): boolean;
   missed(reason: MissedReason, stream: OriginStream, count: number, channel?: string | null): void;
 }

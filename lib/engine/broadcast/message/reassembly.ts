@@ -25,7 +25,7 @@ export interface IncompleteMessage extends Omit<LostMessage, 'origin'> {
   readonly zones: readonly string[] | undefined;
 }
 
-export interface CompleteMessage {
+interface CompleteMessage {
   /** Sequence of the first segment. */
   readonly sequence: number;
   readonly payload: Uint8Array;

@@ -21,7 +21,7 @@ import {
  * missed events until a fast stream's window has passed them.
  */
 export const BACKFILL_DELAY_MS = 20;
-export const BACKFILL_BACKOFF = 1.5;
+const BACKFILL_BACKOFF = 1.5;
 
 /**
  * Max consecutive unanswered requests, over about 12 s. Enough for 30 % loss; more waste datagrams when no link has an

@@ -16,7 +16,7 @@ import { isRelayedTo, isWithheld, RELAY_LEASE_MS } from '../stream/send-mode.js'
 import { mayHold } from './holder-selection.js';
 
 /** Max links that a relay request crosses in search of a node that holds the segments. */
-export const MAX_RELAY_HOPS = 8;
+const MAX_RELAY_HOPS = 8;
 
 /** Answers peers' NACKs, relay requests and grafts from the cache. */
 export class CacheServer {

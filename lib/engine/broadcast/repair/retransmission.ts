@@ -36,11 +36,11 @@ const PROGRESS_MS = 5_000;
  * The usual holders have this long before a request takes a detour through another zone, ms. The node at which the
  * stream enters the zone needs round trips to the other zone to repair it.
  */
-export const DETOUR_MS = 250;
+const DETOUR_MS = 250;
 const DETOUR_ROUND_TRIPS = 4;
 
 /** The same for a relay request, after which restricted messages flow through the other zone for a while. */
-export const RELAY_MS = 1_000;
+const RELAY_MS = 1_000;
 
 /** How long a peer needs to send one segment, ms: at the pace of a link and full segments. */
 const REPAIR_SEGMENT_MS = 0.3;

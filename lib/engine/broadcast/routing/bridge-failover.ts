@@ -20,7 +20,7 @@ const LAG_ROUND_TRIPS = 5;
 const SECOND_STANDBY_FACTOR = 3;
 
 /** Duplicates at which a border link is pruned. Its first copies offset them, unless it only stands in for another. */
-export const BORDER_DUPLICATES = 32;
+const BORDER_DUPLICATES = 32;
 
 const CHECK_MS = 25;
 

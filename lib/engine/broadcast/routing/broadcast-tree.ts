@@ -27,7 +27,7 @@ export const COOLING_MS = 1_000;
 export const CHOICE_SEGMENTS = 8;
 
 /** Time that a sample waits for its copies, ms. If shorter, duplicates still in flight count as lost. */
-export const SETTLED_MS = 150;
+const SETTLED_MS = 150;
 
 /** Fewest settled segments to judge by. */
 const MIN_SETTLED = 4;
@@ -36,11 +36,11 @@ const MIN_SETTLED = 4;
  * Max eager peers of a busy stream. With only one, every loss costs a retransmission. The first choice keeps more,
  * because it has few samples.
  */
-export const MAX_EAGER_PEERS = 2;
+const MAX_EAGER_PEERS = 2;
 export const INITIAL_EAGER_PEERS = 3;
 
 /** Mean time that a second eager peer must save to avoid being pruned, ms. */
-export const MIN_EAGER_GAIN_MS = 1.25;
+const MIN_EAGER_GAIN_MS = 1.25;
 
 /** Mean saving at which a pruned link is grafted, ms. Above `MIN_EAGER_GAIN_MS`, for hysteresis. */
 export const GRAFT_LEAD_MS = 2.5;
@@ -55,13 +55,13 @@ export const SWAP_LEAD_MS = 0.4;
  * Excess duplicates at which an overloaded node prunes an eager peer, if an independent one remains. A lower value
  * prunes by chance; a higher one prolongs the overload.
  */
-export const OVERLOAD_EXCESS_DUPLICATES = 16;
+const OVERLOAD_EXCESS_DUPLICATES = 16;
 
 /** A stream is bursting while its messages are less than this far apart on average, ms. */
-export const BURST_INTERVAL_MS = 1;
+const BURST_INTERVAL_MS = 1;
 
 /** Duplicates of a burst at which their link is pruned. Shorter bursts are over before a prune could take effect. */
-export const BURST_DUPLICATES = 32;
+const BURST_DUPLICATES = 32;
 
 /**
  * A burst that comes straight from an origin within this round trip needs no relay, ms. A relay could only seem faster
@@ -85,8 +85,8 @@ export const MAX_DIRECT_LAG_MS = 500;
  * Probability per choice of pruning a redundant eager peer, so that neighbours do not all switch to each other at once.
  * Scaled down by round trip for a distant peer, which may be a region's last source.
  */
-export const PRUNE_PROBABILITY = 0.4;
-export const MIN_PRUNE_PROBABILITY = 0.06;
+const PRUNE_PROBABILITY = 0.4;
+const MIN_PRUNE_PROBABILITY = 0.06;
 
 /** Smoothing gain of the ratio of retransmitted segments. */
 const REPAIRS_GAIN = 1 / 32;

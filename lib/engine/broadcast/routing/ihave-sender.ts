@@ -28,8 +28,8 @@ export const IHAVE_PAUSE_MS = 20;
 export const FAST_IHAVE_PAUSE_MS = 50;
 
 /** A standby bridge announces a segment after this delay, with this pause between its IHAVEs, ms. These bytes leave the zone. */
-export const STANDBY_DELAY_MS = 50;
-export const STANDBY_PAUSE_MS = 200;
+const STANDBY_DELAY_MS = 50;
+const STANDBY_PAUSE_MS = 200;
 
 /**
  * Times after a stream's last segment at which IHAVEs are sent, ms, since no later segment reveals tail loss. They span
@@ -53,7 +53,7 @@ const PAUSE_ROUND_TRIPS = 2;
  * Max age of a segment sent along with an IHAVE to a silent feed, ms. If lower, distant feeds must NACK; if higher,
  * more copies go to dead feeds.
  */
-export const LATE_COPY_MS = 1_000;
+const LATE_COPY_MS = 1_000;
 
 /** The pending IHAVEs for one peer. */
 class IhaveQueue {

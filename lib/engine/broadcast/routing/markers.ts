@@ -28,9 +28,9 @@ import type { IhaveSender } from './ihave-sender.js';
  * Other zones need a marker only ahead of their next message. It is also sent after a delay, ms, for the addressed nodes
  * that no other path reaches. Such markers are rarest for the own zone, whose messages should cost the others nothing.
  */
-export const MARKER_DELAY_MS = 250;
-export const MARKER_INTERVAL_MS = 2_000;
-export const OWN_ZONE_MARKER_INTERVAL_MS = 10_000;
+const MARKER_DELAY_MS = 250;
+const MARKER_INTERVAL_MS = 2_000;
+const OWN_ZONE_MARKER_INTERVAL_MS = 10_000;
 
 /** The origin's zone carries restricted messages to the others. It skips one only after waiting this long for it, ms. */
 const CARRY_MS = 2_000;

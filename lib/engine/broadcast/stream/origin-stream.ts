@@ -28,7 +28,7 @@ export const ORIGIN_IDLE_MS = 10 * 60_000;
 export const LARGE_TREE_IDLE_MS = 60_000;
 
 /** How far a stream was delivered in order. Only `Ordering` writes it. */
-export class StreamOrder {
+class StreamOrder {
   /** Every sequence up to here has arrived or was skipped. -1 until the stream's start is fixed. */
   passed = -1;
   /** What `passed` was when the start was fixed. */

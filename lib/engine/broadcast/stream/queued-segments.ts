@@ -5,7 +5,7 @@ import type { OriginStream } from './origin-stream.js';
 import type { SegmentCache } from './segment-cache.js';
 
 /** Segments of longer messages that wait for a peer: they need not be sent again. */
-export interface QueuedRange {
+interface QueuedRange {
   readonly from: number;
   readonly upTo: number;
 }

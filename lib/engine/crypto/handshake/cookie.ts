@@ -11,7 +11,7 @@ import { generateKeyPair, type KeyPair } from './x25519.js';
 export const EPOCH_MS = 60_000;
 
 /** How long an ended epoch is kept for pending handshakes. Must exceed `COOKIE_LIFETIME_MS`. */
-export const EPOCH_GRACE_MS = 15_000;
+const EPOCH_GRACE_MS = 15_000;
 
 /** An OkBoss is accepted this long after its Ohai. Slower paths cannot join; longer gives replays more time. */
 export const COOKIE_LIFETIME_MS = 10_000;

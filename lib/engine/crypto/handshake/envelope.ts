@@ -20,7 +20,7 @@ export const MIN_HANDSHAKE_DATAGRAM = 100;
 export const MAX_HANDSHAKE_DATAGRAM = 1_500;
 
 /** An envelope being written: the nonce is drawn, the body is zero. */
-export interface OpenEnvelope {
+interface OpenEnvelope {
   readonly datagram: Uint8Array;
   readonly nonce: Uint8Array;
   readonly body: Uint8Array;

@@ -8,7 +8,7 @@ import { X25519_BYTES } from './x25519.js';
  * Layouts of the four handshake messages inside their envelopes. Integers are little endian. Decoding returns views of
  * the body, or undefined when the body cannot be such a message; it authenticates nothing.
  */
-export const PROTOCOL_VERSION = 1;
+const PROTOCOL_VERSION = 1;
 
 export const HELLO = 1;
 export const OHAI = 2;
@@ -16,11 +16,11 @@ export const OKBOSS = 3;
 export const GOTEAM = 4;
 
 /** The part of a Hello that is signed, and that OkBoss repeats: type, version, flags, index, time, id, ephemeral. */
-export const CORE_BYTES = 64;
+const CORE_BYTES = 64;
 /** The part of an Ohai that is signed: type to cookie. */
-export const SIGNED_OHAI_BYTES = 96;
+const SIGNED_OHAI_BYTES = 96;
 /** Zero padding that makes a Hello at least as long as its Ohai, to prevent amplification attacks. */
-export const HELLO_PADDING_BYTES = 32;
+const HELLO_PADDING_BYTES = 32;
 /** Max random extra padding, so that Hellos cannot be recognised by size. */
 export const MAX_EXTRA_PADDING_BYTES = 63;
 export const HELLO_BYTES = CORE_BYTES + MAC_BYTES + HELLO_PADDING_BYTES;
@@ -38,7 +38,7 @@ export const GOTEAM_SECRET_BYTES = RESPONDER_RANDOM_BYTES + 4;
 /** Max payload of OkBoss and GoTeam. Keeps both below the base datagram size of 1,200 bytes. */
 export const MAX_HELLO_PAYLOAD = 1_000;
 
-export interface HelloCore {
+interface HelloCore {
   readonly bytes: Uint8Array;
   /** Index at which the initiator wants to receive. */
   readonly index: number;

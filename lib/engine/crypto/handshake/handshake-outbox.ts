@@ -4,7 +4,7 @@ import type { HandshakeEvent, HandshakeTransmit } from './handshake-events.js';
  * Max queued datagrams, and max queued events. One call to `Handshakes` adds at most one of each per pending handshake,
  * so a caller that drains after every call loses none.
  */
-export const MAX_OUTBOX = 1_024;
+const MAX_OUTBOX = 1_024;
 
 export class HandshakeOutbox {
   /** Items dropped because the outbox was full. */

@@ -42,7 +42,7 @@ export type {
 /** Min time between warning events of one kind, so that unauthenticated senders cannot flood the log. */
 export const WARNING_INTERVAL_MS = 10_000;
 
-export interface HandshakeOptions {
+interface HandshakeOptions {
   readonly nodeId: NodeId;
   readonly keyring: Keyring;
   readonly sessions: SessionTable;

@@ -28,26 +28,26 @@ import { createSession } from './session-keys.js';
 import { generateKeyPair, sharedSecret, X25519_BYTES } from './x25519.js';
 
 /** Max concurrent dials. Bounds memory (1 kB each) and retransmit bursts; lower values slow a large cluster's join. */
-export const MAX_PENDING = 256;
+const MAX_PENDING = 256;
 /** Initial retransmission timeout, above a slow round trip. The backoff limits the Hellos sent to dead addresses. */
-export const RESEND_AFTER_MS = 1_000;
-export const RESEND_FACTOR = 1.5;
+const RESEND_AFTER_MS = 1_000;
+const RESEND_FACTOR = 1.5;
 /** Up to this much is added to each wait, so that nodes started together do not resend together. */
-export const RESEND_JITTER_MS = 333;
+const RESEND_JITTER_MS = 333;
 /** Hellos per attempt, at about 0, 1, 2.5, 5 and 9 s. With 30% loss each way, 1 attempt in 30 gets no answer. */
-export const MAX_HELLOS = 5;
+const MAX_HELLOS = 5;
 /** Dial timeout per key. Leaves time for an answer to the last Hello. */
-export const GIVE_UP_MS = 15_000;
+const GIVE_UP_MS = 15_000;
 /** An OkBoss is sent again for as long as its cookie lives. After that, only a new Hello can help. */
-export const OKBOSS_RESEND_MS = 10_000;
+const OKBOSS_RESEND_MS = 10_000;
 
 /** Min time between dials to one address, which limits the traffic to a failing one. */
-export const REDIAL_AFTER_MS = 5_000;
+const REDIAL_AFTER_MS = 5_000;
 
 /** Addresses remembered. When that many were dialled in 5 s, further dials are refused rather than forgotten. */
 export const MAX_RECENT_DIALS = 4_096;
 
-export interface InitiatorOptions {
+interface InitiatorOptions {
   readonly nodeId: NodeId;
   readonly keyring: Keyring;
   readonly sessions: SessionTable;

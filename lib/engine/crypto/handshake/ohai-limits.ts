@@ -2,19 +2,19 @@ import { addressPrefix } from '../../base/address-bytes.js';
 import { TokenBucket } from './token-bucket.js';
 
 /** Global Ohai rate limit, about 1% of a core. Excess joiners succeed on a retransmission. */
-export const MAX_OHAIS_PER_SECOND = 1_000;
+const MAX_OHAIS_PER_SECOND = 1_000;
 
 /** Per-address limits apply only above this rate, so that hundreds of nodes behind one address can start together. */
-export const UNRESTRICTED_OHAIS_PER_SECOND = MAX_OHAIS_PER_SECOND / 4;
+const UNRESTRICTED_OHAIS_PER_SECOND = MAX_OHAIS_PER_SECOND / 4;
 
 /** What one IPv4 address or IPv6 /56 gets above that: enough for the resends of a hundred nodes behind it. */
-export const PREFIX_OHAIS_PER_SECOND = 20;
-export const PREFIX_BURST = 5;
+const PREFIX_OHAIS_PER_SECOND = 20;
+const PREFIX_BURST = 5;
 
 /** Max prefixes tracked. Evicting the oldest resets its burst, but the global limit still applies. */
 export const MAX_PREFIXES = 1_024;
 
-export type OhaiLimit = 'rate_limited' | 'prefix_limited';
+type OhaiLimit = 'rate_limited' | 'prefix_limited';
 
 /** Decides whether another Hello is answered. Only Hellos that hold the pre-shared key come this far. */
 export class OhaiLimits {

@@ -5,7 +5,7 @@ import type { Session } from '../session.js';
 export const MAX_RECENT_COOKIES = 1_024;
 
 /** Must exceed the cookie lifetime, or a repeated OkBoss would create a second session. */
-export const RECENT_COOKIE_MS = 12_000;
+const RECENT_COOKIE_MS = 12_000;
 
 /**
  * How often one GoTeam is sent again. An initiator asks at most five times; without a limit, anyone on the path could
@@ -13,7 +13,7 @@ export const RECENT_COOKIE_MS = 12_000;
  */
 export const MAX_GOTEAM_RESENDS = 10;
 
-export interface RecentCookie {
+interface RecentCookie {
   readonly session: Session;
   readonly goTeam: Uint8Array;
   readonly expiresAt: number;

@@ -29,7 +29,7 @@ import { MAX_GOTEAM_RESENDS, RecentCookies } from './recent-cookies.js';
 import { createSession, uint32Bytes } from './session-keys.js';
 import { sharedSecret, X25519_BYTES } from './x25519.js';
 
-export interface ResponderOptions {
+interface ResponderOptions {
   readonly nodeId: NodeId;
   readonly prologue: Uint8Array;
   readonly sessions: SessionTable;

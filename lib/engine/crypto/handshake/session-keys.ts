@@ -7,7 +7,7 @@ import type { PreSharedKey } from '../keyring.js';
 import { Session, type SessionRole } from '../session.js';
 
 /** What both sides know once the GoTeam is made or opened. */
-export interface SessionAgreement {
+interface SessionAgreement {
   readonly role: SessionRole;
   readonly secret: Uint8Array;
   readonly responderRandom: Uint8Array;

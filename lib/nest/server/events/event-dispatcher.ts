@@ -38,7 +38,7 @@ const MAX_STARTUP_WAIT_MS = 10_000;
 const NO_METADATA: EventMetadata = Object.freeze({});
 
 /** What the dispatcher needs from its server. */
-export interface DispatcherHost {
+interface DispatcherHost {
   readonly logger: LoggerService;
   readonly deserializer: ConsumerDeserializer | undefined;
   readonly concurrency: number | undefined;

@@ -17,7 +17,7 @@ const ENTRY_BYTES = 512;
 const RESERVED_SHARE = 1 / 16;
 
 /** What the handlers need from their server. */
-export interface GroupHandlersHost extends GroupEventHost {
+interface GroupHandlersHost extends GroupEventHost {
   readonly logger: GwyhLogger;
   readonly concurrency: number;
   readonly maxBacklogBytes: number;

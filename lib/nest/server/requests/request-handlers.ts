@@ -37,7 +37,7 @@ interface Stream {
 }
 
 /** What the handlers need from their server. */
-export interface RequestHandlersHost {
+interface RequestHandlersHost {
   readonly logger: GwyhLogger;
   readonly encoder: PayloadEncoder;
   readonly deserializer: ConsumerDeserializer | undefined;
