@@ -26,8 +26,8 @@ export class BusClient {
     private readonly settings: StoreSettings,
     private readonly subscriber: Subscriber,
   ) {
-    this.throttle = new LogThrottle(node.clock, WARNING_INTERVAL_MS);
     this.bus = InvalidationBus.of(node);
+    this.throttle = new LogThrottle(node.clock, WARNING_INTERVAL_MS);
     this.bus.subscribers.add(subscriber);
     this.freezeCount = node.freezeCount;
     const flush = (): void => subscriber.flush();

@@ -1,10 +1,15 @@
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import type { BroadcastEvent, HandlerLoad, NodeId } from '../../engine/index.js';
+import type { BroadcastOptions, GwyhNode } from '../../runtime/gwyh-node.js';
 import { Meters } from '../../runtime/statistics/meters.js';
 import type { MemberLabels } from '../../runtime/warnings/member-labels.js';
 
 /** What a server and a client use of a node beyond its published API. */
-export interface NodeInternals extends Pick<GwyhNode, 'meters' | 'onBroadcastEvent' | 'setHandlerLoad' | 'emitEvent'> {
+export interface NodeInternals {
+  readonly meters: Meters;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
+  onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
+  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
+  emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void>;
 }
 
 /**

@@ -19,7 +19,7 @@ function errorOf(call: () => unknown): Error {
 it('every exported error class extends GwyhError', () => {
   const classes = Object.entries({ ...main, ...cache }).filter(([name]) => /^Gwyh.+Error$/.test(name));
   expect(classes.length).toBeGreaterThan(16);
-  for (const [name, type] of classes) expect((type as typeof Error).prototype, name).toBeInstanceOf(GwyhError);
+  expect(classes.filter(([, type]) => !((type as typeof Error).prototype instanceof GwyhError))).toEqual([]);
 });
 
 it('an invalid argument is reported as one, and is still a GwyhOptionsError', () => {
