@@ -16,6 +16,13 @@ const SEGMENT_BYTES = 1_460;
  */
 const FRIENDLY_GROWTH = 1.6;
 
+/**
+ * The growth is this much faster after each of the first few losses. A flow enters with the small rate that it kept while
+ * TCP filled the buffer, and would need ten seconds to reach its share of 100 Mbit/s.
+ */
+const CATCH_UP_GAIN = 3;
+const CATCH_UP_LOSSES = 3;
+
 /** Time for the window to regain its size before the loss (K). */
 export function cubicReturnMs(windowAtLoss: number): number {
   return 1_000 * Math.cbrt(((windowAtLoss / SEGMENT_BYTES) * (1 - CUBIC_BETA)) / CUBIC_C);
@@ -52,12 +59,14 @@ export class CubicWindow {
   private window = 0;
   private atLoss = Infinity;
   private returnMs = 0;
+  private losses = 0;
   /** Start of the current epoch. */
   private since = 0;
 
   begin(bytes: number, now: number): void {
     this.window = this.bytes = bytes;
     this.atLoss = Infinity;
+    this.losses = 0;
     this.since = now;
   }
 
@@ -88,6 +97,7 @@ export class CubicWindow {
     this.atLoss = this.window < this.atLoss ? (this.window * (1 + CUBIC_BETA)) / 2 : this.window;
     this.returnMs = cubicReturnMs(this.atLoss);
     this.window *= CUBIC_BETA;
+    this.losses++;
     this.since = now;
   }
 
@@ -96,7 +106,7 @@ export class CubicWindow {
     const elapsed = now - this.since;
     const target = Math.max(
       cubicWindow(this.atLoss, this.returnMs, elapsed),
-      friendlyWindow(this.atLoss, elapsed, roundTripMs),
+      friendlyWindow(this.atLoss, this.losses <= CATCH_UP_LOSSES ? CATCH_UP_GAIN * elapsed : elapsed, roundTripMs),
     );
     return Math.min(target, MAX_GAIN * this.window);
   }

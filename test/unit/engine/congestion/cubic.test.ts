@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { cubicReturnMs, cubicWindow, friendlyWindow, CUBIC_BETA } from '../../../../lib/engine/congestion/cubic.js';
+import {
+  CubicWindow,
+  cubicReturnMs,
+  cubicWindow,
+  friendlyWindow,
+  CUBIC_BETA,
+} from '../../../../lib/engine/congestion/cubic.js';
 
 const SEGMENT = 1_460;
 
@@ -32,4 +38,16 @@ describe('the window of Reno', () => {
     expect(friendlyWindow(before, 0, 50)).toBeCloseTo(7 * SEGMENT, 6);
     expect(friendlyWindow(before, 150, 50)).toBeCloseTo(11.8 * SEGMENT, 6);
   });
+});
+
+it('a small window grows three times as fast after its first three losses', () => {
+  const window = new CubicWindow();
+  window.begin(40_000, 0);
+  const growth = [1, 2, 3, 4, 5].map(second => {
+    window.onRound(40, Infinity, true, 1_000 * second);
+    const afterLoss = window.bytes;
+    for (let ms = 40; ms <= 400; ms += 40) window.onRound(40, Infinity, false, 1_000 * second + ms);
+    return window.bytes - afterLoss;
+  });
+  expect(Math.min(...growth.slice(0, 3))).toBeGreaterThan(2.5 * Math.max(...growth.slice(3)));
 });
