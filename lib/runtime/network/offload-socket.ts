@@ -22,6 +22,9 @@ import { nextTick, setImmediate } from './system-timers.js';
 /** Reads per turn of the event loop, as many as `dgram` does. */
 const READS_AT_ONCE = 32;
 
+/** Received datagrams share allocations of this size. Each keeps its slab alive, so it is no larger than a loopback datagram. */
+const SLAB_BYTES = LOOPBACK_DATAGRAM_BYTES;
+
 /** An ICMP error fails the next send, whatever its destination. An error that repeats this often is the send's own. */
 const SEND_ATTEMPTS = 4;
 
@@ -57,6 +60,9 @@ export class OffloadSocket implements DatagramSocket {
   /** Bytes of the run in progress that have left. */
   private sentBytes = 0;
   private errorListener: SocketErrorListener | undefined;
+  private slabMemory = new ArrayBuffer(0);
+  private slab = new Uint8Array(this.slabMemory);
+  private slabUsed = 0;
   private isClosed = false;
 
   /** Throws an error with a `code`, such as `EADDRINUSE`. */
@@ -201,8 +207,6 @@ export class OffloadSocket implements DatagramSocket {
   };
 
   private handleEvents(status: number): void {
-    // koffi neither runs promise callbacks after its call nor reports exceptions. An immediate makes Node.js do both.
-    setImmediate(noop);
     try {
       const wasBlocked = this.queue.length > 0;
       if (wasBlocked) this.flush();
@@ -217,6 +221,8 @@ export class OffloadSocket implements DatagramSocket {
         throw error;
       });
     }
+    // koffi neither runs promise callbacks after its call nor reports exceptions. An immediate makes Node.js do both.
+    setImmediate(noop);
   }
 
   private flush(): void {
@@ -235,23 +241,29 @@ export class OffloadSocket implements DatagramSocket {
     for (let i = 0; i < count && !this.isClosed; i++) handle.call(this, inbox.messages[i]!);
   }
 
-  /**
-   * Copies a run in pieces and hands out views of them. A view keeps its piece alive, so a piece is no larger than a
-   * datagram on loopback.
-   */
+  /** Hands out the datagrams of a read as views of slabs, with one copy per slab. */
   private deliver(message: c.ReceivedMessage): void {
     if ((message.flags() & c.MSG_TRUNC) !== 0) return;
     const from = this.addresses.decode(message.address);
     const length = message.length();
     const size = message.control(c.UDP_GRO) || length;
-    if (size >= length) return this.onDatagram(from, copyOf(message.bytes, 0, length));
-    const pieceBytes = size * Math.max(1, Math.floor(LOOPBACK_DATAGRAM_BYTES / size));
-    for (let start = 0; start < length; start += pieceBytes) {
-      const { buffer, length: end } = copyOf(message.bytes, start, Math.min(length, start + pieceBytes));
-      for (let at = 0; at < end && !this.isClosed; at += size) {
-        this.onDatagram(from, new Uint8Array(buffer, at, Math.min(size, end - at)));
+    for (let start = 0; start < length && !this.isClosed;) {
+      if (this.slabUsed + size > this.slab.length) this.renewSlab(size);
+      const { slab, slabMemory, slabUsed } = this;
+      const bytes = Math.min(length - start, size * Math.floor((slab.length - slabUsed) / size));
+      slab.set(message.bytes.subarray(start, start + bytes), slabUsed);
+      start += bytes;
+      this.slabUsed += bytes;
+      for (let at = 0; at < bytes && !this.isClosed; at += size) {
+        this.onDatagram(from, new Uint8Array(slabMemory, slabUsed + at, Math.min(size, bytes - at)));
       }
     }
+  }
+
+  private renewSlab(minBytes: number): void {
+    this.slabMemory = new ArrayBuffer(Math.max(SLAB_BYTES, minBytes));
+    this.slab = new Uint8Array(this.slabMemory);
+    this.slabUsed = 0;
   }
 
   /** The address of a queued error is the destination of the datagram that caused it. */
@@ -270,13 +282,6 @@ export class OffloadSocket implements DatagramSocket {
     this.sendErrors++;
     this.errorListener?.(code, to);
   }
-}
-
-/** `slice()` would put a small copy on the JavaScript heap, from where reading its `buffer` is slow. */
-function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  const copy = Buffer.allocUnsafeSlow(end - start);
-  copy.set(bytes.subarray(start, end));
-  return copy;
 }
 
 function noop(): void {}

@@ -68,8 +68,9 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
     }
   });
 
-  it.each([0, 1, 65_507])('receives a datagram of %d bytes', async length => {
+  it.each([1, 16_385, 65_507])('skips an empty datagram, and receives one of %d bytes', async length => {
     const [sender, { socket, joined }] = [await listen(false), await listen(true)];
+    sender.socket.send(socket.address, numbered(0));
     sender.socket.send(socket.address, numbered(length));
     expect((await joined(1)).equals(numbered(length))).toBe(true);
   });
