@@ -1,5 +1,5 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
-import { NODE_ID_BYTES, nodeIdToBytes } from '../base/node-id.js';
+import { nodeIdToBytes } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -8,6 +8,7 @@ import type { Peer } from '../peers/peer.js';
 import { splitBatch } from '../wire/batch-frame.js';
 import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
+import { readIhaveEntry } from '../wire/ihave-frame.js';
 import { MessagePackReader } from '../wire/message-pack-reader.js';
 import {
   HOPS_OFFSET,
@@ -21,6 +22,7 @@ import {
   restrictionOf,
   Segment,
 } from '../wire/segment-frame.js';
+import { readOffer } from '../wire/stream-control-frames.js';
 import { Backpressure } from './backpressure.js';
 import { Delivery } from './message/delivery.js';
 import { type EarlyMessage, EarlyMessages } from './message/early-messages.js';
@@ -350,11 +352,9 @@ export class Dissemination {
   /** `[7, origin, boot, newest, age, ...]` */
   onIhave(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
     for (let i = 1; i + 3 < length; i += 4) {
-      const idBytes = reader.bytesOf(NODE_ID_BYTES);
-      const boot = reader.uint();
-      const newest = reader.uint();
-      const ageMs = reader.uint() / 1_000;
-      if (reader.failed) return;
+      const entry = readIhaveEntry(reader);
+      if (entry === undefined) return;
+      const { idBytes, boot, newest, ageMs } = entry;
       const stream = this.streams.ofIhave(peer, idBytes, boot, newest, ageMs, now);
       if (stream === undefined) continue;
       const link = stream.link(peer);
@@ -390,12 +390,11 @@ export class Dissemination {
 
   /** `[12, origin, boot, first, count]` */
   onOffer(peer: Peer, reader: MessagePackReader, now: number): void {
-    const idBytes = reader.bytesOf(NODE_ID_BYTES);
-    const boot = reader.uint();
-    const first = reader.uint();
-    const count = reader.uint();
+    const offer = readOffer(reader);
+    if (offer === undefined) return;
+    const { idBytes, boot, first, count } = offer;
     // Beyond the safe integers, a loop over sequences would never end.
-    if (reader.failed || first < 1 || first > Number.MAX_SAFE_INTEGER - MAX_SEGMENT_COUNT) return;
+    if (first < 1 || first > Number.MAX_SAFE_INTEGER - MAX_SEGMENT_COUNT) return;
     const stream = this.streams.ofIhave(peer, idBytes, boot, first, 0, now);
     if (stream === undefined) return;
     this.large.onOffer(stream, peer, first, count, now);

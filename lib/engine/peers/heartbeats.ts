@@ -4,6 +4,7 @@ import type { HeartbeatOptions } from '../context/engine-options.js';
 import { PREVIOUS_SESSION_MS } from '../crypto/session-limits.js';
 import type { Session } from '../crypto/session.js';
 import { BRIDGE_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
+import { readHeartbeat, writeHeartbeat } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { type Admission, admit } from './link-limits.js';
 import { Priority } from './outbox.js';
@@ -127,10 +128,9 @@ export class Heartbeats {
 
   /** @param counter of the packet, in its session. */
   onHeartbeat(peer: Peer, reader: MessagePackReader, session: Session, counter: number, now: number): void {
-    const token = reader.uint();
-    const roles = reader.uint();
-    const digest = reader.uint();
-    if (reader.failed || this.hasGone(peer)) return;
+    const heartbeat = readHeartbeat(reader);
+    if (heartbeat === undefined || this.hasGone(peer)) return;
+    const { token, roles, digest } = heartbeat;
     if (acceptRoles(peer, session, counter)) {
       this.applyRoles(peer, roles, now);
       // The feed no longer lists our subscription, after an eviction or a reconnect. Request it again.
@@ -146,10 +146,9 @@ export class Heartbeats {
   }
 
   onReply(peer: Peer, reader: MessagePackReader, session: Session, counter: number, now: number): void {
-    const token = reader.uint();
-    const roles = reader.uint();
-    const digest = reader.uint();
-    if (reader.failed || this.hasGone(peer)) return;
+    const heartbeat = readHeartbeat(reader);
+    if (heartbeat === undefined || this.hasGone(peer)) return;
+    const { token, roles, digest } = heartbeat;
     if (acceptRoles(peer, session, counter)) this.applyRoles(peer, roles, now);
     const { unanswered } = peer.heartbeat;
     const answered = unanswered.find(token);
@@ -240,13 +239,7 @@ export class Heartbeats {
     if (peer.roles.isSubscriber) roles |= Role.subscribed;
     // A link to an observer must not make a node believe that it has joined.
     if (this.listener.isReady && !this.context.options.isObserver) roles |= Role.ready;
-    writer.reset();
-    writer.array(4);
-    writer.uint(type);
-    writer.uint(token);
-    writer.uint(roles);
-    writer.uint(this.listener.membership.digest);
-    return writer.take();
+    return writeHeartbeat(writer, type, { token, roles, digest: this.listener.membership.digest });
   }
 
   /** When the next heartbeat is due; Infinity for a peer that is no link and has answered. */

@@ -1,10 +1,9 @@
 import { DATA_OVERHEAD, MAX_FRAME_BYTES, NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { REPORT_REQUEST, writePaddedChallenge } from '../wire/link-frames.js';
 import { writePadding } from '../wire/padding-frame.js';
 import { Priority } from './outbox.js';
-import { writePaddedChallenge } from './path-validation.js';
 import type { Peer } from './peer.js';
-import { REPORT_REQUEST } from './receiver-reports.js';
 import type { Probe } from './size-trial.js';
 
 /**

@@ -1,7 +1,6 @@
 import { type Endpoint, isLoopback, sameEndpoint } from '../base/endpoint.js';
 import type { RandomFill } from '../base/random.js';
-
-export const PATH_TOKEN_BYTES = 8;
+import { PATH_TOKEN_BYTES } from '../wire/link-frames.js';
 
 /** Min time between two path challenges to one peer, ms. */
 export const CHALLENGE_MS = 1_000;

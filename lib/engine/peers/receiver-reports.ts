@@ -1,6 +1,6 @@
 import type { EngineContext } from '../context/engine-context.js';
 import type { Session } from '../crypto/session.js';
-import { Frame } from '../wire/frame.js';
+import { readReport, writeReport } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { Priority } from './outbox.js';
 import type { PeerTable } from './peer-table.js';
@@ -32,29 +32,18 @@ export class ReceiverReports {
     peer.reportRequestedAt = now;
     this.count(isNew ? -Infinity : this.countedAt, now);
     const { writer, options, overload } = this.context;
-    writer.reset();
-    writer.array(6);
-    writer.uint(Frame.report);
-    writer.uint(session.index);
-    writer.uint(counter);
-    writer.uint(session.receivedCount);
-    writer.uint(Math.max(0, Math.round(now * 1_000)));
     const capacity = options.receiveBufferBytes * overload.windowRatio(now);
-    writer.uint(Math.floor(capacity / this.senders));
-    this.peers.send(peer, Priority.control, writer.take());
+    const window = Math.floor(capacity / this.senders);
+    const report = { session: session.index, counter, received: session.receivedCount, arrivedAt: now, window };
+    this.peers.send(peer, Priority.control, writeReport(writer, report));
   }
 
   /** `[16, session, counter, received, arrived, window]` */
   onReport(peer: Peer, reader: MessagePackReader, now: number): void {
-    const session = reader.uint();
-    const counter = reader.uint();
-    const received = reader.uint();
-    const arrivedAt = reader.uint() / 1_000;
-    const window = reader.uint();
-    if (reader.failed) return;
+    const report = readReport(reader);
+    if (report === undefined) return;
     this.count(this.countedAt, now);
-    const report = { counter, received, arrivedAt, window };
-    if (!peer.flow.onReport(session, report, 1 / this.limited, now)) return;
+    if (!peer.flow.onReport(report.session, report, 1 / this.limited, now)) return;
     peer.datagramSize.reported(peer.flow.path.datagramsMissing, now);
     if (peer.outbox.isEmpty) return;
     // The report may have opened the window or raised the rate, so the timer is outdated.
@@ -75,6 +64,3 @@ export class ReceiverReports {
     this.limited = Math.max(1, limited);
   }
 }
-
-/** The report request frame, `[15]`. */
-export const REPORT_REQUEST = Uint8Array.of(0x91, Frame.reportRequest);

@@ -1,4 +1,4 @@
-import { PATH_TOKEN_BYTES } from './peer-address.js';
+import { PATH_TOKEN_BYTES } from '../wire/link-frames.js';
 
 /** A trial is abandoned after this many rounds without any answer: an outage says nothing about size. */
 const MAX_SILENT_ROUNDS = 12;

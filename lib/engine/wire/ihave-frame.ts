@@ -1,6 +1,7 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
 import { NODE_ID_BYTES } from '../base/node-id.js';
-import { Frame } from './frame.js';
+import { Frame, type StreamName } from './frame.js';
+import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
 
 const HEADER_BYTES = 4;
@@ -35,4 +36,17 @@ export function* writeIhaves(
     }
     yield writer.take();
   }
+}
+
+/** The next of a frame's entries; undefined if it is malformed. */
+export function readIhaveEntry(
+  reader: MessagePackReader,
+): (StreamName & { newest: number; ageMs: number }) | undefined {
+  const entry = {
+    idBytes: reader.bytesOf(NODE_ID_BYTES),
+    boot: reader.uint(),
+    newest: reader.uint(),
+    ageMs: reader.uint() / 1_000,
+  };
+  return reader.failed ? undefined : entry;
 }

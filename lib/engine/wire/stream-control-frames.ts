@@ -50,6 +50,12 @@ export function writeOffer(writer: MessagePackWriter, stream: StreamName, first:
   return write(writer, Frame.offer, stream, first, count);
 }
 
+/** Undefined if malformed. */
+export function readOffer(reader: MessagePackReader): (StreamName & { first: number; count: number }) | undefined {
+  const [idBytes, boot, first, count] = read(reader);
+  return reader.failed ? undefined : { idBytes, boot, first, count };
+}
+
 /** `[18, origin, boot, before, age]` */
 export function writeBackfillRequest(
   writer: MessagePackWriter,

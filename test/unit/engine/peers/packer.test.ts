@@ -14,7 +14,7 @@ import { REJECT_AFTER_MS } from '../../../../lib/engine/crypto/session-limits.js
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { Packer } from '../../../../lib/engine/peers/packer.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { REPORT_REQUEST } from '../../../../lib/engine/peers/receiver-reports.js';
+import { REPORT_REQUEST } from '../../../../lib/engine/wire/link-frames.js';
 import { EngineLab } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 

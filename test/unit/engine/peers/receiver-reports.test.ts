@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { ACTIVE_SENDER_MS, ReceiverReports, REPORT_REQUEST } from '../../../../lib/engine/peers/receiver-reports.js';
+import { ACTIVE_SENDER_MS, ReceiverReports } from '../../../../lib/engine/peers/receiver-reports.js';
+import { REPORT_REQUEST } from '../../../../lib/engine/wire/link-frames.js';
 import { OVERLOAD_MS } from '../../../../lib/engine/context/overload.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';

@@ -1,0 +1,94 @@
+/** The frames that keep a link alive and measure its path. Each reader returns undefined if the frame is malformed. */
+import { Frame } from './frame.js';
+import type { MessagePackReader } from './message-pack-reader.js';
+import type { MessagePackWriter } from './message-pack-writer.js';
+
+export const PATH_TOKEN_BYTES = 8;
+
+/** The report request frame, `[15]`. */
+export const REPORT_REQUEST = Uint8Array.of(0x91, Frame.reportRequest);
+
+interface Heartbeat {
+  readonly token: number;
+  readonly roles: number;
+  readonly digest: number;
+}
+
+interface ReportFrame {
+  readonly session: number;
+  readonly counter: number;
+  readonly received: number;
+  /** In ms; µs on the wire. */
+  readonly arrivedAt: number;
+  readonly window: number;
+}
+
+/** `[1, token, roles, digest]`, or the reply with type 2. */
+export function writeHeartbeat(
+  writer: MessagePackWriter,
+  type: number,
+  { token, roles, digest }: Heartbeat,
+): Uint8Array {
+  writer.reset();
+  writer.array(4);
+  writer.uint(type);
+  writer.uint(token);
+  writer.uint(roles);
+  writer.uint(digest);
+  return writer.take();
+}
+
+export function readHeartbeat(reader: MessagePackReader): Heartbeat | undefined {
+  const heartbeat = { token: reader.uint(), roles: reader.uint(), digest: reader.uint() };
+  return reader.failed ? undefined : heartbeat;
+}
+
+/** `[16, session, counter, received, arrived, window]` */
+export function writeReport(writer: MessagePackWriter, report: ReportFrame): Uint8Array {
+  writer.reset();
+  writer.array(6);
+  writer.uint(Frame.report);
+  writer.uint(report.session);
+  writer.uint(report.counter);
+  writer.uint(report.received);
+  writer.uint(Math.max(0, Math.round(report.arrivedAt * 1_000)));
+  writer.uint(report.window);
+  return writer.take();
+}
+
+export function readReport(reader: MessagePackReader): ReportFrame | undefined {
+  const report = {
+    session: reader.uint(),
+    counter: reader.uint(),
+    received: reader.uint(),
+    arrivedAt: reader.uint() / 1_000,
+    window: reader.uint(),
+  };
+  return reader.failed ? undefined : report;
+}
+
+/** The challenge `[9, token]`, or the response with type 10. */
+export function writePathToken(writer: MessagePackWriter, type: number, token: Uint8Array): Uint8Array {
+  writer.reset();
+  writer.array(2);
+  writer.uint(type);
+  writer.bytes(token);
+  return writer.take();
+}
+
+export function readPathToken(reader: MessagePackReader): Uint8Array | undefined {
+  const token = reader.bytesOf(PATH_TOKEN_BYTES);
+  return reader.failed ? undefined : token;
+}
+
+/** Fills `frame` with a padded challenge, whose response proves that the size passes (RFC 9000, section 14.4). */
+export function writePaddedChallenge(frame: Uint8Array, token: Uint8Array): void {
+  const padding = frame.length - PADDING_AT;
+  frame.set([0x93, Frame.pathChallenge, 0xc4, PATH_TOKEN_BYTES]);
+  frame.set(token, 4);
+  frame.set([0xc5, padding >>> 8, padding & 0xff], 4 + PATH_TOKEN_BYTES);
+  frame.fill(0, PADDING_AT);
+}
+
+/** Offset of the padding: after the frame header, the token and the padding's own header. */
+const PADDING_AT = 4 + PATH_TOKEN_BYTES + 3;
