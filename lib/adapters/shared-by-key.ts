@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type GwyhNode, GwyhOptionsError } from '../index.js';
+import { GwyhArgumentError, type GwyhNode, GwyhOptionsError } from '../index.js';
 
 /** Keeps one user of a channel per node and key, for as long as the node exists. */
 export class SharedByKey<T> {
@@ -13,7 +13,7 @@ export class SharedByKey<T> {
 
   /** Throws a GwyhOptionsError unless the node can use a channel. */
   get(node: GwyhNode, key: string): T {
-    if (typeof node?.channel !== 'function') throw new GwyhOptionsError('node', node, 'pass a GwyhNode.');
+    if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
     if (node.isObserver)
       throw new GwyhOptionsError('observer', true, 'an observer gets no broadcasts. Remove the option.');
     const byKey = this.byNode.get(node) ?? new Map<string, T>();

@@ -23,7 +23,6 @@ const resolve = (symbol: ts.Symbol) =>
 const exportsOf = (file: string) =>
   checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!).map(resolve);
 const exported = new Set(files.flatMap(exportsOf));
-const checked = new Set(files.filter(file => !file.includes('adapters')).flatMap(exportsOf));
 
 /** The library's own types that a declaration names. The definition of an alias and protected members are not signatures. */
 function typesIn(node: ts.Node): ts.Symbol[] {
@@ -38,13 +37,13 @@ function typesIn(node: ts.Node): ts.Symbol[] {
 }
 
 it('every type in a public signature is exported', () => {
-  const used = [...checked].flatMap(symbol => symbol.declarations!.flatMap(typesIn));
+  const used = [...exported].flatMap(symbol => symbol.declarations!.flatMap(typesIn));
   expect(used.map(({ name }) => name)).toContain('NodeId');
   expect(used.filter(type => !exported.has(type)).map(({ name }) => name)).toEqual([]);
 });
 
 it('every export has a doc comment', () => {
-  const bare = [...checked].filter(symbol => symbol.getDocumentationComment(checker).length === 0);
+  const bare = [...exported].filter(symbol => symbol.getDocumentationComment(checker).length === 0);
   expect(bare.map(({ name }) => name)).toEqual([]);
 });
 

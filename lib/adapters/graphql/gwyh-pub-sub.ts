@@ -1,9 +1,13 @@
 import { PubSubEngine } from 'graphql-subscriptions';
-import { type GwyhNode, GwyhOptionsError, optionParsers, parseOptions } from '../../index.js';
+import { GwyhArgumentError, type GwyhNode, optionParsers, parseOptions } from '../../index.js';
 import { SharedByKey } from '../shared-by-key.js';
 import { TriggerBus } from './trigger-bus.js';
 
-/** @publicApi */
+/**
+ * The options of `GwyhPubSub`.
+ *
+ * @publicApi
+ */
 export interface GwyhPubSubOptions {
   /** Engines with the same key share their events, on one node too. Default: `'graphql'`. */
   readonly key?: string;
@@ -45,8 +49,8 @@ export class GwyhPubSub<Events extends object = Record<string, any>> extends Pub
     trigger: Trigger & string,
     onMessage: (payload: Events[Trigger]) => unknown,
   ): Promise<number> {
-    if (typeof trigger !== 'string') throw new GwyhOptionsError('trigger', trigger, 'use a string.');
-    if (typeof onMessage !== 'function') throw new GwyhOptionsError('onMessage', onMessage, 'use a function.');
+    if (typeof trigger !== 'string') throw new GwyhArgumentError('trigger', trigger, 'use a string.');
+    if (typeof onMessage !== 'function') throw new GwyhArgumentError('onMessage', onMessage, 'use a function.');
     this.subscriptions.set(
       ++this.lastId,
       this.bus.subscribe(trigger, payload => onMessage(payload as Events[Trigger])),

@@ -3,7 +3,11 @@ import { SharedByKey } from '../shared-by-key.js';
 import { GwyhAdapter } from './namespace-adapter.js';
 import { ServerLink } from './server-link.js';
 
-/** @publicApi */
+/**
+ * The options of `createAdapter()`.
+ *
+ * @publicApi
+ */
 export interface GwyhAdapterOptions {
   /** Servers with the same key reach each other's clients. Default: `'socket.io'`. */
   readonly key?: string;

@@ -3,7 +3,11 @@ import { IoAdapter } from '@nestjs/platform-socket.io';
 import { GwyhNode } from '../../index.js';
 import { createAdapter, type GwyhAdapterOptions, resolveAdapterOptions } from './create-adapter.js';
 
-/** @publicApi */
+/**
+ * The options of `GwyhIoAdapter`.
+ *
+ * @publicApi
+ */
 export interface GwyhIoAdapterOptions extends GwyhAdapterOptions {
   /** Default: the application's `GwyhNode`. For a named module, pass `app.get(getGwyhToken(name, GwyhNode))`. */
   readonly node?: GwyhNode;
@@ -12,9 +16,6 @@ export interface GwyhIoAdapterOptions extends GwyhAdapterOptions {
   /** Passed to Nest's `IoAdapter`, in versions that have the option. */
   readonly maxWaitingMessages?: number;
 }
-
-/** Differs between versions of Nest. */
-type CreateServer = IoAdapter['createIOServer'];
 
 const DEFAULT_PATH = 'socket.io';
 
@@ -37,9 +38,9 @@ export class GwyhIoAdapter extends IoAdapter {
   }
 
   override createIOServer(
-    port: Parameters<CreateServer>[0],
-    options?: Parameters<CreateServer>[1],
-  ): ReturnType<CreateServer> {
+    port: Parameters<IoAdapter['createIOServer']>[0],
+    options?: Parameters<IoAdapter['createIOServer']>[1],
+  ): ReturnType<IoAdapter['createIOServer']> {
     const adapter = createAdapter(this.node, { ...this.settings, key: this.nextKey(options?.path) });
     return super.createIOServer(port, { ...options!, adapter: options?.adapter ?? adapter });
   }

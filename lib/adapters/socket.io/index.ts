@@ -3,4 +3,4 @@ export { createAdapter } from './create-adapter.js';
 export type { GwyhAdapterOptions } from './create-adapter.js';
 export { GwyhIoAdapter } from './gwyh-io.adapter.js';
 export type { GwyhIoAdapterOptions } from './gwyh-io.adapter.js';
-export type { GwyhAdapter } from './namespace-adapter.js';
+export type { GwyhAdapter, Packet } from './namespace-adapter.js';

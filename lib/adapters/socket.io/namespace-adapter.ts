@@ -6,7 +6,8 @@ import { batchWrites, type Connection } from './write-batching.js';
 /** Which sockets an operation applies to, as it travels. */
 type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefined];
 
-interface Packet {
+/** A socket.io packet. Its data is the event's name, followed by the arguments. */
+export interface Packet {
   readonly data?: unknown[];
 }
 
@@ -26,6 +27,7 @@ interface LocalSocket {
  * @publicApi
  */
 export class GwyhAdapter extends Adapter {
+  /** @internal */
   constructor(
     namespace: object,
     private readonly link: ServerLink,

@@ -1,5 +1,6 @@
 import { formatEndpoint } from '../../engine/index.js';
 import type { DatagramNetwork, SocketErrorListener } from './datagram-network.js';
+import { LogThrottle } from '../logging/log-throttle.js';
 import type { GwyhLogger } from '../logging/logger.js';
 
 /** Minimum time between two warnings for one error code, ms. */
@@ -19,11 +20,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 /** Returns a listener that logs each error code at most once a minute. */
 export function logSocketErrors(logger: GwyhLogger, clock: Pick<DatagramNetwork, 'now'>): SocketErrorListener {
-  const warnedAt = new Map<string, number>();
+  const throttle = new LogThrottle(clock, WARN_MS);
   return (code, to) => {
-    const now = clock.now();
-    if (now - (warnedAt.get(code) ?? -Infinity) < WARN_MS) return;
-    warnedAt.set(code, now);
+    if (!throttle.admit(code)) return;
     const failure = to === undefined ? 'UDP socket error' : `Cannot send to ${formatEndpoint(to)}`;
     const remedy = code in REMEDIES ? ` ${REMEDIES[code]}` : '';
     logger.warn(`${failure} (${code}).${remedy} The "sendErrors" metric counts every occurrence.`);
