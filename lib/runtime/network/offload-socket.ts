@@ -22,8 +22,12 @@ import { nextTick, setImmediate } from './system-timers.js';
 /** Reads per turn of the event loop, as many as `dgram` does. */
 const READS_AT_ONCE = 32;
 
-/** Received datagrams share allocations of this size. Each keeps its slab alive, so it is no larger than a loopback datagram. */
-const SLAB_BYTES = LOOPBACK_DATAGRAM_BYTES;
+/**
+ * Received datagrams share allocations, and each keeps its whole slab alive. So only small reads share one, and a run is
+ * cut into slabs no larger than a datagram on loopback.
+ */
+const MIN_SLAB_BYTES = 2_048;
+const MAX_SLAB_BYTES = LOOPBACK_DATAGRAM_BYTES;
 
 /** An ICMP error fails the next send, whatever its destination. An error that repeats this often is the send's own. */
 const SEND_ATTEMPTS = 4;
@@ -248,9 +252,9 @@ export class OffloadSocket implements DatagramSocket {
     const length = message.length();
     const size = message.control(c.UDP_GRO) || length;
     for (let start = 0; start < length && !this.isClosed;) {
-      if (this.slabUsed + size > this.slab.length) this.renewSlab(size);
+      const bytes = Math.min(length - start, size * Math.max(1, Math.floor(MAX_SLAB_BYTES / size)));
+      if (this.slabUsed + bytes > this.slab.length) this.renewSlab(bytes);
       const { slab, slabMemory, slabUsed } = this;
-      const bytes = Math.min(length - start, size * Math.floor((slab.length - slabUsed) / size));
       slab.set(message.bytes.subarray(start, start + bytes), slabUsed);
       start += bytes;
       this.slabUsed += bytes;
@@ -261,7 +265,7 @@ export class OffloadSocket implements DatagramSocket {
   }
 
   private renewSlab(minBytes: number): void {
-    this.slabMemory = new ArrayBuffer(Math.max(SLAB_BYTES, minBytes));
+    this.slabMemory = new ArrayBuffer(Math.max(MIN_SLAB_BYTES, minBytes));
     this.slab = new Uint8Array(this.slabMemory);
     this.slabUsed = 0;
   }

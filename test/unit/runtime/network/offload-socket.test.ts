@@ -68,6 +68,14 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
     }
   });
 
+  it('hands out a lone datagram that keeps at most 2 KiB alive, also after a run', async () => {
+    const { socket, received, joined } = await listen(true);
+    socket.send(socket.address, numbered(20_000), 1_000);
+    socket.send(socket.address, numbered(100));
+    await joined(21);
+    expect(received[20].datagram.buffer.byteLength).toBe(2_048);
+  });
+
   it.each([1, 16_385, 65_507])('skips an empty datagram, and receives one of %d bytes', async length => {
     const [sender, { socket, joined }] = [await listen(false), await listen(true)];
     sender.socket.send(socket.address, numbered(0));
