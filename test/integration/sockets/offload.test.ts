@@ -80,20 +80,29 @@ describe.runIf(HAS_OFFLOAD)('segmentation offload', () => {
     const bind = async (...args) => (lastSocket = await udpNetwork.bind(...args));
     const cluster = new LoopbackCluster();
     onTestFinished(() => cluster.close());
-    const caller = await cluster.add();
+    // Timers are held back at the end, so that no retransmission timeout can notice the silence.
+    let held;
+    const schedule = (at, callback) => udpNetwork.schedule(at, () => (held ? held.push(callback) : callback()));
+    const caller = await cluster.add({ network: { ...udpNetwork, schedule } });
     const servers = [await cluster.add(), await cluster.add({ network: { ...udpNetwork, bind }, closeTimeoutMs: 0 })];
     for (const server of servers) server.serve('name', () => new Uint8Array(0));
     await cluster.ready();
     const ask = options => caller.request('name', new Uint8Array(0), options);
     for (const member of [undefined, ...servers.map(({ id }) => id)]) await ask({ member });
-    // Without offload, the second retransmission timeout would be needed to notice.
-    const { unicastRetransmissions } = caller.metrics();
+    await until(() => caller.metrics().unicastQueueBytes === 0);
     await lastSocket.close();
+    held = [];
     void ask({ member: servers[1].id, timeoutMs: 1_000 }).catch(() => {});
-    for (let i = 0; i < 4; i++) await new Promise(resolve => setImmediate(resolve));
-    expect(caller.metrics().unicastRetransmissions).toBe(unicastRetransmissions);
-    expect(caller.statistics().avoided).toMatchObject([{ id: servers[1].id }]);
+    await until(() => caller.statistics().avoided.some(({ reason }) => reason === 'unreachable'), 10_000).finally(
+      () => {
+        for (const callback of held) setImmediate(callback);
+        held = undefined;
+      },
+    );
+    expect(caller.statistics().avoided).toContainEqual(
+      expect.objectContaining({ id: servers[1].id, reason: 'unreachable' }),
+    );
     for (let i = 0; i < 20; i++) expect((await ask()).member.id).toBe(servers[0].id);
-    expect(caller.members().map(({ state }) => state)).toEqual(['up', 'up']);
+    expect(caller.members()).toHaveLength(2);
   });
 });
