@@ -44,7 +44,7 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.channel = node.reservedChannel(CACHE_NAMESPACE, { ordered: false, onMissed: () => this.flush() });
+    this.channel = node.channel(CACHE_NAMESPACE, { ordered: false, onMissed: () => this.flush() });
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
     node.serveReserved(
       REQUEST,

@@ -53,7 +53,7 @@ import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
 import { untilReady } from './lifecycle/until-ready.js';
-import { isReservedChannel, isReservedNamespace } from './base/reserved-names.js';
+import { isReservedNamespace } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';
 
@@ -268,17 +268,8 @@ export class GwyhNode {
     return this.parts.services.groups.join(patterns, listener);
   }
 
-  /**
-   * A broadcast channel for a library. Throws a GwyhArgumentError unless the name has 1 to 58 bytes. Names that start with
-   * `gwyh.` are reserved.
-   */
+  /** A broadcast channel for a library. Throws a GwyhArgumentError unless the name has 1 to 58 bytes. */
   channel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
-    if (isReservedChannel(name)) throw new GwyhArgumentError('name', name, RESERVED_FIX);
-    return this.reservedChannel(name, options);
-  }
-
-  /** @internal */
-  reservedChannel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
     return this.parts.channels.open(name, options);
   }
 

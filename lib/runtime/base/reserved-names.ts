@@ -20,7 +20,3 @@ export const UNKNOWN_SERVICE = '(unknown)';
 export function isReservedNamespace(namespace: unknown): boolean {
   return namespace === NEST_NAMESPACE || (typeof namespace === 'string' && /^gwyh(?!:)/.test(namespace));
 }
-
-export function isReservedChannel(name: unknown): boolean {
-  return typeof name === 'string' && name.startsWith('gwyh.');
-}

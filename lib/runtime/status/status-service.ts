@@ -37,7 +37,7 @@ interface StatusHost {
   statistics(): NodeStatistics;
   links(): LinkInfo[];
   metrics(): NodeStatus['metrics'];
-  reservedChannel(name: string): GwyhChannel;
+  channel(name: string): GwyhChannel;
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
   request(name: string, payload: Uint8Array, options: RequestOptions): Promise<unknown>;
 }
@@ -58,7 +58,7 @@ export class StatusService {
     private readonly peerOf: GwyhEngine['peer'],
   ) {
     this.createdAt = settings.network.now();
-    this.channel = node.reservedChannel(PROBE_CHANNEL);
+    this.channel = node.channel(PROBE_CHANNEL);
     this.channel.onBroadcast((payload, { receivedFrom, hops }) => {
       const id = Buffer.from(payload.subarray(0, MAX_PROBE_ID_BYTES)).toString();
       if (this.probes.push({ id, receivedFrom, hops }) > MAX_PROBES) this.probes.shift();

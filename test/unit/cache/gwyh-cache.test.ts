@@ -92,7 +92,7 @@ describe('an invalidation', () => {
   it('of an unknown kind flushes the cache', async () => {
     const { b, settle, instances } = await start();
     await fill(b);
-    await instances[0].node.reservedChannel('gwyh.cache').broadcast(Uint8Array.of(0, 3, 0xff, 0xff));
+    await instances[0].node.channel('gwyh.cache').broadcast(Uint8Array.of(0, 3, 0xff, 0xff));
     await settle();
     expect(b.stats()).toMatchObject({ entries: 0, flushes: 1 });
   });
@@ -149,7 +149,7 @@ describe('an invalidation', () => {
     await fill(b);
     vi.useFakeTimers({ toFake: ['setTimeout'] });
     const { node } = instances[0];
-    const channel = node.reservedChannel('gwyh.cache', { ordered: false });
+    const channel = node.channel('gwyh.cache', { ordered: false });
     const filler = encode('keyv', { kind: 'key', id: 'x'.repeat(250) });
     while (node.metrics().broadcastsRefused === 0) channel.broadcast(filler).catch(() => {});
     const sent = Promise.all(['x', 'y', 'k'].map(key => a.invalidate(key)));

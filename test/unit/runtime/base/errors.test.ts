@@ -54,10 +54,6 @@ it.each(['nest', 'gwyh', 'gwyh.cache', 'gwyh.queue:mailers', 'gwyh-next'])(
   },
 );
 
-it('channel() refuses the names of the package', () => {
-  expect(() => createNode().channel('gwyh.cache')).toThrow('"gwyh.cache": it is reserved');
-});
-
 it('names that only resemble reserved ones are accepted', () => {
   const node = createNode();
   for (const namespace of ['nested', 'my-gwyh']) node.serve('a', handler, { namespace });
