@@ -81,6 +81,7 @@ export class DatagramSize {
   private largestSent = 0;
   private suspicions = 0;
   private sentSinceReport = 0;
+  private raisedSinceReport = 0;
   private missingAtReport = 0;
   private trial: SizeTrial | undefined;
   private trials = 0;
@@ -143,6 +144,7 @@ export class DatagramSize {
   sent(bytes: number, content: DatagramContent, now: number): void {
     if (bytes > MIN_DATAGRAM_BYTES) {
       this.sentSinceReport++;
+      if (bytes > NETWORK_DATAGRAM_BYTES && !this.isSameHost) this.raisedSinceReport++;
       if (bytes > this.largestSent) this.largestSent = bytes;
     }
     // Probing as a precaution would add to the load of a node that is behind, as all are in a mass start.
@@ -152,9 +154,10 @@ export class DatagramSize {
 
   /** Records a receiver report. @param missing datagrams of the session that have not arrived. */
   reported(missing: number, now: number): void {
-    const sent = this.sentSinceReport;
+    // Retransmissions of the base size still arrive when a raised size no longer does.
+    const sent = this.raisedSinceReport || this.sentSinceReport;
     if (sent > 0 && missing - this.missingAtReport >= sent) this.suspect(sent, now);
-    this.sentSinceReport = 0;
+    this.sentSinceReport = this.raisedSinceReport = 0;
     this.missingAtReport = missing;
   }
 

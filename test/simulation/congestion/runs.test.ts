@@ -71,6 +71,23 @@ describe('runs of datagrams', () => {
     expect(nodes[0].metrics().bytesSent - bytesSent).toBeLessThan(250);
   });
 
+  it.each([2_000, 3_000, 4_000])('leave a black hole that only requests of %d bytes fall into', async bytes => {
+    const { network, nodes, path, burst } = await startCluster({ mtu: 8_972 });
+    nodes[1].serve('name', () => new Uint8Array(0));
+    await burst(20_000, () => 100);
+    expect(nodes[0].links()[0].datagramBytes).toBe(8_952);
+    path.maxBytes = 1_472;
+    const tookMs = [];
+    for (let i = 0; i < 30; i++) {
+      const start = network.now();
+      await network.until(nodes[0].request('name', new Uint8Array(bytes)));
+      tookMs.push(network.now() - start);
+      await network.run(200);
+    }
+    expect(nodes[0].metrics().blackHoles).toBe(1);
+    expect(Math.max(...tookMs.slice(15))).toBeLessThan(20);
+  });
+
   it('grow to jumbo frames by default, and lose no event when the path shrinks', async () => {
     const { nodes, path, burst } = await startCluster({ mtu: 8_972 });
     await burst(20_000, () => 100);
