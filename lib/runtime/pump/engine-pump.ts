@@ -55,6 +55,9 @@ export const SMALL_BYTES = 1_024;
 export const GATHER_MS = 2;
 export const GATHER_BYTES = 49_152;
 
+/** A local message this soon after a burst is unlikely to be alone, ms. Covers a sender that was preempted. */
+export const BURST_GAP_MS = 20;
+
 /**
  * Local messages in one turn that share a clock reading, which costs as much as encrypting a small message. With more,
  * computation between messages would look like queueing delay.
@@ -88,8 +91,8 @@ export class EnginePump {
   private gatheredBytes = 0;
   private gatheredBefore = 0;
   private gatherUntil = 0;
-  /** Whether the last local messages were a burst, so that the next one is unlikely to be alone. */
-  private wasBurst = false;
+  /** When the last local messages left, if they were a burst. */
+  private burstAt = -Infinity;
   private isDispatching = false;
   private dispatchUntil = 0;
   private isStopped = false;
@@ -143,7 +146,7 @@ export class EnginePump {
     this.gatheredBytes += bytes;
     if (this.isTurnDue) return;
     // `engine.now` was just set for this message.
-    const isQuiet = !this.wasBurst && this.isQuiet(bytes, this.engine.now);
+    const isQuiet = this.engine.now - this.burstAt > BURST_GAP_MS && this.isQuiet(bytes, this.engine.now);
     this.gatheredBytes = isQuiet ? 0 : bytes;
     this.gatheredBefore = 0;
     this.gatherUntil = this.engine.now + GATHER_MS;
@@ -222,7 +225,7 @@ export class EnginePump {
 
   private readonly turn = (): void => {
     this.isTurnDue = false;
-    if (this.gatheredBytes > 0) this.wasBurst = this.gatheredBytes > SMALL_BYTES;
+    if (this.gatheredBytes > 0) this.burstAt = this.gatheredBytes > SMALL_BYTES ? this.engine.now : -Infinity;
     this.gatheredBytes = 0;
     if (this.isStopped) return;
     this.catchUpBacklog();

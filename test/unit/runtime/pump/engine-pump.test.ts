@@ -7,6 +7,7 @@ import {
   EnginePump,
   EVENTS_AT_ONCE,
   MESSAGES_AT_ONE_TIME,
+  BURST_GAP_MS,
   GATHER_BYTES,
   GATHER_MS,
   MAX_EVENTS,
@@ -209,17 +210,20 @@ describe('an input, where promises react in between', () => {
     expect([socket.sent, turns.length]).toEqual([10, 0]);
   });
 
-  it('that follows a burst is gathered too, but the next lone one is sent at once', () => {
+  it.each([
+    [BURST_GAP_MS, [false, false, true]],
+    [BURST_GAP_MS + 1, [false, true, true]],
+  ])('that follows a burst after %d ms, and the next one, are sent at once: %j', (gapMs, expected) => {
     pump.drain();
     const sentAtOnce = [100, 1, 1].map(messages => {
       engine.transmits.push(...datagrams(1));
       for (let i = 0; i < messages; i++) pump.drainAfterMessage(100);
       const isSent = engine.transmits.length === 0;
       while (turns.length > 0) turns.shift()!();
-      engine.now = now += 10;
+      engine.now = now += gapMs;
       return isSent;
     });
-    expect(sentAtOnce).toEqual([false, false, true]);
+    expect(sentAtOnce).toEqual(expected);
   });
 });
 
