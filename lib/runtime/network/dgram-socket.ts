@@ -9,6 +9,7 @@ import {
 } from './datagram-network.js';
 import { canonicalAddress } from './host-port.js';
 import { ownContext } from './own-context.js';
+import { nextTick } from './system-timers.js';
 
 /** Binds a socket of `node:dgram`. @param obstacle why offload is not used, if it was asked for. */
 export function bindDgram(local: Endpoint, onDatagram: DatagramListener, obstacle?: string): Promise<DatagramSocket> {
@@ -86,7 +87,7 @@ class DgramSocket implements DatagramSocket {
     const isIpv4 = !to.address.includes(':');
     // Only a forged datagram comes from port 0. Node.js would throw on the reply.
     if (to.port === 0) this.sendErrors++;
-    else if (!isIpv4 && !this.isIpv6) this.fail({ code: 'EAFNOSUPPORT', ...to });
+    else if (!isIpv4 && !this.isIpv6) nextTick(() => this.fail({ code: 'EAFNOSUPPORT', ...to }));
     else {
       this.sends++;
       this.socket.send(datagram, to.port, isIpv4 && this.isIpv6 ? `::ffff:${to.address}` : to.address, this.onSent);

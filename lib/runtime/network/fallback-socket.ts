@@ -28,6 +28,8 @@ export class FallbackSocket implements DatagramSocket {
   /** The current or last attempt to move. */
   private moving: Promise<void> = Promise.resolve();
   private isClosed = false;
+  /** The engine relies on what the first socket does about fragments. */
+  private readonly beganOffloaded: boolean | undefined;
   /** Send errors of the previous socket. */
   private earlierErrors = 0;
   private errorListener: SocketErrorListener = () => undefined;
@@ -47,6 +49,7 @@ export class FallbackSocket implements DatagramSocket {
     private readonly moveDelayMs: () => number,
     private readonly isShared: boolean = false,
   ) {
+    this.beganOffloaded = socket.offload?.isActive;
     this.tryLater();
   }
 
@@ -102,10 +105,11 @@ export class FallbackSocket implements DatagramSocket {
 
   private async tryNow(): Promise<void> {
     const { network } = this;
-    const next = await network.bind(this.home, this.onDatagram, 0, this.offload?.isActive).catch(() => undefined);
+    const next = await network.bind(this.home, this.onDatagram, 0, this.beganOffloaded).catch(() => undefined);
     this.freeSince = next === undefined ? Infinity : Math.min(this.freeSince, network.now());
     const isVacant = network.now() - this.freeSince >= this.moveDelayMs();
-    if (next !== undefined && isVacant && !this.isClosed) return this.moveTo(next);
+    // The engine reuses the memory of its datagrams once the current socket has none queued.
+    if (next !== undefined && isVacant && !this.isClosed && this.queuedBytes === 0) return this.moveTo(next);
     await next?.close();
     if (!this.isClosed) this.tryLater();
   }

@@ -168,7 +168,7 @@ export class OffloadSocket implements DatagramSocket {
       // Only if a datagram passes alone was the offload at fault, rather than the route or the size.
       if (this.sentBytes > 0 || code !== undefined || !REFUSALS.has(runError)) continue;
       this.offload = { isActive: false, obstacle: `the kernel or the network driver refused it with ${runError}` };
-      this.errorListener?.(OFFLOAD_REFUSED);
+      this.report(OFFLOAD_REFUSED);
     }
     this.sentBytes = 0;
     return true;
@@ -284,7 +284,12 @@ export class OffloadSocket implements DatagramSocket {
 
   private fail(code: string, to: Endpoint): void {
     this.sendErrors++;
-    this.errorListener?.(code, to);
+    this.report(code, to);
+  }
+
+  /** Never within `send()`: the listener logs, and an application's logger may broadcast. */
+  private report(code: string, to?: Endpoint): void {
+    nextTick(() => this.isClosed || this.errorListener?.(code, to));
   }
 }
 

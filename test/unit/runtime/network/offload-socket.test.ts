@@ -96,6 +96,7 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
   it('stays on if the datagrams of a refused run fail alone too', async () => {
     const { socket, errors } = await failingSocket(() => 'EINVAL');
     socket.send({ address: '127.0.0.1', port: socket.address.port }, numbered(1_000), 500);
+    await vi.waitUntil(() => errors.length > 0);
     expect([socket.offload.isActive, errors]).toEqual([true, ['EINVAL', 'EINVAL']]);
   });
 
@@ -132,6 +133,7 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
   it('refuses an IPv6 destination on an IPv4 socket', async () => {
     const { socket, errors } = await failingSocket(() => undefined);
     socket.send({ address: '::1', port: socket.address.port }, numbered(1));
+    await vi.waitUntil(() => errors.length > 0);
     expect(errors).toEqual(['EAFNOSUPPORT']);
   });
 

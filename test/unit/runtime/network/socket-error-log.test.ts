@@ -15,7 +15,7 @@ it('logs the code and destination of a send that the system refuses', async () =
   );
   onTestFinished(() => socket.close());
   for (let i = 0; i < 3; i++) socket.send(socket.address, new Uint8Array(70_000));
-  await vi.waitUntil(() => socket.sendErrors === 3);
+  await vi.waitUntil(() => socket.sendErrors === 3 && warnings.length > 0);
   expect(warnings).toEqual([expect.stringContaining(`Cannot send to 127.0.0.1:${socket.address.port} (EMSGSIZE)`)]);
 });
 

@@ -30,6 +30,18 @@ describe.each([true, false])('with offload %s', offload => {
     await socket.close();
   });
 
+  it('a send error is reported after send() has returned, so that a logger may broadcast it', async () => {
+    const socket = await bind(LOCAL, () => {});
+    const errors = [];
+    socket.onError(code => errors.push(code));
+    socket.send({ address: '::1', port: socket.address.port }, new Uint8Array(1));
+    socket.send(socket.address, new Uint8Array(70_000));
+    expect(errors).toEqual([]);
+    await vi.waitUntil(() => errors.length === 2);
+    await socket.close();
+    expect(errors).toEqual(['EAFNOSUPPORT', 'EMSGSIZE']);
+  });
+
   it('a port in use is bound if it becomes free in time', async () => {
     const socket = await bind(LOCAL, () => {});
     await expect(bind(socket.address, () => {}, 30)).rejects.toMatchObject({ code: 'EADDRINUSE' });
