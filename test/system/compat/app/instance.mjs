@@ -61,7 +61,7 @@ const COMMANDS = {
       Object.assign(COMMANDS, caches.commands);
     }
     await app.init();
-    return { id: node.id, zone: node.zone, address: `127.0.0.1:${node.address.port}` };
+    return { id: node.id, zone: node.zone, address: `${node.address.address}:${node.address.port}` };
   },
 
   status: () => ({ isReady: node.isReady, members: node.members(), feedCount: node.feedCount }),
