@@ -215,8 +215,8 @@ describe.each([
 
   it("delivers one server's messages of mixed sizes in order", async () => {
     const all = await connectThree();
-    await emitNumbers(servers[0], 1_000);
-    for (const news of await newsOf(all)) expect(news.map(({ n }) => n)).toEqual(numbers(1_000));
+    await emitNumbers(servers[0], 2_500);
+    for (const news of await newsOf(all)) expect(news.map(({ n }) => n)).toEqual(numbers(2_500));
     const { dropped, errors } = await servers[1].run((_io, _argument, { dropped, errors }) => ({ dropped, errors }));
     expect({ hasLoss: dropped > 50, errors }).toEqual({ hasLoss: title.includes('loss'), errors: [] });
   });
