@@ -101,7 +101,7 @@ it('lists a member of release 0.2.0 with the patterns that it advertises, and th
   const entry = JSON.stringify(join(packageDirectory('0.2.0'), 'dist/lib/runtime/index.js'));
   const program = `import(${entry}).then(async ({ GwyhNode }) => {
     const node = new GwyhNode();
-    node.serveReserved('legacy.find', request => request.end(), { namespace: 'nest' });
+    node.serve('legacy.find', request => request.end(), { namespace: 'nest' });
     await node.ready();
     console.log('joined');
   })`;

@@ -14,7 +14,11 @@ export default function install({ provide }) {
   mkdirSync(installed, { recursive: true });
   execFileSync('tar', ['-xf', join(app, tarball), '--strip-components=1', '-C', installed]);
   const manifest = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
-  for (const name of Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })) {
+  for (const name of Object.keys({
+    ...manifest.dependencies,
+    ...manifest.optionalDependencies,
+    ...manifest.peerDependencies,
+  })) {
     if (manifest.peerDependenciesMeta?.[name]?.optional) continue;
     const link = join(app, 'node_modules', name);
     mkdirSync(dirname(link), { recursive: true });
