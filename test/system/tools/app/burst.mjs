@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs';
 import { GwyhNode } from 'nestjs-gwyh/node';
 
 const EVENTS = 5_000;
-const sender = new GwyhNode({ bind: '10.9.0.1:7000' });
-const receiver = new GwyhNode({ bind: '10.9.0.2:7000', peers: ['10.9.0.1:7000'] });
+const logger = { ...console, log() {} };
+const sender = new GwyhNode({ bind: '10.9.0.1:7000', logger });
+const receiver = new GwyhNode({ bind: '10.9.0.2:7000', peers: ['10.9.0.1:7000'], logger });
 let received = 0;
 const done = new Promise(resolve => receiver.onBroadcast(() => ++received === EVENTS && resolve()));
 await Promise.all([sender.ready(), receiver.ready()]);
