@@ -61,12 +61,13 @@ function eventOf(run: number, version: number, sentAtUs: number): BenchEvent {
 /** Calls the handlers of this process, as a transport would after decoding an event. */
 function directEmitter(): Emitter {
   const context = new BaseRpcContext([]);
+  const handler = directServer.getHandlers().get(BENCH_PATTERN)!;
   let last: Promise<unknown> | undefined;
   return {
     port: 0,
     reaches: () => true,
     emit(run, version) {
-      last = directServer.getHandlerByPattern(BENCH_PATTERN)!(eventOf(run, version, 0), context);
+      last = handler(eventOf(run, version, 0), context);
     },
     accepted: () => last,
   };
