@@ -32,7 +32,6 @@ export const RUNS: readonly Run[] = [
   ...runsOf(5_000, [1], { growth: [0] }),
   ...runsOf(10, [1, 2, 3], SMALL_CLUSTER),
   ...runsOf(100, [1, 2, 3], SMALL_CLUSTER),
-  ...runsOf(1_000, [1], { idle: [0], detection: [0], join: [0], quiet: [0], growth: [0, 0.1, 0.3] }),
 ];
 
 /** As for `npm run simulate`. */
