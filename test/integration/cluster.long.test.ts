@@ -1,16 +1,10 @@
 import { execFile } from 'node:child_process';
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { transpile } from '../support/transpile.js';
+import { transpileProgram } from '../support/transpile.js';
 import type { ClusterComparison } from '../programs/cluster/main.js';
 import type { ClusterResult } from '../programs/cluster/kill-and-pause.js';
 
-const TEST = fileURLToPath(new URL('..', import.meta.url));
-/** Not where `npm run test:system -- cluster` compiles to: both may run at once. */
-const OUTPUT = join(TEST, '../dist/test');
 const NODES = 12;
 /** Heartbeats that find the dead within two or three seconds, so that the test is short; on a busy machine it takes them longer. */
 const ARGS = ['--nodes', String(NODES), '--heartbeat', '400,5', '--quiet', '0.5', '--pause', '7', '--json'];
@@ -21,13 +15,8 @@ describe('twelve nodes in three processes', () => {
   let simulated: ClusterComparison;
 
   beforeAll(async () => {
-    for (const folder of ['programs/cluster', 'support/processes']) {
-      for (const file of readdirSync(join(TEST, folder)).filter(name => /(?<!\.test)\.ts$/.test(name))) {
-        transpile(join(TEST, folder, file), join(OUTPUT, folder, file.replace(/ts$/, 'js')));
-      }
-    }
     // It fails where not all nodes come to see all.
-    const { stdout } = await promisify(execFile)(process.execPath, [join(OUTPUT, 'programs/cluster/main.js'), ...ARGS]);
+    const { stdout } = await promisify(execFile)(process.execPath, [transpileProgram('cluster'), ...ARGS]);
     const comparison = JSON.parse(stdout) as ClusterComparison;
     result = comparison.real[0]!;
     simulated = comparison;
