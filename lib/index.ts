@@ -4,11 +4,11 @@ export { gwyh } from './nest/module/gwyh.bootstrap.js';
 export { GwyhClientProxy } from './nest/client/gwyh.client.js';
 export type { DataArgument } from './nest/client/gwyh.client.js';
 export type { GwyhClientOptions } from './nest/client/gwyh.client-options.js';
-export { GWYH_TRANSPORT } from './nest/common/gwyh.constants.js';
+export { GWYH_TRANSPORT } from './nest/options/gwyh.constants.js';
 export { GwyhContext } from './nest/context/gwyh.context.js';
 export type { GwyhContextArgs } from './nest/context/gwyh.context.js';
-export { GwyhEncodeError, GwyhEventsOnlyError } from './nest/common/gwyh.errors.js';
-export type { GwyhEvents, GwyhStatus } from './nest/common/gwyh.events.js';
+export { GwyhEncodeError, GwyhEventsOnlyError } from './nest/errors/gwyh.errors.js';
+export type { GwyhEvents, GwyhStatus } from './nest/monitoring/gwyh.events.js';
 export { GwyhHealthIndicator } from './nest/module/gwyh.health.js';
 export type { GwyhHealth, GwyhHealthOptions } from './nest/module/gwyh.health.js';
 export type {
@@ -18,7 +18,7 @@ export type {
   GwyhModuleOptionsInput,
   GwyhOptionsFactory,
 } from './nest/options/gwyh.module-options.js';
-export type { GwyhClientMetricName, GwyhServerMetricName } from './nest/common/gwyh.metrics.js';
+export type { GwyhClientMetricName, GwyhServerMetricName } from './nest/monitoring/gwyh.metrics.js';
 export { GwyhModule } from './nest/module/gwyh.module.js';
 export { GwyhRecord, GwyhRecordBuilder } from './nest/client/gwyh.record.js';
 export { GwyhServer } from './nest/server/gwyh.server.js';

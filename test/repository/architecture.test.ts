@@ -68,7 +68,8 @@ const RUNTIME_LAYERS = [
 ].map(folder => posix.join('runtime', folder));
 
 const NEST_LAYERS = [
-  'common',
+  'errors',
+  'monitoring',
   'codec',
   'internals',
   'options',
@@ -245,7 +246,7 @@ describe.each([
     'nest/server/gwyh.server.ts',
     "import '@nestjs/core/injector/constants.js';",
   ],
-  ['an import of a higher part', upwardImports, 'runtime/index.ts', "import('../nest/common/gwyh.errors.js');"],
+  ['an import of a higher part', upwardImports, 'runtime/index.ts', "import('../nest/errors/gwyh.errors.js');"],
   ['an import of an unlisted package', upwardImports, 'engine/engine.ts', "import 'node:fs';"],
   ['an import of engine internals', importsOfInternals, 'runtime/index.ts', "import '../engine/base/fifo.js';"],
   ["a write to another owner's state", foreignWrites, 'engine/engine.ts', 'peer.roles.isFeed = true;'],

@@ -1,8 +1,8 @@
 import type { ReplaySubject } from 'rxjs';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import { followStatus, type GwyhStatus } from '../common/gwyh.events.js';
-import { InFlight } from '../common/in-flight.js';
-import { internalsOf, type NodeInternals } from '../common/node-internals.js';
+import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
+import { InFlight } from '../../runtime/lifecycle/in-flight.js';
+import { internalsOf, type NodeInternals } from '../../runtime/node-internals.js';
 
 interface Attachment {
   readonly node: GwyhNode;

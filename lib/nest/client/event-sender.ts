@@ -7,7 +7,7 @@ import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';
-import { ThrottledWarning } from '../common/throttled-warning.js';
+import { ThrottledWarning } from '../monitoring/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
 import { mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';

@@ -8,10 +8,10 @@ import { GwyhArgumentError } from '../../runtime/base/errors.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { GwyhMetrics } from '../../runtime/statistics/node-metrics.js';
 import { PayloadEncoder } from '../codec/payload-encoder.js';
-import { GWYH_LOG_CONTEXT } from '../common/gwyh.constants.js';
-import { GwyhEventsOnlyError } from '../common/gwyh.errors.js';
-import { type GwyhEvents, type GwyhStatus, listenTo } from '../common/gwyh.events.js';
-import type { GwyhClientMetricName } from '../common/gwyh.metrics.js';
+import { GWYH_LOG_CONTEXT } from '../options/gwyh.constants.js';
+import { GwyhEventsOnlyError } from '../errors/gwyh.errors.js';
+import { type GwyhEvents, type GwyhStatus, listenTo } from '../monitoring/gwyh.events.js';
+import type { GwyhClientMetricName } from '../monitoring/gwyh.metrics.js';
 import type { GwyhRecord } from './gwyh.record.js';
 import {
   callAll,

@@ -1,7 +1,7 @@
 import type { ReadPacket } from '@nestjs/microservices';
 import type { EventMetadata } from '../codec/event-codec.js';
 import type { PayloadEncoder } from '../codec/payload-encoder.js';
-import { GwyhEncodeError } from '../common/gwyh.errors.js';
+import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import type { ClientConnection } from './client-connection.js';
 
 /** Nest 12's packet; on Nest 11 metadata comes from records alone. */

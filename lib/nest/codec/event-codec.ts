@@ -3,7 +3,7 @@ import { EventProblem, EventTooLarge } from './event-problems.js';
 import { EventReader } from './event-reader.js';
 import { isError, tagOf } from './event-types.js';
 import { EventWriter, ROUTED_HEAD, STRICT, type WriteRules } from './event-writer.js';
-import { GwyhEncodeError } from '../common/gwyh.errors.js';
+import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 
 /** Strings sent with the data, such as record headers and trace ids. */
 export type EventMetadata = Readonly<Record<string, string>>;

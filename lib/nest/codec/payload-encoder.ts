@@ -1,6 +1,6 @@
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import { writeEvent, type EventMetadata } from './event-codec.js';
-import { GwyhEncodeError } from '../common/gwyh.errors.js';
+import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import { encodeReply } from './request-codec.js';
 import type { WriteRules } from './event-writer.js';
 

@@ -13,7 +13,7 @@ import { Secret } from '../../runtime/config/secret.js';
 import { isUnset } from '../../runtime/config/spelling.js';
 import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
-import { GWYH_LOG_CONTEXT } from '../common/gwyh.constants.js';
+import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
 
 /**
  * Options of `GwyhModule.forRoot()`, and the result of a `forRootAsync()` factory. {@link GwyhModuleOptionsInput} also

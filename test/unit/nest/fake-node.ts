@@ -3,7 +3,7 @@ import { BroadcastEvent } from '../../../lib/engine/context/engine-event.js';
 import type { BroadcastOptions, GwyhNode } from '../../../lib/runtime/gwyh-node.js';
 import type { BroadcastEventListener } from '../../../lib/runtime/events/node-listeners.js';
 import { decodeEvent, encodeEvent, type EventMetadata, type GossipEvent } from '../../../lib/nest/codec/event-codec.js';
-import type { GwyhEvents } from '../../../lib/nest/common/gwyh.events.js';
+import type { GwyhEvents } from '../../../lib/nest/monitoring/gwyh.events.js';
 
 type Listener = (...args: never[]) => void;
 

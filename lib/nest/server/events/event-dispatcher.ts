@@ -17,15 +17,15 @@ import { EventRoute, type EventRouteHost } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { isError } from '../../codec/event-types.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
-import type { GwyhServerMetricName } from '../../common/gwyh.metrics.js';
+import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
 import { DEFAULT_CONCURRENCY, type HandlerQueue } from './handler-queue.js';
-import { InFlight } from '../../common/in-flight.js';
+import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { OriginTally } from './origin-tally.js';
 import { GroupHandlers } from './group-handlers.js';
-import { ThrottledWarning } from '../../common/throttled-warning.js';
-import { internalsOf, type NodeInternals } from '../../common/node-internals.js';
+import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
+import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
 
 /** Limits on logging unhandled patterns, which come from other nodes: how many, and how many characters of each. */
 const MAX_LOGGED_PATTERNS = 100;

@@ -4,7 +4,7 @@ import { isPromise } from '../../../runtime/base/is-promise.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
 import type { HandlerQueue } from './handler-queue.js';
-import type { InFlight } from '../../common/in-flight.js';
+import type { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 
 /** Receives the outcome of handler calls. */
 export interface EventRouteHost {

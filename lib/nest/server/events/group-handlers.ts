@@ -7,7 +7,7 @@ import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/director
 import { isVisitor } from '../../../runtime/members/visitor.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
-import { InFlight } from '../../common/in-flight.js';
+import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { type GroupEventHost, runGroupEvent } from './run-group-event.js';
 
 /** Estimated memory of a waiting event besides its payload. */

@@ -2,9 +2,9 @@ import type { HandlerLoad, NodeId } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
 import type { GwyhLogger } from '../../../runtime/logging/logger.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
-import { InFlight } from '../../common/in-flight.js';
+import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { BacklogShares, STUCK_MS } from './backlog-shares.js';
-import { ThrottledWarning } from '../../common/throttled-warning.js';
+import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
 
 /** Memory of a waiting event besides its payload: the entry, its closure, the metadata and the byte array. */
 export const ENTRY_BYTES = 512;

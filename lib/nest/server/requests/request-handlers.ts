@@ -7,7 +7,7 @@ import type { PayloadEncoder } from '../../codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
-import { InFlight } from '../../common/in-flight.js';
+import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
 import { NAMESPACE } from '../../codec/request-codec.js';
 import { HandlerPipeline } from './handler-pipeline.js';

@@ -2,7 +2,7 @@ import { ClientProxy } from '@nestjs/microservices';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { GwyhClientProxy } from '../../../../lib/nest/client/gwyh.client.js';
-import { GwyhEncodeError, GwyhEventsOnlyError } from '../../../../lib/nest/common/gwyh.errors.js';
+import { GwyhEncodeError, GwyhEventsOnlyError } from '../../../../lib/nest/errors/gwyh.errors.js';
 import { GwyhRecord, GwyhRecordBuilder } from '../../../../lib/nest/client/gwyh.record.js';
 import { GwyhClosedError } from '../../../../lib/runtime/base/errors.js';
 import { FakeNode } from '../fake-node.js';

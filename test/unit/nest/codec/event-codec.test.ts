@@ -9,7 +9,7 @@ import {
   readPattern,
 } from '../../../../lib/nest/codec/event-codec.js';
 import { EventReader } from '../../../../lib/nest/codec/event-reader.js';
-import { GwyhEncodeError } from '../../../../lib/nest/common/gwyh.errors.js';
+import { GwyhEncodeError } from '../../../../lib/nest/errors/gwyh.errors.js';
 
 const pattern = 'cache.invalidate';
 

@@ -23,7 +23,7 @@ import { Test } from '@nestjs/testing';
 import { defer, EMPTY, lastValueFrom, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
-import { GWYH_TRANSPORT } from '../../../../lib/nest/common/gwyh.constants.js';
+import { GWYH_TRANSPORT } from '../../../../lib/nest/options/gwyh.constants.js';
 import { GwyhContext } from '../../../../lib/nest/context/gwyh.context.js';
 import { GwyhModule } from '../../../../lib/nest/module/gwyh.module.js';
 import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';

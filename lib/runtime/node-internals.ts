@@ -1,7 +1,7 @@
-import type { BroadcastEvent, HandlerLoad, NodeId } from '../../engine/index.js';
-import type { BroadcastOptions, GwyhNode } from '../../runtime/gwyh-node.js';
-import { Meters } from '../../runtime/statistics/meters.js';
-import type { MemberLabels } from '../../runtime/warnings/member-labels.js';
+import type { BroadcastEvent, HandlerLoad, NodeId } from '../engine/index.js';
+import type { BroadcastOptions, GwyhNode } from './gwyh-node.js';
+import { Meters } from './statistics/meters.js';
+import type { MemberLabels } from './warnings/member-labels.js';
 
 /** What a server and a client use of a node beyond its published API. */
 export interface NodeInternals {
