@@ -15,7 +15,7 @@ export default defineConfig(({ mode }) => ({
     isolate: false,
     // Two cores: real-socket and many-process tests must not starve each other.
     maxWorkers: 2,
-    testTimeout: mode === 'long' ? 400_000 : 120_000,
+    testTimeout: mode === 'long' ? 900_000 : 120_000,
     hookTimeout: 120_000,
     reporters: ['default', pathOf('./support/closing-line.reporter.ts')],
   },

@@ -3,7 +3,7 @@ import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const serve = node => node.serve('id', () => bytes(node.id));
 
-it('requestAll() accounts for each of 1,000 members at a tenth loss', { timeout: 900_000 }, async () => {
+it('requestAll() accounts for each of 1,000 members at a tenth loss', async () => {
   const cluster = new NodeCluster();
   const { network, nodes } = cluster;
   await cluster.add(1, serve);
