@@ -32,6 +32,9 @@ const REORDERING_MEMORY_MS = 5_000;
 /** Increase of the idle round trip that resets the base delay, ms. */
 const LONGER_MS = 5;
 
+/** Size probes that are remembered on a link that requests no reports. */
+const MAX_PROBES = 32;
+
 /** What a peer reports of the datagrams that it got. */
 export interface Report {
   /** Counter of the datagram that requested the report. */
@@ -97,6 +100,9 @@ export class PathMeasurement {
   /** Datagrams missing at the report before the last one, and its counter. */
   private missingBefore = 0;
   private counterBefore = -1;
+  /** Counters of the size probes that no report has covered yet, and how many earlier ones were lost. */
+  private readonly probes: number[] = [];
+  private lostProbes = 0;
 
   /** @param heartbeats the heartbeat round trip, which usually includes no queueing. */
   constructor(private readonly heartbeats: RoundTrip) {}
@@ -159,12 +165,19 @@ export class PathMeasurement {
     this.history.add(counter, bytes, now);
   }
 
+  /** The last datagram was a size probe, whose loss is no sign of congestion (RFC 8899, section 3). */
+  sentProbe(): void {
+    if (this.probes.push(this.history.next - 1) > MAX_PROBES) this.probes.shift();
+  }
+
   /** Applies a report. Returns false if it is stale or invalid. See `OneWayDelay.sample` for `isSteady`. */
   take(session: number, report: Report, isSteady: boolean, now: number): boolean {
     const { reported, history, delay } = this;
-    const { counter, received, arrivedAt } = report;
+    const { counter, arrivedAt } = report;
     if (session !== this.session || counter <= reported.counter) return false;
-    if (received < reported.received || received > history.next || !history.find(counter, found)) return false;
+    if (report.received + this.lostProbes < reported.received || report.received > history.next) return false;
+    if (!history.find(counter, found)) return false;
+    const received = this.receivedWithProbes(report);
     const roundTripMs = now - found.sentAt;
     this.smoothedMs = roundTripMs + (1 - SMOOTHING) * ((this.smoothedMs ?? roundTripMs) - roundTripMs);
     this.minRoundTrip.sample(roundTripMs, now);
@@ -249,6 +262,16 @@ export class PathMeasurement {
     this.restart(now);
   }
 
+  /** Counts lost probes as received. A report does not say which datagrams are missing, so probes are presumed first. */
+  private receivedWithProbes({ counter, received }: Report): number {
+    const { probes, reported } = this;
+    while (probes.length > 0 && probes[0]! <= counter) {
+      probes.shift();
+      if (counter + 1 - received - this.lostProbes > reported.missing) this.lostProbes++;
+    }
+    return received + this.lostProbes;
+  }
+
   private beginRound(now: number): void {
     this.roundAt = now;
     this.roundEnd = this.history.next;
@@ -260,6 +283,7 @@ export class PathMeasurement {
     this.history.reset();
     this.missingBefore = 0;
     this.counterBefore = -1;
+    this.probes.length = this.lostProbes = 0;
     Object.assign(this.reported, newMark());
     Object.assign(this.begun, newMark());
     this.beginRound(now);

@@ -127,7 +127,9 @@ export class Packer {
   private probe(peer: Peer, { bytes, token }: Probe, now: number): Uint8Array | undefined {
     this.reserve(bytes);
     writePaddedChallenge(this.slab.subarray(this.used + DATA_OVERHEAD, this.used + bytes), token);
-    return this.finish(peer, bytes - DATA_OVERHEAD, 1, false, now);
+    const datagram = this.finish(peer, bytes - DATA_OVERHEAD, 1, false, now);
+    if (datagram !== undefined && bytes > NETWORK_DATAGRAM_BYTES) peer.flow.path.sentProbe();
+    return datagram;
   }
 
   /** One frame as a datagram of its own. */

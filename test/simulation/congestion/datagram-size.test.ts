@@ -69,6 +69,13 @@ describe('a node that may send larger datagrams', () => {
     expect(other.engine.metrics()['drop.segment_lost']).toBe(0);
   });
 
+  it('does not count lost probes as loss on the link', () => {
+    const { cluster, origin, other } = pair(8_900, 1_472);
+    burstsFor(cluster, origin, 5_000);
+    expect(origin.engine.metrics().sizeProbesLost).toBe(1);
+    expect(origin.engine.peer(other.id)!.flow.path.datagramsLost).toBe(0);
+  });
+
   it('needs fewer of them for small messages', () => {
     const [usual, jumbo] = [1_200, 8_900].map(datagramsWith);
     expect(jumbo).toBeLessThan(0.5 * usual!);
