@@ -28,6 +28,8 @@ const START_UP_FLAT_ROUNDS = 3;
 /** Start-up also ends above this loss ratio, in a round of at least `START_UP_SAMPLE` datagrams. */
 const MAX_START_UP_LOSS = 0.5;
 const START_UP_SAMPLE = 30;
+/** Delay that falls this many times faster than a queue would drain was no queue. */
+const STALL_DRAIN_FACTOR = 2;
 
 /** Send rate / arrival rate while draining: clears 15 ms of queue in 100 ms. A lower ratio leaves the link idle. */
 export const DRAIN_RATIO = 0.85;
@@ -177,6 +179,8 @@ export class CongestionController {
   private cutTo = 0;
   private isShrinking = false;
   private queueProbedAt = -Infinity;
+  /** How start-up ended, if delay alone ended it. */
+  private startUpEnd: { rate: number; queueMs: number; at: number } | undefined;
 
   private initialRate = 0;
   private readonly losses = new LossClassifier();
@@ -197,6 +201,8 @@ export class CongestionController {
     this.lastArrival = this.arrival;
     this.arrival = round.isRateSample && this.mode !== 'start' ? round.arrivalRate : 0;
     const isExcess = this.losses.areExcessive(round, isEmpty(round), now);
+    if (isExcess || this.hasLost(round)) this.startUpEnd = undefined;
+    if (this.hasEndedTooEarly(round, now)) this.resumeStartUp();
     switch (this.mode) {
       case 'start':
         this.startUp(round, isExcess, now);
@@ -253,7 +259,10 @@ export class CongestionController {
   }
 
   private startUp(round: Round, isExcess: boolean, now: number): void {
-    if (this.isQueueTooLong(round.queueMs, round.noiseMs)) return this.cut(round, now);
+    if (this.isQueueTooLong(round.queueMs, round.noiseMs)) {
+      this.startUpEnd = this.hasLost(round) ? undefined : { rate: this.rate, queueMs: round.queueMs, at: now };
+      return this.cut(round, now);
+    }
     if (round.missing > MAX_START_UP_LOSS * round.sent && round.sent >= START_UP_SAMPLE) return this.cut(round, now);
     if (!round.isLimited) return;
     if (round.isRateSample) {
@@ -263,6 +272,29 @@ export class CongestionController {
       if (this.flatRounds >= START_UP_FLAT_ROUNDS || (isExcess && !hasGrown)) return this.cut(round, now);
     }
     this.rate *= START_UP_GAIN;
+  }
+
+  /**
+   * Whether the delay that ended start-up was a stall of either process, as is common in a new one (compare RFC 9406). A
+   * queue would not drain that fast, and would return at the same rate.
+   */
+  private hasEndedTooEarly(round: Round, now: number): boolean {
+    const end = this.startUpEnd;
+    if (end === undefined || !round.isLimited || !isEmpty(round)) return false;
+    // A rate that is mostly unused proves nothing.
+    if (START_UP_GAIN * round.arrivalRate < this.rate) return false;
+    if (this.mode === 'steady') return this.rate >= end.rate;
+    return (
+      this.mode === 'drain' && end.queueMs - round.queueMs > STALL_DRAIN_FACTOR * (1 - DRAIN_RATIO) * (now - end.at)
+    );
+  }
+
+  private resumeStartUp(): void {
+    this.rate = Math.max(this.rate, this.startUpEnd!.rate / START_UP_GAIN);
+    this.startUpEnd = undefined;
+    this.hasHeadroom = true;
+    this.cutTo = 0;
+    this.enter('start');
   }
 
   private steady(round: Round, isExcess: boolean, now: number): void {

@@ -44,7 +44,7 @@ beforeEach(() => {
 
 /** A link that has found 1,000 bytes per ms and is steady. */
 function steady(): void {
-  rounds(1, { queueMs: 20 });
+  rounds(1, { queueMs: 20, missing: 1 });
   rounds(1);
   control.rate = 1_000;
 }
@@ -67,6 +67,38 @@ describe('start-up', () => {
     rounds(1, { arrivalRate: 500, queueMs: 9 });
     expect(control.mode).toBe('drain');
     expect(control.rate).toBeCloseTo(DRAIN_RATIO * 500, 6);
+  });
+
+  it('resumes when the delay that ended it falls faster than a queue drains', () => {
+    rounds(2, { arrivalRate: 150 });
+    const { rate } = control;
+    rounds(1, { arrivalRate: 50, queueMs: 40 });
+    rounds(1, { arrivalRate: 50 });
+    expect([control.mode, control.rate]).toEqual(['start', rate]);
+  });
+
+  it('resumes when the rate at which it ended builds no queue', () => {
+    rounds(1, { queueMs: 12, isRateSample: false });
+    rounds(3, { queueMs: 7 });
+    rounds(1, { queueMs: 5 });
+    expect(control.mode).toBe('steady');
+    for (let i = 0; i < 10 && control.rate < 100; i++) rounds(1, { arrivalRate: control.rate });
+    rounds(1, { arrivalRate: control.rate });
+    expect(control.mode).toBe('start');
+    expect(control.rate).toBeGreaterThanOrEqual(200);
+  });
+
+  it('does not resume after a queue that drains at the expected pace', () => {
+    rounds(4, { arrivalRate: 1_000, isRateSample: false });
+    for (let queueMs = 40; queueMs > 0; queueMs -= (1 - DRAIN_RATIO) * 25) rounds(1, { queueMs, arrivalRate: 500 });
+    expect(control.mode).toBe('steady');
+    expect(control.rate).toBeLessThan(550);
+  });
+
+  it('does not resume after loss', () => {
+    rounds(1, { queueMs: 40, missing: 5 });
+    rounds(5);
+    expect(control.mode).toBe('steady');
   });
 
   it('ends when no more arrives though more is sent', () => {
