@@ -1,5 +1,6 @@
 import type { BroadcastEvent, HandlerLoad, NodeId } from '../engine/index.js';
 import type { BroadcastOptions, GwyhNode } from './gwyh-node.js';
+import type { RequestHandler, ServeOptions } from './messaging/request-types.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 
@@ -9,6 +10,7 @@ export interface NodeInternals {
   readonly labels: Pick<MemberLabels, 'labelOf'>;
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
   emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void>;
 }
 
@@ -24,6 +26,7 @@ export function internalsOf(node: GwyhNode): NodeInternals {
     labels: { labelOf: id => id },
     onBroadcastEvent: listener => substitute.onBroadcastEvent?.(listener) ?? (() => undefined),
     setHandlerLoad: () => undefined,
+    serveReserved: (name, handler, options) => node.serve(name, handler, options),
     emitEvent: (_pattern, payload, options) => node.broadcast(payload, options),
   };
 }

@@ -7,6 +7,7 @@ import type { PayloadEncoder } from '../../codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
+import { internalsOf } from '../../../runtime/node-internals.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
 import { NAMESPACE } from '../../codec/request-codec.js';
@@ -99,9 +100,10 @@ export class RequestHandlers {
     if (this.draining !== undefined) {
       this.host.logger.warn('This server was closed, so its node no longer takes requests. Create a new node.');
     }
+    const internals = internalsOf(this.node);
     for (const [pattern, entry] of this.handlers) {
       const options = { namespace: NAMESPACE, wildcards: entry.matches !== undefined };
-      entry.stop ??= this.node.serveReserved(pattern, request => this.receive(entry.handler, request), options);
+      entry.stop ??= internals.serveReserved(pattern, request => this.receive(entry.handler, request), options);
       this.isServing = true;
     }
   }
