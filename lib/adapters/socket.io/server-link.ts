@@ -27,7 +27,7 @@ const REPEAT_MS = 250;
 const MAX_QUESTIONS = 100_000;
 
 /** One namespace of this node's server. */
-export interface LinkedNamespace {
+interface LinkedNamespace {
   readonly nsp: { readonly name: string; readonly server: object };
   /** Applies another server's operation. Only a question has an `answer`. */
   run(name: OperationName, args: unknown[], answer: Answer | undefined): void;

@@ -11,7 +11,7 @@ import type { RoundTrip } from './round-trip.js';
 export const MIN_BURST_BYTES = 12_000;
 
 /** Burst allowance of a fast link, ms at its rate. Covers late timers; larger bursts build queues. */
-export const BURST_MS = 4;
+const BURST_MS = 4;
 
 /**
  * A run that the pacer has let begin may get this far ahead of the rate, ms, as in Linux's TCP. Otherwise a link that is
@@ -23,7 +23,7 @@ const RUN_AHEAD_MS = 2;
 const MIN_RUN_RATE = 400;
 
 /** Bytes to send before a round's report is requested. More lets a queue build before the sender reacts. */
-export const REPORT_BYTES = 12_000;
+const REPORT_BYTES = 12_000;
 
 /** Report requests per round trip during start-up, where a lost report would cost a doubling. */
 const START_UP_REQUESTS = 3;
@@ -60,7 +60,7 @@ export const DATAGRAM_COST_BYTES = 768;
  * Smaller minimums idle the link while it waits for reports.
  */
 export const INITIAL_WINDOW_BYTES = 65_536;
-export const MIN_WINDOW_BYTES = 32_768;
+const MIN_WINDOW_BYTES = 32_768;
 const MIN_LOCAL_WINDOW_BYTES = 131_072;
 
 /**

@@ -14,7 +14,7 @@ import { type Probe, SizeTrial } from './size-trial.js';
  * Datagrams up to this size are assumed to pass any path that carried a handshake, bytes. Must fit a member page; a
  * higher value keeps bursts off narrower paths.
  */
-export const MIN_DATAGRAM_BYTES = 512;
+const MIN_DATAGRAM_BYTES = 512;
 
 /**
  * The sizes that a search climbs (RFC 8899, section 5.3.2): the base, then what common MTUs leave over IPv6, namely
@@ -23,7 +23,7 @@ export const MIN_DATAGRAM_BYTES = 512;
 const STEPS = [NETWORK_DATAGRAM_BYTES, 1_352, 1_402, 1_452, 8_848, JUMBO_DATAGRAM_BYTES];
 
 /** Signs of loss among larger datagrams that start a check. A single loss should not cost a probe. */
-export const LIMIT_SUSPICIONS = 3;
+const LIMIT_SUSPICIONS = 3;
 
 /** A size fails when this many small probes were answered and none of that size. A wrong result only costs speed. */
 export const LIMIT_PROBES = 4;
@@ -32,10 +32,10 @@ export const LIMIT_PROBES = 4;
  * Replaces `LIMIT_PROBES` for sizes that single frames need, where a wrong result drops frames and logs a false
  * warning. At 30 % loss each way, that happens once in 10 million checks.
  */
-export const NARROW_LIMIT_PROBES = 24;
+const NARROW_LIMIT_PROBES = 24;
 
 /** Min time between checks of one size, ms. Trades probes on lossy paths against noticing a changed path. */
-export const LIMIT_RECHECK_MS = 5_000;
+const LIMIT_RECHECK_MS = 5_000;
 
 /**
  * Time before a finished search is repeated, ms (RFC 8899, section 5.1.1). Must outlast the OS's path MTU cache, 10
@@ -50,9 +50,9 @@ export const BLACK_HOLE_PAUSE_MS = 60_000;
 const ROUND_SLACK_MS = 25;
 
 /** `control`: nothing else. `repair`: at least one retransmission. */
-export type DatagramContent = 'control' | 'data' | 'repair';
+type DatagramContent = 'control' | 'data' | 'repair';
 
-export interface DatagramSizeHost {
+interface DatagramSizeHost {
   roundTripMs(): number;
   /** `nextProbe` has a probe to send. */
   probeReady(): void;

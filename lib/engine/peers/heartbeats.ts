@@ -43,7 +43,7 @@ export const FAST_RETRIES = 4;
  * A silent link or indirect probe target is pinged at this fraction of the interval, at most `PING_MS` apart. Slower
  * pings delay failure detection under loss. `MAX_PINGS` covers the most that detection needs.
  */
-export const PING_RATIO = 0.15;
+const PING_RATIO = 0.15;
 export const PING_MS = 150;
 export const MAX_PINGS = 24;
 
@@ -63,7 +63,7 @@ export const UNUSED_PEER_MS = 10_000;
 export const DIRECT_PROBES = 3;
 
 /** What heartbeats carry of the member table. */
-export interface GossipedMembership {
+interface GossipedMembership {
   readonly digest: number;
   /** Receives the digest of the peer's member table. */
   digestReceived(peer: Peer, digest: number, now: number): void;

@@ -8,7 +8,7 @@ import type { Peer } from './peer.js';
 export const LINKS_PER_FEED = 4;
 
 /** Extra feeds allowed during a handover. They prevent gaps, but each costs a subscriber slot. */
-export const SPARE_FEEDS = 2;
+const SPARE_FEEDS = 2;
 
 /**
  * Subscriber slots reserved for ring successors: one, plus one for membership changes. Without them a popular node
@@ -17,7 +17,7 @@ export const SPARE_FEEDS = 2;
 export const RING_PLACES = 2;
 
 /** Max observers that subscribe to one node. They do not count toward the other limits. */
-export const MAX_OBSERVERS = 8;
+const MAX_OBSERVERS = 8;
 
 /** Max feeds, including those being replaced. */
 export function feedLimit(subscriptions: number): number {

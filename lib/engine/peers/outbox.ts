@@ -20,10 +20,10 @@ export const CONTROL_BYTES = 1024 * 1024;
  * Min fraction of sent data for queued retransmissions, so that messages complete on a saturated, lossy link. A higher
  * ratio crowds out new segments, which causes more retransmissions.
  */
-export const REPAIR_RATIO = 1 / 2;
+const REPAIR_RATIO = 1 / 2;
 
 /** Min fraction for multi-segment messages against small events. Prevents starvation, but delays small events. */
-export const BULK_RATIO = 1 / 4;
+const BULK_RATIO = 1 / 4;
 
 /** Upper bound of segment bytes / message bytes. If too low, accepted messages overflow an outbox or the cache. */
 export const SEGMENTED_RATIO = 1.1;

@@ -57,7 +57,7 @@ export interface Libc {
   poll(fd: number, events: PollEvents, callback: (status: number) => void): Poll;
 }
 
-export interface PollEvents {
+interface PollEvents {
   readonly readable: boolean;
   readonly writable: boolean;
 }
