@@ -1,5 +1,3 @@
-import { isWrittenAs } from '../../engine/index.js';
-
 /** Cache size, a power of two. Applications use few distinct patterns and property names. */
 const SLOTS = 512;
 
@@ -9,10 +7,22 @@ const MAX_BYTES = 31;
 /** A direct-mapped cache from bytes to strings, so that a name that comes with every event is allocated once. */
 export class RecurringTexts {
   private readonly texts: string[] = Array.from({ length: SLOTS }, () => '');
+  /** For each slot, the length of its text and then its bytes. They compare faster than a string's characters. */
+  private readonly spellings = new Uint8Array(SLOTS * (1 + MAX_BYTES));
+  /** The slot that followed each slot last time. Names recur in the same order, so trying it first saves the hash. */
+  private readonly successors = new Uint16Array(SLOTS);
+  private slot = 0;
 
   /** The text of these bytes; undefined when they are not ASCII, or too many. */
   find(bytes: Uint8Array, start: number, end: number): string | undefined {
     if (end - start > MAX_BYTES) return undefined;
+    const expected = this.successors[this.slot]!;
+    if (!this.holds(expected, bytes, start, end)) return this.lookUp(bytes, start, end);
+    this.slot = expected;
+    return this.texts[expected];
+  }
+
+  private lookUp(bytes: Uint8Array, start: number, end: number): string | undefined {
     let hash = end - start;
     for (let i = start; i < end; i++) {
       const byte = bytes[i]!;
@@ -20,10 +30,22 @@ export class RecurringTexts {
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
     const slot = (hash ^ (hash >>> 9)) & (SLOTS - 1);
-    const known = this.texts[slot]!;
-    if (isWrittenAs(known, bytes, start, end)) return known;
-    const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
-    this.texts[slot] = text;
-    return text;
+    if (!this.holds(slot, bytes, start, end)) {
+      const { spellings } = this;
+      let at = slot * (1 + MAX_BYTES);
+      spellings[at] = end - start;
+      for (let i = start; i < end; i++) spellings[++at] = bytes[i]!;
+      this.texts[slot] = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+    }
+    this.slot = this.successors[this.slot] = slot;
+    return this.texts[slot];
+  }
+
+  private holds(slot: number, bytes: Uint8Array, start: number, end: number): boolean {
+    const { spellings } = this;
+    let at = slot * (1 + MAX_BYTES);
+    if (spellings[at] !== end - start) return false;
+    for (let i = start; i < end; i++) if (spellings[++at] !== bytes[i]) return false;
+    return true;
   }
 }
