@@ -13,7 +13,8 @@ const REDIS_HOST = SERVERS;
 const CLIENT_HOST = SERVERS + 1;
 const RUNS = 5;
 const ROUNDS = 5;
-const WARM_UP_MS = 60_000;
+/** Of each side: in new processes, and until the JIT compiler has settled. */
+export const WARM_UP_SECONDS = { fresh: 4, settled: 30 };
 const ROUND_SECONDS = 0.5;
 const UNLOADED = { count: 150, intervalMs: 2 };
 const FIGURES = { perSecond: 'broadcasts/s', p50Ms: 'unloaded p50, ms', p99Ms: 'p99, ms' };
@@ -24,7 +25,7 @@ export interface WebSocketsResult {
   readonly path: NetworkPath;
   readonly perServer: number;
   readonly redisVersion: string;
-  readonly runs: Run[];
+  readonly runs: Record<keyof typeof WARM_UP_SECONDS, Run[]>;
 }
 
 export const websockets: Bench<WebSocketsResult> = {
@@ -39,41 +40,62 @@ export const websockets: Bench<WebSocketsResult> = {
   },
 
   table({ path, perServer, redisVersion, runs }) {
-    const names = Object.keys(FIGURES) as (keyof Arrivals)[];
-    const { gwyh, redis } = medians(runs);
-    const ratio = (name: keyof Arrivals): string => {
-      const ratios = runs.map(run => run.gwyh[name] / run.redis[name]);
-      return `${median(ratios).toFixed(2)}x (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;
-    };
-    const rows = [
-      ['gwyh', ...names.map(name => `${rounded(gwyh[name])}`)],
-      [`Redis ${redisVersion}`, ...names.map(name => `${rounded(redis[name])}`)],
-      ['gwyh / Redis', ...names.map(ratio)],
-    ];
+    const rows = Object.entries(runs).flatMap(([age, samples]) => rowsOf(age, samples, redisVersion));
     return `${SERVERS} servers with ${perServer} client(s) each, ${pathText(path)}\n${textTable(['', ...Object.values(FIGURES)], rows)}`;
   },
 };
 
-/** Alternates between the two sides. Both first repeat their rounds until the JIT compiler has settled. */
+function rowsOf(age: string, runs: Run[], redisVersion: string): string[][] {
+  const names = Object.keys(FIGURES) as (keyof Arrivals)[];
+  const { gwyh, redis } = medians(runs);
+  const ratio = (name: keyof Arrivals): string => {
+    const ratios = runs.map(run => run.gwyh[name] / run.redis[name]);
+    return `${median(ratios).toFixed(2)}x (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;
+  };
+  return [
+    [`${age}: gwyh`, ...names.map(name => `${rounded(gwyh[name])}`)],
+    [`${age}: Redis ${redisVersion}`, ...names.map(name => `${rounded(redis[name])}`)],
+    [`${age}: gwyh / Redis`, ...names.map(ratio)],
+  ];
+}
+
+/** Each fresh run has new processes. The settled runs share those of the last one. */
 async function compare(hosts: Hosts, perServer: number, options: BenchOptions): Promise<WebSocketsResult> {
   const broker = await startBroker('redis', hosts.at(REDIS_HOST).address, hosts.at(REDIS_HOST).prefix);
-  const sides = { gwyh: await startSide(hosts, perServer), redis: await startSide(hosts, perServer, broker) };
-  async function measureBoth(round: number): Promise<Run> {
-    if (round % 2 === 0) return { gwyh: await sides.gwyh.measure(), redis: await sides.redis.measure() };
-    return { redis: await sides.redis.measure(), gwyh: await sides.gwyh.measure() };
+  const count = options.isQuick ? 1 : RUNS;
+  const runs: WebSocketsResult['runs'] = { fresh: [], settled: [] };
+  while (runs.fresh.length < count) {
+    const sides = { gwyh: await startSide(hosts, perServer), redis: await startSide(hosts, perServer, broker) };
+    await warmUp(sides, WARM_UP_SECONDS.fresh);
+    runs.fresh.push(await measureRun(sides, options));
+    if (runs.fresh.length === count) {
+      if (!options.isQuick) await warmUp(sides, WARM_UP_SECONDS.settled);
+      while (runs.settled.length < count) runs.settled.push(await measureRun(sides, options));
+    }
+    await Promise.all([sides.gwyh.end(), sides.redis.end()]);
   }
-  const warmUntil = performance.now() + (options.isQuick ? WARM_UP_MS / 10 : WARM_UP_MS);
-  for (let round = 0; performance.now() < warmUntil; round++) await measureBoth(round);
-  const runs: Run[] = [];
-  for (let run = 0; run < (options.isQuick ? 1 : RUNS); run++) {
-    const rounds: Run[] = [];
-    while (rounds.length < ROUNDS) rounds.push(await measureBoth(run + rounds.length));
-    runs.push(medians(rounds));
-    options.progress(`run ${run + 1}: ${JSON.stringify(roundedAll(runs[run]!))}`);
-  }
-  await Promise.all([sides.gwyh.end(), sides.redis.end()]);
   await broker.end();
   return { path: hosts.path, perServer, redisVersion: broker.version, runs };
+}
+
+type Sides = Record<keyof Run, Awaited<ReturnType<typeof startSide>>>;
+
+async function warmUp(sides: Sides, seconds: number): Promise<void> {
+  const until = performance.now() + 2_000 * seconds;
+  for (let round = 0; performance.now() < until; round++) await measureRound(sides, round);
+}
+
+async function measureRun(sides: Sides, options: BenchOptions): Promise<Run> {
+  const rounds: Run[] = [];
+  while (rounds.length < ROUNDS) rounds.push(await measureRound(sides, rounds.length));
+  const run = medians(rounds);
+  options.progress(JSON.stringify(roundedAll(run)));
+  return run;
+}
+
+async function measureRound({ gwyh, redis }: Sides, round: number): Promise<Run> {
+  if (round % 2 === 0) return { gwyh: await gwyh.measure(), redis: await redis.measure() };
+  return { redis: await redis.measure(), gwyh: await gwyh.measure() };
 }
 
 async function startSide(hosts: Hosts, perServer: number, broker?: Broker) {
