@@ -177,7 +177,10 @@ it('serves request handlers on a mock node that has only published methods', asy
       return n * n;
     }
   }
-  const node = Object.assign(new FakeNode(), { serve: vi.fn(() => () => undefined), drain: async () => undefined });
+  const node = Object.assign(new FakeNode(), {
+    serve: vi.fn<GwyhNode['serve']>(() => () => undefined),
+    drain: async () => undefined,
+  });
   const app = await Test.createTestingModule({
     imports: [GwyhModule.forRoot({ requests: true })],
     controllers: [MathController],
