@@ -95,7 +95,7 @@ const OWNERS: Record<string, RegExp> = {
   connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,
-  markers: /^stream\.scopes$/,
+  markers: /^stream\.(scopes|skipped)$/,
   backfill: /^stream\.isBackfilling$/,
   ordering: /^stream\.order\./,
   'segment-cache': /^stream\.cached$/,

@@ -38,6 +38,7 @@ export class StreamProgress {
   private head = 0;
   private tolerance = 0;
   private arrived: number;
+  private skipped: number;
   private isLinkBusy = false;
   private readonly link = new RecentRate();
   private readonly total = new RecentRate(KEPT_SEQUENCES);
@@ -57,6 +58,7 @@ export class StreamProgress {
   ) {
     this.load = load ?? NO_HANDLERS;
     this.arrived = this.countArrived();
+    this.skipped = stream.skipped;
   }
 
   /** Whether the origin should know of this node's limits. */
@@ -98,7 +100,9 @@ export class StreamProgress {
     const linkShare = (Number(wasLinkBusy) + Number(this.isLinkBusy)) / 2;
     const before = this.load;
     this.link.add(ms, ms * linkShare, count);
-    this.total.add(ms, ms * Math.max(linkShare, load.utilization), count - (load.waiting - before.waiting));
+    // Skipped sequences cost nothing. Counting them would make the zones that get those messages look slow.
+    const received = Math.max(0, count - (this.stream.skipped - this.skipped));
+    this.total.add(ms, ms * Math.max(linkShare, load.utilization), received - (load.waiting - before.waiting));
     this.handled.add(ms, 0, load.handled - before.handled);
     this.ignored.add(ms, 0, load.ignored - before.ignored);
     // These two follow the traffic rather than the clock, because the origin sends nothing while it waits.
@@ -106,6 +110,7 @@ export class StreamProgress {
     this.arrivals.add(trafficMs, 0, count);
     this.queued.add(trafficMs, 0, Math.max(0, load.queued - before.queued));
     this.arrived = Math.max(this.arrived, arrived);
+    this.skipped = this.stream.skipped;
     this.load = load;
     this.sampledAt = now;
   }

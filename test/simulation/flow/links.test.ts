@@ -33,6 +33,14 @@ it('an emitter leaves a listener at a twentieth of the rate behind, and both say
   );
 });
 
+it('a listener does not count as slow because other zones skip most of the events', async () => {
+  const zones = ['a', 'a', 'c', 'b', 'b', 'b', 'b', 'b'];
+  const { emitter, emitFor } = await startListeners([30, 3, 3, 3, 3, 3, 3], { zones });
+  const sent = await emitFor(8_000, 1_000, emitter.node, index => (index % 15 === 0 ? undefined : ['c']));
+  expect(sent).toBeGreaterThan(1_000);
+  expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
+});
+
 it('a killed listener that was the slowest holds the emitter up for two seconds at most', async () => {
   const { network, emitter, listeners, emitFor, pass } = await startListeners([6, 6, 2]);
   await emitFor(2_000, 1_000);

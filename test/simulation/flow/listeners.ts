@@ -3,8 +3,8 @@ import { NodeCluster } from '../../support/nodes/node-cluster.js';
 /** What a switch queues for a port before it drops, ms. */
 const BUFFER_MS = 50;
 
-/** An emitter with a fast link, and listeners whose links have the given rates in Mbit/s. */
-export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.25, options = {} } = {}) {
+/** An emitter with a fast link, and listeners whose links have the given rates in Mbit/s. `zones` begins with the emitter's. */
+export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.25, options = {}, zones = [] } = {}) {
   const rates = [1_000, ...mbits];
   const freeAt = rates.map(() => 0);
   const paths = {
@@ -27,6 +27,7 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
       peers: ['10.0.0.1:6969'],
       keys: [`hex:${'3d5f0b17'.repeat(8)}`],
       logger: { log() {}, warn, error: warn },
+      zone: zones[index],
       ...options,
     });
     const host = { node, warnings, received: 0, hops: 0 };
@@ -46,12 +47,12 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
   }
 
   /** Awaits one broadcast after another for this long. Resolves with their number. */
-  async function emitFor(ms: number, bytes: number, sender = emitter.node) {
+  async function emitFor(ms: number, bytes: number, sender = emitter.node, zonesOf = _index => undefined) {
     const end = network.now() + ms;
     const payload = Buffer.alloc(bytes);
     const loop = { sent: 0, isDone: false };
     void (async () => {
-      for (; network.now() < end; loop.sent++) await sender.broadcast(payload);
+      for (; network.now() < end; loop.sent++) await sender.broadcast(payload, { zones: zonesOf(loop.sent) });
       loop.isDone = true;
     })();
     while (!loop.isDone) await pass(2);
