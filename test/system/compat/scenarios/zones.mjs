@@ -18,9 +18,10 @@ export async function zones(cluster, releases) {
         for (const receiver of cluster.others(sender))
           if ((zone ?? receiver.zone) === receiver.zone) expected.get(receiver).push(id);
       }
+      // All large events at once would overload a small machine, and the slowest process would be left behind.
+      for (const [receiver, ids] of expected) await receiver.receives(ids);
     }
   }
-  for (const [receiver, ids] of expected) await receiver.receives(ids);
   await cluster.stopAndCheck();
   for (const [{ name, received }, ids] of expected)
     assert.equal(received.size, ids.length, `${name} handled events that were not meant for it`);
