@@ -49,7 +49,7 @@ function tables(samples: readonly EventSample[]): string[] {
         'CPU per event, µs': sample => sample.cpuSecondsPerMillion,
         'Listener memory, MiB': sample => sample.residentMib?.listener,
       },
-      totals: { Lost: sample => sample.lost, Duplicates: sample => sample.duplicates },
+      totals: { Lost: sample => sample.lost, Duplicates: sample => sample.duplicates, Runs: () => 1 },
     }),
     spreadTable(samples, {
       labels,

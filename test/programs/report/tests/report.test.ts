@@ -44,7 +44,7 @@ describe('the performance pages', () => {
     const { page } = renderBare(
       bareRun({ gwyh: { receivedPerSecond: 5, coldPerSecond: 2 }, other: { receivedPerSecond: 7 } }),
     );
-    expect(page).toContain('| 3 | gwyh | 5 | 2 |\n| 3 | other | 7 | – |');
+    expect(page).toContain('| 3 | gwyh | 5 | 2 | 1 |\n| 3 | other | 7 | – | 1 |');
   });
 
   it('leave out a benchmark without runs', () => {
