@@ -28,7 +28,7 @@ const START_UP_FLAT_ROUNDS = 3;
 /** Start-up also ends above this loss ratio, in a round of at least `START_UP_SAMPLE` datagrams. */
 const MAX_START_UP_LOSS = 0.5;
 const START_UP_SAMPLE = 30;
-/** Delay that falls this many times faster than a queue would drain was no queue. */
+/** If the delay falls this many times faster than a queue could drain, a process stall caused it. */
 const STALL_DRAIN_FACTOR = 2;
 
 /** Send rate / arrival rate while draining: clears 15 ms of queue in 100 ms. A lower ratio leaves the link idle. */

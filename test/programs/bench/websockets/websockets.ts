@@ -80,6 +80,7 @@ async function compare(hosts: Hosts, perServer: number, options: BenchOptions): 
 
 type Sides = Record<keyof Run, Awaited<ReturnType<typeof startSide>>>;
 
+/** The two sides take turns, so `seconds` for each takes twice as long. */
 async function warmUp(sides: Sides, seconds: number): Promise<void> {
   const until = performance.now() + 2_000 * seconds;
   for (let round = 0; performance.now() < until; round++) await measureRound(sides, round);
