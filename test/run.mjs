@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 
-const tsc = (project, ...flags) => ['node', 'node_modules/typescript/bin/tsc', '-p', project, ...flags];
+const tsc = project => ['node', 'node_modules/@typescript/native/bin/tsc', '-p', project];
 const npm = script => ['npm', 'run', '--silent', script];
 const node = (...args) => ['node', ...args];
 
@@ -20,10 +20,10 @@ const SCRIPTS = {
     compat: [node('test/system/compat/main.mjs')],
     conformance: [node('test/system/conformance/main.mjs')],
     tools: [
-      npm('pretest'),
+      npm('build'),
       node('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/system/tools/vitest.config.ts'),
     ],
-    operations: [tsc('lib', '--noCheck'), ['test/system/operations/run.sh']],
+    operations: [npm('build'), ['test/system/operations/run.sh']],
     cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
     healing: netns('healing/main.js'),

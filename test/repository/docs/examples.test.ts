@@ -41,7 +41,7 @@ describe('the TypeScript examples in the documentation', () => {
     directory = mkdtempSync(join(ROOT, 'dist/doc-examples-'));
     for (const { name, source } of examples) writeFileSync(join(directory, `${name}.ts`), source);
     writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify(TSCONFIG));
-    compiled = runNode(join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', directory);
+    compiled = runNode(join(ROOT, 'node_modules/@typescript/native/bin/tsc'), '-p', directory);
   });
   afterAll(() => rmSync(directory, { recursive: true }));
 

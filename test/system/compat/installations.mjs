@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import compiler from '@typescript/native';
 import ts from 'typescript';
 
 /** The commit of each release, oldest first. */
@@ -60,7 +61,7 @@ export function runCommand(version, parameters, variables) {
 }
 
 export function compile(project, ...flags) {
-  return run(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', project, ...flags]);
+  return run(process.execPath, [join(ROOT, 'node_modules/@typescript/native/bin/tsc'), '-p', project, ...flags]);
 }
 
 /** Extracts paths of a release from git history into an empty directory. */
@@ -102,7 +103,7 @@ async function buildWorkingTree() {
 
 /** A release never changes, so later runs reuse its build. */
 async function buildRelease(release) {
-  const directory = join(WORK, 'builds', `${RELEASES[release]}-typescript-${ts.version}`);
+  const directory = join(WORK, 'builds', `${RELEASES[release]}-typescript-${compiler.version}`);
   if (existsSync(directory)) return directory;
   const partial = `${directory}.partial`;
   await extractRelease(release, partial, ['lib', 'package.json', 'tsconfig.json']);
