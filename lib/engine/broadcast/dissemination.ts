@@ -30,9 +30,10 @@ import { Handover } from './message/handover.js';
 import { Segmentation } from './message/segmentation.js';
 import { Backfill } from './repair/backfill.js';
 import { CacheServer } from './repair/cache-server.js';
+import { isUpstream } from './repair/holder-selection.js';
 import { Retransmission } from './repair/retransmission.js';
 import { BridgeFailover } from './routing/bridge-failover.js';
-import { BroadcastTree, isQueuedForUs } from './routing/broadcast-tree.js';
+import { BroadcastTree } from './routing/broadcast-tree.js';
 import { isFlooded } from './routing/flooding.js';
 import { Forwarder } from './routing/forwarder.js';
 import { ForwardingRequests } from './routing/forwarding-requests.js';
@@ -42,7 +43,7 @@ import { Markers } from './routing/markers.js';
 import { StreamStarts } from './routing/stream-starts.js';
 import { FLOOD_SEGMENTS } from './stream/large-message.js';
 import { OriginStream, type StreamLink } from './stream/origin-stream.js';
-import { sendDelayMs } from './stream/queued-segments.js';
+import { isQueuedForUs, sendDelayMs } from './stream/queued-segments.js';
 import { SegmentCache } from './stream/segment-cache.js';
 import { sendModeOf } from './stream/send-mode.js';
 import { Streams } from './stream/streams.js';
@@ -320,7 +321,7 @@ export class Dissemination {
       return;
     }
     if (window.lost > lost) counters.drop('segment_lost', window.lost - lost);
-    if (!wasKnown) stream.receivedFirstFrom(peer);
+    if (isUpstream(stream, peer, !wasKnown, this.context.options.zone)) stream.receivedFirstFrom(peer);
     const isDetour = peer.isBorder && (peer.roles.bridgeClasses & stream.originClass) === 0 && sequence > stream.newest;
     if (segment.hops < MAX_HOPS) plaintext[start + HOPS_OFFSET] = segment.hops + 1;
     // The sender gets no copy back. If it is the origin or normally gets one, acknowledge by IHAVE instead.

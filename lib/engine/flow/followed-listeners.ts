@@ -63,6 +63,7 @@ export class FollowedListeners {
 
   constructor(
     private readonly isLive: (id: NodeId) => boolean,
+    private readonly isAddressed: (id: NodeId) => boolean,
     private readonly onLeftBehind: (id: NodeId, reason: LeftBehindReason) => void,
   ) {}
 
@@ -148,7 +149,8 @@ export class FollowedListeners {
     const all = [...this.listeners.values()]
       .filter(({ leftBehind }) => leftBehind !== 'silent')
       .map(each => each.progress);
-    const handling = orAll(all, ({ isHandling }) => isHandling);
+    const addressed = orAll(all, ({ listener }) => this.isAddressed(listener));
+    const handling = orAll(addressed, ({ isHandling }) => isHandling);
     const measured = orAll(handling, ({ isSampled }) => isSampled).filter(
       ({ done, busyMs }) => done >= MIN_DONE || busyMs >= MIN_BUSY_MS,
     );

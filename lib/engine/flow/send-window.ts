@@ -67,6 +67,7 @@ export class SendWindow {
     this.polledAt = now;
     this.listeners = new FollowedListeners(
       id => members.isLive(id) && this.isPolled(members.get(id)!.zone),
+      id => members.isLive(id) && this.isAddressed(members.get(id)!.zone),
       (id, reason) => this.leftBehind(id, reason),
     );
   }
@@ -198,8 +199,13 @@ export class SendWindow {
 
   /** A listener that gets no polls must not hold the origin up. */
   private isPolled(zone: string): boolean {
+    return zone === this.dissemination.streams.own.zone || this.isAddressed(zone);
+  }
+
+  /** False for a zone that gets none of the current messages, or only passes them on. */
+  private isAddressed(zone: string): boolean {
     const { own } = this.dissemination.streams;
-    return zone === own.zone || (commonZones(own, this.polledFrom, own.newest)?.includes(zone) ?? true);
+    return commonZones(own, this.polledFrom, own.newest)?.includes(zone) ?? true;
   }
 
   private leftBehind(listener: NodeId, reason: LeftBehindReason): void {

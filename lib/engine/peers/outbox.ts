@@ -108,6 +108,10 @@ export class Outbox {
     return this.queueOf(Priority.event).firstIn(lane);
   }
 
+  lastEventIn(lane: number): Uint8Array | undefined {
+    return this.queueOf(Priority.event).lastIn(lane);
+  }
+
   /** The lane's oldest segment of a multi-segment message. */
   firstBulkIn(lane: number): Uint8Array | undefined {
     return this.queueOf(Priority.bulk).firstIn(lane);

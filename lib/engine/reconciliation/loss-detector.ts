@@ -1,5 +1,5 @@
 import type { Dissemination } from '../broadcast/dissemination.js';
-import { isQueuedForUs } from '../broadcast/routing/broadcast-tree.js';
+import { isQueuedForUs } from '../broadcast/stream/queued-segments.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { EngineContext } from '../context/engine-context.js';

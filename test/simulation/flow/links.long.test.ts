@@ -26,3 +26,17 @@ it('a listener whose link is full gets few duplicates of large events', async ()
   const { segmentsDuplicate, segmentsReceived } = listeners[2].node.metrics();
   expect(segmentsDuplicate / segmentsReceived).toBeLessThan(0.15);
 });
+
+it.each(seedsUpTo(3).flatMap(seed => [2, 15, Infinity].map(every => ({ seed, every }))))(
+  'a zone behind a full link gets all events for it, one in $every being for all zones, seed $seed',
+  async ({ seed, every }) => {
+    const zones = ['a', 'a', 'c', 'b', 'b', 'b', 'b', 'b'];
+    const { emitter, listeners, emitFor, pass } = await startListeners([30, 3, 3, 3, 3, 3, 3], { zones, seed });
+    const sent = await emitFor(8_000, 1_000, emitter.node, index => ((index + 1) % every === 0 ? undefined : ['c']));
+    await pass(5_000, 50);
+    expect(listeners[1].received).toBe(sent);
+    expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
+    // The link carries 2,800 in that time.
+    expect(sent).toBeGreaterThan(2_000);
+  },
+);

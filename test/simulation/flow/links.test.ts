@@ -41,6 +41,14 @@ it('a listener does not count as slow because other zones skip most of the event
   expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
 });
 
+it("a listener does not count as slow beside a node of the emitter's zone that only passes events on", async () => {
+  const { emitter, listeners, emitFor, pass } = await startListeners([60, 1], { zones: ['a', 'a', 'b'] });
+  const sent = await emitFor(3_000, 1_000, emitter.node, () => ['b']);
+  await pass(15_000, 50);
+  expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
+  expect(listeners[1].received).toBe(sent);
+});
+
 it('a killed listener that was the slowest holds the emitter up for two seconds at most', async () => {
   const { network, emitter, listeners, emitFor, pass } = await startListeners([6, 6, 2]);
   await emitFor(2_000, 1_000);

@@ -10,7 +10,7 @@ import { fittingRanges, readNack, REPAIR_SEGMENTS, writeNack } from '../../wire/
 import { MAX_MARKER_SPAN, segmentOf } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { OriginTable } from '../stream/origin-table.js';
-import { isQueued, queuedRangeOf, queuedRepairsOf } from '../stream/queued-segments.js';
+import { isQueued, queuedRangesOf, queuedRepairsOf } from '../stream/queued-segments.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import { isRelayedTo, isWithheld, RELAY_LEASE_MS } from '../stream/send-mode.js';
 import { mayHold } from './holder-selection.js';
@@ -62,7 +62,7 @@ export class CacheServer {
 
   /** Sends the cached segments from `first` on. The peer will NACK what is withheld or does not fit. */
   sendFrom(stream: OriginStream, peer: Peer, first: number, now: number): void {
-    const waiting = queuedRangeOf(stream, peer);
+    const waiting = queuedRangesOf(stream, peer);
     for (const frame of this.cache.from(stream, first)) {
       const scope = stream.scopes?.find(segmentOf(frame)!.sequence);
       if (isQueued(frame, waiting) || isWithheld(stream, peer, scope?.zones, now)) continue;
@@ -81,7 +81,7 @@ export class CacheServer {
     const skipped: number[] = [];
     // Queued retransmissions count against the limit, so repeated NACKs cannot fill the outbox.
     let capacity = REPAIR_SEGMENTS - peer.outbox.waitingRepairs;
-    const waiting = queuedRangeOf(stream, peer);
+    const waiting = queuedRangesOf(stream, peer);
     const repairs = queuedRepairsOf(stream, peer);
     let marked = 0;
     for (let i = 0; i < ranges.length && capacity > 0; i += 2) {

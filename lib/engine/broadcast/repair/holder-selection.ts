@@ -56,6 +56,18 @@ export function mayHold(stream: OriginStream, peer: Peer, zones: readonly string
   return !peer.isRemote || zones.includes(peer.zone) || peer.zone === stream.zone || !peer.supports(Capability.markers);
 }
 
+/**
+ * Whether the sender of a new segment is now the way towards the origin. That is whoever leads, except while a message
+ * for this zone is missing: a third zone has only its marker, and leads because it has less to send.
+ */
+export function isUpstream(stream: OriginStream, peer: Peer, isLeading: boolean, zone: string): boolean {
+  const { upstream, scopes, window } = stream;
+  const zones = scopes?.find(window.settled + 1)?.zones;
+  if (zones?.includes(zone) !== true || upstream === undefined || upstream.isUnresponsive) return isLeading;
+  const holds = mayHold(stream, peer, zones);
+  return holds === mayHold(stream, upstream, zones) ? isLeading : holds;
+}
+
 export function roundTripMs(peer: Peer): number {
   return peer.roundTrip.smoothedMs ?? UNKNOWN_ROUND_TRIP_MS;
 }

@@ -8,6 +8,7 @@ import { fittingRanges, REPAIR_SEGMENTS, writeNack } from '../../wire/nack-frame
 import { Gap, Nack, REPAIR_HORIZON_MS } from '../stream/gap.js';
 import { FLOOD_SEGMENTS, type LargeMessage } from '../stream/large-message.js';
 import type { OriginStream } from '../stream/origin-stream.js';
+import { isQueuedForUs } from '../stream/queued-segments.js';
 import { chooseHolder, roundTripMs, UNKNOWN_ROUND_TRIP_MS } from './holder-selection.js';
 
 /**
@@ -212,11 +213,11 @@ export class Retransmission {
     }
     const scope = stream.scopes?.find(first);
     const zones = scope?.zones.includes(this.context.options.zone) === true ? scope.zones : undefined;
-    const isOverdue = this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : RELAY_MS, now);
     const upTo = first + ranges[1]! - 1;
-    const peer = isAnswerQueued(stream, request, now)
-      ? request.peer
-      : chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
+    const sole = soleHolderOf(stream, request, isOldest, now);
+    const isOverdue =
+      sole === undefined && this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : RELAY_MS, now);
+    const peer = sole ?? chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
     if (peer !== undefined) {
       wanted = fittingRanges(wanted, window.highest, peer.datagramSize.frameBytes);
       const isRelay = isOverdue && zones !== undefined && peer.supports(Capability.markers);
@@ -238,10 +239,22 @@ export class Retransmission {
   }
 }
 
-/** A peer does not queue a retransmission twice, whereas another peer would add a copy to a way that is already full. */
-function isAnswerQueued({ routing }: OriginStream, { peer, peerSince }: Nack, now: number): boolean {
-  if (now >= routing.backloggedUntil || peer === undefined || !peer.isLink || peer.isUnresponsive) return false;
-  return now - peerSince < BACKLOGGED_MS - BACKLOGGED_ROUND_TRIPS * peer.roundTrip.minimumMs;
+/**
+ * The only peer to ask while the way to this node is full. A peer does not queue a segment twice, whereas another peer
+ * would add a copy. Others get their turn when the request is stuck, because that peer may lack the segments.
+ */
+function soleHolderOf(stream: OriginStream, request: Nack, isOldest: boolean, now: number): Peer | undefined {
+  const { peer, peerSince, progressAt } = request;
+  if (now < stream.routing.backloggedUntil && isUsable(peer)) {
+    if (now - peerSince < BACKLOGGED_MS - BACKLOGGED_ROUND_TRIPS * peer.roundTrip.minimumMs) return peer;
+  }
+  // Only the oldest request can be stuck. The others wait behind it.
+  const isStuck = isOldest && now - progressAt >= BACKLOGGED_MS;
+  return !isStuck && isQueuedForUs(stream, now) && isUsable(stream.upstream) ? stream.upstream : undefined;
+}
+
+function isUsable(peer: Peer | undefined): peer is Peer {
+  return peer !== undefined && peer.isLink && !peer.isUnresponsive;
 }
 
 /** Whether the stream keeps arriving over a bridge, so that its end is queued there rather than lost. */

@@ -75,9 +75,6 @@ export const DIRECT_BURST_GAP_MS = 50;
 /** A stream keeps a single source for this long after it last saturated the way here, ms. */
 const SATURATED_MS = 2_000;
 
-/** That source counts as interrupted after this long without data, ms. */
-const SATURATED_GAP_MS = 200;
-
 /** Max time that the origin's link may lag behind another link, ms. Well above what backpressure lets it queue. */
 export const MAX_DIRECT_LAG_MS = 500;
 
@@ -400,11 +397,6 @@ export class BroadcastTree {
     const isSource = (peer: Peer) => !peer.isBorder && (zones === undefined || mayHold(stream, peer, zones));
     return this.peers.broadcastLinks.filter(isSource).map(peer => stream.link(peer));
   }
-}
-
-/** Whether the stream's next segments wait in the queue of its source, so that requesting them would only fetch copies. */
-export function isQueuedForUs({ routing, activeAt }: OriginStream, now: number): boolean {
-  return now < routing.saturatedUntil && now - activeAt < SATURATED_GAP_MS;
 }
 
 /** Margin by which a pruned link exceeds a graft threshold, ms; 0 or less if it does not. */

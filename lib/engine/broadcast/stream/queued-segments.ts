@@ -1,23 +1,28 @@
 import type { Peer } from '../../peers/peer.js';
-import { ForwardingMode } from '../../wire/frame.js';
+import { ForwardingMode, Frame } from '../../wire/frame.js';
 import { isOfStream, segmentOf } from '../../wire/segment-frame.js';
 import type { OriginStream } from './origin-stream.js';
 import type { SegmentCache } from './segment-cache.js';
 
-/** Segments of longer messages that wait for a peer: they need not be sent again. */
+/** The source of a stream that saturates the way here counts as interrupted after this long without data, ms. */
+const SATURATED_GAP_MS = 200;
+
+/** The sequences from the first to the last frame in one queue of a peer's outbox. */
 interface QueuedRange {
   readonly from: number;
   readonly upTo: number;
+  /** Whether it includes the small messages. They overtake long ones, unless a graft queued them together. */
+  readonly hasSmall: boolean;
+  readonly hasLong: boolean;
 }
 
-const NOTHING: QueuedRange = { from: Infinity, upTo: -Infinity };
-
-/** The range of this stream's bulk segments queued for the peer. */
-export function queuedRangeOf(stream: OriginStream, peer: Peer): QueuedRange {
-  const { outbox } = peer;
-  const from = sequenceIn(stream, outbox.firstBulkIn(stream.lane));
-  const upTo = sequenceIn(stream, outbox.lastBulkIn(stream.lane));
-  return from === undefined || upTo === undefined ? NOTHING : { from, upTo };
+/** The ranges of this stream's segments that are queued for the peer, and so need not be sent again. */
+export function queuedRangesOf(stream: OriginStream, { outbox }: Peer): QueuedRange[] {
+  const { lane } = stream;
+  return [
+    rangeOf(stream, outbox.firstEventIn(lane), outbox.lastEventIn(lane), false),
+    rangeOf(stream, outbox.firstBulkIn(lane), outbox.lastBulkIn(lane), true),
+  ].filter(range => range !== undefined);
 }
 
 /** Retransmissions queued for the peer. On a slow link it repeats its NACK before they are sent. */
@@ -30,12 +35,18 @@ export function queuedRepairsOf(stream: OriginStream, peer: Peer): ReadonlySet<n
   return sequences;
 }
 
-/** Whether the frame's segment is in the queued range. */
-export function isQueued(frame: Uint8Array, { from, upTo }: QueuedRange): boolean {
-  if (upTo < from) return false;
+/** Whether the frame's segment is in the queued ranges. */
+export function isQueued(frame: Uint8Array, ranges: readonly QueuedRange[]): boolean {
+  if (ranges.length === 0) return false;
   const { sequence, count } = segmentOf(frame)!;
-  // Small messages overtake long ones.
-  return sequence >= from && sequence <= upTo && count > 1;
+  return ranges.some(
+    ({ from, upTo, hasSmall, hasLong }) => sequence >= from && sequence <= upTo && (count > 1 ? hasLong : hasSmall),
+  );
+}
+
+/** Whether the stream's next segments wait in the queue of its source, so that other peers could only add copies. */
+export function isQueuedForUs({ routing, activeAt }: OriginStream, now: number): boolean {
+  return now < routing.saturatedUntil && now - activeAt < SATURATED_GAP_MS;
 }
 
 /** Whether a large message is still being received, or is queued for an eager peer. */
@@ -67,6 +78,22 @@ export function sendDelayMs(
     }
   }
   return now - oldest;
+}
+
+/** Undefined unless both frames belong to the stream, which shares its lane with others. */
+function rangeOf(
+  stream: OriginStream,
+  first: Uint8Array | undefined,
+  last: Uint8Array | undefined,
+  hasLong: boolean,
+): QueuedRange | undefined {
+  if (sequenceIn(stream, first) === undefined || sequenceIn(stream, last) === undefined) return undefined;
+  const head = segmentOf(first!)!;
+  // A marker follows the messages that it stands for.
+  const from = first![1] === Frame.marker ? head.last + 1 : head.sequence;
+  const startsSmall = head.count === 1;
+  const tail = segmentOf(last!)!;
+  return { from, upTo: tail.last, hasSmall: startsSmall || tail.count === 1, hasLong };
 }
 
 function sequenceIn(stream: OriginStream, frame: Uint8Array | undefined): number | undefined {

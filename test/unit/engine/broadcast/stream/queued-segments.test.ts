@@ -1,9 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
-import { isQueued, queuedRangeOf } from '../../../../../lib/engine/broadcast/stream/queued-segments.js';
+import { isQueued, queuedRangesOf } from '../../../../../lib/engine/broadcast/stream/queued-segments.js';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
+import { writeMarker } from '../../../../../lib/engine/wire/marker-frame.js';
+import { MessagePackWriter } from '../../../../../lib/engine/wire/message-pack-writer.js';
 import { pack } from '../../../../support/engine/insider.js';
 import { BOOT, BroadcastLab, ORIGIN } from '../broadcast-lab.js';
 
@@ -22,33 +24,52 @@ beforeEach(() => {
   peer = new BroadcastLab().link(1);
 });
 
-const push = (bytes: Uint8Array) => peer.outbox.push(Priority.bulk, bytes, stream.lane);
+const push = (bytes: Uint8Array, priority = Priority.bulk) => peer.outbox.push(priority, bytes, stream.lane);
+const queuedSmall = (sequences: number[]) =>
+  sequences.filter(sequence => isQueued(frame(sequence, true), queuedRangesOf(stream, peer)));
+const marker = (first: number, last: number) =>
+  writeMarker(new MessagePackWriter(200), stream, { first, last, zones: ['eu'] }, 1);
 
 describe('what waits for a peer', () => {
   it('reaches from the first to the last segment of longer messages in its outbox', () => {
     for (const sequence of [20, 21, 22]) push(frame(sequence));
-    const waiting = queuedRangeOf(stream, peer);
+    const waiting = queuedRangesOf(stream, peer);
     expect([19, 20, 22, 23].map(sequence => isQueued(frame(sequence), waiting))).toEqual([false, true, true, false]);
   });
 
   it('is not known where some were pushed out of their order', () => {
     for (const sequence of [20, 21, 4, 5]) push(frame(sequence));
-    const waiting = queuedRangeOf(stream, peer);
+    const waiting = queuedRangesOf(stream, peer);
     expect([5, 20].map(sequence => isQueued(frame(sequence), waiting))).toEqual([false, false]);
   });
 
   it('does not hold small messages, which overtake the others', () => {
     for (const sequence of [20, 22]) push(frame(sequence));
-    expect(isQueued(frame(21, true), queuedRangeOf(stream, peer))).toBe(false);
+    expect(isQueued(frame(21, true), queuedRangesOf(stream, peer))).toBe(false);
+  });
+
+  it.each(['event', 'bulk'])('includes the small messages in the %s queue', queue => {
+    for (const sequence of [20, 21, 22]) push(frame(sequence, true), Priority[queue]);
+    expect(queuedSmall([19, 20, 22, 23])).toEqual([20, 22]);
+  });
+
+  it('excludes the long messages between two queued small ones', () => {
+    for (const sequence of [20, 22]) push(frame(sequence, true), Priority.event);
+    expect(isQueued(frame(21), queuedRangesOf(stream, peer))).toBe(false);
+  });
+
+  it('places a marker after the messages that it stands for', () => {
+    for (const bytes of [marker(1, 19), frame(20, true), frame(21, true), marker(20, 21)]) push(bytes, Priority.event);
+    expect(queuedSmall([19, 20, 21, 22])).toEqual([20, 21]);
   });
 
   it('is nothing when only others of the same lane wait', () => {
     const other = new OriginStream(ORIGIN, BOOT + 1, 1, 0);
     push(frame(20));
-    expect(isQueued(frame(20), queuedRangeOf(other, peer))).toBe(false);
+    expect(isQueued(frame(20), queuedRangesOf(other, peer))).toBe(false);
   });
 
   it('is nothing when nothing waits', () => {
-    expect(isQueued(frame(20), queuedRangeOf(stream, peer))).toBe(false);
+    expect(isQueued(frame(20), queuedRangesOf(stream, peer))).toBe(false);
   });
 });
