@@ -149,9 +149,9 @@ export class FollowedListeners {
     const all = [...this.listeners.values()]
       .filter(({ leftBehind }) => leftBehind !== 'silent')
       .map(each => each.progress);
-    const addressed = orAll(all, ({ listener }) => this.isAddressed(listener));
-    const handling = orAll(addressed, ({ isHandling }) => isHandling);
-    const measured = orAll(handling, ({ isSampled }) => isSampled).filter(
+    const handling = orAll(all, ({ isHandling }) => isHandling);
+    const addressed = orAll(handling, ({ listener }) => this.isAddressed(listener));
+    const measured = orAll(addressed, ({ isSampled }) => isSampled).filter(
       ({ done, busyMs }) => done >= MIN_DONE || busyMs >= MIN_BUSY_MS,
     );
     const costs = measured.map(costOf).sort((a, b) => a - b);

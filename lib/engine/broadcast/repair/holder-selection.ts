@@ -63,7 +63,7 @@ export function mayHold(stream: OriginStream, peer: Peer, zones: readonly string
 export function isUpstream(stream: OriginStream, peer: Peer, isLeading: boolean, zone: string): boolean {
   const { upstream, scopes, window } = stream;
   const zones = scopes?.find(window.settled + 1)?.zones;
-  if (zones?.includes(zone) !== true || upstream === undefined || upstream.isUnresponsive) return isLeading;
+  if (zones?.includes(zone) !== true || upstream?.isLink !== true || upstream.isUnresponsive) return isLeading;
   const holds = mayHold(stream, peer, zones);
   return holds === mayHold(stream, upstream, zones) ? isLeading : holds;
 }

@@ -9,7 +9,7 @@ import { Gap, Nack, REPAIR_HORIZON_MS } from '../stream/gap.js';
 import { FLOOD_SEGMENTS, type LargeMessage } from '../stream/large-message.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import { isQueuedForUs } from '../stream/queued-segments.js';
-import { chooseHolder, roundTripMs, UNKNOWN_ROUND_TRIP_MS } from './holder-selection.js';
+import { chooseHolder, mayHold, roundTripMs, UNKNOWN_ROUND_TRIP_MS, type Wanted } from './holder-selection.js';
 
 /**
  * An unanswered NACK is retried with the next peer, with backoff. A retry within one round trip would duplicate the
@@ -65,6 +65,7 @@ export class Retransmission {
   arrived(stream: OriginStream, peer: Peer, sequence: number, wasKnown: boolean, now: number): boolean {
     const { gap } = stream;
     let isAnswer = false;
+    if (gap !== undefined && wasKnown && peer === stream.upstream) gap.filledAt = now;
     if (gap !== undefined && wasKnown && sequence <= Math.max(gap.knownUpTo, gap.requestedUpTo)) {
       const request = requestFor(stream, sequence);
       isAnswer = request !== undefined && couldAnswer(request, peer, now);
@@ -214,7 +215,7 @@ export class Retransmission {
     const scope = stream.scopes?.find(first);
     const zones = scope?.zones.includes(this.context.options.zone) === true ? scope.zones : undefined;
     const upTo = first + ranges[1]! - 1;
-    const sole = soleHolderOf(stream, request, isOldest, now);
+    const sole = soleHolderOf(stream, request, zones, now);
     const isOverdue =
       sole === undefined && this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : RELAY_MS, now);
     const peer = sole ?? chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
@@ -241,16 +242,18 @@ export class Retransmission {
 
 /**
  * The only peer to ask while the way to this node is full. A peer does not queue a segment twice, whereas another peer
- * would add a copy. Others get their turn when the request is stuck, because that peer may lack the segments.
+ * would add a copy. Others get their turn when that peer stops filling the gap, because it may lack the segments.
  */
-function soleHolderOf(stream: OriginStream, request: Nack, isOldest: boolean, now: number): Peer | undefined {
+function soleHolderOf(stream: OriginStream, request: Nack, zones: Wanted['zones'], now: number): Peer | undefined {
   const { peer, peerSince, progressAt } = request;
-  if (now < stream.routing.backloggedUntil && isUsable(peer)) {
+  const { routing, upstream, gap } = stream;
+  if (now < routing.backloggedUntil && isUsable(peer)) {
     if (now - peerSince < BACKLOGGED_MS - BACKLOGGED_ROUND_TRIPS * peer.roundTrip.minimumMs) return peer;
   }
-  // Only the oldest request can be stuck. The others wait behind it.
-  const isStuck = isOldest && now - progressAt >= BACKLOGGED_MS;
-  return !isStuck && isQueuedForUs(stream, now) && isUsable(stream.upstream) ? stream.upstream : undefined;
+  // Only the oldest request is judged by its own progress, because the others wait behind it.
+  const since = request === gap!.requests[0] ? Math.min(progressAt, gap!.filledAt) : gap!.filledAt;
+  if (now - since >= BACKLOGGED_MS || !isQueuedForUs(stream, now)) return undefined;
+  return isUsable(upstream) && (zones === undefined || mayHold(stream, upstream, zones)) ? upstream : undefined;
 }
 
 function isUsable(peer: Peer | undefined): peer is Peer {

@@ -15,6 +15,7 @@ import {
   type Segment,
 } from '../../wire/segment-frame.js';
 import type { Ordering } from '../message/ordering.js';
+import { isUpstream } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import { ScopeBudget, ScopeLog } from '../stream/scope-log.js';
@@ -143,7 +144,7 @@ export class Markers {
       let last = first;
       while (last < scope.last && last - first + 1 < MAX_BATCH_SPAN && !window.has(last + 1)) last++;
       const wasKnown = first <= window.highest;
-      if (!wasKnown) stream.receivedFirstFrom(peer);
+      if (isUpstream(stream, peer, !wasKnown, this.context.options.zone)) stream.receivedFirstFrom(peer);
       window.addRange(first, last, now);
       stream.skipped += last - first + 1;
       this.cache.addSkipped(stream, first, last - first + 1, now);

@@ -96,6 +96,8 @@ export class Gap {
   /** Time and highest sequence of the last check. The next check requests no further, to allow for reordering. */
   knownAt: number;
   knownUpTo: number;
+  /** When the stream's upstream last brought a missing segment, or else when the gap opened. */
+  filledAt: number;
   /** Outstanding NACKs in sequence order. */
   readonly requests: Nack[] = [];
   requestedUpTo = 0;
@@ -107,6 +109,7 @@ export class Gap {
   ) {
     this.knownUpTo = knownUpTo;
     this.knownAt = now;
+    this.filledAt = now;
   }
 
   /** Adds a NACK, merging the two oldest beyond `MAX_REQUESTS`. */

@@ -11,18 +11,23 @@ const SATURATED_GAP_MS = 200;
 interface QueuedRange {
   readonly from: number;
   readonly upTo: number;
-  /** Whether it includes the small messages. They overtake long ones, unless a graft queued them together. */
-  readonly hasSmall: boolean;
-  readonly hasLong: boolean;
+}
+
+const NOTHING: QueuedRange = { from: Infinity, upTo: -Infinity };
+
+/** Small messages overtake long ones, so each kind has its own range. */
+interface QueuedRanges {
+  readonly small: QueuedRange;
+  readonly long: QueuedRange;
 }
 
 /** The ranges of this stream's segments that are queued for the peer, and so need not be sent again. */
-export function queuedRangesOf(stream: OriginStream, { outbox }: Peer): QueuedRange[] {
+export function queuedRangesOf(stream: OriginStream, { outbox }: Peer): QueuedRanges {
   const { lane } = stream;
-  return [
-    rangeOf(stream, outbox.firstEventIn(lane), outbox.lastEventIn(lane), false),
-    rangeOf(stream, outbox.firstBulkIn(lane), outbox.lastBulkIn(lane), true),
-  ].filter(range => range !== undefined);
+  return {
+    small: rangeOf(stream, outbox.firstEventIn(lane), outbox.lastEventIn(lane)),
+    long: rangeOf(stream, outbox.firstBulkIn(lane), outbox.lastBulkIn(lane)),
+  };
 }
 
 /** Retransmissions queued for the peer. On a slow link it repeats its NACK before they are sent. */
@@ -36,12 +41,11 @@ export function queuedRepairsOf(stream: OriginStream, peer: Peer): ReadonlySet<n
 }
 
 /** Whether the frame's segment is in the queued ranges. */
-export function isQueued(frame: Uint8Array, ranges: readonly QueuedRange[]): boolean {
-  if (ranges.length === 0) return false;
+export function isQueued(frame: Uint8Array, { small, long }: QueuedRanges): boolean {
+  if (small === NOTHING && long === NOTHING) return false;
   const { sequence, count } = segmentOf(frame)!;
-  return ranges.some(
-    ({ from, upTo, hasSmall, hasLong }) => sequence >= from && sequence <= upTo && (count > 1 ? hasLong : hasSmall),
-  );
+  const { from, upTo } = count > 1 ? long : small;
+  return sequence >= from && sequence <= upTo;
 }
 
 /** Whether the stream's next segments wait in the queue of its source, so that other peers could only add copies. */
@@ -80,20 +84,13 @@ export function sendDelayMs(
   return now - oldest;
 }
 
-/** Undefined unless both frames belong to the stream, which shares its lane with others. */
-function rangeOf(
-  stream: OriginStream,
-  first: Uint8Array | undefined,
-  last: Uint8Array | undefined,
-  hasLong: boolean,
-): QueuedRange | undefined {
-  if (sequenceIn(stream, first) === undefined || sequenceIn(stream, last) === undefined) return undefined;
+/** Empty unless both frames belong to the stream, which shares its lane with others. */
+function rangeOf(stream: OriginStream, first: Uint8Array | undefined, last: Uint8Array | undefined): QueuedRange {
+  if (sequenceIn(stream, first) === undefined || sequenceIn(stream, last) === undefined) return NOTHING;
   const head = segmentOf(first!)!;
   // A marker follows the messages that it stands for.
   const from = first![1] === Frame.marker ? head.last + 1 : head.sequence;
-  const startsSmall = head.count === 1;
-  const tail = segmentOf(last!)!;
-  return { from, upTo: tail.last, hasSmall: startsSmall || tail.count === 1, hasLong };
+  return { from, upTo: segmentOf(last!)!.last };
 }
 
 function sequenceIn(stream: OriginStream, frame: Uint8Array | undefined): number | undefined {

@@ -48,9 +48,14 @@ describe('what waits for a peer', () => {
     expect(isQueued(frame(21, true), queuedRangesOf(stream, peer))).toBe(false);
   });
 
-  it.each(['event', 'bulk'])('includes the small messages in the %s queue', queue => {
-    for (const sequence of [20, 21, 22]) push(frame(sequence, true), Priority[queue]);
+  it('includes the queued small messages', () => {
+    for (const sequence of [20, 21, 22]) push(frame(sequence, true), Priority.event);
     expect(queuedSmall([19, 20, 22, 23])).toEqual([20, 22]);
+  });
+
+  it('excludes small messages that a graft queued at the lower priority of long ones', () => {
+    for (const sequence of [20, 21, 22]) push(frame(sequence, true));
+    expect(queuedSmall([20, 21, 22])).toEqual([]);
   });
 
   it('excludes the long messages between two queued small ones', () => {
