@@ -99,9 +99,13 @@ export const INVALIDATE_OPTIONS = { confirm: boolean, timeoutMs: timeout } satis
 
 /** The options that all caches have, parsed and with their defaults. */
 export type StoreSettings = {
+  /** Beyond this many entries, the least recently used one is evicted. */
   maxEntries: number;
+  /** Milliseconds after which a load is presumed to have failed. */
   maxLoadMs: number;
+  /** Whether nothing is cached while the node is not ready. */
   bypassWhenIsolated: boolean;
+  /** Receives warnings. */
   logger: Pick<GwyhLogger, 'warn'>;
 };
 

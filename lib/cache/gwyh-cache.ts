@@ -19,6 +19,7 @@ export class GwyhCache extends GwyhCacheNamespace {
     );
   }
 
+  /** A snapshot of this instance's counters, for all namespaces together. */
   stats(): GwyhCacheStats {
     return this.storage.stats();
   }

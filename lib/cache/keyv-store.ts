@@ -21,6 +21,7 @@ const KEYV_6_WARNING =
  * @publicApi
  */
 export class GwyhKeyvStore extends EventEmitter {
+  /** The options with their defaults. Keyv reads this property. */
   readonly opts: StoreSettings;
   private readonly entries: KeyvEntries;
   /**
@@ -103,6 +104,7 @@ export class GwyhKeyvStore extends EventEmitter {
     return (await (options?.raw ? this.entries.getWithExpiry(key) : this.entries.get(key))) as Value | undefined;
   }
 
+  /** Like `get()` for each key, in order. */
   async getMany<Value>(keys: readonly string[], options?: { raw?: boolean }): Promise<(Value | undefined)[]> {
     return Promise.all(keys.map(key => this.get<Value>(key, options)));
   }
@@ -112,14 +114,17 @@ export class GwyhKeyvStore extends EventEmitter {
     return this.get(key, { raw: true });
   }
 
+  /** Like `getRaw()` for each key, in order. */
   async getManyRaw<Value>(keys: readonly string[]): Promise<({ value?: Value; expires?: number } | undefined)[]> {
     return this.getMany(keys, { raw: true });
   }
 
+  /** Whether this instance holds the key. Does not ask the others. */
   async has(key: string): Promise<boolean> {
     return this.target.has(key);
   }
 
+  /** Like `has()` for each key, in order. */
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
     return Promise.all(keys.map(key => this.has(key)));
   }
@@ -129,6 +134,7 @@ export class GwyhKeyvStore extends EventEmitter {
     return this.target.set(key, data, ttlMs);
   }
 
+  /** Like `set()` for each entry, in order. `ttl` is in milliseconds. */
   async setMany(entries: readonly { key: string; value: unknown; ttl?: number }[]): Promise<boolean[]> {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
   }
@@ -143,6 +149,7 @@ export class GwyhKeyvStore extends EventEmitter {
     return (await Promise.all(keys.map(key => this.delete(key)))).every(Boolean);
   }
 
+  /** Drops the namespace's entries on all instances. */
   async clear(): Promise<void> {
     await this.target.clear();
   }

@@ -9,6 +9,7 @@ import { TaggedTable } from './tagged-table.js';
 export interface GwyhCacheStats {
   /** Stored values, including expired ones that have not been read since. */
   entries: number;
+  /** Reads that were served from a stored value. */
   hits: number;
   /** Reads that started a load, joined one, or bypassed the cache. */
   misses: number;

@@ -8,7 +8,10 @@ import { GwyhError, type MemberInfo } from '../runtime/index.js';
 export class GwyhUnconfirmedError extends GwyhError {
   override readonly name = 'GwyhUnconfirmedError';
 
-  constructor(readonly unconfirmed: readonly { readonly member: MemberInfo; readonly error: Error }[]) {
+  constructor(
+    /** The members that did not confirm, each with the cause. */
+    readonly unconfirmed: readonly { readonly member: MemberInfo; readonly error: Error }[],
+  ) {
     const members = unconfirmed
       .map(({ member, error }) => `node ${member.id} (${nameOf(member)}${error.name})`)
       .join(', ');

@@ -30,6 +30,7 @@ export interface DashboardOptions {
  * @publicApi
  */
 export interface Dashboard {
+  /** The page's address, such as `http://127.0.0.1:6970/`. */
   readonly url: string;
   /** Sends a probe from a member, as the page's button does. Rejects like `GwyhNode.request()`. */
   probe(memberId: string): Promise<void>;

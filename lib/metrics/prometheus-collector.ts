@@ -11,9 +11,13 @@ import { FAMILIES, type Family, type Reading } from './prometheus-patterns.js';
  * @publicApi
  */
 export interface GwyhMetricSources {
+  /** The source of the node's metrics and the statistics per pattern. */
   node: GwyhNode;
+  /** Adds the client's metrics. Default: none. */
   client?: Pick<GwyhClientProxy, 'metrics'>;
+  /** Adds the server's metrics. Default: none. */
   server?: Pick<GwyhServer, 'metrics'>;
+  /** Adds the cache's counters. Default: none. */
   cache?: Pick<GwyhCache, 'stats'>;
 }
 

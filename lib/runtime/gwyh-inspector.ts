@@ -24,6 +24,7 @@ export class GwyhInspector {
     this.timeoutMs = delay(timeoutMs, 'timeoutMs');
   }
 
+  /** Asks a member for its status. Rejects like `GwyhNode.request()`. */
   status(member: NodeId): Promise<NodeStatus> {
     return this.ask(member, 'status');
   }

@@ -21,7 +21,9 @@ const MAX_SETTLE_MS = 300_000;
 
 /** What the cluster needs of a Nest application, microservice or testing module. */
 export interface TestApplication {
+  /** Runs the lifecycle hooks that start the application. */
   init(): Promise<unknown>;
+  /** Runs the shutdown hooks. */
   close(): Promise<unknown>;
 }
 

@@ -56,6 +56,7 @@ export class VirtualNetwork implements DatagramNetwork {
   onDatagram: ((from: Endpoint, to: Endpoint, datagram: Uint8Array) => void) | undefined;
   /** Virtual DNS records. They can be changed during a test. */
   readonly names: Map<string, readonly string[]>;
+  /** Fills a buffer with bytes that depend only on the seed. */
   readonly random: RandomFill;
   /** Datagrams sent, delivered (including duplicates) and dropped (by loss, a partition or an unbound port). */
   readonly counts = { sent: 0, arrived: 0, lost: 0 };
@@ -146,6 +147,7 @@ export class VirtualNetwork implements DatagramNetwork {
     this.timers.set(timer, Math.max(at, this.time));
   }
 
+  /** Cancels a timer from `setTimer()`, if it is set. */
   cancelTimer(timer: Timer): void {
     this.timers.cancel(timer);
   }
@@ -159,6 +161,7 @@ export class VirtualNetwork implements DatagramNetwork {
     return true;
   }
 
+  /** Frees an endpoint. Datagrams to it are then dropped. */
   unlisten(endpoint: Endpoint): void {
     this.hosts.of(endpoint).listener = undefined;
   }
@@ -185,6 +188,7 @@ export class VirtualNetwork implements DatagramNetwork {
     host.movedTo = this.hosts.of(to);
   }
 
+  /** Sends a datagram from any endpoint, subject to conditions, partitions and blocks. */
   send(sender: Endpoint, to: Endpoint, datagram: Uint8Array): void {
     let from = this.hosts.of(sender);
     from = from.movedTo ?? from;
@@ -220,6 +224,7 @@ export class VirtualNetwork implements DatagramNetwork {
     this.hosts.of(from).blocked?.delete(this.hosts.of(to));
   }
 
+  /** Whether `block()` is in effect for this direction. */
   isBlocked(from: Endpoint, to: Endpoint): boolean {
     return this.hosts.of(from).blocked?.has(this.hosts.of(to)) === true;
   }

@@ -30,6 +30,7 @@ export class GwyhIoAdapter extends IoAdapter {
   private readonly settings: Required<GwyhAdapterOptions>;
   private readonly serverPaths: string[] = [];
 
+  /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(app: INestApplicationContext, options: GwyhIoAdapterOptions = {}) {
     const { node, maxConcurrentMessages, maxWaitingMessages, ...others } = options;
     super(app, { maxConcurrentMessages, maxWaitingMessages });

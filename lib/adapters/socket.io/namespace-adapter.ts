@@ -8,6 +8,7 @@ type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefin
 
 /** A socket.io packet. Its data is the event's name, followed by the arguments. */
 export interface Packet {
+  /** The event name, followed by its arguments. */
   readonly data?: unknown[];
 }
 

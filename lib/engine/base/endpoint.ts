@@ -3,7 +3,9 @@
  * as `inet_ntop` writes it. The runtime canonicalises what the socket reports, so that the engine can compare strings.
  */
 export interface Endpoint {
+  /** An IPv4 or IPv6 address, without brackets. */
   readonly address: string;
+  /** A UDP port. */
   readonly port: number;
 }
 

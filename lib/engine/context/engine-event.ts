@@ -28,11 +28,13 @@ export type EngineEvent =
  * @publicApi
  */
 export interface BroadcastMeta {
+  /** The node that emitted the message. */
   readonly origin: BroadcastOrigin;
   /** Number of the message's first segment in its origin's stream: grows with each message of one origin. */
   readonly sequence: number;
   /** Links crossed by the first copy to arrive; 0 for a node's own broadcast. */
   readonly hops: number;
+  /** The peer that brought it: the origin, or a relay. */
   readonly receivedFrom: NodeId;
 }
 
@@ -116,12 +118,15 @@ interface MessageLostEvent {
  * @publicApi
  */
 export interface LostMessage {
+  /** The node that emitted the message. */
   readonly origin: BroadcastOrigin;
   /** As in {@link BroadcastMeta}. */
   readonly sequence: number;
   /** Payload bytes that had arrived. */
   readonly receivedBytes: number;
+  /** The number of segments, of about 1 kB each, in the whole message. */
   readonly segments: number;
+  /** How many of them never arrived. */
   readonly missingSegments: number;
   /**
    * - `stalled`: no segment arrived for 30 s.
@@ -149,6 +154,7 @@ export type MissedReason = 'lost' | 'delayed' | 'overload' | 'too_large' | 'unde
  * @publicApi
  */
 export interface MissedInfo {
+  /** The reason of the first loss. */
   readonly reason: MissedReason;
   /** The node that emitted them. Undefined if it is unknown, or if there are several. */
   readonly origin?: BroadcastOrigin;
@@ -198,7 +204,9 @@ interface LeftBehindEvent {
 
 /** The node that made a broadcast. Its zone is undefined as long as it is not known. */
 export interface BroadcastOrigin {
+  /** The node's id, which is new at each start. */
   readonly id: NodeId;
+  /** Undefined if the origin is not known as a member. */
   readonly zone: string | undefined;
 }
 

@@ -20,6 +20,8 @@ export class GwyhRecord<TData = unknown> {
 }
 
 /**
+ * Adds headers and zones to the data of one event or request.
+ *
  * ```ts
  * client.emit('price.changed', new GwyhRecordBuilder(price).setHeaders({ tenant: 'a' }).setZones(['eu-west-1']).build());
  * ```
@@ -30,13 +32,16 @@ export class GwyhRecordBuilder<TData = unknown> {
   private headers?: EventMetadata;
   private zones?: readonly string[];
 
+  /** @param data The event or request. It can also be set later. */
   constructor(private data?: TData) {}
 
+  /** Replaces the data. */
   setData(data: TData): this {
     this.data = data;
     return this;
   }
 
+  /** Replaces the headers. Handlers read them from their context. */
   setHeaders(headers: EventMetadata): this {
     this.headers = headers;
     return this;
@@ -48,6 +53,7 @@ export class GwyhRecordBuilder<TData = unknown> {
     return this;
   }
 
+  /** Returns the record, to pass as the data of `emit()` or `send()`. */
   build(): GwyhRecord<TData | undefined> {
     return new GwyhRecord(this.data, this.headers, this.zones);
   }

@@ -10,8 +10,11 @@ export type EventMetadata = Readonly<Record<string, string>>;
 
 /** An event as it travels: a MessagePack array `[pattern]`, `[pattern, data]` or `[pattern, data, metadata]`. */
 export interface GossipEvent {
+  /** An object pattern is given as JSON. */
   readonly pattern: string;
+  /** As the emitter's serializer left it. */
   readonly data: unknown;
+  /** The headers, if there are any. */
   readonly metadata?: EventMetadata | undefined;
 }
 

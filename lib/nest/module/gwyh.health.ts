@@ -7,17 +7,23 @@ import type { GwyhServer } from '../server/gwyh.server.js';
 
 /** The result of a {@link GwyhHealthIndicator} check. */
 export interface GwyhHealth {
+  /** `up` while listening. With `requireReady`, the node must be ready too. */
   readonly status: 'up' | 'down';
   /** Why the status is `down`. */
   readonly reason?: string;
   /** Whether the node can exchange broadcasts with the cluster. */
   readonly ready: boolean;
+  /** The node's id, which is new at each start. */
   readonly id: NodeId;
+  /** The node's `zone` option. */
   readonly zone: string;
   /** `host:port`, while listening. */
   readonly address?: string;
+  /** The number of other live members. */
   readonly members: number;
+  /** The number of peers that this node subscribes to. */
   readonly feeds: number;
+  /** The number of peers that subscribe to this node. */
   readonly subscribers: number;
 }
 
@@ -41,6 +47,7 @@ export interface GwyhHealthOptions {
  * @publicApi
  */
 export class GwyhHealthIndicator {
+  /** `GwyhModule` provides an instance, so you can inject it. */
   constructor(
     private readonly node: GwyhNode,
     private readonly server: GwyhServer,

@@ -18,13 +18,19 @@ export type GwyhStatus = 'listening' | 'ready' | 'closed';
  * @publicApi
  */
 export type GwyhEvents = {
+  /** A member has joined, or has refuted a suspicion. */
   up: (member: MemberInfo) => void;
+  /** A member does not answer. */
   suspect: (member: MemberInfo) => void;
+  /** A suspected member was declared dead. */
   down: (member: MemberInfo) => void;
+  /** A member has shut down gracefully. */
   left: (member: MemberInfo) => void;
   /** The tags of a member have changed. */
   tags: (member: MemberInfo) => void;
+  /** This node is connected to the cluster. */
   ready: () => void;
+  /** This node has lost its connection to the cluster. */
   unready: () => void;
   /** This instance has missed events. Flush or reload whatever depends on them. */
   missed: (info: MissedInfo) => void;

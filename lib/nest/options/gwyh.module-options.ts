@@ -100,6 +100,7 @@ export const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN, ASYNC_OPTIONS_TYPE
  * @publicApi
  */
 export interface GwyhOptionsFactory {
+  /** Called once, when the module is initialized. */
   createGwyhOptions(): GwyhModuleOptionsInput | Promise<GwyhModuleOptionsInput>;
 }
 

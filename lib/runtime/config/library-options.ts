@@ -30,11 +30,17 @@ const string: OptionParser<string> = (value, name) => {
  * @publicApi
  */
 export const optionParsers: {
+  /** True or false. */
   readonly boolean: OptionParser<boolean>;
+  /** Milliseconds from 0 to 2^31 - 1. */
   readonly delay: OptionParser<number>;
+  /** Returns a parser of whole numbers. `units` maps suffixes to their factors. */
   readonly integer: (min: number, max: number, units?: Readonly<Record<string, number>>) => OptionParser<number>;
+  /** Milliseconds above 0, or `Infinity`. */
   readonly lifetime: OptionParser<number>;
+  /** Any string. */
   readonly string: OptionParser<string>;
+  /** Like `delay`, but above 0. */
   readonly timeout: OptionParser<number>;
 } = { boolean, delay, integer, lifetime, string, timeout };
 

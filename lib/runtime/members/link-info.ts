@@ -6,12 +6,15 @@ import { formatEndpoint, type NodeId, type Peer } from '../../engine/index.js';
  * @publicApi
  */
 export interface LinkInfo {
+  /** The peer's node id. */
   readonly id: NodeId;
   /** `host:port`. */
   readonly address: string;
+  /** The peer's zone. */
   readonly zone: string;
-  /** Whether this node subscribes to the peer. `subscriber` is the reverse. */
+  /** Whether this node subscribes to the peer. */
   readonly feed: boolean;
+  /** Whether the peer subscribes to this node. */
   readonly subscriber: boolean;
   /**
    * Current send rate limit. Undefined before any data is sent, and on loopback, where only bytes in flight are
@@ -24,8 +27,9 @@ export interface LinkInfo {
   readonly pathQueueMs: number;
   /** Smoothed datagram loss ratio, 0 to 1. Stays 0 until there are enough samples. */
   readonly lossShare: number;
-  /** Size of the link's send queue. A small message is one frame; a large one has a frame per segment. */
+  /** Bytes in the link's send queue. */
   readonly queueBytes: number;
+  /** Frames in that queue. A small message is one frame; a large one has a frame per segment. */
   readonly queueFrames: number;
   /** Maximum datagram size on this link, in bytes. */
   readonly datagramBytes: number;

@@ -8,7 +8,9 @@ import type { MemberInfo } from '../members/member-info.js';
  * @publicApi
  */
 export interface MemberIdentity {
+  /** The node's id, which is new at each start. */
   readonly id: NodeId;
+  /** The node's `zone` option. */
   readonly zone: string;
 }
 
@@ -47,7 +49,9 @@ export type RequestHandler = (request: IncomingRequest) => void | Uint8Array | P
 export interface IncomingRequest {
   /** The requested name, also when a pattern matched it. */
   readonly name: string;
+  /** The bytes that the caller sent. */
   readonly payload: Uint8Array;
+  /** The caller. */
   readonly from: MemberIdentity;
   /** True if the caller cancelled, timed out or was lost, a reply could not be sent, or this node closed. */
   readonly isCancelled: boolean;
@@ -117,6 +121,7 @@ export type FindMembersOptions = Pick<RequestAllOptions, 'namespace' | 'timeoutM
  * @publicApi
  */
 export interface Reply {
+  /** The member that replied. */
   readonly member: MemberIdentity;
   /** Empty if the handler ended without a reply. */
   readonly payload: Uint8Array;
@@ -128,8 +133,11 @@ export interface Reply {
  * @publicApi
  */
 export interface ReplyObserver {
+  /** Called for each reply, in order. */
   next(payload: Uint8Array, member: MemberIdentity): void;
+  /** Called if the request fails. Nothing follows it. */
   error(error: Error): void;
+  /** Called after the last reply. */
   complete(member: MemberIdentity): void;
 }
 

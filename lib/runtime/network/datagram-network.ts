@@ -19,6 +19,7 @@ export interface OffloadState {
 
 /** A bound datagram socket. */
 export interface DatagramSocket {
+  /** The bound address, with the actual port if 0 was requested. */
   readonly address: Endpoint & {
     readonly family: 'IPv4' | 'IPv6';
     /** Set only in a cluster worker that found the configured port in use: that port. */
@@ -43,6 +44,7 @@ export interface DatagramSocket {
   readonly sendErrors: number;
   /** Sets the listener for socket errors. */
   onError?(listener: SocketErrorListener): void;
+  /** Resolves when the port is free. */
   close(): Promise<void>;
 }
 
@@ -80,5 +82,6 @@ export interface DatagramNetwork {
   endOfTurn(callback: () => void): void;
   /** Calls back after pending promise callbacks have run, before any further input. Omitted in virtual time. */
   afterReactions?(callback: () => void): void;
+  /** Fills a buffer with random bytes. On a real network they must be cryptographically secure. */
   readonly random: RandomFill;
 }

@@ -18,6 +18,7 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [0.25, 1, 2.5, 5, 10, 25, 50
  * @publicApi
  */
 export interface PatternInfo {
+  /** `event` for `emit()` and broadcasts, `request` for `send()` and requests. */
   readonly kind: 'event' | 'request';
   /** An object pattern is given as JSON. A name in a library's namespace is `namespace:name`, and a channel `channel:name`. */
   readonly pattern: string;
@@ -33,11 +34,13 @@ export interface PatternInfo {
  * @publicApi
  */
 export interface PatternStatistics extends PatternInfo {
+  /** Whether this node sent the messages or ran handlers for them. */
   readonly direction: 'sent' | 'handled';
   /** The service that sent requests went to. Absent for those that found no member. */
   readonly to?: string;
   /** Events, and requests that have had their first reply or have ended. */
   readonly count: number;
+  /** Handlers that failed, events that were refused or lost by a queue group, and requests that failed or timed out. */
   readonly errors: number;
   /** Running handlers, or sent requests that have not ended. */
   readonly open: number;
@@ -53,9 +56,13 @@ export interface PatternStatistics extends PatternInfo {
  * @publicApi
  */
 export interface AvoidedMember {
+  /** The member's node id. */
   readonly id: string;
+  /** Its service name, if known. */
   readonly service?: string;
+  /** Its host name, if known. */
   readonly host?: string;
+  /** Why this node sends its requests to other members. */
   readonly reason: 'unreachable' | 'failing' | 'slow';
 }
 

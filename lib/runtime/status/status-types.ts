@@ -10,9 +10,11 @@ import type { OffloadState } from '../network/datagram-network.js';
  * @publicApi
  */
 export interface InstanceInfo {
+  /** The service name, which replicas share. */
   readonly service: string;
   /** The operating system's host name. On Kubernetes, the name of the pod. */
   readonly host: string;
+  /** The process id. */
   readonly pid: number;
   /** The `version` in the application's package.json. */
   readonly version?: string;
@@ -28,10 +30,13 @@ export interface InstanceInfo {
  * @publicApi
  */
 export interface NodeStatus {
+  /** Whether the node is connected to the cluster. */
   readonly isReady: boolean;
+  /** Milliseconds since the node was created. */
   readonly uptimeMs: number;
   /** The node's wall clock, in milliseconds since 1970. */
   readonly clock: number;
+  /** The node's own tags. */
   readonly tags: Tags;
   /** The first key starts handshakes. Empty for a node without keys. */
   readonly keyFingerprints: readonly string[];
@@ -39,14 +44,17 @@ export interface NodeStatus {
   readonly seeds: readonly string[];
   /** The options that should be equal on all members, by name. */
   readonly settings: Readonly<Record<string, string | number>>;
+  /** As from `GwyhNode.metrics()`. */
   readonly metrics: Readonly<Record<string, number>>;
+  /** As from `GwyhNode.links()`. */
   readonly links: readonly LinkInfo[];
   /** The latest probes that arrived. */
   readonly probes: readonly ProbeArrival[];
-  /** This field and the next two are absent from the status of release 0.2.0. */
+  /** Absent from the status of release 0.2.0. */
   readonly instance?: InstanceInfo;
+  /** As from `GwyhNode.statistics()`. Absent from the status of release 0.2.0. */
   readonly statistics?: NodeStatistics;
-  /** The size of the socket's receive buffer as the operating system reports it. Absent on a virtual network. */
+  /** The socket's receive buffer as the operating system reports it. Absent on a virtual network and before 0.3.0. */
   readonly receiveBufferBytes?: number;
   /** Whether the socket uses segmentation offload, and if not, why. Absent on a virtual network and before 0.3.0. */
   readonly offload?: OffloadState;
@@ -58,9 +66,11 @@ export interface NodeStatus {
  * @publicApi
  */
 export interface ProbeArrival {
+  /** The result of `GwyhInspector.probe()`. */
   readonly id: string;
   /** The node that forwarded the first copy. */
   readonly receivedFrom: NodeId;
+  /** Links crossed by that first copy. */
   readonly hops: number;
 }
 

@@ -3,7 +3,10 @@ import { ReflectionKind } from 'typedoc';
 const MAX_LINE_LENGTH = 100;
 
 export function typeOf(type) {
-  return type?.toString() ?? 'unknown';
+  // TypeDoc's own text for a function type drops the marks of rest and optional parameters.
+  const [call, ...overloads] = type?.declaration?.signatures ?? [];
+  if (call === undefined || overloads.length > 0) return type?.toString() ?? 'unknown';
+  return `${typeParametersOf(call)}(${parametersOf(call).join(', ')}) => ${typeOf(call.type)}`;
 }
 
 /** The first line of a class or interface, or a whole type alias or constant. */
@@ -23,13 +26,18 @@ export function signatureOf(signature) {
     ? `new ${signature.parent.parent.name}(`
     : `${signature.parent.flags.isStatic ? 'static ' : ''}${signature.name}${signature.parent.flags.isOptional ? '?' : ''}${typeParametersOf(signature)}(`;
   const end = isConstructor ? ')' : `): ${typeOf(signature.type)}`;
-  const parameters = (signature.parameters ?? []).map(({ name, flags, defaultValue, type }) => {
-    const isOptional = flags.isOptional || defaultValue !== undefined;
-    return `${flags.isRest ? '...' : ''}${name === '__namedParameters' ? '{ ... }' : name}${isOptional ? '?' : ''}: ${typeOf(type)}`;
-  });
+  const parameters = parametersOf(signature);
   const line = start + parameters.join(', ') + end;
   if (line.length <= MAX_LINE_LENGTH || parameters.length === 0) return line;
   return [start, ...parameters.map(parameter => `  ${parameter},`), end].join('\n');
+}
+
+function parametersOf({ parameters = [] }) {
+  return parameters.map(({ name, flags, defaultValue, type }) => {
+    const isOptional = flags.isOptional || defaultValue !== undefined;
+    const label = name !== '__namedParameters' ? name : isOptional ? 'options' : '{ ... }';
+    return `${flags.isRest ? '...' : ''}${label}${isOptional ? '?' : ''}: ${typeOf(type)}`;
+  });
 }
 
 /** Leaves out long constraints, which TypeDoc gives with every alias expanded. */
