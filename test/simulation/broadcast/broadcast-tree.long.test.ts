@@ -91,11 +91,15 @@ describe('the death of every second node', () => {
 });
 
 describe('the death of four nodes in five', () => {
-  it('leaves paths that lead from subscribers to feeds, and the first broadcast takes them', () => {
-    const { kill } = run({ scenario: 'kill', nodes: 400, killShare: 0.8, messages: 1 });
-    expect(kill!.broadcasts[0]!.reachable).toBeGreaterThan(40);
-    expect(kill!.broadcasts[0]!.withinTwoSeconds).toBeGreaterThanOrEqual(0.95);
-  });
+  it(
+    'leaves paths that lead from subscribers to feeds, and the first broadcast takes them',
+    { tags: ['scale'] },
+    () => {
+      const { kill } = run({ scenario: 'kill', nodes: 400, killShare: 0.8, messages: 1 });
+      expect(kill!.broadcasts[0]!.reachable).toBeGreaterThan(40);
+      expect(kill!.broadcasts[0]!.withinTwoSeconds).toBeGreaterThanOrEqual(0.95);
+    },
+  );
 });
 
 describe('a busy stream whose feeds die', () => {

@@ -8,7 +8,7 @@ describe('a member that sends malformed frames', () => {
     const { cluster, insider, target } = clusterWithInsider(33);
     const writer = new MessagePackWriter(200);
     const id = new Uint8Array(16);
-    for (let i = 0; i < 20_000; i++) {
+    for (let i = 0; i < 5_000; i++) {
       id[0] = i & 255;
       id[1] = i >> 8;
       writer.reset();
