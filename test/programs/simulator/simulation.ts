@@ -67,7 +67,7 @@ class Simulation {
     private readonly hooks: SimulationHooks,
   ) {
     this.random = new SeededRandom(options.seed + PLAN_SEED);
-    this.memoryBefore = heldBytes();
+    if (options.scenario === 'growth') this.memoryBefore = heldBytes();
     this.simulated = new SimulatedCluster(options, hooks.progress ?? (() => undefined));
     this.history = new OverlayHistory(this.simulated.cluster);
   }

@@ -42,7 +42,7 @@ const RETRIES = ['--fetch-retries=2', '--fetch-retry-mintimeout=1000'];
 export async function install(directory, packages = []) {
   const options = { cwd: directory, env: withoutCaller(process.env) };
   try {
-    await run('npm', ['install', ...packages, '--no-audit', '--no-fund', '--no-package-lock', ...RETRIES], options);
+    await run('npm', ['install', ...packages, '--no-audit', '--no-fund', ...RETRIES], options);
   } catch (error) {
     // Without a registry npm may well complain of versions that do not fit, so that it is asked something simpler.
     await run('npm', ['view', '@nestjs/core', 'version', '--prefer-online', ...RETRIES], options).catch(

@@ -59,9 +59,10 @@ try {
   await createApplication(modern, { ...common, ...NEWEST, install: installWithPnpm });
   for (const node of NODES) await check(modern, node);
 
-  console.log('The same with the optional peers: pnpm, git URL');
+  console.log('The same with the optional peers and TypeScript 7: pnpm, git URL');
   writeFileSync(join(modern, 'pnpm-workspace.yaml'), `onlyBuiltDependencies:\n  - "${name}@${gitUrl}"\n`);
-  await installWithPnpm(modern, [`${name}@${gitUrl}`, ...specifiers(NEWEST.peers.optional), ...CACHE_PACKAGES]);
+  const additions = { ...NEWEST.peers.optional, [name]: gitUrl, typescript: own['@typescript/native'] };
+  await installWithPnpm(modern, [...specifiers(additions), ...CACHE_PACKAGES]);
   await check(modern);
   await checkPeers(modern);
   await checkKeyv6(modern, NODES.at(-1));

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { Decoder, decode, encode, ExtData } from '@msgpack/msgpack';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -77,9 +78,9 @@ describe('event payload', () => {
       const list = Array.from({ length }, (_, i) => i);
       const object = Object.fromEntries(list.map(i => [`k${i}`, 1 - i]));
       for (const data of [list, 'é'.repeat(length / 2), 'a'.repeat(length), new Uint8Array(length)]) {
-        expect(writeEvent(pattern, data)).toEqual(encode([pattern, data]));
+        assert.deepEqual(writeEvent(pattern, data), encode([pattern, data]));
       }
-      expect(decode(writeEvent(pattern, object))).toEqual([pattern, object]);
+      assert.deepEqual(decode(writeEvent(pattern, object)), [pattern, object]);
     }
   });
 
