@@ -11,7 +11,7 @@ export default defineConfig(({ mode }) => ({
     root: pathOf('..'),
     include: [mode === 'long' ? LONG_TESTS : 'test/**/*.test.ts'],
     exclude: mode === 'long' ? defaultExclude : [...defaultExclude, LONG_TESTS],
-    tags: [{ name: 'scale', description: 'Repeats another test with hundreds of nodes. CI skips it.' }],
+    tags: [{ name: 'scale', description: 'A slow simulation, of which CI runs only a smaller or milder version.' }],
     // Files share a worker, so that the engine is loaded and optimized once.
     isolate: false,
     // Two cores: real-socket and many-process tests must not starve each other.

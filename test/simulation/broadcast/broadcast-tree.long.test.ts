@@ -26,16 +26,20 @@ describe('a busy origin', () => {
     expect(result.copiesPerNode).toBeLessThanOrEqual(copies);
   });
 
-  it('is heard by all within thrice the time even when nearly every third datagram is lost', () => {
-    const result = run({ loss: 0.3, messages: 80, warmUp: 100, unordered: true });
-    expect(isSound(result)).toBe(true);
-    expect(result.delivered).toBe(1);
-    expect(result.stretch.p99).toBeLessThanOrEqual(3);
-    expect(result.copiesPerNode).toBeLessThanOrEqual(2.3);
-  });
+  it(
+    'is heard by all within thrice the time even when nearly every third datagram is lost',
+    { tags: ['scale'] },
+    () => {
+      const result = run({ loss: 0.3, messages: 80, warmUp: 100, unordered: true });
+      expect(isSound(result)).toBe(true);
+      expect(result.delivered).toBe(1);
+      expect(result.stretch.p99).toBeLessThanOrEqual(3);
+      expect(result.copiesPerNode).toBeLessThanOrEqual(2.3);
+    },
+  );
 });
 
-describe('quiet origins', () => {
+describe('quiet origins', { tags: ['scale'] }, () => {
   it.each([
     // Only eight of the 800 deliveries lie above p99, so it varies with the seed, from 0.92 to 1.18.
     { loss: 0, p50: 1.1, p99: 1.2 },
@@ -49,7 +53,7 @@ describe('quiet origins', () => {
   });
 });
 
-describe('many busy origins', () => {
+describe('many busy origins', { tags: ['scale'] }, () => {
   it('cost few copies each, and are heard as soon', () => {
     const origins = 20;
     const result = run({ scenario: 'many-origins', nodes: 70, origins, warmUp: 50 * origins, messages: 6 * origins });
@@ -70,7 +74,7 @@ describe('messages of 64 KiB', () => {
     expect(result.copiesPerNode).toBeLessThanOrEqual(1.05);
   });
 
-  it('are complete everywhere when every tenth datagram is lost', () => {
+  it('are complete everywhere when every tenth datagram is lost', { tags: ['scale'] }, () => {
     const result = run({ scenario: 'large', loss: 0.1 });
     expect(isSound(result)).toBe(true);
     expect(result.delivered).toBe(1);
@@ -127,7 +131,7 @@ describe('a busy stream whose feeds die', () => {
   });
 });
 
-describe('the choice of paths', () => {
+describe('the choice of paths', { tags: ['scale'] }, () => {
   it('is the same for the same seed', () => {
     const digests = [1, 2].map(() => run({ nodes: 40, loss: 0.1, messages: 60, warmUp: 60, settleMs: 10_000 }).digest);
     expect(digests[0]).toBe(digests[1]);
