@@ -1,6 +1,6 @@
 // Installs the package into fresh applications outside the checkout and runs README.md's example there.
 //
-//   npm run test:system -- package [<paths of the node executables to test; default: this one>]
+//   npm run test:system -- package [<paths of the node executables to test, oldest first; default: this one>]
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -64,28 +64,28 @@ try {
   const additions = { ...NEWEST.peers.optional, [name]: gitUrl, typescript: own['@typescript/native'] };
   await installWithPnpm(modern, [...specifiers(additions), ...CACHE_PACKAGES]);
   await check(modern);
-  await checkPeers(modern);
+  await checkPeers(modern, NODES.at(-1));
   await checkKeyv6(modern, NODES.at(-1));
   await checkAdapters(modern, installWithPnpm, 12, own);
 
   console.log('The oldest peers, CommonJS: npm without optional dependencies and install scripts, tarball');
   await createApplication(oldest, { ...common, ...OLDEST, install: installWithout });
-  await check(oldest, process.execPath, /plain socket \(no offload: .*"koffi"/);
+  await check(oldest, NODES[0], /plain socket \(no offload: .*"koffi"/);
 
   console.log('The same with optional dependencies, still without install scripts');
   await install(oldest, ['--ignore-scripts']);
   await check(oldest);
   await install(oldest, ['--save-exact', ...specifiers(OLDEST.peers.optional)]);
-  await checkPeers(oldest);
+  await checkPeers(oldest, NODES[0]);
 
   console.log("The same after README.md's install line, which updates Nest");
   await install(oldest, [tarball, ...readPackages('11')]);
   await check(oldest);
-  await checkEntryPoints(oldest, process.execPath, WITH_PEERS);
+  await checkEntryPoints(oldest, NODES[0], WITH_PEERS);
   await checkAdapters(oldest, install, 11, own);
 
-  console.log('"nest new" of Nest 11: npm, git URL');
-  await createStockApplication(stock, { root: ROOT, packages: [gitUrl, ...readPackages('11')], example });
+  console.log('"nest new" of Nest 11: npm, tarball');
+  await createStockApplication(stock, { root: ROOT, packages: [tarball, ...readPackages('11')], example });
   for (const node of NODES) {
     await check(stock, node);
     await checkJest(stock, node);
@@ -97,7 +97,7 @@ try {
   process.exit(1);
 }
 
-async function check(directory, node = process.execPath, socket = DEFAULT_SOCKET) {
+async function check(directory, node = NODES[0], socket = DEFAULT_SOCKET) {
   await checkEntryPoints(directory, node, ENTRY_POINTS);
   await checkGossip(directory, node, socket);
   console.log(`  Node.js ${(await run(node, ['--version'], {})).trim()}: the example's event was handled once`);

@@ -17,10 +17,10 @@ export function selectPeers({ peerDependencies, peerDependenciesMeta }, end) {
 export const specifiers = versions => Object.entries(versions).map(([name, version]) => `${name}@${version}`);
 
 /** Compiles and runs events, requests, metrics, tracing and the adapters. The optional peers must be installed. */
-export async function checkPeers(directory) {
+export async function checkPeers(directory, node) {
   cpSync(join(import.meta.dirname, 'checks/peers.ts'), join(directory, 'src/peers.ts'));
   await compile(directory);
-  await run(process.execPath, ['dist/peers.js'], { cwd: directory });
+  await run(node, ['dist/peers.js'], { cwd: directory });
   console.log('  requests, metrics, tracing and the adapters work');
 }
 

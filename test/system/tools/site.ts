@@ -14,7 +14,8 @@ export class Program {
   readonly ended;
 
   constructor([command, ...args], env = {}) {
-    this.child = spawn(command, args, { cwd: inject('app'), env: { PATH: process.env.PATH, ...env } });
+    const { PATH, NODE_COMPILE_CACHE } = process.env;
+    this.child = spawn(command, args, { cwd: inject('app'), env: { PATH, NODE_COMPILE_CACHE, ...env } });
     for (const name of ['stdout', 'stderr']) this.child[name].on('data', chunk => (this[name] += chunk));
     this.ended = once(this.child, 'close').then(([code]) => Object.assign(this, { code }));
   }
