@@ -67,7 +67,7 @@ export class AllCaller {
     try {
       const now = this.parts.scheduler.now();
       const retryAt = this.unknownUntil(key, now);
-      return await (retryAt === undefined ? action(now) : this.later(key, query, signal, retryAt, action));
+      return await (retryAt === undefined ? action(now) : this.later(key, query, signal, retryAt, now, action));
     } finally {
       this.client.release(query, calls);
     }
@@ -88,6 +88,7 @@ export class AllCaller {
     query: Query,
     signal: AbortSignal | undefined,
     retryAt: number,
+    checkedAt: number,
     action: (now: number) => Promise<T>,
   ): Promise<T> {
     const { scheduler, waitList } = this.parts;
@@ -112,7 +113,7 @@ export class AllCaller {
       );
       const waiter = { retry: (now: number): number | undefined => this.unknownUntil(key, now) ?? proceed(now) };
       this.waiting.add(fail);
-      waitList.add(key, waiter, retryAt);
+      waitList.add(key, waiter, retryAt, checkedAt);
       scheduler.at(timer, query.startedAt + query.timeoutMs);
       signal?.addEventListener('abort', abort);
     });

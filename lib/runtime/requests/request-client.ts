@@ -185,11 +185,12 @@ export class RequestClient implements CallHost {
         return this.wait(
           call,
           now < query.startedAt + PROPAGATION_MS ? query.startedAt + PROPAGATION_MS : now + PROPAGATION_MS,
+          now,
         );
       case 'joining':
       case 'silent':
       case 'down':
-        return this.wait(call, Infinity);
+        return this.wait(call, Infinity, now);
       case 'unjoined':
         return void this.finish(call, this.parts.joinError(query));
       case 'none':
@@ -200,7 +201,7 @@ export class RequestClient implements CallHost {
     }
     // Older calls go first.
     if (call.waitKey === undefined && this.waiting.size > 0 && waitList.has(waitKeyOf(call)))
-      return this.wait(call, now);
+      return this.wait(call, now, now);
     this.stopWaiting(call);
     this.parts.statistics.moved(call, choice.member.id);
     this.attempts.begin(call, choice, now);
@@ -231,12 +232,12 @@ export class RequestClient implements CallHost {
     this.cancel(call, new GwyhTimeoutError(query.service.name, member, problem, member && this.describe(member)));
   }
 
-  private wait(call: Call, retryAt: number): number {
+  private wait(call: Call, retryAt: number, now: number): number {
     if (call.waitKey !== undefined) return retryAt;
     this.waiting.add(call);
     // A call that a member has refused or lost still counts for that member's service.
     if (call.meter === undefined) this.parts.statistics.moved(call, undefined);
-    this.parts.waitList.add((call.waitKey = waitKeyOf(call)), call, retryAt);
+    this.parts.waitList.add((call.waitKey = waitKeyOf(call)), call, retryAt, now);
     return retryAt;
   }
 

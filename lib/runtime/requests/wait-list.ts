@@ -34,9 +34,10 @@ export class WaitList {
     return this.queues.size > 0 && this.queues.has(key);
   }
 
-  add(key: string, waiter: Waiter, retryAt: number): void {
+  /** @param checkedAt the time at which the caller found that it must wait. The phase may have changed since. */
+  add(key: string, waiter: Waiter, retryAt: number, checkedAt: number): void {
     const { scheduler } = this;
-    if (this.queues.size === 0) this.phase = this.readPhase(scheduler.now());
+    if (this.queues.size === 0) this.phase = this.readPhase(checkedAt);
     const queue: Queue = this.queues.get(key) ?? { waiters: new Set(), timer: new Timer(at => this.retry(queue, at)) };
     this.queues.set(key, queue);
     queue.waiters.add(waiter);
