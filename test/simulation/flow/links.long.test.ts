@@ -28,7 +28,7 @@ it('a listener whose link is full gets few duplicates of large events', async ()
 });
 
 it.each(seedsUpTo(3).flatMap(seed => [2, 15, Infinity].map(every => ({ seed, every }))))(
-  'a zone behind a full link gets all events for it, one in $every being for all zones, seed $seed',
+  'a zone behind a full link loses no restricted event (unrestricted: 1 in $every, seed $seed)',
   async ({ seed, every }) => {
     const zones = ['a', 'a', 'c', 'b', 'b', 'b', 'b', 'b'];
     const { emitter, listeners, emitFor, pass } = await startListeners([30, 3, 3, 3, 3, 3, 3], { zones, seed });

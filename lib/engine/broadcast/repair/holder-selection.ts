@@ -57,8 +57,8 @@ export function mayHold(stream: OriginStream, peer: Peer, zones: readonly string
 }
 
 /**
- * Whether the sender of a new segment is now the way towards the origin. That is whoever leads, except while a message
- * for this zone is missing: a third zone has only its marker, and leads because it has less to send.
+ * Whether the sender of a new segment becomes the stream's upstream. Normally it does if the segment is the newest. While
+ * a message restricted to this zone is missing, peers that can hold it win: the others are ahead only by skipping it.
  */
 export function isUpstream(stream: OriginStream, peer: Peer, isLeading: boolean, zone: string): boolean {
   const { upstream, scopes, window } = stream;

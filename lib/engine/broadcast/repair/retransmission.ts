@@ -24,8 +24,8 @@ export const MAX_REPAIR_RETRY_MS = 1_000;
 const COMING_SEGMENTS = 8;
 
 /**
- * While the way to this node is full, NACKs go to the same peer for this long, ms, less the peer's round trips. A distant
- * peer is not retried before its answer is due anyway.
+ * While the way to this node is full, NACKs stay with one peer for this long without progress, ms. For large messages the
+ * peer's round trips are subtracted, because a distant peer is not retried before its answer is due anyway.
  */
 const BACKLOGGED_MS = 500;
 const BACKLOGGED_ROUND_TRIPS = 8;
