@@ -206,28 +206,25 @@ export class OffloadSocket implements DatagramSocket {
     }
   }
 
+  /**
+   * koffi calls back outside a callback scope, where a call into TLS or HTTP/2 runs promise callbacks in the middle of a
+   * listener, or aborts the process. An immediate has a scope, and runs before the event loop polls again.
+   */
   private readonly onPoll = (status: number): void => {
-    ownContext.runInAsyncScope(this.handleEvents, this, status);
+    ownContext.runInAsyncScope(setImmediate, undefined, this.handleEvents, status);
   };
 
-  private handleEvents(status: number): void {
-    try {
-      const wasBlocked = this.queue.length > 0;
-      if (wasBlocked) this.flush();
-      // libuv stops polling a socket with a pending error.
-      if (status < 0 || (wasBlocked && this.queue.length === 0)) {
-        this.poll.start(this.queue.length > 0 ? WRITABLE_TOO : READABLE, this.onPoll);
-      }
-      if (status < 0) this.read(c.MSG_ERRQUEUE, this.deliverError);
-      this.read(0, this.deliver);
-    } catch (error) {
-      nextTick(() => {
-        throw error;
-      });
+  private readonly handleEvents = (status: number): void => {
+    const wasBlocked = this.queue.length > 0;
+    if (wasBlocked) this.flush();
+    if (this.isClosed) return;
+    // libuv stops polling a socket with a pending error.
+    if (status < 0 || (wasBlocked && this.queue.length === 0)) {
+      this.poll.start(this.queue.length > 0 ? WRITABLE_TOO : READABLE, this.onPoll);
     }
-    // koffi neither runs promise callbacks after its call nor reports exceptions. An immediate makes Node.js do both.
-    setImmediate(noop);
-  }
+    if (status < 0) this.read(c.MSG_ERRQUEUE, this.deliverError);
+    this.read(0, this.deliver);
+  };
 
   private flush(): void {
     for (let run = this.queue.peek(); run !== undefined; run = this.queue.peek()) {
@@ -292,5 +289,3 @@ export class OffloadSocket implements DatagramSocket {
     nextTick(() => this.isClosed || this.errorListener?.(code, to));
   }
 }
-
-function noop(): void {}

@@ -326,8 +326,9 @@ export class EnginePump {
     if (this.lateMs < LATE_MS) return this.timeout();
     this.catchUpUntil = now + this.lateMs;
     this.catchUpTurns = CATCH_UP_TURNS;
-    this.arrivals = 1;
-    this.catchUp();
+    this.arrivals = 0;
+    // The offloaded socket reads at the end of this turn, after the callbacks that are queued now.
+    this.network.endOfTurn(() => this.network.endOfTurn(this.catchUp));
   };
 
   private readonly mayAnnounce = (): boolean => mayAnnounceAfterStall(this.network, this.network.now());

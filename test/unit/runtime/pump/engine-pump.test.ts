@@ -339,6 +339,27 @@ describe('a timer that is late, since the process stalled', () => {
     expect([engine.timeouts, heardBefore]).toEqual([[5_100], 1_000]);
   });
 
+  it('waits for a socket that reads after the callbacks of the turn', () => {
+    const late = {
+      now: () => network.now(),
+      schedule: (at: number, callback: () => void) =>
+        network.schedule(at + 5_000, () => {
+          callback();
+          network.endOfTurn(() => pump.receive(SOMEWHERE, new Uint8Array(1)));
+        }),
+      endOfTurn: (callback: () => void) => network.endOfTurn(callback),
+    };
+    pump = new EnginePump(engine as unknown as GwyhEngine, late, socket, event => onEvent(event));
+    engine.due = 100;
+    pump.drain();
+    engine.onTimeout = () => {
+      heardBefore = engine.received;
+      engine.due = Infinity;
+    };
+    network.advance(6_000);
+    expect([engine.timeouts, heardBefore]).toEqual([[5_100], 1]);
+  });
+
   it('runs when nothing arrived', () => {
     stoodStillFor(5_000, 0);
     expect(engine.timeouts).toEqual([5_100]);
