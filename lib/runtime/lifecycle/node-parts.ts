@@ -1,5 +1,6 @@
 import { type HandlerLoad, type NodeId, randomNodeId } from '../../engine/index.js';
 import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
+import { EmitWaits } from '../pump/emit-waits.js';
 import { Channels } from '../events/channel.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { NodeSettings } from '../config/node-settings.js';
@@ -30,6 +31,7 @@ export class NodeParts {
   readonly listeners: NodeListeners;
   readonly missed: MissedNotifier;
   readonly undelivered: UndeliveredWarnings;
+  readonly waits: EmitWaits;
   readonly queue: BroadcastQueue;
   readonly channels: Channels;
   readonly services: Services;
@@ -50,6 +52,7 @@ export class NodeParts {
     this.listeners = new NodeListeners(logger);
     this.missed = new MissedNotifier(network, this.labels, info => this.listeners.emitMissed(info));
     this.undelivered = new UndeliveredWarnings(logger);
+    this.waits = new EmitWaits(network, logger);
     this.queue = new BroadcastQueue(
       host.send,
       settings.maxSendQueueBytes,
@@ -73,12 +76,14 @@ export class NodeParts {
       broadcastsWaiting: queue.length,
       broadcastsWaitingBytes: queue.bytes,
       broadcastsRefused: queue.refused,
+      backpressureMs: this.waits.totalMs,
     };
   }
 
   /** Logs what was held back, and rejects the broadcasts that still wait. */
   close(unconfirmedBroadcasts: number): void {
     this.undelivered.flush(unconfirmedBroadcasts + this.queue.length);
+    this.waits.releaseAll();
     this.missed.flush();
     this.labels.flush();
     this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));

@@ -89,6 +89,7 @@ const LATER_NAMES = [
   'groupEventsReceived',
   'groupEventsPending',
   'socketOffload',
+  'backpressureMs',
 ] as const;
 
 export type AnyNodeMetricName = GwyhNodeMetricName | (typeof LATER_NAMES)[number];

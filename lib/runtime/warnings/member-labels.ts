@@ -34,6 +34,14 @@ export class MemberLabels implements GwyhLogger {
     return facts.some(Boolean) ? `${id} (${facts.filter(Boolean).join(', ')})` : id;
   }
 
+  /** Such as `"billing" on "billing-7d9f-x7k2p" (10.0.0.7:6969)`. The id stands in for a name that is not known. */
+  nameOf(id: NodeId): string {
+    const name = this.source.nameOf(id);
+    const address = this.source.addressOf(id);
+    const who = name ? `${describeValue(name.service)} on ${describeValue(name.host)}` : `member ${id}`;
+    return address === undefined ? who : `${who} (${address})`;
+  }
+
   log(message: string): void {
     this.settings.logger.log(this.complete(message));
   }
