@@ -1,3 +1,5 @@
+import { setTimeout } from 'node:timers/promises';
+
 /**
  * Microseconds of the machine's monotonic clock, the same in all processes. An offset to `performance.now()` would be shorter,
  * but the time between the two first calls would be in it, and differ from process to process.
@@ -5,4 +7,9 @@
 export function nowUs(): number {
   const [seconds, nanoseconds] = process.hrtime();
   return seconds * 1e6 + nanoseconds / 1_000;
+}
+
+/** Resolves when {@link nowUs} has reached this time; at once if it has already. */
+export async function pauseUntil(atUs: number): Promise<void> {
+  while (nowUs() < atUs) await setTimeout(Math.ceil((atUs - nowUs()) / 1_000));
 }

@@ -16,3 +16,23 @@ export function nodesOption(args: readonly string[], least: number): number[] | 
     throw new UsageError(`--nodes is ${text}: give whole numbers from ${least} on, as in --nodes 10,100.`);
   });
 }
+
+/** The choices that `--name a,b` names, or all of them. Throws a UsageError for any other name. */
+export function choicesOption<Name extends string>(
+  args: readonly string[],
+  name: string,
+  choices: readonly Name[],
+): readonly Name[] {
+  const wanted = listOption(args, name) ?? choices;
+  const unknown = wanted.find(each => !choices.includes(each as Name));
+  if (unknown !== undefined) throw new UsageError(`${name} names "${unknown}": give some of ${choices.join(',')}.`);
+  return choices.filter(each => wanted.includes(each));
+}
+
+/** The value of `--name 5`; undefined when it is not given. Throws a UsageError unless it is a whole number from 1 on. */
+export function countOption(args: readonly string[], name: string): number | undefined {
+  const text = listOption(args, name)?.join(',');
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new UsageError(`${name} is ${text}: give a whole number from 1 on.`);
+}

@@ -9,6 +9,8 @@ import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
 import { requests } from './requests/requests.js';
+import { ROWS as SERVICE_ROWS } from './services/rows.js';
+import { DEFAULTS, services } from './services/services.js';
 import { ordering } from './transports/ordering.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
@@ -16,6 +18,7 @@ import { crossings } from './zones/crossings.js';
 import { zones } from './zones/zones.js';
 
 const BENCHES = {
+  services,
   transports,
   ordering,
   bare,
@@ -48,8 +51,12 @@ Options:
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         zones: the strategies (default: all)
                         faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
-  --runs <n>            faults: give the median and range of this many runs (default: 1)
-  --verbose             faults: print the applications' warnings
+                        services: ${SERVICE_ROWS.map(({ name }) => name).join(',')} (default: all)
+  --transports <name>   services: gwyh or nats (default: both)
+  --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
+  --warm-up <seconds>   services: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
+  --seconds <seconds>   services: the measurement (default: ${DEFAULTS.seconds})
+  --verbose             services, faults: print the applications' warnings
   --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
   --clients <n>         websockets: clients per server (default: 1)
   --garbage             guard: check allocation only, for machines whose speed varies

@@ -1,10 +1,7 @@
 import { type ChildProcess, fork, type ForkOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { runProgram } from '../../support/processes/program.js';
-
-/** The ticks of `/proc/<pid>/stat` a second: 100 on every Linux that Node.js runs on (`getconf CLK_TCK`). */
-const TICKS_PER_SECOND = 100;
 
 interface WorkerOptions extends Pick<ForkOptions, 'env' | 'execArgv'> {
   /** A command that runs Node.js, such as `ip netns exec`. */
@@ -90,16 +87,16 @@ export function serveQuestions<Question>(hello: unknown, answer: (question: Ques
   process.send!(hello);
 }
 
-/** Seconds of processor time that these processes have used, all their threads together. */
+/** Seconds of processor time that these processes have used, all their living threads together. */
 export function cpuSeconds(pids: readonly number[]): number {
-  let ticks = 0;
+  let nanoseconds = 0;
+  // The ticks of 10 ms in /proc/<pid>/stat are too coarse for an idle process.
   for (const pid of pids) {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The second field is the name, in parentheses, and may hold anything.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    ticks += Number(fields[11]) + Number(fields[12]);
+    for (const thread of readdirSync(`/proc/${pid}/task`)) {
+      nanoseconds += parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'));
+    }
   }
-  return ticks / TICKS_PER_SECOND;
+  return nanoseconds / 1e9;
 }
 
 /** Memory that these processes hold now, MiB. */

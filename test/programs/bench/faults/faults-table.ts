@@ -1,5 +1,6 @@
 import { numberText, spreadText } from '../../report/text.js';
 import { textTable } from '../text-table.js';
+import { verdictsText } from '../verdicts.js';
 import { type Contender, CONTENDER_TITLES, CONTENDERS } from './contenders.js';
 import { type FaultsResult, figuresOf, type RowResult } from './result.js';
 import { judgeRow } from './targets.js';
@@ -20,7 +21,7 @@ export function faultsTable(result: FaultsResult): string {
     textTable(FAULTS_HEAD, rows.map(faultCells)),
     `${repeatsText(rows)}\n`,
     `Errors, summed over the runs:\n${rows.flatMap(errorLines).join('') || '  none\n'}`,
-    verdictsText(rows),
+    verdictsText(rows.flatMap(judgeRow)),
   ].join('\n');
 }
 
@@ -64,16 +65,4 @@ function errorLines({ name, runs }: RowResult): string[] {
     const text = [...sums].map(([error, count]) => `${numberText(count)} ${error}`).join(', ');
     return text === '' ? [] : [`  ${name}, ${CONTENDER_TITLES[contender]}: ${text}\n`];
   });
-}
-
-function verdictsText(rows: readonly RowResult[]): string {
-  const verdicts = rows.flatMap(judgeRow);
-  const cells = verdicts.map(({ row, target, measured, limit, isMet }) => [
-    `${row}, ${target}`,
-    numberText(measured),
-    numberText(limit),
-    isMet ? 'met' : 'MISSED',
-  ]);
-  const met = verdicts.filter(({ isMet }) => isMet).length;
-  return `${textTable(['Target', 'Measured', 'Limit', ''], cells)}\nMet: ${met} of ${verdicts.length} targets.\n`;
 }

@@ -1,21 +1,13 @@
 import { median } from '../statistics.js';
+import { atMost, type Verdict } from '../verdicts.js';
 import { type Contender, CONTENDER_TITLES } from './contenders.js';
 import { figuresOf, type RowResult } from './result.js';
-
-export interface Verdict {
-  readonly row: string;
-  readonly target: string;
-  readonly measured: number;
-  readonly limit: number;
-  readonly isMet: boolean;
-}
 
 /** Comparisons with NATS use the medians. What must never happen is judged by the worst run. */
 export function judgeRow(row: RowResult): Verdict[] {
   const verdicts: Verdict[] = [];
   const judge = (contender: Contender, target: string, measured: number, limit: number) => {
-    const isMet = measured <= limit;
-    verdicts.push({ row: row.name, target: `${CONTENDER_TITLES[contender]}: ${target}`, measured, limit, isMet });
+    verdicts.push(atMost(row.name, `${CONTENDER_TITLES[contender]}: ${target}`, measured, limit));
   };
   const nats = median(figuresOf(row, 'nats', 'failed'));
   for (const contender of ['gwyh', 'idempotent'] as const) {

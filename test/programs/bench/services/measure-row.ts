@@ -1,0 +1,71 @@
+import { readFileSync } from 'node:fs';
+import { Namespaces } from '../../netns/bed/namespaces.js';
+import { nowUs, pauseUntil } from '../clock.js';
+import { Members } from '../members/members.js';
+import { deliveriesOf, type PlannedEvent } from '../members/schedule.js';
+import type { TransportName } from '../members/setup.js';
+import { cpuSeconds } from '../processes.js';
+import { percentile, roundedAll } from '../statistics.js';
+import type { Durations, Figures } from './result.js';
+import { EVENT_BYTES, type Row } from './rows.js';
+
+export interface Load extends Durations {
+  readonly schedule: readonly PlannedEvent[];
+  readonly logsWarnings: boolean;
+}
+
+const NAMESPACE = 'services';
+
+/** A documentation address (RFC 5737). A node treats it like another machine's. */
+const ADDRESS = '192.0.2.1';
+
+/** Runs one row on one transport, with new processes in a new namespace. */
+export async function measureRow(
+  row: Row,
+  transport: TransportName,
+  load: Load,
+): Promise<{ figures: Figures; brokerVersion?: string }> {
+  const namespaces = new Namespaces();
+  const hostAt = () => ({ address: ADDRESS, prefix: namespaces.prefixOf(NAMESPACE) });
+  const members = new Members({ transport, roles: row.roles, hostAt, logsWarnings: load.logsWarnings });
+  try {
+    namespaces.add(NAMESPACE);
+    namespaces.ip(NAMESPACE, 'link set lo mtu 1500');
+    namespaces.ip(NAMESPACE, `address add ${ADDRESS}/32 dev lo`);
+    await members.start();
+    return { figures: roundedAll(await runLoad(members, row, load)), brokerVersion: members.broker?.version };
+  } finally {
+    await members.close();
+    await namespaces.close();
+  }
+}
+
+async function runLoad(members: Members, { roles }: Row, { schedule, warmUpSeconds, seconds }: Load): Promise<Figures> {
+  const startUs = nowUs();
+  await members.startLoad(startUs, schedule, EVENT_BYTES);
+  await pauseUntil(startUs + warmUpSeconds * 1e6);
+  const before = readCounters(members.pids);
+  await pauseUntil(startUs + (warmUpSeconds + seconds) * 1e6);
+  const after = readCounters(members.pids);
+  const spent = (counter: keyof typeof after) => after[counter] - before[counter];
+
+  const { arrivals, warnings } = await members.finishLoad(schedule);
+  const { lost } = deliveriesOf(schedule, roles, arrivals);
+  const events = schedule.filter(({ dueMs }) => dueMs >= warmUpSeconds * 1_000);
+  if (events.length === 0) return { idleCpuMs: spent('cpuMs') / seconds / roles.length, lost, warnings };
+  const { latenciesMs } = deliveriesOf(events, roles, arrivals);
+  return {
+    cpuMs: spent('cpuMs') / events.length,
+    bytes: spent('bytes') / events.length,
+    packets: spent('packets') / events.length,
+    ...(latenciesMs.length > 0 && { p50Ms: percentile(latenciesMs, 0.5), p99Ms: percentile(latenciesMs, 0.99) }),
+    lost,
+    warnings,
+  };
+}
+
+/** The CPU time of these processes, and the traffic of the interface that they share. */
+function readCounters(pids: readonly number[]): Record<'cpuMs' | 'bytes' | 'packets', number> {
+  const [, bytes, packets] = /\blo:\s*(\d+)\s+(\d+)/.exec(readFileSync(`/proc/${pids[0]}/net/dev`, 'utf8'))!;
+  return { cpuMs: 1_000 * cpuSeconds(pids), bytes: Number(bytes), packets: Number(packets) };
+}
