@@ -2,16 +2,36 @@ import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig } from 'vitest/config';
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
-const LONG_TESTS = 'test/**/*.long.test.ts';
+const NOT_LONG = '!(*.long)';
+
+/** What `npm test` runs. `npm run test:long` runs every other file. */
+const QUICK = [
+  `{unit,support,programs}/**/${NOT_LONG}`,
+  'repository/{architecture,public-api}',
+  'repository/docs/{api-reference,commands,links,options,protocol-*}',
+  'simulation/wire-digests',
+  // Property tests, with their first seed.
+  'simulation/{cache/coherence,delivery/promise,delivery/no-false-alarm,groups/random-groups,requests/bad-member}',
+  'integration/sockets/{entry-points,fake-timers,offload,request-context}',
+].map(pattern => `test/${pattern}.test.ts`);
+
+const ALL = ['test/**/*.test.ts'];
+/** By `--mode`. Without a mode, a path selects any test but a long one. */
+const FILES = {
+  quick: { include: QUICK, exclude: [] },
+  long: { include: ALL, exclude: QUICK },
+  test: { include: ALL, exclude: ['**/*.long.test.ts'] },
+};
 
 export default defineConfig(({ mode }) => ({
   // The default leaves out .cts files.
   oxc: { include: /\.[cm]?ts$/ },
   test: {
     root: pathOf('..'),
-    include: [mode === 'long' ? LONG_TESTS : 'test/**/*.test.ts'],
-    exclude: mode === 'long' ? defaultExclude : [...defaultExclude, LONG_TESTS],
-    tags: [{ name: 'scale', description: 'A slow simulation, of which CI runs only a smaller or milder version.' }],
+    include: FILES[mode].include,
+    exclude: [...defaultExclude, ...FILES[mode].exclude],
+    setupFiles: [pathOf('./support/seed-properties.ts')],
+    tags: [{ name: 'release', description: 'Too slow for CI. `npm run test:release` runs it.' }],
     // Files share a worker, so that the engine is loaded and optimized once.
     isolate: false,
     // Two cores: real-socket and many-process tests must not starve each other.

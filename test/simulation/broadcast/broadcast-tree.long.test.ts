@@ -28,7 +28,7 @@ describe('a busy origin', () => {
 
   it(
     'is heard by all within thrice the time even when nearly every third datagram is lost',
-    { tags: ['scale'] },
+    { tags: ['release'] },
     () => {
       const result = run({ loss: 0.3, messages: 80, warmUp: 100, unordered: true });
       expect(isSound(result)).toBe(true);
@@ -39,7 +39,7 @@ describe('a busy origin', () => {
   );
 });
 
-describe('quiet origins', { tags: ['scale'] }, () => {
+describe('quiet origins', { tags: ['release'] }, () => {
   it.each([
     // Only eight of the 800 deliveries lie above p99, so it varies with the seed, from 0.92 to 1.18.
     { loss: 0, p50: 1.1, p99: 1.2 },
@@ -53,7 +53,7 @@ describe('quiet origins', { tags: ['scale'] }, () => {
   });
 });
 
-describe('many busy origins', { tags: ['scale'] }, () => {
+describe('many busy origins', { tags: ['release'] }, () => {
   it('cost few copies each, and are heard as soon', () => {
     const origins = 20;
     const result = run({ scenario: 'many-origins', nodes: 70, origins, warmUp: 50 * origins, messages: 6 * origins });
@@ -74,7 +74,7 @@ describe('messages of 64 KiB', () => {
     expect(result.copiesPerNode).toBeLessThanOrEqual(1.05);
   });
 
-  it('are complete everywhere when every tenth datagram is lost', { tags: ['scale'] }, () => {
+  it('are complete everywhere when every tenth datagram is lost', { tags: ['release'] }, () => {
     const result = run({ scenario: 'large', loss: 0.1 });
     expect(isSound(result)).toBe(true);
     expect(result.delivered).toBe(1);
@@ -97,7 +97,7 @@ describe('the death of every second node', () => {
 describe('the death of four nodes in five', () => {
   it(
     'leaves paths that lead from subscribers to feeds, and the first broadcast takes them',
-    { tags: ['scale'] },
+    { tags: ['release'] },
     () => {
       const { kill } = run({ scenario: 'kill', nodes: 400, killShare: 0.8, messages: 1 });
       expect(kill!.broadcasts[0]!.reachable).toBeGreaterThan(40);
@@ -131,7 +131,7 @@ describe('a busy stream whose feeds die', () => {
   });
 });
 
-describe('the choice of paths', { tags: ['scale'] }, () => {
+describe('the choice of paths', { tags: ['release'] }, () => {
   it('is the same for the same seed', () => {
     const digests = [1, 2].map(() => run({ nodes: 40, loss: 0.1, messages: 60, warmUp: 60, settleMs: 10_000 }).digest);
     expect(digests[0]).toBe(digests[1]);

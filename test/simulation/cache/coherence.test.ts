@@ -3,7 +3,7 @@ import { seedsUpTo } from '../../support/seeds.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 
 describe.each(Object.keys(CACHES))('%s', name => {
-  it.each(seedsUpTo(3))('has no stale entry on waking, or 15 s after the network heals, seed %i', async seed => {
+  it.each(seedsUpTo(1))('has no stale entry on waking, or 15 s after the network heals, seed %i', async seed => {
     const { stale, checked } = await runRandomWorkload(seed, CACHES[name]);
     expect(checked).toBeGreaterThan(0);
     expect(stale).toEqual([]);

@@ -1,4 +1,4 @@
 import { testNoFalseAlarm } from './no-false-alarm-suite.js';
-import { seedsUpTo } from '../../support/seeds.js';
+import { seedsBetween } from '../../support/seeds.js';
 
-testNoFalseAlarm(seedsUpTo(5));
+testNoFalseAlarm(seedsBetween(2, 5));

@@ -1,4 +1,4 @@
 import { testNoFalseAlarm } from './no-false-alarm-suite.js';
 import { seedsUpTo } from '../../support/seeds.js';
 
-testNoFalseAlarm(seedsUpTo(2));
+testNoFalseAlarm(seedsUpTo(1));

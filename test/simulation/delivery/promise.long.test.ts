@@ -1,4 +1,4 @@
 import { testDeliveryPromise } from './promise-suite.js';
-import { seedsUpTo } from '../../support/seeds.js';
+import { seedsBetween } from '../../support/seeds.js';
 
-testDeliveryPromise(seedsUpTo(12));
+testDeliveryPromise(seedsBetween(2, 12));

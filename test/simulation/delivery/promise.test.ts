@@ -1,4 +1,4 @@
 import { testDeliveryPromise } from './promise-suite.js';
 import { seedsUpTo } from '../../support/seeds.js';
 
-testDeliveryPromise(seedsUpTo(2));
+testDeliveryPromise(seedsUpTo(1));

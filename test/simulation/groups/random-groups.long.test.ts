@@ -1,4 +1,4 @@
-import { seedsUpTo } from '../../support/seeds.js';
+import { seedsBetween } from '../../support/seeds.js';
 import { testRandomGroups } from './random-groups-suite.js';
 
-testRandomGroups(seedsUpTo(12));
+testRandomGroups(seedsBetween(2, 12));

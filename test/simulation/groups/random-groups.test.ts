@@ -1,4 +1,4 @@
 import { seedsUpTo } from '../../support/seeds.js';
 import { testRandomGroups } from './random-groups-suite.js';
 
-testRandomGroups(seedsUpTo(3));
+testRandomGroups(seedsUpTo(1));

@@ -1,4 +1,4 @@
-import { seedsUpTo } from '../../support/seeds.js';
+import { seedsBetween } from '../../support/seeds.js';
 import { testBadMember } from './bad-member-suite.js';
 
-testBadMember(seedsUpTo(30));
+testBadMember(seedsBetween(2, 30));

@@ -31,7 +31,7 @@ it('requestAll() accounts for each of 200 members at a tenth loss', async () => 
   expect(actual).toEqual(expected);
 });
 
-it('requestAll() accounts for each of 1,000 members at a tenth loss', { tags: ['scale'] }, async () => {
+it('requestAll() accounts for each of 1,000 members at a tenth loss', { tags: ['release'] }, async () => {
   const { actual, expected } = await requestAll(1_000);
   expect(actual).toEqual(expected);
 });

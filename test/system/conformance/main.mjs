@@ -1,5 +1,5 @@
-// Runs the conformance suite where `npm test` cannot: on each given Node.js against gwyh and nats-server, and then
-// on the oldest and the newest Nest that package.json allows.
+// Runs the conformance suite against gwyh and nats-server, on each given Node.js and then on each given Nest.
+// The versions `oldest` and `newest` are the ends of the range in package.json.
 //
 //   npm run test:system -- conformance [[--nest <version>]... [<path of node>...]]
 import { execFileSync } from 'node:child_process';
@@ -22,9 +22,10 @@ const WITH_NATS = { CONFORMANCE_TRANSPORTS: 'GwyhModule,GwyhServer,nats' };
 
 const { peerDependencies, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const ranges = peerDependencies['@nestjs/core'].split(' || ');
+const ENDS = { oldest: ranges[0].replace('^', ''), newest: ranges.at(-1) };
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { nest: { type: 'string', multiple: true, default: [ranges[0].replace('^', ''), ranges.at(-1)] } },
+  options: { nest: { type: 'string', multiple: true, default: [] } },
 });
 
 function vitest(node, cwd, paths, variables) {
@@ -38,7 +39,7 @@ for (const node of positionals.length > 0 ? positionals : [process.execPath]) {
 }
 
 mkdirSync(join(ROOT, 'dist'), { recursive: true });
-for (const version of values.nest) {
+for (const version of values.nest.map(name => ENDS[name] ?? name)) {
   console.log(`Nest ${version}`);
   // Inside the checkout, so that every package that does not load Nest resolves to the installed one.
   const copy = mkdtempSync(join(ROOT, 'dist/conformance-'));

@@ -1,10 +1,12 @@
-// Installs the package into fresh applications outside the checkout and runs README.md's example there.
+// Installs the package into a fresh application outside the checkout and runs README.md's example there.
+// With --matrix, also tries pnpm, a git URL, and the oldest and newest peer dependencies.
 //
-//   npm run test:system -- package [<paths of the node executables to test, oldest first; default: this one>]
+//   npm run test:system -- package [--matrix] [<paths of the node executables to test, oldest first; default: this one>]
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
 import { checkEntryPoints, createApplication } from './application.mjs';
 import { install, installWithPnpm, killAll, run } from './commands.mjs';
 import { checkGossip } from './gossip-check.mjs';
@@ -20,7 +22,8 @@ const { name, exports, devDependencies: own } = manifest;
 const PACKED =
   /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|c?js\.map|d\.c?ts)|dist\/cjs\/package\.json)$/;
 
-const NODES = process.argv.length > 2 ? process.argv.slice(2).map(path => resolve(path)) : [process.execPath];
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { matrix: { type: 'boolean' } } });
+const NODES = positionals.length > 0 ? positionals.map(path => resolve(path)) : [process.execPath];
 /** These need optional peers, which the other entry points must do without. */
 const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql'].map(entry => `${name}/${entry}`);
 const ENTRY_POINTS = Object.keys(exports)
@@ -51,9 +54,26 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () =>
 try {
   const example = readExample();
   const tarball = await pack();
+  if (values.matrix) await checkMatrix(tarball, example);
+
+  console.log('"nest new" of Nest 11: npm, tarball');
+  const stock = join(temporary, 'stock');
+  await createStockApplication(stock, { root: ROOT, packages: [tarball, ...readPackages('11')], example });
+  for (const node of NODES) {
+    await check(stock, node);
+    await checkJest(stock, node);
+    console.log('    Jest unit and e2e tests pass');
+  }
+  console.log('\nOK');
+} catch (error) {
+  console.error(`\nFAILED: ${error.message}`);
+  process.exit(1);
+}
+
+async function checkMatrix(tarball, example) {
   const gitUrl = await commitSnapshot();
   const common = { name, own, example, source: `file:${tarball}` };
-  const [modern, oldest, stock] = ['modern', 'oldest', 'stock'].map(folder => join(temporary, folder));
+  const [modern, oldest] = ['modern', 'oldest'].map(folder => join(temporary, folder));
 
   console.log('The newest peers, ES modules: pnpm, tarball');
   await createApplication(modern, { ...common, ...NEWEST, install: installWithPnpm });
@@ -83,18 +103,6 @@ try {
   await check(oldest);
   await checkEntryPoints(oldest, NODES[0], WITH_PEERS);
   await checkAdapters(oldest, install, 11, own);
-
-  console.log('"nest new" of Nest 11: npm, tarball');
-  await createStockApplication(stock, { root: ROOT, packages: [tarball, ...readPackages('11')], example });
-  for (const node of NODES) {
-    await check(stock, node);
-    await checkJest(stock, node);
-    console.log('    Jest unit and e2e tests pass');
-  }
-  console.log('\nOK');
-} catch (error) {
-  console.error(`\nFAILED: ${error.message}`);
-  process.exit(1);
 }
 
 async function check(directory, node = NODES[0], socket = DEFAULT_SOCKET) {

@@ -1,0 +1,49 @@
+# Shared by .ci/run and .ci/release: runs timed steps, and installs the programs that they need. Needs Debian and root.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+exec < /dev/null
+
+scratch=$(mktemp -d)
+declare -A jobs
+trap 'for job in "${jobs[@]}"; do kill -- "-$job" 2> /dev/null || true; done; rm -rf "$scratch"' EXIT
+
+step() {
+  local TIMEFORMAT="== $1: %0R s, of which CPU %0U + %0S s"
+  shift
+  time "$@"
+}
+# `start <name> <command>` runs a step in the background, and `finish <name>` prints its output and returns its status.
+start() {
+  set -m
+  step "$@" > "$scratch/$1.log" 2>&1 &
+  jobs[$1]=$!
+  set +m
+}
+finish() {
+  local status=0
+  wait "${jobs[$1]}" || status=$?
+  unset "jobs[$1]"
+  cat "$scratch/$1.log"
+  return "$status"
+}
+
+# Takes the major versions of Node.js to install.
+install_programs() {
+  apt-get update --quiet
+  hash chromium nft ip 2> /dev/null || apt-get install --quiet --yes --no-install-recommends chromium nftables iproute2
+  # Unpacked rather than installed, so that no system service starts.
+  cd "$scratch"
+  apt-get download -qq nats-server redis-server redis-tools libatomic1 libjemalloc2 liblzf1
+  for package in *.deb; do dpkg-deb --extract "$package" debian; done
+  for major in "$@"; do
+    micromamba create --quiet --yes --prefix "$scratch/node/$major" --channel conda-forge "nodejs=$major"
+  done
+  mkdir newest
+  ln -s "$scratch/node/$major/bin/node" newest/node
+}
+export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin"
+
+# Command prefixes. Node.js 24 starts processes sooner, thanks to its compile cache.
+newest=(env PATH="$scratch/newest:$PATH" NODE_COMPILE_CACHE="$scratch/compile-cache")
+with_redis=(env LD_LIBRARY_PATH="$scratch/debian/usr/lib/$(uname -m)-linux-gnu")
+vitest=(node_modules/.bin/vitest run --config test/vitest.config.ts)
