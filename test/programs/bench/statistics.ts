@@ -1,7 +1,6 @@
-/** The middle one, or the upper of the two in the middle; NaN of none. */
-export function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN;
-}
+import { median } from '../../support/processes/distribution.js';
+
+export { median };
 
 /** The median of each figure over several runs. */
 export function medians<Figures extends object>(runs: readonly Figures[]): Figures {

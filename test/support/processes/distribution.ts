@@ -13,8 +13,10 @@ export function distributionOf(values: readonly number[]): Distribution | undefi
   return { p50: at(0.5), p99: at(0.99), max: at(1) };
 }
 
+/** The middle value, or the mean of the two in the middle. NaN if there are no values. */
 export function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+  const sorted = values.toSorted((a, b) => a - b);
+  return (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2;
 }
 
 export function mean(values: readonly number[]): number {

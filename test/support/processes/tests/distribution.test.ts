@@ -8,8 +8,17 @@ it('a distribution has the least value that enough of the samples do not exceed'
   expect(distributionOf([])).toBeUndefined();
 });
 
-it('a median is one of the values, a mean need not be', () => {
-  expect([median([9, 1, 5]), mean([9, 1, 6])]).toEqual([5, 16 / 3]);
+it.each([
+  [[9, 1, 5], 5],
+  [[8.25, 1.75], 5],
+  [[10, 1, 2, 100], 6],
+  [[], NaN],
+])('the median of %j is %d', (values, expected) => {
+  expect(median(values)).toBe(expected);
+});
+
+it('a mean counts every value', () => {
+  expect(mean([9, 1, 6])).toBe(16 / 3);
 });
 
 it('a share is told to a hundredth of a percent, and is 0 of nothing', () => {
