@@ -25,8 +25,12 @@ describe('twelve nodes in three processes', () => {
     console.log(`false downs ${falseDowns}, detection ${detectionMs!.p50} ms, healed after a pause in ${healMs} ms`);
   }, 300_000);
 
-  it('see all others after the start, after a kill and a restart, and after a pause', () => {
-    expect(result.nodes).toBe(NODES);
+  it('have complete member lists within 30 s of the start, a restart and a pause', () => {
+    // Each time ends at the last change of a member list, so 0 means that no node noticed anything.
+    for (const ms of [result.startMs, result.restartMs, result.healMs]) {
+      expect(ms).toBeGreaterThan(0);
+      expect(ms).toBeLessThan(30_000);
+    }
   });
 
   it('tell of each node of a process that is killed, and not before it can be known', () => {

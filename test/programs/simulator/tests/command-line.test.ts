@@ -10,7 +10,7 @@ describe('the command line', () => {
     expect(parse('')).toEqual({ subject: 'messages', options: SIMULATION_DEFAULTS, isJson: false, isHelp: false });
   });
 
-  it('takes all that the issue names', () => {
+  it('parses the scenario, its parameters and --json', () => {
     const { options, isJson } = parse(
       '--scenario quiet --nodes 1000 --zones 16 --loss 0.1 --seed 1 --strategy prefer-local --json',
     );
