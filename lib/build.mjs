@@ -8,7 +8,7 @@ const PAGE = 'dist/lib/dashboard/page';
 
 for (const output of ['lib', 'cjs', 'sample-app']) rmSync(`dist/${output}`, { recursive: true, force: true });
 
-// The page comes first, because it also emits the modules that it shares with the library, without source maps.
+// The page comes first, so that the library overwrites the modules that both emit.
 for (const project of ['lib/dashboard/page', 'lib', 'lib/tsconfig.cjs.json', 'sample-app']) {
   const { status } = spawnSync(process.execPath, [TSC, '-p', project], { stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
@@ -83,6 +83,13 @@ describe('the package', () => {
       });
     },
   );
+
+  it('has no source maps, because it does not include the sources that they would name', () => {
+    const built = ['lib', 'cjs'].flatMap(folder => readdirSync(`${ROOT}dist/${folder}`, { recursive: true }));
+    expect(built).toContain('index.js');
+    expect(built.filter(file => String(file).endsWith('.map'))).toEqual([]);
+    expect(readFileSync(`${ROOT}dist/lib/index.js`, 'utf8')).not.toContain('sourceMappingURL');
+  });
 
   it.each(['x64', 'arm64'])('has a native addon for Alpine on %s', arch => {
     expect(existsSync(`${ROOT}node_modules/sodium-native/prebuilds/linux-${arch}-musl/sodium-native.node`)).toBe(true);

@@ -52,9 +52,13 @@ export async function install(directory, packages = []) {
   }
 }
 
+/** Downloads a package, such as `pnpm@10.0.0`, and runs its command. */
+export async function npx(directory, specifier, ...parameters) {
+  await run('npx', ['--yes', specifier, ...parameters], { cwd: directory, env: withoutCaller(process.env) });
+}
+
 export async function installWithPnpm(directory, packages = []) {
-  const pnpm = ['--yes', 'pnpm@10.34.10', packages.length > 0 ? 'add' : 'install', ...packages];
-  await run('npx', pnpm, { cwd: directory, env: withoutCaller(process.env) });
+  await npx(directory, 'pnpm@10.34.10', packages.length > 0 ? 'add' : 'install', ...packages);
 }
 
 function explainUnreachable(error) {

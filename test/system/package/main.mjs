@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { checkEntryPoints, createApplication } from './application.mjs';
-import { install, installWithPnpm, killAll, run } from './commands.mjs';
+import { install, installWithPnpm, killAll, npx, run } from './commands.mjs';
 import { checkGossip } from './gossip-check.mjs';
 import { checkAdapters, checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
 import { checkJest, createStockApplication } from './stock-application.mjs';
@@ -20,7 +20,7 @@ const { name, exports, devDependencies: own } = manifest;
 
 /** What README.md, the licence and the types are allowed to come with. */
 const PACKED =
-  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|c?js\.map|d\.c?ts)|dist\/cjs\/package\.json)$/;
+  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|d\.c?ts)|dist\/cjs\/package\.json)$/;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { matrix: { type: 'boolean' } } });
 const NODES = positionals.length > 0 ? positionals.map(path => resolve(path)) : [process.execPath];
@@ -54,6 +54,9 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () =>
 try {
   const example = readExample();
   const tarball = await pack();
+  await npx(temporary, 'publint@0.3.25', 'run', '--strict', tarball);
+  await npx(temporary, '@arethetypeswrong/cli@0.18.5', '--no-definitely-typed', tarball);
+  console.log('  publint and attw find no problem');
   if (values.matrix) await checkMatrix(tarball, example);
 
   console.log('"nest new" of Nest 11: npm, tarball');
@@ -132,7 +135,7 @@ function readExample() {
 
 /** What README.md's install line installs beside the tarball, for a major version of Nest. */
 function readPackages(major) {
-  const line = /^npm install \/path\/to\/\S+\.tgz (.+)$/m.exec(readme);
+  const line = /^npm install (?:\/path\/to\/\S+\.tgz|nestjs-gwyh) (.+)$/m.exec(readme);
   if (line === null) throw new Error('README.md has no line "npm install /path/to/....tgz ...".');
   return line[1].split(' ').map(name => name.replace(/@\d+$/, `@${major}`));
 }
