@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, it } from 'vitest';
 import { changeDuringStall } from './fixtures/stalled-instance.js';
 

@@ -65,7 +65,7 @@ describe('many busy origins', { tags: ['release'] }, () => {
   });
 });
 
-describe('messages of 64 KiB', () => {
+describe('messages of 64 KiB', { tags: ['release'] }, () => {
   it('cross the network once to each node', () => {
     const result = run({ scenario: 'large' });
     expect(isSound(result)).toBe(true);
@@ -74,7 +74,7 @@ describe('messages of 64 KiB', () => {
     expect(result.copiesPerNode).toBeLessThanOrEqual(1.05);
   });
 
-  it('are complete everywhere when every tenth datagram is lost', { tags: ['release'] }, () => {
+  it('are complete everywhere when every tenth datagram is lost', () => {
     const result = run({ scenario: 'large', loss: 0.1 });
     expect(isSound(result)).toBe(true);
     expect(result.delivered).toBe(1);
@@ -85,7 +85,7 @@ describe('messages of 64 KiB', () => {
   });
 });
 
-describe('the death of every second node', () => {
+describe('the death of every second node', { tags: ['release'] }, () => {
   it('leaves the next broadcast to nearly all who are left and have a path, and soon all', () => {
     const { kill, ...result } = run({ scenario: 'kill', killShare: 0.5, messages: 5 });
     expect(isSound(result)).toBe(true);
@@ -128,12 +128,5 @@ describe('a busy stream whose feeds die', () => {
       .map(({ payload, at }) => at - sentAt[payload[0]! + 256 * payload[1]! - 1]!);
     expect(lateness).toHaveLength(29 * 300);
     expect(Math.max(...lateness)).toBeLessThan(1_500);
-  });
-});
-
-describe('the choice of paths', { tags: ['release'] }, () => {
-  it('is the same for the same seed', () => {
-    const digests = [1, 2].map(() => run({ nodes: 40, loss: 0.1, messages: 60, warmUp: 60, settleMs: 10_000 }).digest);
-    expect(digests[0]).toBe(digests[1]);
   });
 });

@@ -45,26 +45,30 @@ describe('no event is lost', () => {
     expect(other.arrivals.filter(({ payload }) => payload.length === 3_000).length).toBe(3);
   });
 
-  it('in a region that is 75 ms away, of many from a node that was quiet and waits for room', () => {
-    const heard = new Map<string, number>();
-    const cluster = startCluster(
-      6,
-      {
-        paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),
-        checkEvery: 0,
-        onEvent: ({ id }, { type }) => void (type === 'broadcast' && heard.set(id, (heard.get(id) ?? 0) + 1)),
-      },
-      i => ({ zone: `zone ${i % 2}` }),
-    );
-    cluster.advance(30_000);
-    const [origin, ...others] = cluster.nodes;
-    const events = 120_000;
-    for (let sent = 0; sent < events; cluster.advance(1)) {
-      for (let i = 0; i < 40 && sent < events && origin!.broadcast(new Uint8Array(200)) === 'accepted'; i++) sent++;
-    }
-    cluster.advance(30_000);
-    expect(others.map(({ id }) => heard.get(id))).toEqual(others.map(() => events));
-  });
+  it(
+    'in a region that is 75 ms away, of many from a node that was quiet and waits for room',
+    { tags: ['release'] },
+    () => {
+      const heard = new Map<string, number>();
+      const cluster = startCluster(
+        6,
+        {
+          paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),
+          checkEvery: 0,
+          onEvent: ({ id }, { type }) => void (type === 'broadcast' && heard.set(id, (heard.get(id) ?? 0) + 1)),
+        },
+        i => ({ zone: `zone ${i % 2}` }),
+      );
+      cluster.advance(30_000);
+      const [origin, ...others] = cluster.nodes;
+      const events = 120_000;
+      for (let sent = 0; sent < events; cluster.advance(1)) {
+        for (let i = 0; i < 40 && sent < events && origin!.broadcast(new Uint8Array(200)) === 'accepted'; i++) sent++;
+      }
+      cluster.advance(30_000);
+      expect(others.map(({ id }) => heard.get(id))).toEqual(others.map(() => events));
+    },
+  );
 
   it('where paths that took 1,452 bytes take 1,280 from now on, and little is said', () => {
     const paths = new Lines(125_000, () => 5);

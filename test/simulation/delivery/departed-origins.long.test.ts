@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, it } from 'vitest';
 import { Priority } from '../../../lib/engine/peers/outbox.js';
 import { Frame } from '../../../lib/engine/wire/frame.js';

@@ -115,7 +115,7 @@ describe('a node that does not run for a while', () => {
   });
 });
 
-describe('a node that changes its address', () => {
+describe('a node that changes its address', { tags: ['release'] }, () => {
   it('is known to all under the new one though datagrams are lost', () => {
     const elsewhere = { address: '10.77.0.1', port: 1234 };
     const behind: number[] = [];
@@ -134,7 +134,7 @@ describe('a node that changes its address', () => {
   });
 });
 
-describe('a node whose links all died at once', () => {
+describe('a node whose links all died at once', { tags: ['release'] }, () => {
   it('does not take those for dead who live', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = startCluster(60, {

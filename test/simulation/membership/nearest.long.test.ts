@@ -77,7 +77,7 @@ describe('120 nodes in eight regions that are zones', () => {
   });
 });
 
-describe('120 nodes in eight regions, all told to be in one zone', () => {
+describe('120 nodes in eight regions, all told to be in one zone', { tags: ['release'] }, () => {
   const world = new RegionWorld(NODES, oneZone);
   const { cluster } = world;
 
@@ -112,7 +112,7 @@ describe('120 nodes in eight regions, all told to be in one zone', () => {
   });
 });
 
-describe('a node that everybody is near to, while all others are far from each other', () => {
+describe('a node that everybody is near to, while all others are far from each other', { tags: ['release'] }, () => {
   let address = '';
   const cluster = new VirtualCluster({
     seed: 5,
@@ -178,7 +178,7 @@ describe('a seed through which 120 nodes join at once', () => {
   });
 });
 
-describe('a far feed that is later than all others with every segment', () => {
+describe('a far feed that is later than all others with every segment', { tags: ['release'] }, () => {
   it('is replaced within minutes, by everyone who has chosen it', () => {
     const world = new RegionWorld(40, ownZones);
     const { cluster } = world;

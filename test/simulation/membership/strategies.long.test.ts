@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+// @module-tag release
+import { beforeAll, describe, expect, it } from 'vitest';
 import { STRATEGIES, type Strategy } from '../../../lib/engine/context/engine-options.js';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
@@ -64,7 +65,8 @@ function segmentsReceived(cluster: VirtualCluster): number {
 }
 
 describe.each(STRATEGIES)('200 nodes with the strategy %s', strategy => {
-  const cluster = setUp(strategy);
+  let cluster: VirtualCluster;
+  beforeAll(() => void (cluster = setUp(strategy)));
 
   it('have all the feeds they want and at least one subscriber each', () => {
     for (const node of cluster.nodes) {

@@ -115,7 +115,7 @@ it('lists a member of release 0.2.0 with the patterns that it advertises, and th
   expect(errors).toEqual([]);
 });
 
-it('shows 200 nodes', async () => {
+it('shows 200 nodes', { tags: ['release'] }, async () => {
   await open(site.run([process.execPath, 'large-cluster.mjs']).prints(/http:\S+/));
   await expect.poll(text('#up')).toBe('200');
   await press('Send probe');

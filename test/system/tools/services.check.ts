@@ -63,7 +63,7 @@ it('shows the traffic of ten processes, and a slow and a killed replica one clic
   expect(errors).toEqual([]);
 });
 
-it('stays readable at 60 members, where doctor still finds a frozen one', async () => {
+it('stays readable at 60 members, where doctor still finds a frozen one', { tags: ['release'] }, async () => {
   const members = largeShop();
   const [frozen] = members.splice(20, 1);
   const groups = [0, 1, 2].map(group => members.filter((_, i) => i % 3 === group));

@@ -6,6 +6,7 @@ export default defineConfig({
   test: {
     root: import.meta.dirname,
     include: ['*.check.ts'],
+    tags: [{ name: 'release' }],
     globalSetup: 'install-package.ts',
     maxWorkers: 1,
     testTimeout: 120_000,
