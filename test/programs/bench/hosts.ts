@@ -33,14 +33,14 @@ export async function withHosts<T>(
   const hosts = new SwitchedHosts(count);
   try {
     if (mtu !== undefined) hosts.setMtu(mtu);
-    return await use({
-      path: 'veth',
-      mtu,
-      at: index => ({ address: hosts.addressOf(index), prefix: hosts.namespaces.prefixOf(nameOf(index)) }),
-    });
+    return await use({ path: 'veth', mtu, at: index => hostAt(hosts, index) });
   } finally {
     await hosts.close();
   }
+}
+
+export function hostAt(hosts: SwitchedHosts, index: number): Host {
+  return { address: hosts.addressOf(index), prefix: hosts.namespaces.prefixOf(nameOf(index)) };
 }
 
 export function pathText(path: NetworkPath): string {

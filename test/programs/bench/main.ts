@@ -5,6 +5,7 @@ import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
 import { bare, jumbo } from './bare/bare.js';
 import { engine } from './engine/engine.js';
+import { EVENT_ROWS, FAULT_SECONDS } from './faults/events/rows.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
@@ -50,12 +51,14 @@ Options:
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
                         zones: the strategies (default: all)
-                        faults: ${ROWS.map(({ name }) => name).join(',')} (default: all)
+                        faults: requests, or some of ${ROWS.map(({ name }) => name).join(',')};
+                          events, or some of ${EVENT_ROWS.map(({ name }) => name).join(',')} (default: all)
                         services: ${SERVICE_ROWS.map(({ name }) => name).join(',')} (default: all)
   --transports <name>   services: gwyh or nats (default: both)
   --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
   --warm-up <seconds>   services: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
   --seconds <seconds>   services: the measurement (default: ${DEFAULTS.seconds})
+                        faults: the length of a listener's fault (default: ${FAULT_SECONDS})
   --verbose             services, faults: print the applications' warnings
   --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
   --clients <n>         websockets: clients per server (default: 1)

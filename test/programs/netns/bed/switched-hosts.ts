@@ -62,6 +62,13 @@ export class SwitchedHosts {
     this.namespaces.ip(SWITCH, `link set ${portOf(host)} mtu ${mtu}`);
   }
 
+  /** Limits the cable of a host to this rate in each direction, with a drop-tail buffer of 50 ms. */
+  limit(host: number, mbits: number): void {
+    const shape = `root tbf rate ${mbits}mbit burst 5k latency 50ms`.split(' ');
+    this.namespaces.exec(SWITCH, 'tc', 'qdisc', 'add', 'dev', portOf(host), ...shape);
+    this.namespaces.exec(nameOf(host), 'tc', 'qdisc', 'add', 'dev', 'eth0', ...shape);
+  }
+
   /** Sets the MTU of all hosts and of the switch. */
   setMtu(mtu: number): void {
     for (let host = 0; host < this.count; host++) {
