@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '../bench/environment.js';
-import { distinct } from './text.js';
+import { distinct, groupBy } from './text.js';
 
 /** From the root of the repository. */
 export const RESULTS = 'test/programs/report/results';
@@ -36,6 +36,16 @@ export class SavedRuns {
   private fileOf(name: string): string {
     return join(this.directory, `${name}.jsonl`);
   }
+}
+
+export interface RowOfRuns {
+  readonly name: string;
+  readonly runs: readonly unknown[];
+}
+
+/** Joins the runs of rows with the same name, so that a benchmark can be saved in parts. */
+export function mergeRows<Row extends RowOfRuns>(rows: readonly Row[]): Row[] {
+  return groupBy(rows, row => row.name).map(same => ({ ...same[0]!, runs: same.flatMap(row => row.runs) }));
 }
 
 /** Names every commit and runtime that the runs were made on, and the processor unless time is virtual. */

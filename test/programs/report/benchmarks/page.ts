@@ -2,12 +2,24 @@ import { provenance, RESULTS, type SavedRuns } from '../saved-runs.js';
 import { paragraphs } from '../text.js';
 import { bottleneck } from './bottleneck.js';
 import { bareEvents, events } from './events.js';
-import { faults, requests } from './requests.js';
+import { eventFaults, requestFaults } from './faults.js';
+import { requests } from './requests.js';
 import type { Section } from './section.js';
+import { services } from './services.js';
 import { websockets } from './websockets.js';
 import { zones } from './zones.js';
 
-const SECTIONS: readonly Section<unknown>[] = [events, bareEvents, requests, faults, websockets, zones, bottleneck];
+const SECTIONS: readonly Section<unknown>[] = [
+  services,
+  events,
+  bareEvents,
+  eventFaults,
+  requests,
+  requestFaults,
+  websockets,
+  zones,
+  bottleneck,
+];
 
 const INTRODUCTION = `# Benchmarks
 
@@ -24,13 +36,16 @@ This page is generated from saved runs. To replace those of one benchmark:
 \`\`\`sh
 for run in 1 2 3 4 5; do npm run --silent bench -- bare --json; done > ${RESULTS}/bare.jsonl
 npm run report
-\`\`\``;
+\`\`\`
+
+\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop.`;
 
 export function benchmarksPage(saved: SavedRuns): string {
-  const sections = SECTIONS.flatMap(({ name, title, body }) => {
-    const runs = saved.read(name);
+  const sections = SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {
+    const runs = saved.read(name).filter(run => shows?.(run) ?? true);
     if (runs.length === 0) return [];
-    const count = runs.length === 1 ? 'One run' : `${runs.length} runs`;
+    const total = countRuns?.(runs) ?? runs.length;
+    const count = total === 1 ? 'One run' : `${total} runs`;
     return [`## ${title}`, ...body(runs), `${count} of \`npm run bench -- ${name}\`. ${provenance(runs)}`];
   });
   return paragraphs([INTRODUCTION, ...sections, REPRODUCING]);

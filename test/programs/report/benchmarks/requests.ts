@@ -1,8 +1,6 @@
-import { faultCells, FAULTS_HEAD, faultsMethod, repeatsText } from '../../bench/faults/faults-table.js';
-import type { FaultsResult } from '../../bench/faults/result.js';
 import type { Rounds } from '../../bench/requests/rounds.js';
 import { medians } from '../../bench/statistics.js';
-import { groupBy, markdownTable, spreadTable } from '../text.js';
+import { spreadTable } from '../text.js';
 import type { Section } from './section.js';
 
 export const requests: Section<Rounds> = {
@@ -27,22 +25,6 @@ the throughput with ${inFlight} in flight for 1.5 s. A run gives the median of $
           },
         },
       ),
-    ];
-  },
-};
-
-export const faults: Section<FaultsResult> = {
-  name: 'faults',
-  title: 'Requests with a faulty replica',
-  body(runs) {
-    const rows = groupBy(
-      runs.flatMap(run => run.rows),
-      row => row.name,
-    ).map(same => ({ ...same[0]!, runs: same.flatMap(row => row.runs) }));
-    return [
-      `The gateway and the replicas are Nest processes, each in its own network namespace.\n${faultsMethod({ ...runs[0]!, rows })}`,
-      markdownTable(FAULTS_HEAD, rows.map(faultCells)),
-      repeatsText(rows),
     ];
   },
 };

@@ -12,12 +12,23 @@ const ROOT = join(import.meta.dirname, '../../../..');
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const README = '<!-- benchmarks:start -->\n<!-- benchmarks:end -->\n';
 
-function renderBare(...lines: string[]) {
+function renderRuns(linesByName: Record<string, string[]>) {
   const directory = mkdtempSync(join(tmpdir(), 'gwyh-report-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  writeFileSync(join(directory, 'bare.jsonl'), lines.join('\n'));
+  for (const [name, lines] of Object.entries(linesByName))
+    writeFileSync(join(directory, `${name}.jsonl`), lines.join('\n'));
   const files = render(new SavedRuns(directory), README);
   return { page: files['docs/performance/benchmarks.md']!, readme: files['README.md']! };
+}
+
+const renderBare = (...lines: string[]) => renderRuns({ bare: lines });
+
+function servicesLine(...cpuMs: number[]): string {
+  const runs = cpuMs.map(ms => ({
+    gwyh: { cpuMs: ms, lost: 1, warnings: 0 },
+    nats: { cpuMs: 2, lost: 0, warnings: 0 },
+  }));
+  return JSON.stringify({ environment: {}, rows: [{ name: 'plain', title: 'Plain', runs }] });
 }
 
 function bareRun(transports: object, { commit = 'abc1234', isQuick = false } = {}): string {
@@ -49,6 +60,28 @@ describe('the performance pages', () => {
 
   it('leave out a benchmark without runs', () => {
     expect(renderBare().page).not.toContain('## Without Nest');
+  });
+
+  it('lead the README with the services, and show the cold start', () => {
+    const { readme } = renderRuns({
+      services: [servicesLine(3, 9, 4)],
+      bare: [bareRun({ gwyh: { coldPerSecond: 7 } })],
+    });
+    expect(readme).toMatch(/\| Plain \| 4 \/ 2 \|.* 3 \/ 0 \|\n[^]*\| events\/s, cold start \| 7 \|/);
+  });
+
+  it('join and count the runs of a benchmark that was saved in parts', () => {
+    const { page } = renderRuns({ services: [servicesLine(3, 9), servicesLine(4)] });
+    expect(page).toContain('| gwyh / NATS | 2 (1.5 to 4.5) |');
+    expect(page).toContain('3 runs of `npm run bench -- services`');
+  });
+
+  it('show only the faults that were measured', () => {
+    const outcome = { baselineP99Ms: 2, p99Ms: 5, lost: 0, longestEmitMs: 9 };
+    const eventRows = [{ name: 'link', title: 'Link', seconds: 10, runs: [{ gwyh: outcome, nats: outcome }] }];
+    const { page } = renderRuns({ faults: [JSON.stringify({ environment: {}, rows: [], eventRows })] });
+    expect(page).toContain('| Link | gwyh | 2 | 5 | 2.5 | 0 | 9 |');
+    expect(page).not.toContain('## Requests with a faulty replica');
   });
 
   it('name every commit, and warn of quick runs', () => {

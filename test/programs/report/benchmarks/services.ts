@@ -1,0 +1,32 @@
+import { SILENCE_SECONDS } from '../../bench/members/members.js';
+import type { ServicesResult } from '../../bench/services/result.js';
+import { serviceCells, SERVICES_HEAD, SERVICES_LOAD } from '../../bench/services/services-table.js';
+import { mergeRows } from '../saved-runs.js';
+import { distinct, markdownTable } from '../text.js';
+import { mostRuns, type Section } from './section.js';
+
+export const services: Section<ServicesResult> = {
+  name: 'services',
+  title: 'Events between services',
+  countRuns: results => mostRuns(results.flatMap(({ rows }) => rows)),
+  body(results) {
+    const all = (field: 'natsVersion' | 'seconds' | 'warmUpSeconds') =>
+      distinct(results.flatMap(result => result[field] ?? [])).join(' or ');
+    return [
+      `${SERVICES_LOAD}
+With plain handlers, both replicas of that service handle each event. In a queue group, one does. In the case of six
+replicas, there is a single service, and every replica handles every event.`,
+      `Each replica is a Nest process. All share a network namespace, on a non-loopback address with an MTU of 1,500 and no
+delay. NATS is Nest's NATS transport with nats-server ${all('natsVersion')}, and is not encrypted. The transports take turns, with
+new processes and the same Poisson arrivals. Each measurement lasts ${all('seconds')} s and follows ${all('warmUpSeconds')} s of warm-up.
+If a transport is more than a second behind at the end, its CPU and traffic count until it has caught up.`,
+      `- **CPU**, **bytes** and **packets** are per emitted event, for all processes and the broker. Traffic includes headers.
+- **Latency** is the time from \`emit()\` to a handler in another process.
+- **Idle CPU** is per Nest process, when nothing is emitted. It includes a share of the broker's.
+- **Lost** counts the handler calls that are missing when no event has arrived for ${SILENCE_SECONDS} s. **Warnings** counts the warnings and
+  errors logged under load. Both are totals over all runs.
+- **gwyh / NATS** is the ratio within each run.`,
+      markdownTable(SERVICES_HEAD, mergeRows(results.flatMap(({ rows }) => rows)).flatMap(serviceCells)),
+    ];
+  },
+};
