@@ -28,9 +28,6 @@ const FIRST_PORT = 7_000;
 /** Longest forming of a cluster on a busy machine, ms. */
 const FORMING_MS = 60_000;
 
-/** V8 shrinks the heap once, about 8 s after the start. That would count as the cost of a few seconds' events. */
-const NODE_FLAGS = ['--no-memory-reducer'];
-
 /** Nest processes that exchange events over one transport, and the broker if it has one. */
 export class Members {
   readonly workers: Worker[] = [];
@@ -55,8 +52,7 @@ export class Members {
     await Promise.all(
       roles.map(async (role, i) => {
         const setup: MemberSetup = { ...role, transport, bind: bindOf(i), addresses, logsWarnings };
-        const options = { prefix: hostAt(i).prefix, execArgv: [...process.execArgv, ...NODE_FLAGS] };
-        [this.workers[i]] = await Worker.start(MEMBER, [JSON.stringify(setup)], options);
+        [this.workers[i]] = await Worker.start(MEMBER, [JSON.stringify(setup)], { prefix: hostAt(i).prefix });
       }),
     );
     for (const i of roles.keys()) {

@@ -46,10 +46,13 @@ async function runLoad(members: Members, { roles }: Row, { schedule, warmUpSecon
   await pauseUntil(startUs + warmUpSeconds * 1e6);
   const before = readCounters(members.pids);
   await pauseUntil(startUs + (warmUpSeconds + seconds) * 1e6);
-  const after = readCounters(members.pids);
+  const atEnd = readCounters(members.pids);
+  const { arrivals, warnings } = await members.finishLoad(schedule);
+  // An overloaded transport would look cheap if the work that it has put off did not count.
+  const isBehind = schedule.length > 0 && nowUs() > startUs + (warmUpSeconds + seconds + 1) * 1e6;
+  const after = isBehind ? readCounters(members.pids) : atEnd;
   const spent = (counter: keyof typeof after) => after[counter] - before[counter];
 
-  const { arrivals, warnings } = await members.finishLoad(schedule);
   const { lost } = deliveriesOf(schedule, roles, arrivals);
   const events = schedule.filter(({ dueMs }) => dueMs >= warmUpSeconds * 1_000);
   if (events.length === 0) return { idleCpuMs: spent('cpuMs') / seconds / roles.length, lost, warnings };
