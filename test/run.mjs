@@ -18,6 +18,7 @@ const SCRIPTS = {
   'test:system': {
     package: [node('test/system/package/main.mjs')],
     compat: [node('test/system/compat/main.mjs')],
+    callbacks: [npm('build'), node('test/system/callbacks/main.mjs')],
     conformance: [node('test/system/conformance/main.mjs')],
     tools: [
       npm('build'),
