@@ -20,7 +20,8 @@ export type EngineEvent =
   | SeedVacantEvent
   | NoKeyFitsEvent
   | ClockSkewEvent
-  | NarrowPathEvent;
+  | NarrowPathEvent
+  | RunsDroppedEvent;
 
 /**
  * Metadata of a received broadcast.
@@ -246,6 +247,12 @@ interface NarrowPathEvent {
   readonly id: NodeId;
   readonly endpoint: Endpoint;
   readonly maxBytes: number;
+}
+
+/** The path to a peer drops runs of datagrams, but passes single ones. Once per peer. */
+interface RunsDroppedEvent {
+  readonly type: 'runs_dropped';
+  readonly id: NodeId;
 }
 
 /** A broadcast to a zone for which `isChannelOpen` holds. */

@@ -3,6 +3,7 @@ import { type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import type { Timer } from '../base/timer-heap.js';
 import { Flow } from '../congestion/flow.js';
 import { RoundTrip } from '../congestion/round-trip.js';
+import { RunLimit } from '../congestion/run-limit.js';
 import type { Session } from '../crypto/session.js';
 import { Capability } from '../wire/hello-payload.js';
 import type { DatagramSize } from './datagram-size.js';
@@ -29,6 +30,7 @@ export class Peer {
   readonly timeliness = new Timeliness();
   readonly outbox: Outbox;
   readonly flow: Flow;
+  readonly runLimit = new RunLimit();
   readonly waitAllowance = new WaitAllowance();
   /** When the first session was established. */
   readonly connectedAt: number;

@@ -45,6 +45,9 @@ export class ReceiverReports {
     this.count(this.countedAt, now);
     if (!peer.flow.onReport(report.session, report, 1 / this.limited, now)) return;
     peer.datagramSize.reported(peer.flow.path.datagramsMissing, now);
+    if (peer.runLimit.onReport(report.session, report, now)) {
+      this.context.events.push({ type: 'runs_dropped', id: peer.id });
+    }
     if (peer.outbox.isEmpty) return;
     // The report may have opened the window or raised the rate, so the timer is outdated.
     this.context.timers.cancel(peer.paced);

@@ -13,8 +13,7 @@ import type { Peer } from './peer.js';
  */
 export const MAX_OFF_PATH_PACKETS = 256;
 
-/** Limits of `UDP_SEGMENT` on every kernel that has it. */
-const MAX_RUN_DATAGRAMS = 64;
+/** The limit of `UDP_SEGMENT` on every kernel that has it. */
 const MAX_RUN_BYTES = 65_000;
 
 /** A datagram to send, or a run of them. The bytes stay valid until `Transmits.reuse()`. */
@@ -45,7 +44,8 @@ export class Transmits {
     const first = this.offPath.shift() ?? this.handshakes.nextTransmit();
     if (first !== undefined) return { to: first.to, datagram: this.counted(first.datagram), segmentBytes: undefined };
     for (let peer = peers.dequeue(); peer !== undefined; peer = peers.dequeue()) {
-      const transmit = takesRuns && peer.flow.wantsRuns ? this.packRuns(peer, now) : this.packOne(peer, now);
+      const usesRuns = takesRuns && peer.flow.wantsRuns && peer.runLimit.maxLength(now) > 1;
+      const transmit = usesRuns ? this.packRuns(peer, now) : this.packOne(peer, now);
       if (peer.outbox.hasControl || (!peer.outbox.isEmpty && !peer.paced.isSet)) peers.enqueue(peer);
       if (transmit !== undefined) return transmit;
     }
@@ -62,18 +62,24 @@ export class Transmits {
     return datagram && { to: peer.endpoint, datagram, segmentBytes: undefined };
   }
 
-  /** Packs what the pacer releases, and cuts it into runs where the size changes. Returns the first. */
+  /** Packs what the pacer releases, and cuts it into runs at a change of size or at the limit. Returns the first. */
   private packRuns(peer: Peer, now: number): Transmit | undefined {
     const { runs } = this;
+    const { runLimit, current } = peer;
+    let counter = current.sentCount;
     let total = 0;
     for (let first = this.pack(peer, 'first', now); first !== undefined;) {
       const size = first.length;
+      const maxBytes = runLimit.maxLength(now) * size;
       let bytes = size;
       let next = this.packNext(peer, (total += size), now);
-      while (next !== undefined && next.length <= size && bytes % size === 0 && bytes < MAX_RUN_DATAGRAMS * size) {
+      while (next !== undefined && next.length <= size && bytes % size === 0 && bytes < maxBytes) {
         bytes += next.length;
         next = this.packNext(peer, (total += next.length), now);
       }
+      const length = Math.ceil(bytes / size);
+      if (length > 1) runLimit.onRun(current.remoteIndex, counter, length);
+      counter += length;
       const datagram = bytes === size ? first : new Uint8Array(first.buffer, first.byteOffset, bytes);
       runs.push({ to: peer.endpoint, datagram, segmentBytes: bytes === size ? undefined : size });
       first = next;

@@ -220,6 +220,12 @@ export class RunningNode {
             'Small events still pass, but those that do not fit one such datagram cannot use this path. ' +
             'Raise the MTU of the network or tunnel to 1280 or more.',
         );
+      case 'runs_dropped':
+        return parts.labels.warn(
+          `The path to node ${event.id} drops datagrams that are sent with segmentation offload. ` +
+            'They are now sent one by one, which costs more CPU time. ' +
+            'Update the network driver or plugin, or set "offload: false".',
+        );
       case 'unready':
         // Resolve the seeds now: the lost peers may have new addresses.
         this.seeds.start();

@@ -1,16 +1,18 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { MAX_PAUSE_MS } from '../../../lib/engine/congestion/run-limit.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 import { simulateOffload } from '../../support/nodes/offload.js';
 import { narrow } from './narrow-path-cluster.js';
 
-const logger = { log() {}, warn() {}, error() {} };
 const keys = [`hex:${'5a'.repeat(32)}`];
 
 async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu = 1_472 } = {}) {
   const network = new VirtualNetwork({ seed, conditions: { latencyMs: 1, loss } });
-  const runs = offload ? simulateOffload(network) : [];
-  const path = narrow(network, mtu);
+  const path = Object.assign(narrow(network, mtu), { maxRunBytes: Infinity });
+  const runs = offload ? simulateOffload(network, run => run.bytes > path.maxRunBytes) : [];
+  const warnings = [];
+  const logger = { log() {}, warn: line => warnings.push(line), error() {} };
   const nodes = Array.from(
     { length: size },
     (_, i) => new GwyhNode({ network, logger, keys, bind: `10.0.0.${i + 1}:7000`, peers: ['10.0.0.1:7000'] }),
@@ -18,12 +20,18 @@ async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu 
   onTestFinished(() => network.until(Promise.all(nodes.map(node => node.close()))).then(() => {}));
   await network.until(Promise.all(nodes.map(node => node.ready())));
   await network.run(3_000);
-  /** Broadcasts from the first node, and expects every event in order at the others. */
+  /** Broadcasts from the first node, and expects every event in order at the others. Returns how long they took, ms. */
   const burst = async (count, sizeOf) => {
     const sizes = Array.from({ length: count }, (_, i) => sizeOf(i));
+    const start = network.now();
+    let end;
     const received = nodes.slice(1).map(node => {
       const lengths = [];
-      return { lengths, stop: node.onBroadcast(payload => lengths.push(payload.length)) };
+      const stop = node.onBroadcast(payload => {
+        lengths.push(payload.length);
+        end = network.now();
+      });
+      return { lengths, stop };
     });
     await network.until(Promise.all(sizes.map(bytes => nodes[0].broadcast(new Uint8Array(bytes)))));
     await network.run(10_000);
@@ -31,18 +39,22 @@ async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu 
       stop();
       expect(lengths.join() === sizes.join(), `${lengths.length} of ${count} events, in order`).toBe(true);
     }
+    return end - start;
   };
-  return { network, nodes, runs, path, burst };
+  return { network, nodes, runs, path, warnings, burst };
 }
 
+const bytesOf = runs => runs.reduce((sum, run) => sum + run.bytes, 0);
+const large = () => 1_000;
 const mixed = i => (i % 400 === 0 ? 30_000 : 20 + ((i * 37) % 300));
 
 describe('runs of datagrams', () => {
   it.each([1, 2, 3])('deliver mixed sizes in order at 5 %% loss, seed %d', async seed => {
-    const { nodes, runs, burst } = await startCluster({ size: 4, loss: 0.05, seed });
+    const { nodes, runs, warnings, burst } = await startCluster({ size: 4, loss: 0.05, seed });
     await burst(3_000, mixed);
     expect(runs.length).toBeGreaterThan(50);
     expect(nodes.map(node => node.metrics()['drop.malformed'])).toEqual([0, 0, 0, 0]);
+    expect(warnings).toEqual([]);
   });
 
   it.each([
@@ -55,7 +67,7 @@ describe('runs of datagrams', () => {
     for (const { burst } of [plain, offloaded]) await burst(count, sizeOf);
     const [before, { bytesSent }] = [plain, offloaded].map(({ nodes }) => nodes[0].metrics());
     expect(bytesSent / before.bytesSent).toBeLessThan(maxRatio);
-    expect(offloaded.runs.reduce((sum, run) => sum + run.bytes, 0) / bytesSent).toBeGreaterThan(0.8);
+    expect(bytesOf(offloaded.runs) / bytesSent).toBeGreaterThan(0.8);
     for (const { bytes, size } of offloaded.runs) expect(bytes <= 65_000 && bytes / size <= 64).toBe(true);
   });
 
@@ -95,5 +107,32 @@ describe('runs of datagrams', () => {
     path.maxBytes = 1_472;
     await burst(20_000, () => 100);
     expect(nodes[0].links()[0].datagramBytes).toBe(1_200);
+  });
+});
+
+describe('a path that silently drops runs', () => {
+  it.each([1_500, 6_000])('above %d bytes is nearly as fast as with the plain socket', async maxRunBytes => {
+    const [plain, offloaded] = [await startCluster({ offload: false }), await startCluster()];
+    offloaded.path.maxRunBytes = maxRunBytes;
+    expect((await offloaded.burst(2_000, large)) / (await plain.burst(2_000, large))).toBeLessThan(1.3);
+  });
+
+  it('only after it has passed them holds events up for less than 2 s', async () => {
+    const { path, burst } = await startCluster();
+    await burst(1_000, large);
+    path.maxRunBytes = 1_500;
+    expect(await burst(1_000, large)).toBeLessThan(2_000);
+  });
+
+  it('is logged once, and gets runs again after it is repaired', async () => {
+    const { network, path, runs, warnings, burst } = await startCluster();
+    path.maxRunBytes = 1_500;
+    for (let i = 0; i < 10; i++) await burst(100, large);
+    expect(warnings).toEqual([expect.stringMatching(/10\.0\.0\.2.* segmentation offload/)]);
+    path.maxRunBytes = Infinity;
+    await network.run(MAX_PAUSE_MS);
+    runs.length = 0;
+    await burst(2_000, large);
+    expect(bytesOf(runs)).toBeGreaterThan(0.8 * 2_000_000);
   });
 });

@@ -19,8 +19,8 @@ export async function failingLibc(fail) {
   return { ...libc, sendto: failing('sendto'), sendSegments: failing('sendSegments'), errno };
 }
 
-/** Makes the sockets of a virtual network take runs. Returns the runs that they send. */
-export function simulateOffload(network) {
+/** Makes the sockets of a virtual network take runs. Returns the runs that they send, also those that `drops(run)`. */
+export function simulateOffload(network, drops = _run => false) {
   const runs = [];
   const bind = network.bind.bind(network);
   network.bind = async (...args) => {
@@ -28,7 +28,10 @@ export function simulateOffload(network) {
     const send = socket.send.bind(socket);
     socket.offload = { isActive: true };
     socket.send = (to, bytes, size = bytes.length) => {
-      if (size < bytes.length) runs.push({ bytes: bytes.length, size });
+      if (size < bytes.length) {
+        runs.push({ bytes: bytes.length, size });
+        if (drops(runs.at(-1))) return;
+      }
       for (let at = 0; at < bytes.length; at += size) send(to, bytes.slice(at, at + size));
     };
     return socket;
