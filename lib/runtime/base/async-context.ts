@@ -10,7 +10,14 @@ const { runInAsyncScope } = AsyncResource.prototype;
 /** Explicit values halve the cost of a resource. */
 const OPTIONS = { triggerAsyncId: 0, requireManualDestroy: true };
 
-class SharedResource extends AsyncResource {}
+class Resource extends AsyncResource {
+  /** Tools that list open handles, such as Jest, skip a resource that does not keep the process alive. */
+  hasRef(): boolean {
+    return false;
+  }
+}
+
+class SharedResource extends Resource {}
 
 let isSharedClean = true;
 let isSharedBusy = false;
@@ -43,7 +50,7 @@ function runInUnused(callback: Callback, a: unknown, b: unknown): unknown {
 
 /** A new resource inherits the current context, which is empty only until the callback runs. */
 function replaceUnusedAndCall(callback: Callback, a: unknown, b: unknown): unknown {
-  unused = new AsyncResource('gwyh', OPTIONS);
+  unused = new Resource('gwyh', OPTIONS);
   return callback(a, b);
 }
 
@@ -63,7 +70,7 @@ function createSharedResource(): AsyncResource {
   }
   const resource = new SharedResource('gwyh', OPTIONS);
   isConstructed = true;
-  Object.setPrototypeOf(SharedResource.prototype, new Proxy(AsyncResource.prototype, { set: recordStore }));
+  Object.setPrototypeOf(SharedResource.prototype, new Proxy(Resource.prototype, { set: recordStore }));
   return resource;
 }
 
@@ -73,8 +80,8 @@ function recordStore(target: object, key: PropertyKey, value: unknown, receiver:
 }
 
 /** This module may be loaded within a request, whose context a new resource inherits. */
-function createEmptyResource(): AsyncResource {
-  const resource = new AsyncResource('gwyh', OPTIONS);
+export function createEmptyResource(): AsyncResource {
+  const resource = new Resource('gwyh', OPTIONS);
   for (const key of storesOf(resource)) Reflect.set(resource, key, undefined);
   return resource;
 }

@@ -1,5 +1,4 @@
 import type Koffi from 'koffi';
-import loadKoffi from './load-koffi.cjs';
 
 /** Values of Linux on x64 and arm64. */
 export const AF_INET = 2;
@@ -85,9 +84,14 @@ export interface ReceivedMessage {
   reset(): void;
 }
 
-/** Declares the foreign types and functions. Throws if koffi cannot be loaded. */
-export function openLibc(): Libc {
-  const koffi = loadKoffi() as typeof Koffi;
+/** Imports a package out of sight of bundlers, which would fail on its binary. A bundle finds it in `node_modules`. */
+function importUnbundled(name: string): Promise<unknown> {
+  return import(/* webpackIgnore: true */ /* @vite-ignore */ name);
+}
+
+/** Declares the foreign types and functions. Rejects if koffi cannot be loaded. */
+export async function openLibc(): Promise<Libc> {
+  const { default: koffi } = (await importUnbundled('koffi')) as { default: typeof Koffi };
   // Anonymous, because Jest loads this module repeatedly and a type name can be declared once.
   const iovec = koffi.struct({ base: 'void *', length: 'size_t' });
   const msghdr = koffi.struct({

@@ -202,7 +202,8 @@ export class OffloadSocket implements DatagramSocket {
       const code = this.lastError();
       // A full interface queue is packet loss, which the kernel reports only because of IP_RECVERR.
       if (code === 'ENOBUFS') return undefined;
-      if (code === 'EAGAIN' || attempt === SEND_ATTEMPTS) return code;
+      // No ICMP error causes EPERM. A firewall that rejects also answers with ICMP, which would hide it on a retry.
+      if (code === 'EAGAIN' || code === 'EPERM' || attempt === SEND_ATTEMPTS) return code;
     }
   }
 

@@ -1,7 +1,7 @@
-import { AsyncResource } from 'node:async_hooks';
+import { createEmptyResource } from '../base/async-context.js';
 
 /**
  * The async context of all callbacks. Otherwise handlers of remote events would inherit the `AsyncLocalStorage` state
  * (user, tenant, trace) of the request that emitted last.
  */
-export const ownContext = new AsyncResource('gwyh');
+export const ownContext = createEmptyResource();

@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { checkEntryPoints, createApplication } from './application.mjs';
+import { checkBundles } from './bundles.mjs';
 import { install, installWithPnpm, killAll, npx, run } from './commands.mjs';
 import { checkGossip } from './gossip-check.mjs';
 import { checkAdapters, checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
@@ -67,6 +68,8 @@ try {
     await checkJest(stock, node);
     console.log('    Jest unit and e2e tests pass');
   }
+  await checkBundles(stock, NODES[0], DEFAULT_SOCKET);
+  console.log('  CommonJS and ES module bundles use the default socket');
   console.log('\nOK');
 } catch (error) {
   console.error(`\nFAILED: ${error.message}`);

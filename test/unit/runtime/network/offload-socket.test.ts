@@ -130,6 +130,38 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
     expect([socket.sendErrors, socket.offload.isActive]).toEqual([0, true]);
   });
 
+  it("reports a firewall's EPERM, not the ICMP error that follows it", async () => {
+    let calls = 0;
+    const { socket, errors } = await failingSocket(() => (calls++ % 2 === 0 ? 'EPERM' : 'ECONNREFUSED'));
+    for (let i = 0; i < 2; i++) socket.send(socket.address, numbered(1));
+    await vi.waitUntil(() => errors.length === 2);
+    expect(errors).toEqual(['EPERM', 'EPERM']);
+  });
+
+  it.each([
+    [['--allow-net'], false, 'it needs --allow-net'],
+    [['--allow-net'], true, 'undefined'],
+    [[], false, 'undefined'],
+  ])('follows the permission model with flags %j and network access %s', async (flags, isAllowed, obstacle) => {
+    const output = await runProgram(`
+      process.allowedNodeEnvironmentFlags = new Set(${JSON.stringify(flags)});
+      process.permission = { has: scope => scope !== 'net' || ${isAllowed} };
+      const socket = await bind(() => {});
+      console.log(socket.offload.obstacle);
+      await socket.close();`);
+    expect(output).toBe(obstacle);
+  });
+
+  it('creates no async resource that Jest would report as an open handle', async () => {
+    const output = await runProgram(`
+      const resources = [];
+      const init = (id, type, trigger, resource) => type === 'gwyh' && resources.push(resource);
+      (await import('node:async_hooks')).createHook({ init }).enable();
+      await (await bind(() => {})).close();
+      console.log([...new Set(resources.map(resource => resource.hasRef?.()))]);`);
+    expect(output).toBe('[ false ]');
+  });
+
   it('refuses an IPv6 destination on an IPv4 socket', async () => {
     const { socket, errors } = await failingSocket(() => undefined);
     socket.send({ address: '::1', port: socket.address.port }, numbered(1));
