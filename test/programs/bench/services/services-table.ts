@@ -22,7 +22,7 @@ export const SERVICES_HEAD = [
   'Warnings',
 ];
 
-export const SERVICES_LOAD = `${SERVICES} services have ${REPLICAS} replicas each. Every replica emits ${EVENTS_PER_SECOND} events of ${EVENT_BYTES} bytes a second for one other service.`;
+export const SERVICES_LOAD = `There are ${SERVICES} services of ${REPLICAS} replicas each. Every replica emits ${EVENTS_PER_SECOND} events of ${EVENT_BYTES} bytes a second for one other service.`;
 
 export function servicesTable({ rows, warmUpSeconds, seconds }: ServicesResult): string {
   return [
