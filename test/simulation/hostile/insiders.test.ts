@@ -518,11 +518,12 @@ function segmentOf(origin: Uint8Array, sequence: number, index: number, count: n
   return writer.take().slice();
 }
 
-/** What a node does when a datagram comes and while virtual time goes on, in seconds of the clock on the wall. */
+/** CPU time, because CI runs simulations at the lowest priority. */
 function secondsOf(work: () => void): number {
-  const from = performance.now();
+  const before = process.cpuUsage();
   work();
-  return (performance.now() - from) / 1_000;
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1e6;
 }
 
 describe('a member that says what it wants and offers what it likes', () => {
