@@ -7,7 +7,7 @@ const MAX_RUN_DATAGRAMS = 64;
 const MIN_PAUSE_MS = 50;
 export const MAX_PAUSE_MS = 60_000;
 
-/** Pairs that must be lost in a row, and nothing else, to prove that the path drops runs. Random loss rarely does that. */
+/** Runs of two that must be lost in a row to prove that the path drops runs. */
 const BLACK_HOLE_TRIALS = 6;
 
 /**
@@ -53,7 +53,8 @@ export class RunLimit {
     this.missing = missing;
     if (session !== watched.session) watched.length = 0;
     const length = counter >= watched.counter ? watched.length : 0;
-    if (lost !== length) this.lostPairs = 0;
+    // If two other datagrams are missing, random loss may explain the pairs too.
+    if (lost < length || lost >= length + 2) this.lostPairs = 0;
     if (length === 0) return false;
     watched.length = 0;
     if (lost < length) {
@@ -64,7 +65,7 @@ export class RunLimit {
     this.limit = Math.min(this.limit, length >> 1);
     this.trialAt = now + this.pauseMs;
     this.pauseMs = Math.min(MAX_PAUSE_MS, 2 * this.pauseMs);
-    if (lost !== 2 || ++this.lostPairs < BLACK_HOLE_TRIALS || this.hasReported) return false;
+    if (length > 2 || ++this.lostPairs < BLACK_HOLE_TRIALS || this.hasReported) return false;
     return (this.hasReported = true);
   }
 }

@@ -63,9 +63,15 @@ describe('RunLimit', () => {
     expect(repeat(2, link.send)).toEqual([2, 4]);
   });
 
-  it('does not report a path that loses single datagrams too', () => {
+  it('reports such a path although a size probe is lost too', () => {
     const link = createLink();
-    repeat(50_000, () => link.send(length => length));
+    repeat(200, () => link.send(length => dropAbove(1)(length) + 1));
+    expect(link.verdicts).toBe(1);
+  });
+
+  it('does not report a path that loses as many datagrams without runs', () => {
+    const link = createLink();
+    repeat(50_000, () => link.send(() => 2));
     expect(link.verdicts).toBe(0);
   });
 });
