@@ -22,6 +22,14 @@ export function setHookOrder(moduleRef: ModuleRef, order: 'stop-first' | 'stop-l
   own.distance = order === 'stop-first' ? -1 : Infinity;
 }
 
+/** The instances that have an `onModuleInit` or `onApplicationBootstrap` hook. */
+export function instancesWithStartupHooks(moduleRef: ModuleRef): unknown[] {
+  return [...containerOf(moduleRef).getModules().values()]
+    .flatMap(({ providers, controllers, injectables }) => [providers, controllers, injectables])
+    .flatMap(wrappers => [...wrappers.values()].map(({ instance }) => instance as Record<string, unknown> | undefined))
+    .filter(each => typeof (each?.onModuleInit ?? each?.onApplicationBootstrap) === 'function');
+}
+
 /**
  * Returns a test for handlers that name a transport; Nest itself skips those that name another one. It does not pass
  * the transport to a server, but it does pass the `extras` object, which is unique to each decorated method.

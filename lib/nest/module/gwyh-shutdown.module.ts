@@ -1,10 +1,11 @@
-import { Injectable, Module, type OnApplicationShutdown } from '@nestjs/common';
+import { Injectable, Module, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
 import { setHookOrder } from '../internals/container.js';
 
-/** Runs callbacks after the shutdown hooks of all other modules. */
+/** Runs callbacks after the shutdown hooks of all other modules. At startup, its hook is the first. */
 @Injectable()
-export class LastShutdownHook implements OnApplicationShutdown {
+export class LastShutdownHook implements OnModuleInit, OnApplicationShutdown {
+  hasStartupBegun = false;
   private readonly callbacks: (() => Promise<void>)[] = [];
 
   constructor(moduleRef: ModuleRef) {
@@ -13,6 +14,10 @@ export class LastShutdownHook implements OnApplicationShutdown {
 
   add(callback: () => Promise<void>): void {
     this.callbacks.push(callback);
+  }
+
+  onModuleInit(): void {
+    this.hasStartupBegun = true;
   }
 
   async onApplicationShutdown(): Promise<void> {

@@ -81,6 +81,7 @@ export class GwyhModule
   ) {
     super();
     this.bootstrap = new ModuleBootstrap(moduleRef, server, settings);
+    this.bootstrap.deferHandlers(lastHook, instance => instance === lastHook || instance instanceof GwyhModule);
     setHookOrder(moduleRef, 'stop-first');
     lastHook.add(() => this.leave());
   }

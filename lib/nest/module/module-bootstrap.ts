@@ -3,7 +3,8 @@ import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { GwyhRequestContext } from '../context/gwyh.request-context.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
-import { containerOf } from '../internals/container.js';
+import { containerOf, instancesWithStartupHooks } from '../internals/container.js';
+import type { LastShutdownHook } from './gwyh-shutdown.module.js';
 import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
 import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.js';
 import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
@@ -11,11 +12,15 @@ import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/micro
 /** Time that an application which registers its own handlers has to start them before a warning is logged. */
 const LISTEN_WITHIN_MS = 10_000;
 
+/** Time that an application has to begin its lifecycle hooks once it has started its microservices, ms. */
+const INIT_WITHIN_MS = 5_000;
+
 const MAX_LISTED_PATTERNS = 20;
 
 /** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
 export class ModuleBootstrap {
   private listenTimer: NodeJS.Timeout | undefined;
+  private initTimer: NodeJS.Timeout | undefined;
   private readonly logged = new Set<string>();
 
   constructor(
@@ -24,24 +29,56 @@ export class ModuleBootstrap {
     private readonly settings: ModuleSettings,
   ) {}
 
+  /**
+   * `startAllMicroservices()` usually precedes the lifecycle hooks. The handlers then wait for `start()`, unless no hook
+   * could matter to them.
+   *
+   * @param isOwn whether an instance belongs to this library.
+   */
+  deferHandlers(firstHook: LastShutdownHook, isOwn: (instance: unknown) => boolean): void {
+    // A test may replace the server with a mock.
+    const { registration } = this.server as Partial<GwyhServer>;
+    if (registration === undefined) return;
+    const startAnyway = (): void => {
+      if (firstHook.hasStartupBegun || !registration.isDeferred) return;
+      this.settings.logger.warn(
+        `Handlers start although the lifecycle hooks have not run ${INIT_WITHIN_MS} ms after startAllMicroservices(). ` +
+          'Call app.init() before it.',
+      );
+      registration.defersStart = undefined;
+      this.listen().catch(error => this.settings.logger.error(`Handlers cannot start: ${String(error)}`));
+    };
+    registration.defersStart = () => {
+      if (!registration.hasExplicitBootstrap || instancesWithStartupHooks(this.moduleRef).every(isOwn)) return false;
+      this.initTimer ??= setTimeout(startAnyway, INIT_WITHIN_MS).unref();
+      return true;
+    };
+  }
+
   /** Nest runs the bootstrap hooks twice in some orders, so this may be called again. */
   async start(hasHttpServer: boolean): Promise<void> {
     const { server } = this;
     const { registration } = server;
+    registration.defersStart = undefined;
     // An application that registers handlers also calls listen().
     const startsServer = registration.isByModule || !server.isAttached;
     if (startsServer) registration.registerByModule(() => this.createBootstrap());
     this.checkGlobalEnhancers();
     registration.onExplicit = () => this.checkGlobalEnhancers();
-    if (!startsServer) return this.warnIfNotListening();
-    await new Promise<void>((resolve, reject) => {
-      server.listen(error => (error === undefined ? resolve() : reject(error)));
-    });
+    if (!startsServer && !registration.isDeferred) return this.warnIfNotListening();
+    await this.listen();
     if (!hasHttpServer && !registration.hasExplicitBootstrap) this.logPatterns();
   }
 
   stop(): void {
     clearTimeout(this.listenTimer);
+    clearTimeout(this.initTimer);
+  }
+
+  private listen(): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.server.listen(error => (error === undefined ? resolve() : reject(error))),
+    );
   }
 
   private createBootstrap(): Bootstrap {

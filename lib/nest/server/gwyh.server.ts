@@ -170,6 +170,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     // Let a pending close finish first, or it would undo this call.
     if (this.closing !== undefined) return void this.closing.then(() => this.listen(callback));
     this.isSealed = true;
+    this.registration.isDeferred = this.registration.defersStart?.() ?? false;
+    if (this.registration.isDeferred) return void this.node.start().then(() => callback(), callback);
     try {
       if (this.servesRequests) this.requestHandlers.serve();
       this.events.groups.serve();
@@ -204,6 +206,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
    * for accepted ones. Then closes the node, if the server created it.
    */
   close(): Promise<void> {
+    this.registration.isDeferred = false;
     this.closing ??= this.shutDown().finally(() => {
       this.closing = undefined;
     });

@@ -12,6 +12,10 @@ export class HandlerRegistration {
   enhancers: ReadonlyMap<unknown, EnhancerKind> | undefined;
   /** Called after an explicit bootstrap has registered its handlers. */
   onExplicit: (() => void) | undefined;
+  /** Called by the server's `listen()`. Returns true if the module will start the handlers later. */
+  defersStart: (() => boolean) | undefined;
+  /** Whether the server has been asked to listen, and waits for the module. */
+  isDeferred = false;
   private explicit: Bootstrap | undefined;
   private readonly applications = new WeakSet<object>();
 
