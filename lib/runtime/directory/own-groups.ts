@@ -12,8 +12,10 @@ export interface GroupPattern {
 /** An event that this node was chosen for. It is open until one of its methods has ended it. */
 export interface IncomingGroupEvent {
   readonly from: MemberIdentity;
+  /** Its handlers start. */
+  begin(): void;
   /** Tells the emitter that the handlers have ended. */
-  end(): void;
+  end(hasFailed: boolean): void;
   /** Tells the emitter that no handler has run, and none will. */
   drop(): void;
   /** Has the emitter choose another member. Returns false, and leaves the event open, if the emitter is gone. */

@@ -61,6 +61,7 @@ export class RunningNode {
     this.requests = new Requests(self, settings, engine, this.pump, parts.services, {
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       labels,
+      waits: parts.waits,
       tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),

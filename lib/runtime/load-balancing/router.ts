@@ -89,6 +89,11 @@ export class Router {
     return others.length > 0 ? 'unreachable' : 'none';
   }
 
+  /** The live members that match, whether or not they answer. */
+  candidatesOf(query: RouteQuery): readonly Candidate[] {
+    return this.balancerOf(query).candidates;
+  }
+
   /** Decides whether the query applies to one member. */
   check(query: RouteQuery, id: NodeId, now: number): MemberIdentity | 'unknown' | 'none' | 'absent' {
     const known = this.engine.member(id);

@@ -7,6 +7,11 @@ export const EVENT_LANE = Number.MAX_SAFE_INTEGER;
 /** The same for the other direction. */
 export const ANSWER_LANE = -EVENT_LANE;
 
+/** The body of `groupDone` if a handler has failed. */
+export const FAILED: Uint8Array = Uint8Array.of(1);
+
+const AGE_BYTES = 6;
+
 /** The emitter's sequence number (6 bytes) and the key's length (4). */
 const HEADER_BYTES = 10;
 
@@ -32,6 +37,18 @@ export function encodeGroupMessage({ sequence, group, pattern, payload }: GroupM
   body.write(key, HEADER_BYTES);
   body.set(payload, HEADER_BYTES + keyBytes);
   return body;
+}
+
+/** The body of `groupRegistered`: for how many ms the member has been in its groups. */
+export function encodeAge(ms: number): Uint8Array {
+  const body = Buffer.allocUnsafe(AGE_BYTES);
+  body.writeUIntBE(Math.ceil(ms), 0, AGE_BYTES);
+  return body;
+}
+
+/** Undefined for a member of release 0.3.0. */
+export function decodeAge(body = NO_BYTES): number | undefined {
+  return body.length < AGE_BYTES ? undefined : Buffer.from(body).readUIntBE(0, AGE_BYTES);
 }
 
 /** Undefined if malformed. The payload is a view of the body. */

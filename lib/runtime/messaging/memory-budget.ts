@@ -12,6 +12,12 @@ export interface Account {
   bytes: number;
 }
 
+/** Whether an account may add `bytes` to the `total` of all accounts. If that is 0, there is room for anything. */
+export function hasRoom(limit: number, total: number, account: Account, bytes: number): boolean {
+  if (total === 0 || total + bytes <= limit) return true;
+  return account.bytes + bytes <= SMALL_SHARE * limit && total + bytes <= (1 + RESERVE_SHARE) * limit;
+}
+
 /** Limits the memory of open requests. A flood of one name does not get the others refused. */
 export class MemoryBudget {
   private bytes = 0;
@@ -21,11 +27,8 @@ export class MemoryBudget {
     this.limit = Math.min(maxBytes, HEAP_SHARE * getHeapStatistics().heap_size_limit);
   }
 
-  /** Whether there is room for this many more bytes. An empty budget has room for anything. */
   admits(account: Account, bytes: number): boolean {
-    const { limit } = this;
-    if (this.bytes === 0 || this.bytes + bytes <= limit) return true;
-    return account.bytes + bytes <= SMALL_SHARE * limit && this.bytes + bytes <= (1 + RESERVE_SHARE) * limit;
+    return hasRoom(this.limit, this.bytes, account, bytes);
   }
 
   /** Negative to release. */

@@ -2,16 +2,17 @@ import { type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.
 import type { NodeSettings } from '../config/node-settings.js';
 import { describeValue } from '../base/errors.js';
 import type { Directory } from '../directory/directory.js';
-import { EMPTY_PROFILE } from '../directory/profile.js';
+import { PROPAGATION_MS } from '../directory/join-progress.js';
+import { type Catalog, EMPTY_PROFILE } from '../directory/profile.js';
 import type { GroupSender, SenderParts } from './group-sender.js';
 import { KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import { RecentEvents } from './recent-events.js';
 
-/** A new group also gets the events from this long before its first member was seen, ms. The member was ready earlier. */
+/** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */
 const CATCH_UP_MS = 2_000;
 
-/** What is kept for that, once the node has joined. */
+/** What is kept of the latest events, once the node has joined. */
 const CATCH_UP_BYTES = 1_048_576;
 
 /** Members that appear this soon after the node became ready may have been there all along, ms. */
@@ -26,22 +27,20 @@ const MAX_MEMBERS_ASKED = 32;
 /** In a larger cluster it waits this long for gossip instead, ms. */
 const GOSSIP_MS = 2_000;
 
-const MAX_DISCARDED_PATTERNS = 1_024;
-
 export interface EmitterParts extends SenderParts {
   readonly engine: GwyhEngine;
   readonly directory: Directory;
 }
 
 /**
- * Decides which groups get this node's events. A group is learned with a delay, after the node's join or after the start
- * of its first member, and then gets the events of that time. Each event is passed to a group once.
+ * Decides which groups get this node's events. A group is learned with a delay: after the node's join, the start of its
+ * first member or a partition. It then gets the events since that member joined it. Each event is passed to a group once.
  */
 export class GroupEmitter {
   private readonly known = new KnownGroups();
   private readonly recent: RecentEvents;
-  /** How many events of each pattern were discarded before the join. */
-  private readonly discarded = new Map<string, number>();
+  /** The members with unknown subscriptions that were asked for their age. */
+  private readonly asked = new Map<NodeId, { zone: string; catalog: Catalog; seenAt: number; askedAt: number }>();
   private readyAt = Infinity;
   private readonly expiryTimer = new Timer(now => this.expire(now));
   private readonly forgetTimer = new Timer(now => this.forget(now));
@@ -52,10 +51,9 @@ export class GroupEmitter {
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
   ) {
-    this.recent = new RecentEvents({
-      maxBytes: () => (this.isNew(parts.engine.now) ? settings.repairCache.maxBytes : CATCH_UP_BYTES),
-      discarded: (patterns, count) => this.recordDiscarded(patterns, count),
-    });
+    this.recent = new RecentEvents(() =>
+      this.isNew(parts.engine.now) || this.asked.size > 0 ? settings.repairCache.maxBytes : CATCH_UP_BYTES,
+    );
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
@@ -80,20 +78,44 @@ export class GroupEmitter {
 
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
-    const { engine, directory, messenger, scheduler } = this.parts;
+    const { engine, directory, join, messenger, scheduler } = this.parts;
     const isSelf = id === messenger.self.id;
     const member = isSelf ? undefined : engine.member(id);
+    const { zone } = member ?? messenger.self;
     const { catalog } = isSelf || isLive(member?.state ?? 'down') ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
-    const added = this.known.update(id, (member ?? messenger.self).zone, catalog, now);
-    const seenAt = member?.changedAt ?? -Infinity;
-    if (added.length > 0) this.catchUp(added, seenAt < this.readyAt + JOIN_MS ? -Infinity : seenAt - CATCH_UP_MS, now);
+    if (this.asked.has(id)) return;
+    if (member !== undefined && this.recent.hasEmitted && !join.isJoining(now) && this.known.isNew(zone, catalog)) {
+      this.asked.set(id, { zone, catalog, seenAt: member.changedAt, askedAt: now });
+      return this.sender.registrations.requestFrom(id, now);
+    }
+    this.catchUp(this.known.update(id, zone, catalog, now), -Infinity, now);
     this.forget(now);
+  }
+
+  /** @param ageMs how long the member has been in its groups. Undefined if it did not tell, or will not answer. */
+  learnAge(id: NodeId, ageMs?: number): void {
+    const asked = this.asked.get(id);
+    if (asked === undefined) return;
+    this.asked.delete(id);
+    const { zone, catalog, seenAt, askedAt } = asked;
+    const now = this.parts.scheduler.now();
+    const since = ageMs === undefined ? seenAt - CATCH_UP_MS : Math.max(askedAt, now - PROPAGATION_MS) - ageMs;
+    // The events from before this node's join count as emitted then.
+    const wasThere = ageMs === undefined ? this.isNew(seenAt) : since <= this.readyAt;
+    this.catchUp(this.known.update(id, zone, catalog, now), wasThere ? -Infinity : since, now);
+    this.memberChanged(id);
+  }
+
+  /** Passes on the events that wait for an answer, so that they are counted. */
+  stop(): void {
+    for (const id of this.asked.keys()) this.learnAge(id);
   }
 
   /** Whether events were emitted for groups that this node may be about to learn. If so, asks for the profiles. */
   fetchMissingGroups(now: number): boolean {
     const { engine, directory, join } = this.parts;
+    if (this.asked.size > 0) return true;
     if (this.recent.isEmpty || !this.isNew(now)) return false;
     if (join.isJoining(now)) return true;
     const { members } = engine;
@@ -106,25 +128,16 @@ export class GroupEmitter {
   }
 
   private catchUp(added: readonly Subscription[], since: number, now: number): void {
-    const { known, sender } = this;
-    this.recent.forEach(since, ({ sequence, pattern, zones, payload }) => {
-      for (const each of known.findAdded(pattern, zones, added)) void sender.send(each, sequence, payload, now);
+    const { known, recent, sender } = this;
+    if (added.length === 0) return;
+    recent.forEach(since, ({ sequence, pattern, zones, payload }) => {
+      for (const each of known.findAdded(pattern, zones, added)) sender.sendLate(each, sequence, payload, now);
     });
-    if (since > -Infinity) return;
-    for (const [pattern, count] of this.discarded) {
+    for (const [pattern, count] of recent.discardedSince(since)) {
       for (const { group } of known.findAdded(pattern, undefined, added))
-        this.lost.add(group, pattern, 'notJoined', count);
+        this.lost.add(group, pattern, 'unknown', count);
     }
-  }
-
-  private recordDiscarded(patterns: readonly string[], count: number): void {
-    const { discarded, parts } = this;
-    const now = parts.scheduler.now();
-    if (!this.isNew(now) || !parts.join.isJoining(now)) return;
-    for (const pattern of patterns.slice(0, count)) {
-      const before = discarded.get(pattern) ?? 0;
-      if (before > 0 || discarded.size < MAX_DISCARDED_PATTERNS) discarded.set(pattern, before + 1);
-    }
+    sender.wake();
   }
 
   private expire(now: number): void {
@@ -141,7 +154,6 @@ export class GroupEmitter {
     if (forgotten.length === 0) return;
     // If the group returned, it would get these events a second time.
     this.recent.clear();
-    this.discarded.clear();
     for (const group of new Set(forgotten.map(each => each.group))) {
       const patterns = new Set(forgotten.filter(each => each.group === group).map(each => describeValue(each.pattern)));
       this.settings.logger.log(

@@ -3,7 +3,7 @@ import { runInCleanContext } from '../base/async-context.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
-import { ANSWER_LANE, decodeGroupMessage } from '../messaging/group-messages.js';
+import { ANSWER_LANE, decodeGroupMessage, encodeAge, FAILED } from '../messaging/group-messages.js';
 import type { IncomingGroupEvent, OwnGroups } from '../directory/own-groups.js';
 
 /** A member that has registered or sent events. */
@@ -22,6 +22,10 @@ export class GroupReceiver {
   readonly counters = { groupEventsReceived: 0 };
   /** Number of open events. */
   size = 0;
+  /** When this node joined its groups. */
+  joinedAt = 0;
+  /** The number of events whose handlers are running, by group. */
+  private readonly running = new Map<string, number>();
   private readonly emitters = new Map<NodeId, Emitter>();
   /** Set during a drain: whether each notified emitter has confirmed it. */
   private notices: Map<NodeId, boolean> | undefined;
@@ -46,11 +50,17 @@ export class GroupReceiver {
       .length;
   }
 
+  countRunning(group?: string): number {
+    return group === undefined ? [...this.running.values()].reduce((a, b) => a + b, 0) : (this.running.get(group) ?? 0);
+  }
+
   receive({ from, kind, id, body }: UnicastEvent): void {
     if (kind === Kind.groupLeavingAck) return void this.notices?.set(from, true);
     const emitter = this.emitterOf(from);
     this.notify(from);
-    if (kind === Kind.groupRegister) return this.answer(emitter, Kind.groupRegistered, id);
+    if (kind === Kind.groupRegister) {
+      return this.answer(emitter, Kind.groupRegistered, id, encodeAge(Math.max(0, this.engine.now - this.joinedAt)));
+    }
     if (kind === Kind.groupEvent) return this.accept(emitter, id, body);
     if (!emitter.events.has(id)) this.answer(emitter, Kind.groupUnknown, id);
     else if (kind === Kind.groupRelease) {
@@ -98,15 +108,25 @@ export class GroupReceiver {
       this.engine.context.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
       return this.answer(emitter, Kind.groupDropped, id);
     }
+    const { group } = message;
+    let hasBegun = false;
+    const end = (kind: number, outcome?: Uint8Array): void => {
+      if (hasBegun) this.running.set(group, this.countRunning(group) - 1);
+      this.end(emitter, id, kind, outcome);
+    };
     const event: IncomingGroupEvent = {
       from: emitter.identity,
-      end: () => this.end(emitter, id, Kind.groupDone),
-      drop: () => this.end(emitter, id, Kind.groupDropped),
+      begin: () => {
+        hasBegun = true;
+        this.running.set(group, this.countRunning(group) + 1);
+      },
+      end: hasFailed => end(Kind.groupDone, hasFailed ? FAILED : NO_BYTES),
+      drop: () => end(Kind.groupDropped),
       handBack: () => this.handBack(emitter, id),
     };
     emitter.events.set(id, true);
     this.size++;
-    const listener = this.isClosed ? undefined : this.groups.listenerOf(message.group);
+    const listener = this.isClosed ? undefined : this.groups.listenerOf(group);
     if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
     else this.end(emitter, id, Kind.groupRefused);
   }
@@ -119,16 +139,16 @@ export class GroupReceiver {
     return true;
   }
 
-  private end(emitter: Emitter, id: number, kind: number): void {
+  private end(emitter: Emitter, id: number, kind: number, body = NO_BYTES): void {
     const isFollowed = emitter.events.get(id);
     if (!emitter.events.delete(id)) return;
     this.size--;
-    if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id);
+    if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id, body);
     if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(emitter.identity.id);
   }
 
-  private answer(emitter: Emitter, kind: number, id: number): void {
-    this.messenger.send(emitter.identity.id, kind, id, NO_BYTES, ANSWER_LANE);
+  private answer(emitter: Emitter, kind: number, id: number, body = NO_BYTES): void {
+    this.messenger.send(emitter.identity.id, kind, id, body, ANSWER_LANE);
     emitter.answeredAt = this.engine.now;
   }
 

@@ -2,6 +2,8 @@ import type { NodeId } from '../../engine/index.js';
 import type { Account } from '../messaging/memory-budget.js';
 import type { RouteQuery } from '../load-balancing/router.js';
 import { groupService } from '../messaging/group-messages.js';
+import type { EmitWaits } from '../pump/emit-waits.js';
+import { GroupBackpressure } from './group-backpressure.js';
 import type { Destination } from './known-groups.js';
 
 /** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
@@ -36,20 +38,20 @@ export class GroupRoute implements Account {
   readonly query: RouteQuery & { startedAt: number };
   /** Events that were sent and have not ended. */
   open = 0;
+  /** When an event last ended, or the first one after a pause was emitted. */
+  progressAt = 0;
+  /** Whether a member has refused events of late. */
+  hasLimits = false;
+  readonly backpressure: GroupBackpressure;
   /** The events that have no member, from index `head` on. */
   private queue: OutgoingEvent[] = [];
   private head = 0;
   private isSorted = true;
   private readonly loads = new Map<NodeId, Load>();
-  private hasLimits = false;
-  private pressure: { readonly promise: Promise<void>; readonly release: () => void } | undefined;
 
-  /** @param progressAt when an event last ended, or the route was created. */
-  constructor(
-    { key, group, pattern, zones }: Destination,
-    public progressAt: number,
-  ) {
+  constructor({ key, group, pattern, zones }: Destination, waits: EmitWaits, countRunning: (group?: string) => number) {
     this.group = group;
+    this.backpressure = new GroupBackpressure(this, waits, countRunning);
     const service = groupService(group, pattern);
     this.query = {
       service,
@@ -64,15 +66,6 @@ export class GroupRoute implements Account {
 
   get waiting(): number {
     return this.queue.length - this.head;
-  }
-
-  /** Whether a window's worth of events has no member. */
-  get isBacklogged(): boolean {
-    return this.waiting >= WINDOW_EVENTS || this.bytes >= WINDOW_BYTES;
-  }
-
-  get isSlowing(): boolean {
-    return this.pressure !== undefined;
   }
 
   /** The members that have as many events as they take. */
@@ -117,6 +110,7 @@ export class GroupRoute implements Account {
     load.limit = isRefused ? load.events : load.limit + LIMIT_GAIN;
     this.hasLimits ||= isRefused;
     this.open--;
+    if (load.events === 0 && load.limit === Infinity) this.loads.delete(at);
   }
 
   /** Forgets idle members. One that has refused everything is tried again with one event. */
@@ -129,25 +123,14 @@ export class GroupRoute implements Account {
     this.hasLimits &&= [...this.loads.values()].some(({ limit }) => limit < Infinity);
   }
 
-  /** @param isMemoryShort shrinks the window to one event. */
-  hasRoomAt(id: NodeId, isMemoryShort: boolean): boolean {
-    const load = this.loads.get(id);
+  /**
+   * @param id the member that the next event would probably go to. Without one, the waiting events count.
+   * @param isMemoryShort shrinks the window to one event.
+   */
+  hasRoomAt(id: NodeId | undefined, isMemoryShort: boolean): boolean {
+    const load = id === undefined ? { events: this.waiting, bytes: this.bytes } : this.loads.get(id);
     if (load === undefined || load.events === 0) return true;
     return !isMemoryShort && load.events < WINDOW_EVENTS && load.bytes < WINDOW_BYTES;
-  }
-
-  /** Resolves at the next `release()`. */
-  slow(): Promise<void> {
-    if (this.pressure !== undefined) return this.pressure.promise;
-    let release!: () => void;
-    const promise = new Promise<void>(resolve => void (release = resolve));
-    this.pressure = { promise, release };
-    return promise;
-  }
-
-  release(): void {
-    this.pressure?.release();
-    this.pressure = undefined;
   }
 
   private compact(): void {

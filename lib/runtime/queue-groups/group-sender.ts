@@ -1,5 +1,6 @@
 import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../engine/index.js';
-import type { Assignment, Balancer } from '../load-balancing/load-balancer.js';
+import { describeValue } from '../base/errors.js';
+import { type Attempt, Attempts, isWritten } from '../load-balancing/attempts.js';
 import type { Outcome } from '../load-balancing/candidate.js';
 import type { JoinProgress } from '../directory/join-progress.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
@@ -9,6 +10,9 @@ import type { Reachability } from '../load-balancing/reachability.js';
 import type { Router, Target } from '../load-balancing/router.js';
 import type { Scheduler } from '../messaging/scheduler.js';
 import { encodeGroupMessage, EVENT_LANE } from '../messaging/group-messages.js';
+import type { EmitWaits } from '../pump/emit-waits.js';
+import type { MemberLabels } from '../warnings/member-labels.js';
+import type { Shortage } from './group-backpressure.js';
 import { GroupRoute, type OutgoingEvent } from './group-route.js';
 import type { Destination } from './known-groups.js';
 import type { LossReason, LostEvents } from './lost-events.js';
@@ -17,8 +21,14 @@ import { Registrations } from './registrations.js';
 /** Estimated memory of an unfinished event besides its body. */
 const EVENT_OVERHEAD_BYTES = 512;
 
-/** Interval at which routes are reviewed while they have events, ms. */
+/** Interval at which routes are reviewed while events wait for a member, ms. */
 const REVIEW_MS = 50;
+
+/** Idle routes are kept for their next event until there are this many. */
+const MAX_ROUTES = 256;
+
+/** Emits do not wait for a group that has finished nothing for this long, ms. */
+const STUCK_MS = 5_000;
 
 /** While half of the memory is in use, a route that holds more than this part of it slows its emitter. */
 const SLOWING_SHARE = 1 / 32;
@@ -29,161 +39,164 @@ export interface SenderParts {
   readonly router: Router;
   readonly reachability: Reachability;
   readonly join: JoinProgress;
-}
-
-/** An event that was handed to one member's stream. */
-interface Delivery {
-  readonly event: OutgoingEvent;
-  readonly id: number;
-  readonly member: NodeId;
-  readonly sentAt: number;
-  /** Undefined if the event entered the stream at once. */
-  readonly queued: QueuedMessage | undefined;
-  readonly balancer: Balancer | undefined;
-  readonly assignment: Assignment | undefined;
+  readonly waits: EmitWaits;
+  readonly labels: MemberLabels;
 }
 
 /**
  * Sends each event to one member of a group, and follows it until its handlers have ended. An event goes to a second
  * member only if the first cannot have run it.
  */
-export class GroupSender {
+export class GroupSender extends Attempts<OutgoingEvent> {
   readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0 };
+  readonly registrations: Registrations;
   /** Number of unfinished events. */
   size = 0;
   private readonly routes = new Map<string, GroupRoute>();
   /** The routes that have waiting events. */
   private readonly blocked = new Set<GroupRoute>();
-  private readonly deliveries = new Map<number, Delivery>();
   private readonly budget: MemoryBudget;
-  private readonly registrations: Registrations;
-  private lastId = 0;
   private isClosing = false;
   private readonly reviewTimer = new Timer(now => this.review(now));
   private readonly flushTimer = new Timer(now => void this.flush(now));
-  private readonly checkTimer = new Timer(now => this.check(now));
 
-  /** @param timeoutMs how long events wait for a member, and an emitter for a group that finishes nothing. */
+  /** @param timeoutMs how long events wait for a member. */
   constructor(
     private readonly parts: SenderParts,
     private readonly lost: LostEvents,
     private readonly timeoutMs: number,
+    private readonly countRunning: (group?: string) => number,
   ) {
+    super(parts.messenger, parts.scheduler, parts.reachability);
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
     this.registrations = new Registrations(parts.messenger);
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
   send(destination: Destination, sequence: number, payload: Uint8Array, now: number): Promise<void> | undefined {
-    const { group, pattern } = destination;
-    const route = this.routeOf(destination, now);
-    const body = encodeGroupMessage({ sequence, group, pattern, payload });
-    const event: OutgoingEvent = { route, sequence, pattern, body, since: now };
-    this.counters.groupEventsSent++;
-    if (!this.budget.admits(route, bytesOf(event))) return void this.lost.add(group, pattern, 'full');
-    this.budget.charge(route, bytesOf(event));
-    this.size++;
+    const event = this.admit(destination, sequence, payload, now);
+    if (event === undefined) return undefined;
+    const { route } = event;
     // Older events of other patterns go first.
-    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, group));
+    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, route.group));
     const choice = isNext ? this.choose(event, now) : undefined;
-    const target = choice === 'registering' ? undefined : choice;
+    const target = choice === 'soon' ? undefined : choice;
     if (target === undefined) this.enqueue(event);
-    else this.transmit(event, target, now);
-    return this.mustSlow(route, target?.member.id, now) ? route.slow() : undefined;
+    else this.begin(event, target, now);
+    return this.delay(event, target?.member.id, now);
   }
 
-  receive({ from, kind, id }: UnicastEvent): void {
-    if (kind === Kind.groupRegistered) {
-      this.registrations.confirm(from);
-      return this.wake();
-    }
-    const delivery = this.deliveries.get(id);
-    if (delivery?.member !== from) return;
-    const { event } = delivery;
+  /** The same for an earlier event, which takes its place among the waiting ones. */
+  sendLate(destination: Destination, sequence: number, payload: Uint8Array, now: number): void {
+    const event = this.admit(destination, sequence, payload, now);
+    if (event !== undefined) this.enqueue(event);
+  }
+
+  receive({ from, kind, id, length }: UnicastEvent): void {
+    const attempt = this.get(id);
+    if (attempt?.member.id !== from) return;
+    const event = attempt.call;
     const { route } = event;
-    const now = this.parts.scheduler.now();
-    this.end(delivery, kind === Kind.groupDone ? 'replied' : 'failed', now, kind === Kind.groupRefused);
-    if (kind === Kind.groupRefused) return this.reroute(event, now);
+    const now = this.scheduler.now();
+    this.end(attempt, kind === Kind.groupDone && length === 0 ? 'replied' : 'failed', kind === Kind.groupRefused);
+    if (kind === Kind.groupRefused) return this.reroute(event);
     if (kind !== Kind.groupDone) return this.lose(event, kind === Kind.groupDropped ? 'dropped' : 'memberLost');
     this.finish(event);
     route.progressAt = now;
     if (route.waiting > 0) this.wake();
-    else if (route.isSlowing && !this.mustSlow(route, from, now)) route.release();
+    if (route.backpressure.isWaiting) route.backpressure.review(this.shortageOf(route, from));
   }
 
   /** Must be called when a member may have become available. */
   wake(): void {
-    if (this.blocked.size > 0) this.parts.scheduler.after(this.flushTimer, 0);
+    if (this.blocked.size > 0) this.scheduler.after(this.flushTimer, 0);
   }
 
   /** Moves the events that the member cannot have seen. Not for a brief silence, since moved events lose their order. */
   withdrawFrom(member: NodeId): void {
-    const now = this.parts.scheduler.now();
-    for (const delivery of this.deliveries.values()) if (delivery.member === member) this.withdraw(delivery, now);
+    for (const attempt of this.to(member)) this.move(attempt);
   }
 
   /** The stream to the member was discarded. */
   abandoned(member: NodeId): void {
     this.registrations.remove(member);
-    const now = this.parts.scheduler.now();
-    for (const delivery of this.deliveries.values()) {
-      if (delivery.member !== member) continue;
-      this.end(delivery, 'unanswered', now);
-      if (isWritten(delivery)) this.lose(delivery.event, 'memberLost');
-      else this.reroute(delivery.event, now);
+    for (const attempt of this.to(member)) {
+      this.end(attempt, 'unanswered');
+      if (isWritten(attempt)) this.lose(attempt.call, 'memberLost');
+      else this.reroute(attempt.call);
     }
   }
 
   /** From now on, an event counts as finished when a member has it. */
   beginHandover(): void {
     this.isClosing = true;
-    for (const delivery of this.deliveries.values()) this.tell(delivery, Kind.groupRelease);
+    for (const attempt of this.all()) this.tell(attempt, Kind.groupRelease);
+    this.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   /** Gives up the unfinished events. */
   stop(): void {
-    for (const { event } of this.deliveries.values()) this.lose(event, 'closed');
-    this.deliveries.clear();
-    for (const route of this.routes.values()) {
-      while (route.waiting > 0) this.lose(this.dequeue(route), 'closed');
-      route.release();
+    for (const attempt of this.all()) {
+      this.end(attempt, 'unanswered');
+      this.lose(attempt.call, 'closed');
     }
+    for (const route of this.blocked) while (route.waiting > 0) this.lose(this.dequeue(route), 'closed');
   }
 
-  private routeOf(destination: Destination, now: number): GroupRoute {
-    let route = this.routes.get(destination.key);
-    if (route === undefined) {
-      this.routes.set(destination.key, (route = new GroupRoute(destination, now)));
-      this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
-    }
+  override begin(event: OutgoingEvent, target: Target, now: number): Attempt<OutgoingEvent> {
+    const attempt = super.begin(event, target, now);
+    event.route.sent(event, target.member.id);
+    if (this.isClosing) this.tell(attempt, Kind.groupRelease);
+    return attempt;
+  }
+
+  override end(attempt: Attempt<OutgoingEvent>, outcome: Outcome, isRefused = false): void {
+    super.end(attempt, outcome);
+    attempt.call.route.ended(attempt.call, attempt.member.id, isRefused);
+  }
+
+  protected write({ body }: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
+    return this.messenger.sendGroupEvent(to, id, body, EVENT_LANE);
+  }
+
+  protected confirm(attempts: readonly Attempt<OutgoingEvent>[]): void {
+    // The checks of one round must have left before the next, or they would pile up.
+    const idle = attempts.filter(({ member }) => this.messenger.queuedInLane(member.id, EVENT_LANE) === 0);
+    for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
+  }
+
+  private admit(to: Destination, sequence: number, payload: Uint8Array, now: number): OutgoingEvent | undefined {
+    const { group, pattern } = to;
+    const route = this.routes.get(to.key) ?? this.addRoute(to);
+    const body = encodeGroupMessage({ sequence, group, pattern, payload });
+    const event: OutgoingEvent = { route, sequence, pattern, body, since: now };
+    this.counters.groupEventsSent++;
+    if (!this.budget.admits(route, bytesOf(event))) return void this.lost.add(group, pattern, 'full');
+    if (route.bytes === 0) route.progressAt = now;
+    this.budget.charge(route, bytesOf(event));
+    this.size++;
+    return event;
+  }
+
+  private addRoute(destination: Destination): GroupRoute {
+    const { routes } = this;
+    if (routes.size >= MAX_ROUTES) for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
+    const route = new GroupRoute(destination, this.parts.waits, this.countRunning);
+    routes.set(destination.key, route);
     return route;
   }
 
-  private choose(
-    { route, since }: Pick<OutgoingEvent, 'route' | 'since'>,
-    now: number,
-  ): Target | 'registering' | undefined {
+  /** `soon`: there is a member, but the event must wait a moment. So must the group's later events, to stay in order. */
+  private choose({ route, since }: OutgoingEvent, now: number): Target | 'soon' | undefined {
     const { router, join } = this.parts;
+    const isJoining = join.isJoining(now);
     // For an old query the router would search all members for missing profiles. Their arrival wakes this sender anyway.
-    route.query.startedAt = join.isJoining(now) ? since : now;
+    route.query.startedAt = isJoining ? since : now;
     const choice = router.choose(route.query, this.registrations.addOverdue(route.fullMembers, now), now);
-    if (typeof choice === 'string') return undefined;
+    if (typeof choice === 'string') return isJoining && choice === 'unknown' ? 'soon' : undefined;
     if (this.registrations.has(choice.member.id)) return choice;
     this.registrations.request(choice, now);
-    return 'registering';
-  }
-
-  private transmit(event: OutgoingEvent, target: Target, now: number): void {
-    const { messenger, scheduler } = this.parts;
-    const member = target.member.id;
-    const id = ++this.lastId;
-    const queued = messenger.sendGroupEvent(member, id, event.body, EVENT_LANE);
-    const assignment = target.balancer?.assign(target.candidate, now);
-    const delivery = { event, id, member, sentAt: now, queued, balancer: target.balancer, assignment };
-    this.deliveries.set(id, delivery);
-    event.route.sent(event, member);
-    scheduler.after(this.checkTimer, KEEP_ALIVE_MS);
-    if (this.isClosing) this.tell(delivery, Kind.groupRelease);
+    return 'soon';
   }
 
   /** Sends waiting events in the order in which they were emitted. Returns false if later ones must wait behind them. */
@@ -193,95 +206,68 @@ export class GroupSender {
     while (routes.length > 0) {
       const route = routes.reduce((a, b) => (b.peek()!.sequence < a.peek()!.sequence ? b : a));
       const target = this.choose(route.peek()!, now);
-      if (target === 'registering') {
+      if (target === 'soon') {
         routes = routes.filter(other => other.group !== route.group);
         isOpen = false;
         continue;
       }
-      if (target !== undefined) this.transmit(this.dequeue(route), target, now);
+      if (target !== undefined) this.begin(this.dequeue(route), target, now);
       if (target === undefined || route.waiting === 0) routes.splice(routes.indexOf(route), 1);
     }
     return isOpen;
   }
 
-  /** @param member the one that the next event would probably go to. */
-  private mustSlow(route: GroupRoute, member: NodeId | undefined, now: number): boolean {
-    // A stuck group must not stop the emitter's other events.
-    if (now - route.progressAt >= this.timeoutMs) return false;
-    const { maxBytes } = this.parts.messenger;
+  private shortageOf(route: GroupRoute, member: NodeId | undefined): Shortage | undefined {
+    const { maxBytes } = this.messenger;
     const isMemoryShort = route.bytes > SLOWING_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
-    if (member !== undefined) return !route.hasRoomAt(member, isMemoryShort);
-    // Events wait without limit only for a group that has no member.
-    return isMemoryShort || (route.isBacklogged && (route.open > 0 || this.registrations.isPending));
+    if (route.hasRoomAt(route.waiting > 0 ? undefined : member, isMemoryShort)) return undefined;
+    return isMemoryShort ? 'memory' : 'window';
+  }
+
+  private delay({ route, pattern }: OutgoingEvent, member: NodeId | undefined, now: number): Promise<void> | undefined {
+    const { router, labels } = this.parts;
+    const shortage = this.shortageOf(route, member);
+    if (route.backpressure.review(shortage)) return undefined;
+    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
+    const isPatient = shortage === 'memory';
+    if (now - route.progressAt >= Math.min(this.timeoutMs, isPatient ? Infinity : STUCK_MS)) return undefined;
+    const id =
+      member ??
+      router.candidatesOf(route.query).find(each => isPatient || each.health.path === 'responsive')?.member.id;
+    if (id === undefined) return undefined;
+    const describe = (): string =>
+      `${describeValue(pattern)} for queue group ${describeValue(route.group)} at ${labels.nameOf(id)}`;
+    return route.backpressure.delay(shortage!, describe, now);
   }
 
   private review(now: number): void {
-    for (const [key, route] of this.routes) {
+    let hasLimits = false;
+    for (const route of this.routes.values()) {
       route.review();
+      hasLimits ||= route.hasLimits;
       const hasExpired = (): boolean => now - Math.max(route.peek()!.since, route.progressAt) >= this.timeoutMs;
       while (route.open === 0 && route.waiting > 0 && hasExpired()) this.lose(this.dequeue(route), 'noMember');
-      if (route.open + route.waiting > 0) continue;
-      route.release();
-      this.routes.delete(key);
     }
-    if (this.isClosing) this.withdrawFromSilent(now);
+    // A closing node cannot wait until a member is declared down.
+    for (const attempt of this.isClosing ? this.all() : []) {
+      const isSilent = this.reachability.pathOf(attempt.member.id) !== 'responsive';
+      if (isSilent && now - attempt.sentAt >= KEEP_ALIVE_MS) this.move(attempt);
+    }
     this.flush(now);
-    for (const route of this.routes.values()) {
-      if (!route.isSlowing) continue;
-      const target = route.waiting > 0 ? undefined : this.choose({ route, since: now }, now);
-      if (target !== 'registering' && !this.mustSlow(route, target?.member.id, now)) route.release();
-    }
-    if (this.routes.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
+    if (this.blocked.size > 0 || hasLimits || this.isClosing) this.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
-  /** A closing node cannot wait until a member is declared down. */
-  private withdrawFromSilent(now: number): void {
-    for (const delivery of this.deliveries.values()) {
-      const isSilent = this.parts.reachability.pathOf(delivery.member) !== 'responsive';
-      if (isSilent && now - delivery.sentAt >= KEEP_ALIVE_MS) this.withdraw(delivery, now);
-    }
+  private tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
+    this.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
   }
 
-  /** Finds events whose answer was lost with the member's stream, and members that have ended unnoticed. */
-  private check(now: number): void {
-    const { messenger, reachability, scheduler } = this.parts;
-    // The checks of one round must have left before the next, or they would pile up.
-    const isIdle = new Map<NodeId, boolean>();
-    for (const delivery of this.deliveries.values()) {
-      const { member, sentAt } = delivery;
-      if (now - sentAt < KEEP_ALIVE_MS) break;
-      if (!isIdle.has(member)) {
-        isIdle.set(
-          member,
-          reachability.pathOf(member) === 'responsive' && messenger.queuedInLane(member, EVENT_LANE) === 0,
-        );
-      }
-      if (isIdle.get(member)) this.tell(delivery, Kind.groupCheck);
-    }
-    if (this.deliveries.size > 0) scheduler.after(this.checkTimer, KEEP_ALIVE_MS);
+  private move(attempt: Attempt<OutgoingEvent>): void {
+    if (this.withdraw(attempt, 'unanswered')) this.reroute(attempt.call);
   }
 
-  private tell({ member, id }: Delivery, kind: number): void {
-    this.parts.messenger.send(member, kind, id, NO_BYTES, EVENT_LANE);
-  }
-
-  private withdraw(delivery: Delivery, now: number): void {
-    const { member, queued, event } = delivery;
-    if (queued === undefined || !this.parts.messenger.withdraw(member, queued)) return;
-    this.end(delivery, 'unanswered', now);
-    this.reroute(event, now);
-  }
-
-  private end(delivery: Delivery, outcome: Outcome, now: number, isRefused = false): void {
-    const { event, id, member, balancer, assignment } = delivery;
-    this.deliveries.delete(id);
-    event.route.ended(event, member, isRefused);
-    balancer?.record(assignment!, outcome, now);
-  }
-
-  private reroute(event: OutgoingEvent, now: number): void {
+  private reroute(event: OutgoingEvent): void {
     this.counters.groupEventsRerouted++;
-    event.since = now;
+    event.since = this.scheduler.now();
     this.enqueue(event);
     this.wake();
   }
@@ -289,6 +275,7 @@ export class GroupSender {
   private enqueue(event: OutgoingEvent): void {
     event.route.enqueue(event);
     this.blocked.add(event.route);
+    this.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   private dequeue(route: GroupRoute): OutgoingEvent {
@@ -309,9 +296,4 @@ export class GroupSender {
 
 function bytesOf({ body }: OutgoingEvent): number {
   return body.length + EVENT_OVERHEAD_BYTES;
-}
-
-/** Whether the member can have received the whole event. */
-function isWritten({ queued }: Delivery): boolean {
-  return queued === undefined || queued.state === 'written';
 }

@@ -44,6 +44,11 @@ export class KnownGroups {
     return this.vacant.values().next().value ?? Infinity;
   }
 
+  /** Whether `update()` would add a subscription. */
+  isNew(zone: string, catalog: Catalog): boolean {
+    return catalog.keysIn(GROUP_NAMESPACE).some(each => !this.subscriptions.has(keyOf(each.key, each.isPattern, zone)));
+  }
+
   /** Records a member's catalog, which is empty if it has departed. Returns the subscriptions that were unknown. */
   update(id: NodeId, zone: string, catalog: Catalog, now: number): readonly Subscription[] {
     const before = this.byMember.get(id);
@@ -119,7 +124,7 @@ export class KnownGroups {
   }
 
   private subscriptionOf(serviceKey: string, isPattern: boolean, zone: string, added: Subscription[]): Subscription {
-    const key = JSON.stringify([serviceKey, isPattern, zone]);
+    const key = keyOf(serviceKey, isPattern, zone);
     const known = this.subscriptions.get(key);
     if (known !== undefined) return known;
     const split = serviceKey.indexOf('\0');
@@ -131,4 +136,8 @@ export class KnownGroups {
     added.push(subscription);
     return subscription;
   }
+}
+
+function keyOf(serviceKey: string, isPattern: boolean, zone: string): string {
+  return JSON.stringify([serviceKey, isPattern, zone]);
 }

@@ -15,7 +15,8 @@ const REASONS = {
     'did not run: the group has no member left that takes them. Start one. If the group was removed, this warning ends by itself.',
   full: 'did not run: too many are unfinished. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',
   dropped: 'did not run: the chosen member dropped them. See its log, and compare "maxMessageBytes".',
-  notJoined: 'did not run: they were discarded before this node had joined the cluster. Await ready() before emitting.',
+  unknown:
+    'did not run: they were discarded before this node could reach the group. Await ready() before emitting, and check its members.',
   closed:
     'may not have run: this node closed before a member confirmed them. Start a member, or raise "closeTimeoutMs".',
 } as const;

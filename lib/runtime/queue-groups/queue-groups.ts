@@ -3,7 +3,7 @@ import type { NodeSettings } from '../config/node-settings.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Services } from '../directory/services.js';
 import { type EmitterParts, GroupEmitter } from './group-emitter.js';
-import { EVENT_LANE } from '../messaging/group-messages.js';
+import { decodeAge, EVENT_LANE } from '../messaging/group-messages.js';
 import { GroupReceiver } from './group-receiver.js';
 import { GroupSender } from './group-sender.js';
 import { LostEvents } from './lost-events.js';
@@ -22,10 +22,15 @@ export class QueueGroups {
   ) {
     const { engine, messenger, scheduler } = parts;
     this.lost = new LostEvents(settings.logger, scheduler, meters);
-    this.sender = new GroupSender(parts, this.lost, settings.requestTimeoutMs);
+    this.sender = new GroupSender(parts, this.lost, settings.requestTimeoutMs, group =>
+      this.receiver.countRunning(group),
+    );
     this.emitter = new GroupEmitter(settings, parts, this.sender, this.lost);
     this.receiver = new GroupReceiver(engine, messenger, own, settings.maxMessageBytes);
-    own.onChange = () => this.profileChanged(messenger.self.id);
+    own.onChange = () => {
+      this.receiver.joinedAt = scheduler.now();
+      this.profileChanged(messenger.self.id);
+    };
     own.onChange();
   }
 
@@ -50,6 +55,10 @@ export class QueueGroups {
         this.receiver.receive(message);
         return true;
       case Kind.groupRegistered:
+        this.sender.registrations.confirm(message.from);
+        this.emitter.learnAge(message.from, decodeAge(message.body));
+        this.sender.wake();
+        return true;
       case Kind.groupDone:
       case Kind.groupRefused:
       case Kind.groupDropped:
@@ -79,13 +88,16 @@ export class QueueGroups {
 
   pathChanged(id: NodeId, state: PathState): void {
     if (state === 'responsive') this.sender.wake();
-    else if (state === 'cut') this.sender.withdrawFrom(id);
+    if (state !== 'cut') return;
+    this.emitter.learnAge(id);
+    this.sender.withdrawFrom(id);
   }
 
   /** The stream to the member was discarded. */
   abandoned(id: NodeId): void {
     this.receiver.abandoned(id);
     this.sender.abandoned(id);
+    this.emitter.learnAge(id);
   }
 
   beginDrain(): void {
@@ -106,6 +118,7 @@ export class QueueGroups {
 
   /** Counts and logs the events that no member has confirmed. */
   stop(): void {
+    this.emitter.stop();
     this.sender.stop();
     this.lost.flush();
   }

@@ -2,6 +2,7 @@ import { Fifo } from '../../engine/index.js';
 
 const PAGE_BYTES = 65_536;
 const PAGE_EVENTS = 1_024;
+const MAX_DISCARDED_PATTERNS = 1_024;
 
 interface RecentEvent {
   readonly sequence: number;
@@ -21,13 +22,6 @@ interface Page {
   count: number;
 }
 
-interface RecentEventsHost {
-  /** How much to keep now. Asked once per page. */
-  maxBytes(): number;
-  /** Called with the patterns of events that are discarded for their age or the limit. */
-  discarded(patterns: readonly string[], count: number): void;
-}
-
 /** Numbers this node's events and keeps the latest, for groups that it does not know of yet. */
 export class RecentEvents {
   private lastSequence = 0;
@@ -35,8 +29,11 @@ export class RecentEvents {
   private readonly pages = new Fifo<Page>();
   private current: Page | undefined;
   private spare: Page | undefined;
+  /** The events that were discarded for their age or the limit, by pattern. */
+  private readonly discarded = new Map<string, { count: number; readonly firstAt: number; lastAt: number }>();
 
-  constructor(private readonly host: RecentEventsHost) {}
+  /** @param maxBytes how much to keep now. Asked once per page. */
+  constructor(private readonly maxBytes: () => number) {}
 
   /** When the last event of the oldest page was emitted. Infinity if there is none. */
   get oldestPageAt(): number {
@@ -46,6 +43,10 @@ export class RecentEvents {
 
   get isEmpty(): boolean {
     return this.current === undefined;
+  }
+
+  get hasEmitted(): boolean {
+    return this.lastSequence > 0;
   }
 
   /** Copies the payload, and returns the event's sequence number. */
@@ -76,21 +77,30 @@ export class RecentEvents {
     });
   }
 
+  /** The number of discarded events since a time, by pattern. Assumes a steady rate if some are older. */
+  *discardedSince(since: number): Iterable<[pattern: string, count: number]> {
+    for (const [pattern, { count, firstAt, lastAt }] of this.discarded) {
+      if (since <= firstAt) yield [pattern, count];
+      else if (since < lastAt) yield [pattern, Math.ceil((count * (lastAt - since)) / (lastAt - firstAt))];
+    }
+  }
+
   /** Discards the pages whose events were all emitted up to that time. */
   expire(until: number): void {
     while (this.oldestPageAt <= until) this.discardPage();
-    if (this.pages.length === 0) this.clear();
+    if (this.pages.length === 0) this.current = this.spare = undefined;
   }
 
   clear(): void {
     this.pages.clear();
+    this.discarded.clear();
     this.bytes = 0;
     this.current = this.spare = undefined;
   }
 
   private addPage(payloadBytes: number): Page {
     const size = Math.max(PAGE_BYTES, payloadBytes);
-    const maxBytes = this.host.maxBytes();
+    const maxBytes = this.maxBytes();
     while (this.pages.length > 0 && this.bytes + size > maxBytes) this.discardPage();
     const { spare } = this;
     const fits = spare !== undefined && spare.bytes.length >= size && spare.bytes.length <= 2 * size;
@@ -108,6 +118,16 @@ export class RecentEvents {
   private discardPage(): void {
     const page = (this.spare = this.pages.shift()!);
     this.bytes -= page.bytes.length;
-    this.host.discarded(page.patterns, page.count);
+    const { discarded } = this;
+    for (let i = 0; i < page.count; i++) {
+      const at = page.times[i]!;
+      let entry = discarded.get(page.patterns[i]!);
+      if (entry === undefined) {
+        if (discarded.size >= MAX_DISCARDED_PATTERNS) discarded.delete(discarded.keys().next().value!);
+        discarded.set(page.patterns[i]!, (entry = { count: 0, firstAt: at, lastAt: at }));
+      }
+      entry.count++;
+      entry.lastAt = at;
+    }
   }
 }

@@ -22,10 +22,6 @@ export class Registrations {
     this.confirmed.add(messenger.self.id);
   }
 
-  get isPending(): boolean {
-    return this.pending.size > 0;
-  }
-
   has(id: NodeId): boolean {
     return this.confirmed.has(id);
   }
@@ -39,10 +35,14 @@ export class Registrations {
     const first = pool.findIndex(({ id }) => id === member.id);
     for (let i = 0; i < Math.min(MAX_ASKED, pool.length); i++) {
       const { id } = pool[(first + i) % pool.length]!;
-      if (this.has(id) || this.pending.has(id)) continue;
-      this.pending.set(id, { since: now, askedAt: now });
-      this.ask(id);
+      if (!this.has(id)) this.requestFrom(id, now);
     }
+  }
+
+  requestFrom(id: NodeId, now: number): void {
+    if (this.pending.has(id)) return;
+    this.pending.set(id, { since: now, askedAt: now });
+    this.ask(id);
   }
 
   /** Adds the members whose answer is overdue to the list. */

@@ -1,6 +1,6 @@
-import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
+import { type NodeId, Timer } from '../../engine/index.js';
 import type { Meter } from '../statistics/meter.js';
-import type { Assignment, Balancer } from '../load-balancing/load-balancer.js';
+import type { Attempt as AttemptOf } from '../load-balancing/attempts.js';
 import type { Query } from './query.js';
 import {
   GwyhBusyError,
@@ -9,7 +9,7 @@ import {
   GwyhTimeoutError,
   GwyhUnsupportedError,
 } from './request-errors.js';
-import type { MemberIdentity, ReplyObserver } from '../messaging/request-types.js';
+import type { ReplyObserver } from '../messaging/request-types.js';
 import type { Waiter } from './wait-list.js';
 
 const FAILURES = {
@@ -35,22 +35,7 @@ export function failureError(failure: Failure, name: string, member: NodeId | un
 /** `first` ends with the first reply. `each` is one member's part of a `requestAll()`. */
 export type CallMode = 'first' | 'stream' | 'each';
 
-/** A request that was handed to one member's stream. Its id is also its lane there. */
-export interface Attempt {
-  readonly call: Call;
-  readonly id: number;
-  readonly member: MemberIdentity;
-  /** Undefined if the request entered the stream at once. */
-  readonly queued: QueuedMessage | undefined;
-  readonly balancer: Balancer | undefined;
-  /** Until the balancer has been told the outcome. */
-  assignment: Assignment | undefined;
-}
-
-/** Whether the member can have received the whole request. */
-export function isWritten({ queued }: Attempt): boolean {
-  return queued === undefined || queued.state === 'written';
-}
+export type Attempt = AttemptOf<Call>;
 
 export interface CallHost {
   route(call: Call, now: number): number | undefined;

@@ -2,9 +2,10 @@ import type { NodeId, UnicastEvent } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
-import { Attempts } from './attempts.js';
+import { RequestAttempts } from './attempts.js';
+import { isWritten } from '../load-balancing/attempts.js';
 import type { CallStatistics } from './call-statistics.js';
-import { type Attempt, Call, type CallHost, type CallMode, type Failure, isWritten } from './call.js';
+import { type Attempt, Call, type CallHost, type CallMode, type Failure } from './call.js';
 import { PROPAGATION_MS } from '../directory/join-progress.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
 import { decodeSizes, Kind, REQUEST_OVERHEAD_BYTES } from '../messaging/messages.js';
@@ -34,7 +35,7 @@ export interface ClientParts {
 /** Sends this node's requests and matches their replies. Only an idempotent request can run twice. */
 export class RequestClient implements CallHost {
   readonly counters = { requestsSent: 0, requestsFailed: 0, requestsTimedOut: 0, requestsRerouted: 0 };
-  private readonly attempts: Attempts;
+  private readonly attempts: RequestAttempts;
   private readonly waiting = new Set<Call>();
   private readonly budget: MemoryBudget;
   /** Number of open calls. */
@@ -45,9 +46,8 @@ export class RequestClient implements CallHost {
     private readonly parts: ClientParts,
   ) {
     this.budget = new MemoryBudget(settings.maxSendQueueBytes);
-    this.attempts = new Attempts(parts.messenger, parts.scheduler, parts.reachability, (id, now) =>
-      this.hedge(id, now),
-    );
+    this.attempts = new RequestAttempts(parts.messenger, parts.scheduler, parts.reachability);
+    this.attempts.onSilent = (id, now) => this.hedge(id, now);
   }
 
   /** Whether a request whose timeout is still running was sent to a live member, or is about to find one. */

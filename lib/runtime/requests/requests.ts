@@ -2,6 +2,7 @@ import type { GwyhEngine, MemberEvent, NodeId, PathState, UnicastEvent } from '.
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import type { EnginePump } from '../pump/engine-pump.js';
+import type { EmitWaits } from '../pump/emit-waits.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { MemberLabels } from '../warnings/member-labels.js';
 import type { MemberInfo } from '../members/member-info.js';
@@ -39,6 +40,7 @@ interface RequestsHost {
   /** Describes a live member, or the node itself. */
   describe(id: NodeId): MemberInfo;
   readonly labels: MemberLabels;
+  readonly waits: EmitWaits;
   tagsChanged(id: NodeId): void;
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
@@ -111,7 +113,9 @@ export class Requests {
       host.onListenerError,
     );
     this.oneWay = new OneWaySender(engine, messenger, this.directory, parts);
-    this.groups = new QueueGroups(settings, { ...parts, engine, join, directory: this.directory }, services);
+    const { labels, waits } = host;
+    const { directory } = this;
+    this.groups = new QueueGroups(settings, { ...parts, engine, join, directory, labels, waits }, services);
   }
 
   get metrics(): Record<string, number> {

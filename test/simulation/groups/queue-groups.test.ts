@@ -4,6 +4,8 @@ import { GroupCluster, numbers, sorted } from './group-cluster.js';
 
 const NEVER = new Promise(() => {});
 
+const large = id => ({ id, text: 'x'.repeat(100_000) });
+
 /** An emitter, and members of the group "g" that record the data of "job" and then call `work(index)`. */
 async function setUp(size, work = (_index, _cluster): unknown => undefined, { emitter: options = {}, ...each } = {}) {
   const cluster = new GroupCluster();
@@ -31,6 +33,15 @@ describe('routing', () => {
     expect(runs.map(ids => ids.length)).toEqual([10, 10, 10]);
     expect(sorted(...runs)).toEqual(numbers(30));
     expect(emitter.node.metrics()).toMatchObject({ groupEventsSent: 30, groupEventsPending: 0, requestsSent: 0 });
+  });
+
+  it('gives a member whose handler fails at once less than its share', async () => {
+    const { network, runs, emitAll } = await setUp(3, (index, each) =>
+      index === 0 ? Promise.reject(new Error('broken')) : each.sleep(100),
+    );
+    for (const id of numbers(90)) await Promise.all([emitAll([id]), network.run(20)]);
+    expect(sorted(...runs)).toEqual(numbers(90));
+    expect(runs[0].length).toBeLessThan(30);
   });
 
   it('keeps the order across sizes and patterns', async () => {
@@ -136,6 +147,48 @@ describe('a group that the emitter does not know yet', () => {
     expect(sorted(...runs)).toEqual(numbers(100));
   });
 
+  it.each([false, 'old'])('does not get what the instance before it handled with the queue %j', async queue => {
+    const { cluster, network, runs, addMember, emitAll } = await setUp(0);
+    const old = await cluster.start([['job', queue, () => undefined]]);
+    await cluster.converge();
+    await network.run(1_000);
+    await emitAll(numbers(5));
+    await network.run(10);
+    await cluster.outcome(old.stop());
+    await addMember();
+    await emitAll(numbers(5, 5));
+    await network.run(1_000);
+    expect(runs).toEqual([numbers(5, 5)]);
+  });
+
+  it.each([
+    [12, 0],
+    [45, 10],
+  ])('gets or counts the events of the %i s in which its only member was cut off', async (seconds, lost) => {
+    const { cluster, network, members, runs } = await setUp(1);
+    await cluster.add(1);
+    cluster.isolate(members[0].node);
+    network.advance(10_000);
+    const late = await cluster.start();
+    await network.run(1_000);
+    for (const id of numbers(10)) await Promise.all([late.emit('job', id), network.run(100)]);
+    network.advance(1_000 * seconds);
+    network.heal();
+    network.advance(20_000);
+    await network.run(100);
+    expect([runs[0], late.node.metrics().groupEventsLost]).toEqual([numbers(10 - lost), lost]);
+  });
+
+  it('gets the events for a new zone before later ones that were waiting', async () => {
+    const { cluster, network, members, runs, addMember, emitAll } = await setUp(1);
+    await cluster.add(1);
+    await cluster.outcome(members[0].stop());
+    await addMember({ zone: 'far' });
+    await emitAll(numbers(6), id => (id < 3 ? new GwyhRecord(id, {}, ['far']) : id));
+    await network.run(3_000);
+    expect(runs[1]).toEqual(numbers(6));
+  });
+
   it('does not repeat events when a member adds an overlapping pattern or a zone', async () => {
     const { cluster, network, runs, emitAll } = await setUp(1);
     await emitAll(numbers(3));
@@ -155,7 +208,72 @@ describe('backpressure', () => {
     await cluster.outcome(emitting);
     await network.run(2_000);
     expect(runs).toEqual([numbers(3_000)]);
-    expect(cluster.complaints).toEqual([]);
+    expect(cluster.complaints).toEqual([expect.stringMatching(/"job" for queue group "g" at ".+" on "10.0.0.2"/)]);
+    expect(emitter.node.metrics().backpressureMs).toBeGreaterThan(1_000);
+  });
+
+  it('slows a loop on a member of the group', async () => {
+    const { network, members } = await setUp(1, (_, each) => each.sleep(200));
+    void (async () => {
+      for (const id of numbers(1_500)) await members[0].emit('job', id);
+    })();
+    await network.run(150);
+    expect(members[0].node.metrics().groupEventsSent).toBe(1_024);
+    await network.run(500);
+  });
+
+  it('loses nothing of a loop whose handlers take 8 s', async () => {
+    const options = { emitter: { maxSendQueueBytes: 4_194_304 } };
+    const { cluster, emitter, runs, emitAll } = await setUp(1, (_, each) => each.sleep(8_000), options);
+    await cluster.outcome(emitAll(numbers(50), large));
+    await cluster.network.run(1_000);
+    expect([runs, emitter.node.metrics().groupEventsLost]).toEqual([[numbers(50)], 0]);
+  });
+
+  it.each([
+    ['finishes nothing', 6_000, () => undefined],
+    ['is dead', 1_500, ({ cluster, members }) => cluster.isolate(members[0].node)],
+    ['is absent', 0, ({ cluster, members }) => cluster.outcome(members[0].stop())],
+  ])('does not wait for a group that %s', async (_, afterMs, fail) => {
+    const setup = await setUp(1, () => NEVER, { server: { gracePeriodMs: 0 } });
+    const { cluster, network, emitter, emitAll } = setup;
+    await cluster.add(1);
+    await emitAll([0]);
+    await network.run(100);
+    await fail(setup);
+    await emitAll([1]);
+    await network.run(afterMs);
+    await cluster.outcome(emitAll(numbers(1_200, 2)));
+    expect(emitter.node.metrics().groupEventsPending).toBeGreaterThan(1_200);
+    expect(emitter.node.metrics().backpressureMs).toBe(0);
+  });
+
+  it('delays few of the callers that keep coming, and none for more than a second', async () => {
+    const options = { server: { concurrency: 1 } };
+    const { network, emitter } = await setUp(1, (_, each) => each.sleep(900), options);
+    for (const id of numbers(1_024)) emitter.client.emit('job', id);
+    const waits = [];
+    for (const id of numbers(60)) {
+      const since = network.now();
+      void emitter.emit('job', id).then(() => waits.push(network.now() - since));
+      await network.run(200);
+    }
+    expect(waits).toHaveLength(60);
+    expect(Math.max(...waits)).toBe(1_000);
+    expect(waits.filter(ms => ms > 0).length).toBeLessThan(8);
+  });
+
+  it('does not make a handler wait for room in its own group', async () => {
+    const cluster = new GroupCluster();
+    let ran = 0;
+    const visit = async id => {
+      if (id === 0) for (const child of numbers(1_200, 1)) await worker.emit('job', child);
+      ran++;
+    };
+    const worker = await cluster.start([['job', 'g', visit]], { server: { concurrency: 1 } });
+    await worker.emit('job', 0);
+    await cluster.network.run(100);
+    expect([ran, worker.node.metrics().backpressureMs]).toEqual([1_201, 0]);
   });
 
   it('keeps events that do not fit the backlog of the member', async () => {
@@ -185,7 +303,7 @@ describe('backpressure', () => {
     const others = [];
     await cluster.start([['job', 'other', ({ id }) => others.push(id)]]);
     await cluster.converge();
-    await cluster.outcome(emitAll(numbers(60), id => ({ id, text: 'x'.repeat(100_000) })));
+    await cluster.outcome(emitAll(numbers(60), large));
     await network.run(2_000);
     expect(others).toEqual(numbers(60));
     expect(runs[0].length).toBeLessThanOrEqual(42);

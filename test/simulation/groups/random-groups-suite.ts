@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { GwyhRecord } from '../../../lib/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { GroupCluster } from './group-cluster.js';
+import { GroupCluster, numbers, sorted } from './group-cluster.js';
 
 const GROUPS = ['mailers', 'auditors'];
 const STEP_MS = 100;
+const TREE_SIZE = 5_000;
 
 /** Two groups and a few emitters. All instances emit, with mixed sizes and patterns, from their start on. */
 class Scenario {
@@ -123,7 +125,61 @@ async function startScenario(seed: number) {
   return scenario;
 }
 
+/** Handlers that await emits walk a tree. Its levels go to one group, or alternate between two. */
+async function walkTree(seed: number) {
+  const scenario = new Scenario(seed);
+  const { cluster } = scenario;
+  const groups = GROUPS.slice(0, scenario.pick([1, 2]));
+  const [fanOut, concurrency] = [scenario.pick([10, 100]), scenario.pick([1, 10, undefined])];
+  const result = { ids: [], longestWaitMs: 0, waitedMs: 0, lost: 0 };
+  const workers = [];
+  for (const group of [...groups, ...groups].slice(0, scenario.pick([2, 3]))) {
+    const visit = async ({ id, level }) => {
+      for (const child of numbers(fanOut, fanOut * id + 1).filter(each => each < TREE_SIZE)) {
+        const since = cluster.network.now();
+        await worker.emit(groups[(level + 1) % groups.length], { id: child, level: level + 1 });
+        result.longestWaitMs = Math.max(result.longestWaitMs, cluster.network.now() - since);
+      }
+      result.ids.push(id);
+    };
+    const worker = await cluster.start([[group, group, visit]], { server: { concurrency } });
+    workers.push(worker);
+  }
+  await scenario.run(5_000);
+  await workers[0].emit(groups[0], { id: 0, level: 0 });
+  for (let ms = 0; ms < 120_000 && result.ids.length < TREE_SIZE; ms += 100) await scenario.run(100);
+  result.waitedMs = Math.max(...workers.map(({ node }) => node.metrics().backpressureMs));
+  result.lost = Math.max(...workers.map(({ node }) => node.metrics().groupEventsLost));
+  return result;
+}
+
+export function testHandlersThatEmit(seeds: number[]) {
+  it.each(seeds)('nothing hangs when handlers await their emits, seed %i', async seed => {
+    const { ids, longestWaitMs, waitedMs, lost } = await walkTree(seed);
+    expect([sorted(ids), lost]).toEqual([numbers(TREE_SIZE), 0]);
+    expect(longestWaitMs).toBeLessThanOrEqual(1_500);
+    expect(waitedMs).toBeLessThan(10_000);
+  });
+}
+
 export function testRandomGroups(seeds: number[]) {
+  it.each(seeds)('a new emitter keeps the order of events for different zones, seed %i', async seed => {
+    const scenario = new Scenario(seed);
+    const { cluster } = scenario;
+    const zones = ['near', 'far', 'farther'].slice(scenario.pick([0, 1]));
+    const runs = zones.map(() => []);
+    for (const [i, zone] of zones.entries()) await cluster.start([['job', 'g', id => runs[i].push(id)]], { zone });
+    await scenario.run(5_000);
+    const emitter = await cluster.start([], { zone: 'near' });
+    for (const id of numbers(40)) {
+      emitter.client.emit('job', scenario.pick([id, new GwyhRecord(id, {}, [scenario.pick(zones)])]));
+      await scenario.run(scenario.pick([0, 20, 60]));
+    }
+    for (let ms = 0; ms < 30_000 && runs.flat().length < 40; ms += 100) await scenario.run(100);
+    expect(sorted(...runs)).toEqual(numbers(40));
+    expect(runs).toEqual(runs.map(ids => sorted(ids)));
+  });
+
   it.each(seeds)('a rolling restart loses, repeats and reorders no group event, seed %i', async seed => {
     const scenario = await startScenario(seed);
     for (const instance of scenario.active.slice(0, 4)) {

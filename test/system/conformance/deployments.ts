@@ -11,14 +11,18 @@ const OPTIONS = { requests: true, bind: '127.0.0.1:0', peers: [], logger: { log(
 const connectToNode = async microservice =>
   new GwyhClientProxy({ ...OPTIONS, peers: [`127.0.0.1:${microservice.unwrap().address.port}`] });
 
-/** Call it in a `describe()`. Returns a function that gives the imports, options and client of one application. */
+/**
+ * Call it in a `describe()`. Returns a function that gives the imports, options and client of one application,
+ * which can have a `queue`.
+ */
 export function useTransport(name: string) {
   if (name === 'GwyhModule') {
-    const imports = () => [GwyhModule.forRoot({ ...OPTIONS, inheritAppConfig: true })];
-    return () => ({ imports: imports(), options: gwyh, connect: connectToNode });
+    const imports = queue => [GwyhModule.forRoot({ ...OPTIONS, queue, inheritAppConfig: true })];
+    return ({ queue } = {}) => ({ imports: imports(queue), options: gwyh, connect: connectToNode });
   }
   if (name === 'GwyhServer') {
-    return () => ({ imports: [], options: { strategy: new GwyhServer(OPTIONS) }, connect: connectToNode });
+    const optionsOf = queue => ({ strategy: new GwyhServer({ ...OPTIONS, queue }) });
+    return ({ queue } = {}) => ({ imports: [], options: optionsOf(queue), connect: connectToNode });
   }
   let broker;
   beforeAll(async () => {
@@ -26,8 +30,8 @@ export function useTransport(name: string) {
     broker = await startBroker('nats');
   });
   afterAll(() => broker?.end());
-  return () => {
-    const options = { transport: Transport.NATS, options: { servers: [`nats://127.0.0.1:${broker.port}`] } };
+  return ({ queue } = {}) => {
+    const options = { transport: Transport.NATS, options: { servers: [`nats://127.0.0.1:${broker.port}`], queue } };
     const connect = async microservice => (await microservice.unwrap().flush(), ClientProxyFactory.create(options));
     return { imports: [], options, connect };
   };

@@ -20,7 +20,7 @@ import { GwyhContext } from '../../context/gwyh.context.js';
 import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
-import { DEFAULT_CONCURRENCY, type HandlerQueue } from './handler-queue.js';
+import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { OriginTally } from './origin-tally.js';
 import { GroupHandlers } from './group-handlers.js';
@@ -89,7 +89,7 @@ export class EventDispatcher implements EventRouteHost {
     this.deserializerQueue = this.backlog.createQueue('the deserializer', undefined);
     this.groups = new GroupHandlers(node, {
       logger,
-      concurrency: host.concurrency ?? DEFAULT_CONCURRENCY,
+      concurrency: host.concurrency,
       maxBacklogBytes,
       deserializer,
       counters: this.counters,
@@ -113,12 +113,12 @@ export class EventDispatcher implements EventRouteHost {
   }
 
   metrics(): GwyhMetrics<GwyhServerMetricName> {
-    const groups = this.groups.counters;
+    const groups = this.groups.backlog;
     return {
       ...this.counters,
       eventsInFlight: this.inFlight.size,
-      eventsWaiting: this.backlog.waiting.size + groups.waiting,
-      eventsWaitingBytes: this.backlog.bytes + groups.waitingBytes,
+      eventsWaiting: this.backlog.waiting.size + groups.waiting.size,
+      eventsWaitingBytes: this.backlog.bytes + groups.bytes,
       eventsDropped: this.backlog.dropped + groups.dropped,
     };
   }

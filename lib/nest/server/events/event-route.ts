@@ -46,15 +46,18 @@ export class EventRoute {
     else outcomes.returned(result);
   }
 
-  /** Resolves when the handler has finished or failed. Allocates promises, and leaves the queue to the caller. */
-  async runToEnd(data: unknown, context: GwyhContext): Promise<void> {
+  /** Resolves, when the handler has ended, to whether it succeeded. Allocates promises, and leaves the queue to the caller. */
+  async runToEnd(data: unknown, context: GwyhContext): Promise<boolean> {
     const stopTimer = this.begin();
     try {
       const result: unknown = await this.handler(data, context);
-      if (!isObservable(result)) return;
-      await lastValueFrom(result, { defaultValue: undefined }).catch(error => this.fail('streamFailed', error));
+      if (!isObservable(result)) return true;
+      return await lastValueFrom(result, { defaultValue: undefined }).then(
+        () => true,
+        error => this.fail('streamFailed', error),
+      );
     } catch (error) {
-      this.fail('handlerRejected', error);
+      return this.fail('handlerRejected', error);
     } finally {
       this.end(stopTimer);
     }
@@ -74,9 +77,10 @@ export class EventRoute {
     this.host.inFlight.end();
   }
 
-  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): void {
+  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): false {
     this.listing.meter.errors++;
     this.host[how](this.pattern, error);
+    return false;
   }
 
   private outcomesWith(stopTimer: (() => void) | undefined): Record<'returned' | 'rejected', (value: unknown) => void> {

@@ -1,4 +1,3 @@
-import { Fifo } from '../../../engine/index.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import type { GwyhNode } from '../../../runtime/gwyh-node.js';
 import type { GwyhLogger } from '../../../runtime/logging/logger.js';
@@ -7,33 +6,16 @@ import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/director
 import { isVisitor } from '../../../runtime/members/visitor.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
+import { HandlerBacklog } from './handler-backlog.js';
+import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { type GroupEventHost, runGroupEvent } from './run-group-event.js';
-
-/** Estimated memory of a waiting event besides its payload. */
-const ENTRY_BYTES = 512;
-
-/** Beyond the limit of the backlog, a pattern may still hold this part of it, so that a stuck one blocks no others. */
-const RESERVED_SHARE = 1 / 16;
 
 /** What the handlers need from their server. */
 interface GroupHandlersHost extends GroupEventHost {
   readonly logger: GwyhLogger;
-  readonly concurrency: number;
+  readonly concurrency: number | undefined;
   readonly maxBacklogBytes: number;
-}
-
-interface Job {
-  readonly message: GroupMessage;
-  readonly event: IncomingGroupEvent;
-  readonly routes: readonly EventRoute[];
-}
-
-/** The events of one pattern in one group. */
-interface Backlog {
-  running: number;
-  bytes: number;
-  waiting: Fifo<Job>;
 }
 
 /**
@@ -41,13 +23,14 @@ interface Backlog {
  * dropped: its emitter keeps it, or chooses another member.
  */
 export class GroupHandlers {
-  readonly counters = { waiting: 0, waitingBytes: 0, dropped: 0 };
+  /** Separate from that of plain events, which a full group would otherwise displace. */
+  readonly backlog: HandlerBacklog;
   /** Events that have begun and not ended. While one waits, another of its pattern is running. */
   readonly running = new InFlight();
   private readonly routers = new Map<string, EventRouter>();
   private readonly patterns = new Map<string, GroupPattern>();
   /** By the first route of the pattern. */
-  private readonly backlogs = new Map<EventRoute, Backlog>();
+  private readonly queues = new Map<EventRoute, HandlerQueue>();
   private leave: (() => void) | undefined;
   private draining: Promise<void> | undefined;
   private isHandingBack = false;
@@ -56,7 +39,9 @@ export class GroupHandlers {
   constructor(
     private readonly node: GwyhNode,
     private readonly host: GroupHandlersHost,
-  ) {}
+  ) {
+    this.backlog = new HandlerBacklog(node, host.maxBacklogBytes, host.logger);
+  }
 
   get isServing(): boolean {
     return this.leave !== undefined;
@@ -92,7 +77,7 @@ export class GroupHandlers {
   }
 
   private async finish(timeoutMs: number): Promise<void> {
-    const { node, running, counters } = this;
+    const { node, running, backlog } = this;
     // Events arrive until the emitters have confirmed the drain.
     let isArriving = true;
     running.begin();
@@ -103,20 +88,17 @@ export class GroupHandlers {
     // The second half is left to the handlers that have started.
     if (!(await running.settled(timeoutMs / 2))) {
       this.isHandingBack = true;
-      this.removeWaiting(({ event }) => event.handBack());
+      backlog.handBack();
       await running.settled(timeoutMs / 2);
     }
     this.isDrained = true;
     const unfinished = running.size - Number(isArriving);
-    const { dropped } = counters;
-    this.removeWaiting(({ event }) => {
-      if (!event.handBack()) counters.dropped++;
-      event.drop();
-      return true;
-    });
+    backlog.handBack();
+    const dropped = backlog.waiting.size;
+    backlog.clear();
     if (unfinished === 0) return;
     this.host.logger.warn(
-      `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms, and ${counters.dropped - dropped} ` +
+      `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms, and ${dropped} ` +
         'events that waited for them are dropped. Closing anyway; raise "gracePeriodMs" to wait longer.',
     );
   }
@@ -124,33 +106,32 @@ export class GroupHandlers {
   private receive(message: GroupMessage, event: IncomingGroupEvent): boolean {
     const routes = this.routers.get(message.group)?.find(message.pattern);
     if (routes === undefined || this.isDrained) return false;
-    const backlog = this.backlogOf(routes[0]!);
-    if (backlog.running < this.host.concurrency) {
-      this.start(backlog, { message, event, routes });
+    const queue = this.queueOf(routes[0]!, message.group);
+    if (!queue.isBusy) {
+      this.start(queue, routes, message, event);
       return true;
     }
-    if (this.isHandingBack || !this.hasRoom(backlog, bytesOf(message))) return false;
+    if (this.isHandingBack) return false;
     // A copy, because the payload may be a view of a much larger buffer.
-    const job = { message: { ...message, payload: new Uint8Array(message.payload) }, event, routes };
-    backlog.waiting.push(job);
-    this.count(backlog, job, 1);
-    return true;
+    return this.hold(queue, routes, { ...message, payload: new Uint8Array(message.payload) }, event);
   }
 
-  private backlogOf(route: EventRoute): Backlog {
-    let backlog = this.backlogs.get(route);
-    if (backlog === undefined) this.backlogs.set(route, (backlog = { running: 0, bytes: 0, waiting: new Fifo() }));
-    return backlog;
+  private hold(queue: HandlerQueue, routes: EventRoute[], message: GroupMessage, event: IncomingGroupEvent): boolean {
+    const bytes = message.payload.length + message.pattern.length;
+    return this.backlog.offer(queue, event, bytes, () => this.start(queue, routes, message, event));
   }
 
-  private hasRoom(backlog: Backlog, bytes: number): boolean {
-    const { maxBacklogBytes } = this.host;
-    const { waitingBytes } = this.counters;
-    if (waitingBytes + bytes <= maxBacklogBytes) return true;
-    return backlog.bytes + bytes <= RESERVED_SHARE * maxBacklogBytes && waitingBytes <= 1.25 * maxBacklogBytes;
+  private queueOf(route: EventRoute, group: string): HandlerQueue {
+    let queue = this.queues.get(route);
+    if (queue !== undefined) return queue;
+    // Its events are never overdue: `missed` is about broadcasts.
+    queue = this.backlog.createQueue(`queue group "${group}"`, this.host.concurrency, Infinity);
+    queue.meter = route.listing.meter;
+    this.queues.set(route, queue);
+    return queue;
   }
 
-  private start(backlog: Backlog, { message, event, routes }: Job): void {
+  private start(queue: HandlerQueue, routes: EventRoute[], message: GroupMessage, event: IncomingGroupEvent): void {
     const { from } = event;
     const meta = {
       origin: from,
@@ -158,38 +139,14 @@ export class GroupHandlers {
       hops: from.id === this.node.id ? 0 : 1,
       receivedFrom: from.id,
     };
-    backlog.running++;
+    queue.begin();
+    event.begin();
     this.running.begin();
-    void runInCleanContext(() => runGroupEvent(this.host, routes, message, meta)).then(hasRun => {
-      if (hasRun) event.end();
-      else event.drop();
-      backlog.running--;
-      const next = backlog.waiting.shift();
-      if (next !== undefined) {
-        this.count(backlog, next, -1);
-        this.start(backlog, next);
-      }
+    void runInCleanContext(() => runGroupEvent(this.host, routes, message, meta)).then(outcome => {
+      if (outcome === 'dropped') event.drop();
+      else event.end(outcome === 'failed');
+      queue.end();
       this.running.end();
     });
   }
-
-  /** Removes the waiting events for which `remove` returns true. */
-  private removeWaiting(remove: (job: Job) => boolean): void {
-    for (const backlog of this.backlogs.values()) {
-      const { waiting } = backlog;
-      backlog.waiting = new Fifo();
-      waiting.forEach(job => (remove(job) ? this.count(backlog, job, -1) : backlog.waiting.push(job)));
-    }
-  }
-
-  private count(backlog: Backlog, { message, routes }: Job, sign: 1 | -1): void {
-    routes[0]!.listing.meter.backlog += sign;
-    backlog.bytes += sign * bytesOf(message);
-    this.counters.waitingBytes += sign * bytesOf(message);
-    this.counters.waiting += sign;
-  }
-}
-
-function bytesOf({ payload, pattern }: GroupMessage): number {
-  return payload.length + pattern.length + ENTRY_BYTES;
 }

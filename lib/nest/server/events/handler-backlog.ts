@@ -1,4 +1,6 @@
 import type { HandlerLoad, NodeId } from '../../../engine/index.js';
+import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import { hasRoom } from '../../../runtime/messaging/memory-budget.js';
 import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
 import type { GwyhLogger } from '../../../runtime/logging/logger.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
@@ -54,15 +56,30 @@ export class HandlerBacklog {
   /** Calls `run` when the queue has capacity, unless the event is dropped first. */
   add(queue: HandlerQueue, { origin }: BroadcastMeta, payloadBytes: number, run: () => void): void {
     const now = this.node.clock.now();
-    const bytes = payloadBytes + ENTRY_BYTES;
-    const event = { origin, bytes, since: this.startingSince ?? now, run };
-    queue.push(event, now);
-    this.active.add(queue);
-    this.waiting.begin();
-    this.bytes += bytes;
+    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run };
+    this.push(queue, event, now);
     if (this.shares.add(queue, event, this.bytes, now)) this.node.handlersBehind(origin.id);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
-    this.cancelCheck ??= this.node.clock.schedule(now + CHECK_MS, this.check);
+  }
+
+  /** The same for an event of a queue group, whose emitter keeps it if there is no room. Returns whether there is. */
+  offer(queue: HandlerQueue, group: IncomingGroupEvent, payloadBytes: number, run: () => void): boolean {
+    const now = this.node.clock.now();
+    const bytes = payloadBytes + ENTRY_BYTES;
+    if (!hasRoom(this.maxBytes, this.bytes, queue, bytes)) return false;
+    this.push(queue, { origin: group.from, bytes, since: now, run, group }, now);
+    return true;
+  }
+
+  /** Returns the waiting events of queue groups to the emitters that can still choose another member. */
+  handBack(): void {
+    for (const queue of this.active) {
+      for (let left = queue.length; left > 0; left--) {
+        const event = queue.shift();
+        if (event.group?.handBack()) this.release(queue, event);
+        else queue.push(event, event.since);
+      }
+    }
   }
 
   /** Drops all waiting events and logs the final counts. */
@@ -76,10 +93,22 @@ export class HandlerBacklog {
     this.overdue.flush();
   }
 
-  private start(queue: HandlerQueue, event: WaitingEvent): void {
+  private push(queue: HandlerQueue, event: WaitingEvent, now: number): void {
+    queue.push(event, now);
+    this.active.add(queue);
+    this.waiting.begin();
+    this.bytes += event.bytes;
+    this.cancelCheck ??= this.node.clock.schedule(now + CHECK_MS, this.check);
+  }
+
+  private release(queue: HandlerQueue, event: WaitingEvent): void {
     this.shares.remove(queue, event);
     this.bytes -= event.bytes;
     this.waiting.end();
+  }
+
+  private start(queue: HandlerQueue, event: WaitingEvent): void {
+    this.release(queue, event);
     this.startingSince = event.since;
     event.run();
     this.startingSince = undefined;
@@ -112,11 +141,9 @@ export class HandlerBacklog {
 
   private drop(queue: HandlerQueue): void {
     const event = queue.shift();
-    const { bytes, origin } = event;
-    this.shares.remove(queue, event);
-    this.bytes -= bytes;
-    this.waiting.end();
+    this.release(queue, event);
     this.dropped++;
-    this.node.reportMissed({ reason: 'overload', origin, count: 1 });
+    if (event.group !== undefined) event.group.drop();
+    else this.node.reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
   }
 }

@@ -1,5 +1,6 @@
 import { Fifo } from '../../../engine/index.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
+import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import type { BroadcastMeta } from '../../../runtime/gwyh-node.js';
 import type { Meter } from '../../../runtime/statistics/meter.js';
 
@@ -24,6 +25,8 @@ export interface WaitingEvent {
   /** Arrival time on the node's clock, ms. */
   readonly since: number;
   readonly run: () => void;
+  /** Set for an event of a queue group. */
+  readonly group?: IncomingGroupEvent;
 }
 
 /** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */

@@ -16,7 +16,7 @@ export interface GroupEventHost {
 }
 
 /**
- * Decodes an event and runs its handlers. Resolves, when they have ended, to whether they ran, and never rejects. The
+ * Decodes an event and runs its handlers. Resolves, when they have ended, to the outcome, and never rejects. The
  * emitter has chosen them by the pattern, so a deserializer cannot change it.
  */
 export async function runGroupEvent(
@@ -24,7 +24,7 @@ export async function runGroupEvent(
   routes: readonly EventRoute[],
   { pattern, payload }: { pattern: string; payload: Uint8Array },
   meta: BroadcastMeta,
-): Promise<boolean> {
+): Promise<'done' | 'failed' | 'dropped'> {
   let data: unknown;
   let context: GwyhContext;
   try {
@@ -35,16 +35,17 @@ export async function runGroupEvent(
     context = new GwyhContext(pattern, meta, event.metadata ?? sent.metadata ?? {});
   } catch (error) {
     host.dropUndecodable(error, meta);
-    return false;
+    return 'dropped';
   }
   host.counters.eventsHandled++;
+  let results: boolean[] = [];
   try {
-    await host.withHooks(
-      context,
-      async () => void (await Promise.all(routes.map(route => route.runToEnd(data, context)))),
-    );
+    await host.withHooks(context, async () => {
+      results = await Promise.all(routes.map(route => route.runToEnd(data, context)));
+    });
   } catch (error) {
     host.hookFailed(pattern, error);
+    return 'failed';
   }
-  return true;
+  return results.includes(false) ? 'failed' : 'done';
 }

@@ -1,0 +1,99 @@
+import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
+import { KEEP_ALIVE_MS } from '../messaging/messages.js';
+import type { Messenger } from '../messaging/messenger.js';
+import type { MemberIdentity } from '../messaging/request-types.js';
+import type { Scheduler } from '../messaging/scheduler.js';
+import type { Outcome } from './candidate.js';
+import type { Assignment, Balancer } from './load-balancer.js';
+import type { Reachability } from './reachability.js';
+import type { Target } from './router.js';
+
+/** A call, which is a request or an event of a queue group, that was handed to one member's stream. */
+export interface Attempt<Call> {
+  readonly call: Call;
+  readonly id: number;
+  readonly member: MemberIdentity;
+  readonly sentAt: number;
+  /** Undefined if the call entered the stream at once. */
+  readonly queued: QueuedMessage | undefined;
+  readonly balancer: Balancer | undefined;
+  /** Until the balancer has been told the outcome. */
+  assignment: Assignment | undefined;
+}
+
+/** Whether the member can have received the whole call. */
+export function isWritten({ queued }: Attempt<unknown>): boolean {
+  return queued === undefined || queued.state === 'written';
+}
+
+/** The calls that this node has handed to members. Keeps them alive, and tells the balancers how they end. */
+export abstract class Attempts<Call> {
+  private readonly byId = new Map<number, Attempt<Call>>();
+  private lastId = 0;
+  private readonly keepAliveTimer = new Timer(now => this.keepAlive(now));
+
+  constructor(
+    protected readonly messenger: Messenger,
+    protected readonly scheduler: Scheduler,
+    protected readonly reachability: Reachability,
+  ) {}
+
+  get(id: number): Attempt<Call> | undefined {
+    return this.byId.get(id);
+  }
+
+  all(): Iterable<Attempt<Call>> {
+    return this.byId.values();
+  }
+
+  /** Skips attempts that a listener ends in the meantime. */
+  *to(id: NodeId): Iterable<Attempt<Call>> {
+    for (const attempt of [...this.all()].filter(({ member }) => member.id === id)) {
+      if (this.byId.has(attempt.id)) yield attempt;
+    }
+  }
+
+  begin(call: Call, target: Target, now: number): Attempt<Call> {
+    const { member, balancer } = target;
+    const id = ++this.lastId;
+    const queued = this.write(call, member.id, id);
+    const assignment = target.balancer?.assign(target.candidate, now);
+    const attempt = { call, id, member, sentAt: now, queued, balancer, assignment };
+    this.byId.set(id, attempt);
+    this.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
+    return attempt;
+  }
+
+  /** Ends the attempt if none of it was transmitted. Returns whether it did. */
+  withdraw(attempt: Attempt<Call>, outcome: Outcome = 'withdrawn'): boolean {
+    const { member, queued } = attempt;
+    if (queued === undefined || !this.messenger.withdraw(member.id, queued)) return false;
+    this.end(attempt, outcome);
+    return true;
+  }
+
+  end(attempt: Attempt<Call>, outcome: Outcome): void {
+    this.settle(attempt, outcome);
+    this.byId.delete(attempt.id);
+  }
+
+  protected abstract write(call: Call, to: NodeId, id: number): QueuedMessage | undefined;
+
+  /** Asks the members whether they still run these calls. */
+  protected abstract confirm(attempts: readonly Attempt<Call>[]): void;
+
+  /** The attempt no longer awaits its first reply. */
+  protected settle(attempt: Attempt<Call>, outcome: Outcome): void {
+    const { assignment } = attempt;
+    if (assignment === undefined) return;
+    attempt.assignment = undefined;
+    attempt.balancer!.record(assignment, outcome, this.scheduler.now());
+  }
+
+  /** Finds calls that a member has given up, or that went to a member that has since ended. */
+  private keepAlive(now: number): void {
+    const due = [...this.all()].filter(each => now - each.sentAt >= KEEP_ALIVE_MS && isWritten(each));
+    this.confirm(due.filter(({ member }) => this.reachability.pathOf(member.id) === 'responsive'));
+    if (this.byId.size > 0) this.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
+  }
+}
