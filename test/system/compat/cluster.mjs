@@ -40,6 +40,8 @@ class Instance {
   sent = [];
   warnings = [];
   isStopping = false;
+  /** What `Cluster.add()` was given for this instance. */
+  options;
   #calls = [];
 
   /** `prefix` is a command that runs Node.js in a namespace. */
@@ -116,7 +118,7 @@ export class Cluster {
     this.#prefix = ['nsenter', '-t', String(this.#holder.pid), '-U', '-n', '--preserve-credentials'];
   }
 
-  /** Starts an instance for each `{ version, ...moduleOptions }`, and waits until all nodes know each other. */
+  /** Starts an instance for each `{ version, ...options }`, and waits until all nodes know each other. */
   async add(...specs) {
     const added = specs.map(
       ({ version }, i) => new Instance(version, `${version}#${this.all.length + i}`, this.#prefix),
@@ -125,6 +127,7 @@ export class Cluster {
     // Load all first: a node that stays alone for long logs a warning.
     await Promise.all(added.map(instance => instance.call('loaded')));
     for (const [i, { version, ...options }] of specs.entries()) {
+      added[i].options = options;
       const peers = this.running.map(({ address }) => address);
       Object.assign(
         added[i],

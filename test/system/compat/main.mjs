@@ -13,6 +13,7 @@ import { requestsAcrossOldNodes } from './scenarios/requests-across-old-nodes.mj
 import { requests } from './scenarios/requests.mjs';
 import { rollingUpgrade } from './scenarios/rolling-upgrade.mjs';
 import { sampleApp } from './scenarios/sample-app.mjs';
+import { services } from './scenarios/services.mjs';
 import { settings } from './scenarios/settings.mjs';
 import { zones } from './scenarios/zones.mjs';
 
@@ -20,22 +21,44 @@ import { zones } from './scenarios/zones.mjs';
 const offload = process.env.GWYH_OFFLOAD;
 
 const ALL = Object.keys(RELEASES);
+const since = release => ALL.slice(ALL.indexOf(release));
 
-/** `options` are the module options of the scenario's instances. */
+/**
+ * `options` are the module options of the scenario's instances. A scenario that `blocks` this process runs before the
+ * clusters, whose steps it would delay. The longest scenarios come first.
+ */
 const SCENARIOS = [
-  ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes })),
-  { name: 'known changes to types', releases: [], run: knownChanges },
+  { name: 'released sample apps', releases: ALL, run: sampleApp },
+  ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes, blocks: true })),
+  { name: 'known changes to types', releases: [], run: knownChanges, blocks: true },
   {
     name: 'exports, methods and metric names',
     releases: ALL,
     run: publicNames,
     options: { keys: [`base64:${randomBytes(32).toString('base64')}`] },
+    blocks: true,
   },
-  // Release 0.2.0 has every option and variable of 0.1.0.
-  { name: 'options and variables', releases: ['0.2.0'], run: settings },
-  { name: 'command line', releases: ['0.2.0'], run: commandLine, options: { requests: true } },
+  {
+    name: 'rolling upgrade under events, groups, requests, invalidations and socket.io',
+    releases: ['0.3.0'],
+    run: rollingUpgrade,
+    options: { requests: true },
+  },
+  {
+    name: 'rolling upgrade under events, requests and invalidations',
+    releases: ['0.2.0'],
+    run: rollingUpgrade,
+    options: { requests: true },
+  },
+  { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade },
+  {
+    name: 'hubs and restricted events',
+    releases: ALL,
+    run: zones,
+    options: { strategy: 'hub-and-spoke', subscriptions: 3 },
+  },
+  { name: 'command line', releases: since('0.2.0'), run: commandLine, options: { requests: true } },
   // One feed each makes a ring, so each version has to relay the others' events.
-  { name: 'mixed ring with a hex key', releases: ALL, run: mixedCluster, options: { subscriptions: 1 } },
   {
     name: 'mixed ring with padded runs and size probes',
     releases: ALL,
@@ -44,17 +67,10 @@ const SCENARIOS = [
     isIsolated: true,
   },
   {
-    name: 'mixed cluster with a passphrase, on the plain socket',
-    offload: false,
-    releases: ALL,
-    run: mixedCluster,
-    options: { keys: ['Grüße from 2 Versions'], cluster: 'Shop' },
-  },
-  {
-    name: 'hubs and restricted events',
-    releases: ALL,
-    run: zones,
-    options: { strategy: 'hub-and-spoke', subscriptions: 3 },
+    name: 'services with different patterns, groups, requests, caches and gateways',
+    releases: ['0.3.0'],
+    run: services,
+    options: { subscriptions: 1, requests: true },
   },
   {
     name: 'requests, tags and channels across old nodes',
@@ -62,17 +78,18 @@ const SCENARIOS = [
     run: requestsAcrossOldNodes,
     options: { subscriptions: 1 },
   },
-  { name: 'requests in both directions', releases: ['0.2.0'], run: requests, options: { requests: true } },
-  { name: 'queue groups', releases: ALL, run: queueGroups },
-  { name: 'cache invalidations', releases: ['0.2.0'], run: cache },
-  { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade },
+  { name: 'requests in both directions', releases: since('0.2.0'), run: requests, options: { requests: true } },
   {
-    name: 'rolling upgrade under events, requests and invalidations',
-    releases: ['0.2.0'],
-    run: rollingUpgrade,
-    options: { requests: true },
+    name: 'mixed cluster with a passphrase, on the plain socket',
+    offload: false,
+    releases: ALL,
+    run: mixedCluster,
+    options: { keys: ['Grüße from 2 Versions'], cluster: 'Shop' },
   },
-  ...ALL.map(release => ({ name: 'released sample app', releases: [release], run: sampleApp })),
+  { name: 'queue groups beside releases that ignore them', releases: ['0.1.0', '0.2.0'], run: queueGroups },
+  { name: 'cache invalidations', releases: since('0.2.0'), run: cache },
+  // Each release has every option and variable of the earlier ones.
+  { name: 'options and variables', releases: ALL.slice(-1), run: settings },
 ];
 
 const titleOf = ({ name, releases }) => (releases.length > 0 ? `${name} (${releases.join(', ')})` : name);
@@ -84,7 +101,17 @@ const versions = [...new Set(selected.flatMap(({ releases }) => releases)), CURR
 console.log(`Installing ${versions.join(', ')}`);
 await installVersions(versions);
 
-for (const scenario of selected) {
+// Two at a time: one uses the processor while the other waits for its cluster.
+const queue = selected.filter(({ blocks, run }) => !blocks && run !== sampleApp);
+const blocking = runEach(selected.filter(({ blocks }) => blocks));
+const samples = runEach(selected.filter(({ run }) => run === sampleApp));
+await Promise.all([blocking, Promise.all([blocking, samples])].map(start => start.then(() => runEach(queue))));
+
+async function runEach(scenarios) {
+  while (scenarios.length > 0) await runScenario(scenarios.shift());
+}
+
+async function runScenario(scenario) {
   const cluster = new Cluster(
     { keys: [`hex:${randomBytes(32).toString('hex')}`], ...scenario.options },
     { offload: scenario.offload ?? offload },

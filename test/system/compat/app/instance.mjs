@@ -14,32 +14,37 @@ const TRAFFIC_INTERVAL_MS = 20;
 /** An object, so that all versions must normalise patterns alike. */
 const PAYLOAD_PATTERN = { topic: 'payload', revision: 1 };
 
-class EventsController {
-  handle(data, context) {
-    const headers = context.getHeaders();
-    const event = { id: headers.id ?? data.id, data, headers };
-    process.send({ event: { ...event, origin: context.getOrigin().id, receivedFrom: context.getReceivedFrom() } });
+function createController(patterns, extras) {
+  class EventsController {
+    handle(data, context) {
+      const headers = context.getHeaders();
+      const event = { id: headers.id ?? data.id, data, headers };
+      process.send({ event: { ...event, origin: context.getOrigin().id, receivedFrom: context.getReceivedFrom() } });
+    }
   }
+  const { prototype } = EventsController;
+  Payload()(prototype, 'handle', 0);
+  Ctx()(prototype, 'handle', 1);
+  EventPattern(patterns, extras)(prototype, 'handle', Object.getOwnPropertyDescriptor(prototype, 'handle'));
+  Controller()(EventsController);
+  return EventsController;
 }
-const { prototype } = EventsController;
-Payload()(prototype, 'handle', 0);
-Ctx()(prototype, 'handle', 1);
-EventPattern(['traffic', PAYLOAD_PATTERN])(prototype, 'handle', Object.getOwnPropertyDescriptor(prototype, 'handle'));
-Controller()(EventsController);
 
 const hasEntryPoint = name => `./${name}` in createRequire(import.meta.url)('nestjs-gwyh/package.json').exports;
 const warn = message => process.send({ warning: String(message) });
 const stopping = new AbortController();
-let app, node, client, server, cache, traffic;
+let app, node, client, server, cache, gateway, traffic;
 
 const metrics = () => ({ ...node.metrics(), ...client.metrics(), ...server.metrics() });
 
-async function emitTraffic(name) {
+async function emitTraffic(name, patterns) {
   for (let number = 0; !stopping.signal.aborted; number++) {
     // The last event leaves right before the shutdown, which has to flush it.
     await delay(TRAFFIC_INTERVAL_MS);
-    const id = `${name}/${number}`;
-    await lastValueFrom(client.emit('traffic', { id, body: trafficData(id) }));
+    // In runs of three, so that the sizes of trafficData() fall on different patterns.
+    const pattern = patterns[Math.floor(number / 3) % patterns.length];
+    const id = `${name}/${pattern}/${number}`;
+    await COMMANDS.emitTo(pattern, id);
     process.send({ sent: id });
   }
 }
@@ -47,19 +52,27 @@ async function emitTraffic(name) {
 const COMMANDS = {
   loaded() {},
 
-  async start(options) {
+  /**
+   * Takes module options and the parts of the application: `handlers` maps each event pattern to its queue group or to
+   * false, `serves` adds the request handler, `cache` the caches and `gateway` a socket.io server.
+   */
+  async start({ handlers, serves = true, cache: hasCache = true, gateway: hasGateway = false, ...options }) {
     const requests = options.requests ? await import('./requests.mjs') : undefined;
-    const controllers = [EventsController, ...(requests ? [requests.createController(() => node)] : [])];
+    const controllers = handlers
+      ? Object.entries(handlers).map(([pattern, queue]) => createController(pattern, { queue }))
+      : [createController(['traffic', PAYLOAD_PATTERN])];
+    if (requests && serves) controllers.push(requests.createController(() => node));
     class AppModule {}
     Module({ imports: [GwyhModule.forRoot(options)], controllers })(AppModule);
     app = await NestFactory.create(AppModule, { logger: { log() {}, warn, error: warn }, abortOnError: false });
     [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));
     Object.assign(COMMANDS, requests?.createCommands(client));
-    if (hasEntryPoint('cache')) {
+    if (hasCache && hasEntryPoint('cache')) {
       const caches = (await import('./cache.mjs')).createCaches(node);
       cache = caches.cache;
       Object.assign(COMMANDS, caches.commands);
     }
+    if (hasGateway) gateway = await (await import('./gateway.mjs')).startGateway(node);
     await app.init();
     return { id: node.id, zone: node.zone, address: `${node.address.address}:${node.address.port}` };
   },
@@ -76,7 +89,8 @@ const COMMANDS = {
     if (!hasEntryPoint('prometheus')) return [];
     const { register } = await import('prom-client');
     (await import('nestjs-gwyh/prometheus')).registerGwyhMetrics({ node, client, server, cache });
-    return (await register.metrics()).match(/^(?:# TYPE .*|gwyh\S+)/gm).map(name => `Prometheus ${name}`);
+    const text = (await register.metrics()).replace(/library_version="[^"]*"/g, 'library_version');
+    return text.match(/^(?:# TYPE .*|gwyh\S+)/gm).map(name => `Prometheus ${name}`);
   },
 
   exportNames: async specifier => Object.keys(await import(specifier)).map(name => `${specifier} value ${name}`),
@@ -85,6 +99,13 @@ const COMMANDS = {
     lastValueFrom(client.emit(PAYLOAD_PATTERN, new GwyhRecord(PAYLOADS[payload].data, { id }, zones))),
 
   emitAtOnce: (ids, payload, zones) => Promise.all(ids.map(id => COMMANDS.emit(id, payload, zones))),
+
+  async emitTo(pattern, id) {
+    const data = { id, body: trafficData(id) };
+    await (pattern === 'chat' ? gateway.chat(data) : lastValueFrom(client.emit(pattern, data)));
+  },
+
+  askGateways: () => gateway.askAll(),
 
   metrics,
 
@@ -103,8 +124,8 @@ const COMMANDS = {
 
   broadcastOnChannel: () => node.channel('compat').broadcast(Buffer.from(node.id)),
 
-  startTraffic(name) {
-    traffic = emitTraffic(name);
+  startTraffic(name, patterns) {
+    traffic = emitTraffic(name, patterns);
   },
 
   async stopTraffic() {
@@ -114,6 +135,7 @@ const COMMANDS = {
 
   async stop() {
     await COMMANDS.stopTraffic();
+    await gateway?.close();
     await app.close();
     return metrics();
   },

@@ -43,11 +43,12 @@ export async function checkInvalidation(cluster, writer, readers, { kind, confir
   }
 }
 
-/** Each version drops what the other invalidates. */
-export async function cache(cluster, [release]) {
-  const nodes = await cluster.add({ version: release }, { version: CURRENT });
-  for (const [writer, reader] of [nodes, nodes.toReversed()]) {
-    for (const invalidation of INVALIDATIONS) await checkInvalidation(cluster, writer, [reader], invalidation);
+/** Each version drops what another invalidates. */
+export async function cache(cluster, releases) {
+  const nodes = await cluster.add(...[...releases, CURRENT].map(version => ({ version })));
+  for (const writer of nodes) {
+    for (const invalidation of INVALIDATIONS)
+      await checkInvalidation(cluster, writer, cluster.others(writer), invalidation);
   }
-  return `${2 * INVALIDATIONS.length} invalidations`;
+  return `${nodes.length * INVALIDATIONS.length} invalidations`;
 }

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { CURRENT, runCommand } from '../installations.mjs';
 
-/** The released commands and flags still exist, and the command of either version works with nodes of both. */
-export async function commandLine(cluster, [release]) {
-  const versions = [release, CURRENT];
-  const [released, current] = await Promise.all(versions.map(readHelp));
-  assert.ok(released.includes('send --all'), 'the released help was not read');
+/** The released commands and flags still exist, and the command of each version works with nodes of all. */
+export async function commandLine(cluster, releases) {
+  const versions = [CURRENT, ...releases];
+  const [current, ...helps] = await Promise.all(versions.map(readHelp));
+  for (const help of helps) assert.ok(help.includes('send --all'), 'the released help was not read');
+  const released = [...new Set(helps.flat())];
   const missing = released.filter(name => !current.includes(name));
   assert.ok(missing.length === 0, `Released commands or flags are missing:\n${missing.join('\n')}`);
 
@@ -32,11 +33,13 @@ export async function commandLine(cluster, [release]) {
 
     // What scripts read: each version's output about its own node.
     const { id } = nodes.find(node => node.version === version);
-    fields.push(pathsOf({ members: members.find(member => member.id === id), send: replies[0], emit: emitted }));
+    const reply = replies.find(({ member }) => member.id === id);
+    fields.push(pathsOf({ members: members.find(member => member.id === id), send: reply, emit: emitted }));
   }
-  const lost = fields[0].filter(path => !fields[1].includes(path));
+  const releasedFields = [...new Set(fields.slice(1).flat())];
+  const lost = releasedFields.filter(path => !fields[0].includes(path));
   assert.ok(lost.length === 0, `Released JSON fields are missing:\n${lost.join('\n')}`);
-  return `${released.length} commands and flags, ${fields[0].length} JSON fields`;
+  return `${released.length} commands and flags, ${releasedFields.length} JSON fields`;
 }
 
 /** Lists each command, and each of its flags as `command --flag`. */

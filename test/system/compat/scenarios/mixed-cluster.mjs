@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { PAYLOADS } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
-import { CURRENT, VERSIONS } from '../installations.mjs';
+import { CURRENT, isAtLeast, VERSIONS } from '../installations.mjs';
 
 /** Every node emits every payload to all zones, and a small and a large one to each zone. The small ones go in bursts. */
 export async function mixedCluster(cluster, releases) {
@@ -23,7 +23,7 @@ export async function mixedCluster(cluster, releases) {
     const unscoped = Object.keys(PAYLOADS).map(name => [name]);
     for (const [name, zone] of [...scoped, ...unscoped]) {
       const { data, arrives = data, since = VERSIONS[0] } = PAYLOADS[name];
-      if (VERSIONS.indexOf(sender.version) < VERSIONS.indexOf(since)) continue;
+      if (!isAtLeast(sender.version, since)) continue;
       const ids = Array.from(
         { length: name === 'objects' ? 100 : 1 },
         (_, i) => `${sender.name}/${name}/${zone ?? 'all'}/${i}`,
@@ -34,9 +34,9 @@ export async function mixedCluster(cluster, releases) {
           expected.get(receiver).push(...ids.map(id => ({ id, arrives, sender })));
       }
     }
+    // Older releases do not wait for listeners, and the events of all nodes together exceed the repair cache.
+    for (const [receiver, events] of expected) await receiver.receives(events.map(({ id }) => id));
   }
-
-  for (const [receiver, events] of expected) await receiver.receives(events.map(({ id }) => id));
   await cluster.stopAndCheck();
 
   const relays = new Set();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import ts from 'typescript';
 import { CURRENT, entryPoints, readManifest, resolveDeclarations } from '../installations.mjs';
+import { createProgram } from '../types/compare-declarations.mjs';
 
 /** Every released entry point, export, public member of an exported class or type, and metric still exists. */
 export async function publicNames(cluster, releases) {
@@ -31,7 +32,7 @@ function manifestNames(version) {
 function declaredNames(version) {
   const specifiers = entryPoints(version);
   const files = specifiers.map(specifier => resolveDeclarations(version, specifier));
-  const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: [] });
+  const program = createProgram(files);
   const checker = program.getTypeChecker();
   return files.flatMap((file, i) =>
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).flatMap(exported => {

@@ -45,13 +45,17 @@ export async function checkSendAll(caller, servers, { request, replies }) {
   }
 }
 
-/** Each version calls the other with every payload, and for streams, large replies, failures and cancellations. */
-export async function requests(cluster, [release]) {
+/** Each release and the current version call each other: every payload, streams, large replies, failures, cancellations. */
+export async function requests(cluster, releases) {
   const nodes = await cluster.add(
-    ...[release, CURRENT].map(version => ({ version, zone: version, tags: { version } })),
+    ...[CURRENT, ...releases].map(version => ({ version, zone: version, tags: { version } })),
   );
-  const countBefore = requestCount;
-  for (const [caller, server] of [nodes, nodes.toReversed()]) {
+  const [current, ...old] = nodes;
+  const pairs = old.flatMap(node => [
+    [node, current],
+    [current, node],
+  ]);
+  for (const [caller, server] of pairs) {
     const member = server.id;
     const send = (kind, options, id = nextId(caller)) => caller.call('send', id, { kind }, { member, ...options });
     const check = async (exchange, options = { member }) =>
@@ -71,12 +75,12 @@ export async function requests(cluster, [release]) {
     assert.deepEqual(await send('nothing'), { values: [] });
     assert.deepEqual(await send('failure'), { error });
     const failures = await caller.call('sendAll', nextId(caller), { kind: 'failure' }, { includeSelf: false });
-    assert.deepEqual(failures, new Map([[member, { error }]]));
+    assert.deepEqual(failures, new Map(cluster.others(caller).map(({ id }) => [id, { error }])));
 
     const [unsubscribed, timedOut] = [nextId(caller), nextId(caller)];
     assert.deepEqual(await send('endless', { limit: 1 }, unsubscribed), { values: [{ server: member }] });
     assert.equal((await send('silent', { timeoutMs: 1_000 }, timedOut)).error?.name, 'GwyhTimeoutError');
     await server.receives([unsubscribed, timedOut].map(id => `${id}/cancelled`));
   }
-  return `${requestCount - countBefore} requests`;
+  return `${nodes.reduce((sum, { received }) => sum + received.size, 0)} requests`;
 }

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { appDirectory, CURRENT, packageDirectory, run } from '../installations.mjs';
 
 /** Invalid for every variable except a zone or cluster name, so the outcome shows whether the variable is read. */
-const MALFORMED = '[?';
+const malformedFor = name => '[?'.repeat(['GWYH_SERVICE', 'GWYH_QUEUE'].includes(name) ? 200 : 1);
 
 /** Values for the settings whose default is missing or not a scalar. */
 const EXAMPLES = {
@@ -15,6 +15,9 @@ const EXAMPLES = {
   keys: `hex:${'0123456789abcdef'.repeat(4)}`,
   zone: 'east',
   cluster: 'shop',
+  service: 'orders',
+  queue: 'workers',
+  maxDatagramBytes: 1_400,
   tags: 'role=api,tier=1',
   inheritAppConfig: true,
   concurrency: 8,
@@ -43,7 +46,7 @@ export async function settings(cluster, [release]) {
     })),
     ...variables.map(([name, value]) => ({ variables: { [name]: value } })),
   ];
-  const malformed = VARIABLES.map(name => ({ variables: { [name]: MALFORMED } }));
+  const malformed = VARIABLES.map(name => ({ variables: { [name]: malformedFor(name) } }));
   const cases = [{}, ...valid, ...malformed];
   const [released, current] = await Promise.all(
     [release, CURRENT].map(async version => {

@@ -17,6 +17,7 @@ declare class Node {
   metrics(): Record<MetricName, number> & Record<string, number>;
   ask(): Result;
   send<Data extends object>(data: Data): Data;
+  publish<Name>(name: Name & string): void;
   watch(listener: (count: number) => void): void;
   on<Event extends keyof Events>(event: Event, listener: Events[Event]): void;
   find(id: string): Member;
@@ -57,6 +58,7 @@ export const CHANGES = [
   ['timeout: number | string', '', 'Node.ready() parameter timeout was removed'],
   ['Promise<Member[]>', 'Promise<readonly Member[]>', 'Node.members() result changed'],
   ['extends object', 'extends Date', 'Node.send() type parameter Data changed'],
+  ['Name & string', 'Name & number', 'Node.publish() parameter name changed from string to number'],
   ['count: number', 'count: number | null', 'parameter count now includes null'],
   ['find(index: number): Member;', '', 'Node.find() parameter index changed from number to string'],
   ['export { Node }', 'export type { Node }', 'Node is no longer exported as a value'],

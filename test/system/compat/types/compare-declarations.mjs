@@ -20,16 +20,26 @@ const COMPILER_OPTIONS = {
   noEmit: true,
 };
 
+/** All programs share the parsed files, most of which are the declarations of Node.js, Nest and RxJS. */
+const sourceFiles = new Map();
+
+export function createProgram(files) {
+  const host = ts.createCompilerHost(COMPILER_OPTIONS);
+  const { getSourceFile } = host;
+  host.getSourceFile = (name, ...rest) => {
+    if (!sourceFiles.has(name)) sourceFiles.set(name, getSourceFile(name, ...rest));
+    return sourceFiles.get(name);
+  };
+  return ts.createProgram(files, COMPILER_OPTIONS, host);
+}
+
 /**
  * Compares pairs of declaration files, `{ released, current }`, and returns `{ exportCount, problems }` for each.
  * `isOwn(fileName)` tells the package's files from those of its dependencies. Problems that match a pattern in
  * `accepted` are left out.
  */
 export function compareDeclarations(pairs, isOwn, accepted = []) {
-  const program = ts.createProgram(
-    pairs.flatMap(({ released, current }) => [released, current]),
-    COMPILER_OPTIONS,
-  );
+  const program = createProgram(pairs.flatMap(({ released, current }) => [released, current]));
   const ownFiles = program.getSourceFiles().filter(file => isOwn(file.fileName));
   // A type that does not resolve becomes `any`, which is compatible with everything.
   const errors = ownFiles.flatMap(file => program.getSemanticDiagnostics(file));
@@ -127,6 +137,11 @@ class Comparison {
     }
     // These have no members until their type arguments are known, so their definitions must stay the same.
     if (both(TypeFlags.Instantiable)) return unless(this.#print(before, true) === this.#print(after, true));
+
+    // Such as `T & string`, where the compiler sees two unrelated type parameters.
+    if (both(TypeFlags.Intersection) && !isObject(before) && before.types.length === after.types.length) {
+      return before.types.flatMap((type, i) => this.#compareTypes(type, after.types[i], mode, path));
+    }
 
     if (isObject(before) && isObject(after)) {
       const isForeign = type =>
