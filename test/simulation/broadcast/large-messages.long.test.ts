@@ -84,6 +84,19 @@ describe('a message of 2 MiB', () => {
 });
 
 describe('large messages', () => {
+  it.each([0, 1_500])('of 64 MiB both arrive, although the cache holds one, after a stall of %i ms', stallMs => {
+    const made = cluster(2, 64 * MIB);
+    const [origin, listener] = made.nodes;
+    const messages = [0, 1].map(seed => messageOf(64 * MIB, seed));
+    expect(origin!.broadcast(messages[0]!)).toBe('accepted');
+    // Cutting a message into segments takes real time, in which its offer has not left.
+    expect(origin!.engine.broadcast(origin!.engine.now + stallMs, messages[1]!)).toBe('queue_full');
+    made.advance(stallMs);
+    while (origin!.broadcast(messages[1]!) !== 'accepted') made.advance(5);
+    expect(made.network.advanceUntil(() => listener!.arrivals.length === 2, 60_000)).toBe(true);
+    expect(listener!.arrivals.map(({ payload }, i) => isWhole(payload, messages[i]!))).toEqual([true, true]);
+  });
+
   it('of many origins at once: as many arrive as there is room for', () => {
     const cluster = startCluster(30, {
       seed: 3,

@@ -1,5 +1,7 @@
+import { MAX_FRAME_BYTES } from '../../base/limits.js';
 import { Timer } from '../../base/timer-heap.js';
 import type { EngineContext } from '../../context/engine-context.js';
+import { CACHE_BYTES } from '../../context/engine-options.js';
 import { Priority, SEGMENTED_RATIO } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
@@ -8,6 +10,7 @@ import { MAX_SEGMENT_COUNT, restrictionOf, type Segment } from '../../wire/segme
 import type { Retransmission } from '../repair/retransmission.js';
 import { LargeMessage } from '../stream/large-message.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
+import { CACHE_SEGMENTS } from '../stream/segment-cache.js';
 import { isWithheld, sendModeOf } from '../stream/send-mode.js';
 import type { BroadcastTree } from './broadcast-tree.js';
 import { writeOffer } from '../../wire/stream-control-frames.js';
@@ -70,8 +73,8 @@ export class LargeMessages {
     if (takers.length > 0) return takers.some(peer => peer.outbox.hasCapacityFor(bytes));
     const unclaimed = this.unclaimedBytes(now);
     // Links pull from the cache, so do not evict unclaimed messages.
-    if (unclaimed > 0 && SEGMENTED_RATIO * (bytes + unclaimed) > this.context.options.repairCache.maxBytes)
-      return false;
+    const cacheBytes = Math.min(this.context.options.repairCache.maxBytes, CACHE_SEGMENTS * MAX_FRAME_BYTES);
+    if (unclaimed > 0 && SEGMENTED_RATIO * (bytes + unclaimed) > cacheBytes) return false;
     return links.some(peer => peer.outbox.hasCapacityFor(bytes + unclaimed));
   }
 
@@ -151,7 +154,8 @@ export class LargeMessages {
   }
 
   private unclaimedBytes(now: number): number {
-    return now - this.offeredAt < CLAIM_MS ? this.unclaimed : 0;
+    // The offer leaves only when the whole message has been cut into segments.
+    return now - this.offeredAt < CLAIM_MS * Math.max(1, this.unclaimed / CACHE_BYTES) ? this.unclaimed : 0;
   }
 
   /** Finds or starts the message in flight. Undefined if a later one has begun. */
