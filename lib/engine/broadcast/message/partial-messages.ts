@@ -10,7 +10,7 @@ export class PartialMessage {
   zones: readonly string[] | undefined;
   /** Set if the message is inconsistent, too large or evicted. Its further segments are dropped. */
   isRefused = false;
-  /** Neighbours in the list by age. */
+  /** Neighbours in the list. */
   older: PartialMessage | undefined;
   newer: PartialMessage | undefined;
   /** The next one in its chain. */
@@ -38,13 +38,15 @@ export class PartialMessage {
 const CHAINS = 256;
 
 /**
- * Partial messages by tag and first sequence, ordered by age. Not a Map, because one that is repeatedly emptied
+ * Partial messages by tag and first sequence, the refused ones first and then by age. Not a Map, because one that is repeatedly emptied
  * allocates in the old generation and triggers full garbage collections.
  */
 export class PartialMessages {
   private readonly chains: (PartialMessage | undefined)[] = Array.from({ length: CHAINS });
-  private oldest: PartialMessage | undefined;
+  oldest: PartialMessage | undefined;
   private newest: PartialMessage | undefined;
+  /** The refused messages come first in the list, and this is the one after them. */
+  oldestActive: PartialMessage | undefined;
   size = 0;
 
   find(tag: number, start: number): PartialMessage | undefined {
@@ -57,19 +59,20 @@ export class PartialMessages {
     const chain = chainOf(message.tag, message.start);
     message.next = this.chains[chain];
     this.chains[chain] = message;
-    message.older = this.newest;
-    if (this.newest === undefined) this.oldest = message;
-    else this.newest.newer = message;
-    this.newest = message;
+    this.link(message, undefined);
+    this.oldestActive ??= message;
     this.size++;
   }
 
+  /** Moves the message behind the other refused ones, so that a search for memory to free need not pass them. */
+  refuse(message: PartialMessage): void {
+    this.unlink(message);
+    this.link(message, this.oldestActive);
+    message.isRefused = true;
+  }
+
   remove(message: PartialMessage): void {
-    const { older, newer } = message;
-    if (older === undefined) this.oldest = newer;
-    else older.newer = newer;
-    if (newer === undefined) this.newest = older;
-    else newer.older = older;
+    this.unlink(message);
     const chain = chainOf(message.tag, message.start);
     const first = this.chains[chain]!;
     if (first === message) this.chains[chain] = message.next;
@@ -90,6 +93,26 @@ export class PartialMessages {
       yield message;
       message = newer;
     }
+  }
+
+  /** Inserts the message before `newer`, or at the end. */
+  private link(message: PartialMessage, newer: PartialMessage | undefined): void {
+    const older = newer === undefined ? this.newest : newer.older;
+    message.older = older;
+    message.newer = newer;
+    if (older === undefined) this.oldest = message;
+    else older.newer = message;
+    if (newer === undefined) this.newest = message;
+    else newer.older = message;
+  }
+
+  private unlink(message: PartialMessage): void {
+    const { older, newer } = message;
+    if (older === undefined) this.oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.newest = older;
+    else newer.older = older;
+    if (this.oldestActive === message) this.oldestActive = newer;
   }
 }
 

@@ -74,7 +74,7 @@ export class Reassembly {
       this.counters.drop('message_refused');
       this.onRefused(stream, partial.zones);
       this.release(partial);
-      partial.isRefused = true;
+      this.partials.refuse(partial);
       this.makeRoom(partial);
       return undefined;
     }
@@ -113,20 +113,20 @@ export class Reassembly {
     if (this.partials.size > MAX_PARTIALS) throw new Error('too many incomplete messages');
   }
 
-  private get hasCapacity(): boolean {
-    return this.bytes <= this.maxMessageBytes * CONCURRENT_LARGEST_MESSAGES && this.partials.size <= MAX_PARTIALS;
-  }
-
+  /** Each step frees one message, so the work per segment is constant on average. */
   private makeRoom(newest: PartialMessage): void {
-    if (this.hasCapacity) return;
-    for (const partial of this.partials) {
-      const areTooMany = this.partials.size > MAX_PARTIALS;
-      if (partial === newest || (partial.isRefused && !areTooMany)) continue;
+    const { partials } = this;
+    while (partials.size > MAX_PARTIALS) {
+      const partial = oldestExcept(partials.oldest!, newest);
       this.giveUp(partial, 'crowded_out');
-      if (areTooMany) this.remove(partial);
+      this.remove(partial);
+    }
+    // One message cannot exceed the bound, so there is another.
+    while (this.bytes > this.maxMessageBytes * CONCURRENT_LARGEST_MESSAGES) {
+      const partial = oldestExcept(partials.oldestActive!, newest);
+      this.giveUp(partial, 'crowded_out');
       // Keep the entry to drop its remaining segments, which would evict other messages.
-      else partial.isRefused = true;
-      if (this.hasCapacity) return;
+      partials.refuse(partial);
     }
   }
 
@@ -166,6 +166,10 @@ export class Reassembly {
     partial.payloadBytes = 0;
     partial.parts.length = 0;
   }
+}
+
+function oldestExcept(oldest: PartialMessage, spared: PartialMessage): PartialMessage {
+  return oldest === spared ? oldest.newer! : oldest;
 }
 
 function join(parts: readonly Uint8Array[], bytes: number): Uint8Array {

@@ -42,6 +42,8 @@ const add = (piece: Segment, now = 0) => {
   return message;
 };
 
+const addMessage = (i: number) => reassembly.add(stream, segment(1 + 10 * i, 0, 3, MAX_MESSAGE / 2), 0);
+
 const refused = () => counters.drops.message_refused;
 
 describe('reassembly', () => {
@@ -180,6 +182,17 @@ describe('incomplete messages', () => {
     reassembly.expire(REASSEMBLY_STALL_MS);
     expect(reassembly.pending).toBe(0);
     expect(givenUp).toHaveLength(100);
+  });
+
+  it('make room without visiting those that were abandoned before', () => {
+    for (let i = 0; i < 1_000; i++) addMessage(i);
+    let visits = 0;
+    for (const partial of reassembly['partials']) {
+      if (partial.isRefused) Object.defineProperty(partial, 'isRefused', { get: () => ++visits > 0 });
+    }
+    for (let i = 1_000; i < 1_100; i++) addMessage(i);
+    expect(givenUp.length).toBeGreaterThan(1_000);
+    expect(visits).toBeLessThanOrEqual(100);
   });
 
   it('are bounded in number, however small', () => {
