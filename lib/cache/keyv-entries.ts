@@ -8,7 +8,8 @@ import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
 import { TaggedTable } from './tagged-table.js';
 
-/** The end of Keyv's default serialization, `{"value":...,"expires":...}`. */
+/** The start and end of Keyv's default serialization, `{"value":...,"expires":...}`. */
+const ENVELOPE_START = '{"value":';
 const ENVELOPE_END = /(?:,"expires":([\d.]+))?\}$/;
 
 /** Fewer would also warn of a key that changes a few times while it is being loaded. */
@@ -127,6 +128,21 @@ export class KeyvEntries implements Subscriber {
     for (const id of this.entries.select(ALL)) this.entries.delete(id);
   }
 
+  /** Converts the values that were stored without Keyv, which would misread them. Drops those that have no JSON. */
+  serializeAll(serialize: (envelope: { value: unknown; expires?: number }) => string): void {
+    for (const id of this.entries.select(ALL)) {
+      const entry = this.entries.peek(id)!;
+      const { data: value, expiresAt } = entry;
+      if (typeof value === 'string' && value.startsWith(ENVELOPE_START)) continue;
+      try {
+        const data = serialize({ value, expires: expiresAt === Infinity ? undefined : expiresAt });
+        this.entries.set(id, { ...entry, data, digest: readEnvelope(data).digest });
+      } catch {
+        this.entries.delete(id);
+      }
+    }
+  }
+
   keysWithTag(tag: string): string[] {
     this.client.flushIfThawed();
     const entries = this.entries.select({ kind: 'tag', id: tag }).map(id => this.entries.peek(id)!);
@@ -180,6 +196,6 @@ export class KeyvEntries implements Subscriber {
 function readEnvelope(data: unknown): { digest: string; expiresAt?: number } {
   // Unserialized values cannot be compared reliably, so each counts as different.
   if (typeof data !== 'string') return { digest: randomUUID() };
-  const end = data.startsWith('{"value":') ? ENVELOPE_END.exec(data) : null;
+  const end = data.startsWith(ENVELOPE_START) ? ENVELOPE_END.exec(data) : null;
   return { digest: digestOf(data.slice(0, end?.index)), expiresAt: end?.[1] ? Number(end[1]) : undefined };
 }

@@ -21,6 +21,12 @@ const KEYV_6_WARNING =
  * @publicApi
  */
 export class GwyhKeyvStore extends EventEmitter {
+  /** Set by Keyv or CacheModule. */
+  namespace: string | undefined;
+  /** Keyv's hooks, in CacheModule. It recognizes a Keyv by this property and `stats`. */
+  readonly hooks: object;
+  /** Keyv's statistics, in CacheModule. */
+  readonly stats: object;
   /** The options with their defaults. Keyv reads this property. */
   readonly opts: StoreSettings;
   private readonly entries: KeyvEntries;
@@ -29,8 +35,8 @@ export class GwyhKeyvStore extends EventEmitter {
    * and cache-manager 7 misreads Keyv 6.
    */
   private readonly keyv: Keyv;
-  /** Settled by the first of these that inspects the store, or else by the first call. */
-  private caller: 'cacheModule' | 'keyv5' | 'keyv6' | 'other' | undefined;
+  /** The first of these that has inspected the store. Until then, values are held as they are. */
+  private caller: 'cacheModule' | 'keyv5' | 'keyv6' | undefined;
 
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
@@ -40,6 +46,8 @@ export class GwyhKeyvStore extends EventEmitter {
     this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs });
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));
+    this.hooks = this.keyv.hooks;
+    this.stats = this.keyv.stats;
     // Keyv 5 reads the dialect when it wraps a store.
     this.opts = Object.defineProperty(settings, 'dialect', {
       get: () => {
@@ -47,37 +55,15 @@ export class GwyhKeyvStore extends EventEmitter {
         return ITERABLE_DIALECT;
       },
     });
-    // CacheModule reads this method last when it tests for a Keyv. Keyv 5 and 6 do not read it first.
-    let { disconnect } = this;
-    Object.defineProperty(this, 'disconnect', {
-      configurable: true,
-      get: () => {
-        this.caller ??= 'cacheModule';
-        return disconnect;
-      },
-      set(replacement: typeof disconnect) {
-        disconnect = replacement;
+    return new Proxy(this, {
+      // CacheModule tests for a Keyv with `in`, and wraps what fails the test.
+      has: (store, key) => (key === 'stats' ? store.adopt() : key in store),
+      // A trap, because a subclass that declares the field would replace a setter.
+      defineProperty(store, key, descriptor) {
+        if (key === 'namespace') store.keyv.namespace = descriptor.value as string | undefined;
+        return Reflect.defineProperty(store, key, descriptor);
       },
     });
-  }
-
-  /** Set by Keyv or CacheModule. */
-  get namespace(): string | undefined {
-    return this.keyv.namespace;
-  }
-
-  set namespace(namespace: string | undefined) {
-    this.keyv.namespace = namespace;
-  }
-
-  /** Keyv's hooks, in CacheModule. It recognizes a Keyv by this property and `stats`. */
-  get hooks(): object {
-    return this.keyv.hooks;
-  }
-
-  /** Keyv's statistics, in CacheModule. */
-  get stats(): object {
-    return this.keyv.stats;
   }
 
   /** The store itself, for code that reads `cache.stores[0].store`. */
@@ -165,7 +151,7 @@ export class GwyhKeyvStore extends EventEmitter {
       if (this.isInCacheModule) {
         const envelope = await this.keyv.deserializeData<Value>(data as string);
         yield [key.slice(prefix.length), envelope?.value as Value];
-      } else if (this.caller === 'other') {
+      } else if (this.caller === undefined) {
         yield [key, held as Value];
       } else {
         // Keyv 5 cuts each key at its first colon, even if it has added no namespace.
@@ -179,11 +165,26 @@ export class GwyhKeyvStore extends EventEmitter {
     await this.entries.disconnect();
   }
 
+  /** Starts to act as a Keyv, if the store can. Returns whether it does. */
+  private adopt(): boolean {
+    // A subclass with `get(key)` drops the `raw` option of cache-manager, and expects serialized values.
+    if (this.caller === undefined && !hasOneParameter(this.get)) {
+      this.caller = 'cacheModule';
+      this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
+    }
+    return this.isInCacheModule;
+  }
+
   private get isInCacheModule(): boolean {
-    return (this.caller ??= 'other') === 'cacheModule';
+    return this.caller === 'cacheModule';
   }
 
   private get target(): Pick<KeyvEntries, 'has' | 'set' | 'delete' | 'clear'> {
     return this.isInCacheModule ? this.keyv : this.entries;
   }
+}
+
+/** `length` alone would also be 1 for `(key, options = {})`. */
+function hasOneParameter(method: (...parameters: never[]) => unknown): boolean {
+  return method.length === 1 && !/^[^)]*,\s*[^\s)]/.test(String(method));
 }

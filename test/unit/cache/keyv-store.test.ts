@@ -198,4 +198,73 @@ describe('in CacheModule', () => {
     await settle();
     expect(await wrapped.has('k')).toBe(false);
   });
+
+  it('serializes after earlier direct calls, and keeps what they stored', async () => {
+    const [store] = (await startCaches(2, node => new GwyhKeyvStore(node))).caches;
+    const weight = { value: 5, unit: 'kg' };
+    await store.set('early', weight);
+    await store.set('envelope', '{"value":7}');
+    await store.set('bigint', 1n);
+    const cache = await register({ stores: [store] });
+    expect(await cache.mget(['early', 'envelope', 'bigint'])).toEqual([weight, 7, undefined]);
+    await cache.set('late', weight);
+    expect(await cache.get('late')).toEqual(weight);
+    expect(await cache.get('late')).not.toBe(weight);
+  });
+
+  it('gives a subclass that declares get(key) serialized values, as release 0.2.0 did', async () => {
+    class ReversingStore extends GwyhKeyvStore {
+      async get(key) {
+        const text = await super.get(key);
+        return text && [...text].toReversed().join('');
+      }
+      set(key, text, ttlMs) {
+        return super.set(key, [...text].toReversed().join(''), ttlMs);
+      }
+    }
+    const [store] = (await startCaches(2, node => new ReversingStore(node))).caches;
+    vi.useFakeTimers({ toFake: ['Date'] });
+    expect(await use(await register({ stores: [store], ttl: 60_000 }))).toEqual(
+      await use(await register({ ttl: 60_000 })),
+    );
+  });
+
+  it('takes a subclass that passes the options on for a Keyv', async () => {
+    class CountingStore extends GwyhKeyvStore {
+      stats = { reads: 0 };
+      get(key, options = {}) {
+        this.stats.reads++;
+        return super.get(key, options);
+      }
+    }
+    const [store] = (await startCaches(2, node => new CountingStore(node))).caches;
+    const cache = await register({ stores: [store] });
+    await cache.wrap('k', () => ({ value: 5 }));
+    expect(await cache.wrap('k', () => 'miss')).toEqual({ value: 5 });
+    expect(cache.stores[0]).toBe(store);
+    expect(store.stats.reads).toBe(2);
+  });
+});
+
+describe('direct use, as in release 0.2.0,', () => {
+  it('holds values as they are after disconnect was read', async () => {
+    const [store] = (await startCaches(2, node => new GwyhKeyvStore(node))).caches;
+    const disconnect = store.disconnect.bind(store);
+    const value = new Map();
+    await store.set('k', value);
+    expect(await store.get('k')).toBe(value);
+    await disconnect();
+    expect(await store.get('k')).toBeUndefined();
+  });
+
+  it('follows the namespace that a subclass declares', async () => {
+    class ShopStore extends GwyhKeyvStore {
+      namespace = 'shop';
+    }
+    const { caches } = await startCaches(2, node => [new ShopStore(node), new GwyhKeyvStore(node)]);
+    const [shop, plain] = caches[0];
+    await shop.set('k', 1);
+    await plain.clear();
+    expect(await shop.get('k')).toBe(1);
+  });
 });
