@@ -49,10 +49,15 @@ export function toJson(root: unknown): string {
     const original = this[key];
     if (original instanceof Uint8Array) return `base64:${Buffer.from(original).toString('base64')}`;
     if (value instanceof Map || value instanceof Set) return [...value];
-    if (value instanceof Error) return { ...value, name: value.name, message: value.message };
+    if (isErrorLike(value)) return { ...value, name: value.name, message: value.message };
     const isInfinite = typeof value === 'number' && !Number.isFinite(value);
     return isInfinite || typeof value === 'bigint' || value instanceof RegExp ? String(value) : value;
   });
+}
+
+/** An Error in a reply arrives as a plain object, whose name and message may not be enumerable. */
+function isErrorLike(value: unknown): value is Error {
+  return value instanceof Error || (typeof value === 'object' && value !== null && Object.hasOwn(value, 'message'));
 }
 
 export function messageOf(error: unknown): string {

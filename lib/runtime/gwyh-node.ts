@@ -249,11 +249,19 @@ export class GwyhNode {
    *
    * @internal
    */
-  emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+  emitEvent(
+    pattern: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+    isRouted = true,
+  ): Promise<void> {
+    const refusal = isRouted ? undefined : this.requests?.groups.emitter.refuseUnrouted(pattern, payload);
+    if (refusal !== undefined) return Promise.reject(refusal);
     const taken = this.parts.queue.taken;
     const sending = this.broadcast(payload, options);
     if (this.parts.queue.taken === taken) return sending;
     this.meters.emitted(pattern).count++;
+    if (!isRouted) return sending;
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
     const pressure = this.requests!.groups.emitter.emit(pattern, payload, zones);
     return pressure === undefined ? sending : Promise.all([sending, pressure]).then(() => undefined);

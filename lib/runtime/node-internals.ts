@@ -11,7 +11,12 @@ export interface NodeInternals {
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
-  emitEvent(pattern: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void>;
+  emitEvent(
+    pattern: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+    isRouted?: boolean,
+  ): Promise<void>;
 }
 
 /**

@@ -4,7 +4,7 @@ import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
 import type { BroadcastOptions } from '../../runtime/gwyh-node.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
-import type { EventMetadata } from '../codec/event-codec.js';
+import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';
 import { ThrottledWarning } from '../monitoring/throttled-warning.js';
@@ -99,7 +99,7 @@ export class EventSender {
   private transmit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
     const { connection } = this;
     if (!connection.isConnected && connection.node.isRunning) connection.markConnected();
-    if (connection.isConnected && this.waiting === 0) return connection.internals.emitEvent(route, payload, options);
+    if (connection.isConnected && this.waiting === 0) return this.emit(route, payload, options);
     this.waiting++;
     connection.preparing.begin();
     const copy = payload.slice();
@@ -107,7 +107,7 @@ export class EventSender {
       () => {
         this.waiting--;
         connection.preparing.end();
-        return connection.internals.emitEvent(route, copy, options);
+        return this.emit(route, copy, options);
       },
       (error: unknown) => {
         this.waiting--;
@@ -115,6 +115,10 @@ export class EventSender {
         throw error;
       },
     );
+  }
+
+  private emit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+    return this.connection.internals.emitEvent(route, payload, options, isRouted(payload, 0));
   }
 
   /** The node counts only the events that it has taken. */

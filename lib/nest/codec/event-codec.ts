@@ -128,6 +128,27 @@ export function decodeEvent(payload: Uint8Array): GossipEvent {
   return metadata === undefined ? { pattern, data } : { pattern, data, metadata };
 }
 
+/** Like `readData()` followed by `readMetadata()`, but gives each error its name and message, not enumerable. */
+export function readReplyData(): unknown {
+  const errors = (reader.errors = elements > 3 ? ([] as object[]) : undefined);
+  let data: unknown;
+  try {
+    data = readData();
+  } finally {
+    reader.errors = undefined;
+  }
+  readMetadata();
+  const texts = errors && reader.value();
+  if (!Array.isArray(texts)) return data;
+  for (const [i, error] of errors!.entries()) {
+    for (const [key, value] of Object.entries({ name: texts[2 * i], message: texts[2 * i + 1] })) {
+      if (typeof value === 'string' && !Object.hasOwn(error, key))
+        Object.defineProperty(error, key, { value, writable: true, configurable: true });
+    }
+  }
+  return data;
+}
+
 /** Estimated memory of the event that was decoded last, bytes. */
 export function decodedBytes(payload: Uint8Array): number {
   return payload.length + reader.structureBytes;

@@ -36,6 +36,8 @@ const BUILT_IN_BYTES = 192;
 export class EventReader {
   /** Estimated memory of the containers read since the last reset, bytes. Their texts and binaries come on top. */
   structureBytes = 0;
+  /** While this is set, it collects the objects that a reply marks as errors. */
+  errors: object[] | undefined;
   private position = 0;
   private end: number;
   private isLarge = false;
@@ -154,8 +156,12 @@ export class EventReader {
         return this.array(this.uint32(), depth);
       case 0xde:
         return this.object(this.uint16(), depth);
-      case 0xdf:
-        return this.object(this.uint32(), depth);
+      case 0xdf: {
+        const size = this.uint32();
+        const object = this.object(size, depth);
+        if (size < 0x1_0000) this.errors?.push(object);
+        return object;
+      }
       default:
         throw new RangeError(`no MessagePack type starts with 0x${head.toString(16)}`);
     }

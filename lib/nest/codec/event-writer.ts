@@ -35,9 +35,9 @@ const MAX_FAILED_ATTEMPTS = 8;
 export interface WriteRules {
   /** Called for a value that is written as JSON would write it, and loses something. Without it, the value is refused. */
   readonly onLoss: (() => void) | undefined;
-  /** A reply may be passed on to a user, so an Error in it shows only its enumerable properties, as in JSON. */
+  /** A reply may be passed on to a user, so an Error in it has no stack or cause, and its JSON is as on NATS. */
   readonly isReply: boolean;
-  /** Marks a broadcast whose emitter also sends it to the queue groups. */
+  /** Marks a broadcast whose emitter also sends it to the queue groups, unless only the mark exceeds the size limit. */
   readonly isRouted?: boolean;
   /** Returns what to write in place of a class instance, or undefined. */
   readonly replace?: (instance: object) => unknown;
@@ -45,6 +45,7 @@ export interface WriteRules {
 
 /** The mark is an `array 16` header where a shorter one would do. Older releases read it alike, and never write it. */
 export const ROUTED_HEAD = 0xdc;
+const ROUTED_MARK_BYTES = 2;
 
 export const STRICT: WriteRules = { onLoss: undefined, isReply: false };
 
@@ -61,6 +62,10 @@ export class EventWriter {
   private readonly failedAttempts = { error: 0, collection: 0 };
   /** Whether an enclosing Error has a fallback. In a cycle, only the outermost one may use it. */
   private isInError = false;
+  /** The name and message of each Error in a reply, in the order in which their maps end. */
+  private errorTexts: (string | undefined)[] = [];
+  /** Written bytes that do not count towards the limit. */
+  private markBytes = 0;
 
   /** Returns a view of the buffer, which the next event overwrites. */
   event(pattern: string, data: unknown, metadata: unknown, maxBytes: number, rules = STRICT): Uint8Array {
@@ -71,6 +76,7 @@ export class EventWriter {
     this.collections = 0;
     this.maxBytes = maxBytes;
     this.rules = rules;
+    this.markBytes = rules.isRouted ? ROUTED_MARK_BYTES : 0;
     this.failedAttempts.error = this.failedAttempts.collection = 0;
     try {
       if (isOmittedByJson(data)) data = this.lose(`is a ${typeof data}`);
@@ -80,11 +86,33 @@ export class EventWriter {
       else if (metadata !== undefined) this.extension(EventExtension.Absent, 0);
       if (metadata !== undefined) this.value(metadata, 2);
       this.checkSize(0);
-      return this.written();
+      if (this.errorTexts.length > 0 && metadata === undefined) this.appendErrorTexts();
+      return this.position > maxBytes ? this.withoutMark() : this.written();
     } finally {
+      if (this.errorTexts.length > 0) this.errorTexts = [];
       this.isBusy = false;
       if (this.bytes.length > KEPT_BYTES) this.resize(INITIAL_BYTES, 0);
     }
+  }
+
+  /** Adds them as a fourth element, which older releases skip. They are left out if the reply has no room for them. */
+  private appendErrorTexts(): void {
+    const { position } = this;
+    try {
+      this.value(null, 2);
+      this.value(this.errorTexts, 2);
+      this.checkSize(0);
+      this.bytes[0] = 0x94;
+    } catch (error) {
+      if (!(error instanceof EventTooLarge)) throw error;
+      this.position = position;
+    }
+  }
+
+  private withoutMark(): Uint8Array {
+    // The last byte of the long header is the array's length.
+    this.bytes[ROUTED_MARK_BYTES]! |= 0x90;
+    return new Uint8Array(this.bytes.buffer, ROUTED_MARK_BYTES, this.position - ROUTED_MARK_BYTES);
   }
 
   /** A view of the written bytes. */
@@ -127,6 +155,7 @@ export class EventWriter {
    */
   private attempt(kind: 'error' | 'collection', write: () => void): boolean {
     const { position, collections } = this;
+    const texts = this.errorTexts.length;
     try {
       if (this.failedAttempts[kind] < MAX_FAILED_ATTEMPTS) return (write(), true);
     } catch (error) {
@@ -135,6 +164,7 @@ export class EventWriter {
       this.failedAttempts[kind]++;
       this.position = position;
       this.collections = collections;
+      this.errorTexts.length = texts;
     }
     this.rules.onLoss!();
     return false;
@@ -175,7 +205,7 @@ export class EventWriter {
   }
 
   /** Writes `value` in place of `owner`, usually the same object. Returns the number of properties written. */
-  private properties(value: object, owner: object, depth: number): number {
+  private properties(value: object, owner: object, depth: number, isMarked = false): number {
     this.reserve(MAX_HEADER_BYTES);
     const start = this.position++;
     let size = 0;
@@ -200,14 +230,13 @@ export class EventWriter {
       }
       size++;
     }
-    if (size < 16) this.bytes[start] = 0x80 | size;
-    else this.longMapHeader(start, size);
+    if (size < 16 && !isMarked) this.bytes[start] = 0x80 | size;
+    else this.longMapHeader(start, size, isMarked || size >= 0x1_0000 ? 4 : 2);
     return size;
   }
 
   /** Most objects have few properties: those with more are moved to make room. */
-  private longMapHeader(start: number, size: number): void {
-    const more = size < 0x1_0000 ? 2 : 4;
+  private longMapHeader(start: number, size: number, more: 2 | 4): void {
     this.reserve(more);
     this.bytes.copyWithin(start + 1 + more, start + 1, this.position);
     this.position += more;
@@ -235,13 +264,19 @@ export class EventWriter {
   }
 
   private error(value: Error, depth: number): void {
-    if (this.rules.isReply) return void this.properties(value, value, depth);
+    if (this.rules.isReply) return this.replyError(value, depth);
     const write = (): void => void this.properties(errorToData(value), value, depth);
     if (this.rules.onLoss === undefined || this.isInError) return write();
     this.isInError = true;
     const isWritten = this.attempt('error', write);
     this.isInError = false;
     if (!isWritten) this.properties(errorToShallowData(value), value, depth);
+  }
+
+  /** The mark of an Error is a `map 32` header where a shorter one would do. */
+  private replyError(value: Error, depth: number): void {
+    if (this.properties(value, value, depth, true) >= 0x1_0000) return;
+    for (const text of [value.name, value.message]) this.errorTexts.push(typeof text === 'string' ? text : undefined);
   }
 
   private fields(value: object, depth: number): void {
@@ -450,7 +485,7 @@ export class EventWriter {
 
   /** Throws if the event cannot fit the limit with `more` bytes added. Headers of open collections may still shrink. */
   private checkSize(more: number): void {
-    const bytes = this.position + more - this.collections * MAX_HEADER_BYTES;
+    const bytes = this.position + more - this.markBytes - this.collections * MAX_HEADER_BYTES;
     if (bytes > this.maxBytes) throw new EventTooLarge(bytes);
   }
 

@@ -1,5 +1,5 @@
 import type { WriteRules } from './event-writer.js';
-import { decodeEvent, writeEvent } from './event-codec.js';
+import { readPattern, readReplyData, writeEvent } from './event-codec.js';
 
 export { NEST_NAMESPACE as NAMESPACE } from '../../runtime/base/reserved-names.js';
 
@@ -15,7 +15,8 @@ export function encodeReply(value: unknown, isError: boolean, maxBytes: number, 
 /** Returns the handler's value, or throws its error. */
 export function decodeReply(payload: Uint8Array): unknown {
   if (payload.length === 0) return undefined;
-  const { pattern, data } = decodeEvent(payload);
+  const pattern = readPattern(payload, 0, payload.length);
+  const data = readReplyData();
   // Nest's client takes a falsy error for a value.
   if (pattern !== VALUE) throw data || new Error(`The handler failed with ${String(data)}.`);
   return data;

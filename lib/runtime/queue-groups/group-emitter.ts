@@ -1,6 +1,6 @@
 import { type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import { describeValue } from '../base/errors.js';
+import { describeValue, GwyhMessageTooLargeError } from '../base/errors.js';
 import type { Directory } from '../directory/directory.js';
 import { PROPAGATION_MS } from '../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../directory/profile.js';
@@ -70,6 +70,12 @@ export class GroupEmitter {
       if (next !== undefined) pressure = pressure === undefined ? next : Promise.all([pressure, next]);
     }
     return pressure;
+  }
+
+  /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
+  refuseUnrouted(pattern: string, payload: Uint8Array): Error | undefined {
+    if (this.known.find(pattern, undefined).length === 0) return undefined;
+    return new GwyhMessageTooLargeError(payload.length + 2, this.settings.maxMessageBytes);
   }
 
   ready(now: number): void {

@@ -89,6 +89,21 @@ describe('routing', () => {
     expect(runs).toEqual([accepted]);
   });
 
+  it('accepts an event of exactly maxMessageBytes, unless a group would run it on every member', async () => {
+    const { cluster, network, emitter, runs } = await setUp(2, undefined, { emitter: { maxMessageBytes: 1_024 } });
+    const lengths = [];
+    await cluster.start([['log', false, text => lengths.push(text.length)]], { maxMessageBytes: 1_024 });
+    await cluster.converge();
+    // The envelope, the pattern and the header of the text take 8 bytes.
+    for (const length of [1_014, 1_015, 1_016]) await emitter.emit('log', 'x'.repeat(length));
+    await expect(emitter.emit('log', 'x'.repeat(1_017))).rejects.toThrow('1025 bytes');
+    await expect(emitter.emit('job', 'x'.repeat(1_016))).rejects.toThrow('1026 bytes');
+    await emitter.emit('job', 'x'.repeat(1_014));
+    await network.run(100);
+    expect(lengths).toEqual([1_014, 1_015, 1_016]);
+    expect(runs.flat()).toHaveLength(1);
+  });
+
   it('counts an event that the member finds too large', async () => {
     const { cluster, network, emitter, emitAll } = await setUp(1, undefined, { maxMessageBytes: 1_024 });
     await emitAll([0], () => 'x'.repeat(2_000));

@@ -12,3 +12,10 @@ it('shows the payload types that JSON lacks', () => {
     '["1","NaN","base64:YQ==",[[1,[2]]],{"name":"RangeError","message":"no"}]',
   );
 });
+
+it('shows the name and message of an error in a reply, which are not enumerable', () => {
+  const error = Object.defineProperties({ code: 7 }, { name: { value: 'RangeError' }, message: { value: 'no' } });
+  expect(toJson({ error, plain: { message: 'hi' } })).toBe(
+    '{"error":{"code":7,"name":"RangeError","message":"no"},"plain":{"message":"hi"}}',
+  );
+});

@@ -19,6 +19,7 @@ const REPLIES = {
     ),
   endless: (_, reply) => NEVER.pipe(startWith(reply({}))),
   silent: () => NEVER,
+  withError: (_, reply) => reply({ data: Object.assign(new RangeError('too far'), { code: 7 }) }),
   nothing: () => undefined,
   failure() {
     throw new RpcException({ code: 7, message: 'out of stock' });
@@ -55,6 +56,12 @@ export function createCommands(client) {
         values => ({ values }),
         error => ({ error: describe(error) }),
       ),
+
+    /** IPC would lose what is not enumerable. */
+    async readError(id, options) {
+      const { data } = await lastValueFrom(client.send(PATTERN, toRecord(id, { kind: 'withError' }), options));
+      return { code: data.code, name: data.name, message: data.message };
+    },
 
     /** Resolves with `{ value }` or `{ error }` by member id. */
     async sendAll(id, request, options) {

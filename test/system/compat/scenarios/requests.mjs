@@ -71,6 +71,10 @@ export async function requests(cluster, releases) {
     await Promise.all([...mixture, ...Array(100).fill(echo('objects'))].map(exchange => check(exchange)));
     for (const exchange of mixture) await checkSendAll(caller, nodes, exchange);
 
+    // Release 0.3.0 does not send an Error's name and message, and no release reads them from the current version.
+    const texts = server.version === '0.2.0' ? ['RangeError', 'too far'] : [undefined, undefined];
+    assert.deepEqual(Object.values(await caller.call('readError', nextId(caller), { member })), [7, ...texts]);
+
     const error = { code: 7, message: 'out of stock' };
     assert.deepEqual(await send('nothing'), { values: [] });
     assert.deepEqual(await send('failure'), { error });
@@ -82,5 +86,7 @@ export async function requests(cluster, releases) {
     assert.equal((await send('silent', { timeoutMs: 1_000 }, timedOut)).error?.name, 'GwyhTimeoutError');
     await server.receives([unsubscribed, timedOut].map(id => `${id}/cancelled`));
   }
+  const own = await current.call('readError', nextId(current), { member: current.id });
+  assert.deepEqual(own, { code: 7, name: 'RangeError', message: 'too far' });
   return `${nodes.reduce((sum, { received }) => sum + received.size, 0)} requests`;
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { PayloadEncoder } from '../../../../lib/nest/codec/payload-encoder.js';
-import { decodeEvent } from '../../../../lib/nest/codec/event-codec.js';
+import { decodeEvent, isRouted } from '../../../../lib/nest/codec/event-codec.js';
+import { decodeReply } from '../../../../lib/nest/codec/request-codec.js';
 import { GwyhEncodeError, GwyhMessageTooLargeError } from '../../../../lib/index.js';
 import { MemoryLogger } from '../memory-logger.js';
 
@@ -86,8 +87,57 @@ it('warns for each pattern, up to a limit, and not for intact data', () => {
   expect(warnings.at(-1)).toMatch(/"user.99".*Further patterns/);
 });
 
-it('shows only the enumerable properties of an Error in a reply', () => {
+it('shows an older caller only the enumerable properties of an Error in a reply', () => {
   const { encoder } = setUp();
   const value = { error: Object.assign(new Error('secret', { cause: 'secret' }), { code: 1 }) };
   expect(decodeEvent(encoder.encodeReply('p', value, MAX_BYTES)).data).toStrictEqual({ error: { code: 1 } });
+});
+
+const roundTrip = value => decodeReply(setUp().encoder.encodeReply('p', value, MAX_BYTES));
+
+describe('an Error in a reply', () => {
+  it('has its name and message, the same JSON as on NATS, and no stack or cause', () => {
+    const inner = new RangeError('inner');
+    const value = { error: Object.assign(new TypeError('outer', { cause: 'secret' }), { code: 1, inner }) };
+    const reply = roundTrip(value);
+    expect(JSON.stringify(reply)).toBe(JSON.stringify(value));
+    expect(Object.getOwnPropertyNames(reply.error)).toEqual(['code', 'inner', 'name', 'message']);
+    expect([reply.error.name, reply.error.message]).toEqual(['TypeError', 'outer']);
+    expect([reply.error.inner.name, reply.error.inner.message]).toEqual(['RangeError', 'inner']);
+  });
+
+  it('keeps an enumerable name enumerable', () => {
+    const reply = roundTrip(Object.assign(new Error('text'), { name: 'Own' }));
+    expect([JSON.stringify(reply), reply.message]).toEqual(['{"name":"Own"}', 'text']);
+  });
+
+  it('gets its own message inside a Map, and after a collection that was left out', () => {
+    const cycle = new Set([new Error('dropped')]);
+    cycle.add(cycle);
+    const [, map, last] = roundTrip([cycle, new Map([[1, new Error('in a map')]]), new Error('last')]);
+    expect([map.get(1).message, last.message]).toEqual(['in a map', 'last']);
+  });
+
+  it('has its message when it is the failure', () => {
+    const payload = setUp().encoder.encodeError(new Error('failed'), MAX_BYTES);
+    expect(() => decodeReply(payload)).toThrow(expect.toSatisfy(error => error.message === 'failed'));
+  });
+
+  it('arrives without a message that would exceed the size limit', () => {
+    const reply = roundTrip(Object.assign(new Error('x'.repeat(MAX_BYTES)), { code: 1 }));
+    expect(Object.getOwnPropertyNames(reply)).toEqual(['code']);
+  });
+});
+
+it('marks an event as routed unless only the mark exceeds the size limit', () => {
+  const { encoder } = setUp();
+  const encode = maxBytes => encoder.encodeMessage('p', 'text', undefined, maxBytes, 'emit').slice();
+  const payloads = [10, 9, 8].map(encode);
+  expect(payloads.map(payload => [payload.length, isRouted(payload, 0)])).toEqual([
+    [10, true],
+    [8, false],
+    [8, false],
+  ]);
+  for (const payload of payloads) expect(decodeEvent(payload)).toEqual({ pattern: 'p', data: 'text' });
+  expect(() => encode(7)).toThrow('at least 8 bytes');
 });
