@@ -65,7 +65,10 @@ command('watch', 'print events as they arrive', async () => (await import('./com
   .argument('[pattern]', 'only matching events; * and > are wildcards', parsePattern)
   .option('--zone <name>', 'also receive the events sent to this zone')
   .option('--count <n>', 'exit after this many events', integerIn(1, 1e9));
-withMessage(command('emit', 'emit an event', async () => (await import('./commands/messages.js')).emit));
+withMessage(command('emit', 'emit an event', async () => (await import('./commands/messages.js')).emit)).option(
+  '--require-handler',
+  'exit with 1 if no member handles the pattern',
+);
 withMessage(command('send', 'send a request', async () => (await import('./commands/messages.js')).send))
   .option('--all', 'ask every member that serves the pattern')
   .option('--tag <name=value>', 'only members with this tag (repeatable)', collectPair)

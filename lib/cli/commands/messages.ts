@@ -5,12 +5,16 @@ import { searchHandler } from '../handler-search.js';
 import { messageOf, print, printError, shortId, toJson } from '../output.js';
 import { ASKING, BRIEF, join, visit } from '../visit.js';
 
-interface EmitFlags extends GlobalFlags {
+interface MessageFlags extends GlobalFlags {
   readonly zones?: string;
   readonly header?: Record<string, string>;
 }
 
-interface SendFlags extends EmitFlags {
+interface EmitFlags extends MessageFlags {
+  readonly requireHandler?: boolean;
+}
+
+interface SendFlags extends MessageFlags {
   readonly all?: boolean;
   readonly tag?: Record<string, string>;
   readonly member?: string;
@@ -39,10 +43,14 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
     if (node.metrics().groupEventsLost! > 0) {
       throw new CommandError('A queue group has not confirmed the event, and may not have run it.', Exit.failed);
     }
-    const hint = missing?.hint ?? 'Run "nestjs-gwyh services" for the patterns.';
-    if (missing?.isCertain) throw new CommandError(`No member handles ${toJson(pattern)}. ${hint}`, Exit.failed);
-    if (missing)
-      printError(`warning: No handler of ${toJson(pattern)} is known, but not every member lists its own. ${hint}`);
+    if (missing !== undefined) {
+      const problem = missing.isCertain
+        ? `No member handles ${toJson(pattern)}.`
+        : `No handler of ${toJson(pattern)} is known, but not every member lists its own.`;
+      const message = `${problem} ${missing.hint ?? 'Run "nestjs-gwyh services" for the patterns.'}`;
+      if (flags.requireHandler && missing.isCertain) throw new CommandError(message, Exit.failed);
+      printError(`warning: ${message}`);
+    }
     print(flags.json ? toJson({ emitted: pattern }) : `Emitted ${toJson(pattern)}.`);
     return Exit.ok;
   });
@@ -92,7 +100,7 @@ export function send(pattern: unknown, data: unknown, flags: SendFlags): Promise
   });
 }
 
-function toRecord(data: unknown, { zones, header }: EmitFlags): GwyhRecord {
+function toRecord(data: unknown, { zones, header }: MessageFlags): GwyhRecord {
   const builder = new GwyhRecordBuilder(data);
   if (zones !== undefined) builder.setZones(zones);
   if (header !== undefined) builder.setHeaders(header);

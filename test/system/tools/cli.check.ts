@@ -37,8 +37,9 @@ it.each([
   [['send', '--all', 'unknown'], 1, 'No matching member serves'],
   [['send', 'repaet'], 1, 'No matching member serves "repaet". Did you mean "repeat"?'],
   [['send', 'mail'], 1, 'It is an event: use "emit".'],
-  [['emit', 'cache.dorp'], 1, 'No member handles "cache.dorp". Did you mean "cache.drop"?'],
-  [['emit', '{ "cmd": "count" }'], 1, 'It is a request: use "send".'],
+  [['emit', 'cache.dorp'], 0, 'warning: No member handles "cache.dorp". Did you mean "cache.drop"?'],
+  [['emit', 'cache.dorp', '--require-handler'], 1, 'error: No member handles "cache.dorp". Did you mean "cache.drop"?'],
+  [['emit', '{ "cmd": "count" }', '--require-handler'], 1, 'It is a request: use "send".'],
 ])('%j exits with %i', async (args, code, text) => {
   const run = await cli(...args);
   expect([run.code, run.stdout + run.stderr]).toEqual([code, expect.stringContaining(text)]);
