@@ -124,8 +124,14 @@ async function runScenario(scenario) {
     console.log(`ok    ${titleOf(scenario)}: ${summary} (${Math.round((performance.now() - started) / 1_000)} s)`);
   } catch (error) {
     process.exitCode = 1;
-    console.error(`FAIL  ${titleOf(scenario)}\n${error.stack}\n${cluster.warnings.join('\n')}`);
+    console.error(report(scenario, cluster, error));
   } finally {
     cluster.kill();
   }
+}
+
+/** Warnings name other instances by address only. */
+function report(scenario, { all, warnings }, error) {
+  const instances = all.map(({ name, id, address }) => `${name} is ${id} at ${address}`);
+  return [`FAIL  ${titleOf(scenario)}`, error.stack, ...warnings, ...instances].join('\n');
 }
