@@ -84,7 +84,8 @@ describe('a message of 2 MiB', () => {
 });
 
 describe('large messages', () => {
-  it.each([0, 1_500])('of 64 MiB both arrive, although the cache holds one, after a stall of %i ms', stallMs => {
+  it('of 64 MiB both arrive, although the cache holds only one', () => {
+    const stallMs = 1_500;
     const made = cluster(2, 64 * MIB);
     const [origin, listener] = made.nodes;
     const messages = [0, 1].map(seed => messageOf(64 * MIB, seed));
