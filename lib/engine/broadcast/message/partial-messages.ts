@@ -38,8 +38,8 @@ export class PartialMessage {
 const CHAINS = 256;
 
 /**
- * Partial messages by tag and first sequence, the refused ones first and then by age. Not a Map, because one that is repeatedly emptied
- * allocates in the old generation and triggers full garbage collections.
+ * Partial messages by tag and first sequence, the refused ones first and then by age. Not a Map, because one
+ * that is repeatedly emptied allocates in the old generation and triggers full garbage collections.
  */
 export class PartialMessages {
   private readonly chains: (PartialMessage | undefined)[] = Array.from({ length: CHAINS });
