@@ -91,11 +91,13 @@ export class GroupEmitter {
     const { catalog } = isSelf || isLive(member?.state ?? 'down') ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
     if (this.asked.has(id)) return;
-    if (member !== undefined && this.recent.hasEmitted && !join.isJoining(now) && this.known.isNew(zone, catalog)) {
+    const isFirstJoin = this.isNew(now) && join.isJoining(now);
+    if (member !== undefined && this.recent.hasEmitted && !isFirstJoin && this.known.isNew(zone, catalog)) {
       this.asked.set(id, { zone, catalog, seenAt: member.changedAt, askedAt: now });
       return this.sender.registrations.requestFrom(id, now);
     }
-    this.catchUp(this.known.update(id, zone, catalog, now), -Infinity, now);
+    const since = this.isNew(now) ? -Infinity : now - this.settings.repairCache.maxAgeMs;
+    this.catchUp(this.known.update(id, zone, catalog, now), since, now);
     this.forget(now);
   }
 

@@ -69,7 +69,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   ) {
     super(parts.messenger, parts.scheduler, parts.reachability);
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
-    this.registrations = new Registrations(parts.messenger);
+    this.registrations = new Registrations(parts.messenger, parts.scheduler);
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event. */

@@ -1,6 +1,7 @@
-import type { NodeId } from '../../engine/index.js';
+import { type NodeId, Timer } from '../../engine/index.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 import type { Target } from '../load-balancing/router.js';
 import { EVENT_LANE } from '../messaging/group-messages.js';
 
@@ -16,9 +17,14 @@ const MAX_ASKED = 16;
  */
 export class Registrations {
   private readonly confirmed = new Set<NodeId>();
-  private readonly pending = new Map<NodeId, { readonly since: number; askedAt: number }>();
+  /** Since when each answer is awaited. */
+  private readonly pending = new Map<NodeId, number>();
+  private readonly retryTimer = new Timer(() => this.retry());
 
-  constructor(private readonly messenger: Messenger) {
+  constructor(
+    private readonly messenger: Messenger,
+    private readonly scheduler: Scheduler,
+  ) {
     this.confirmed.add(messenger.self.id);
   }
 
@@ -41,20 +47,14 @@ export class Registrations {
 
   requestFrom(id: NodeId, now: number): void {
     if (this.pending.has(id)) return;
-    this.pending.set(id, { since: now, askedAt: now });
+    this.pending.set(id, now);
     this.ask(id);
+    this.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
   }
 
   /** Adds the members whose answer is overdue to the list. */
   addOverdue(excluded: NodeId[] | undefined, now: number): NodeId[] | undefined {
-    if (this.pending.size === 0) return excluded;
-    for (const [id, entry] of this.pending) {
-      if (now - entry.since >= ANSWER_MS) (excluded ??= []).push(id);
-      if (now - entry.askedAt < KEEP_ALIVE_MS) continue;
-      // The answer may have been lost with the member's stream.
-      entry.askedAt = now;
-      if (this.messenger.queuedInLane(id, EVENT_LANE) === 0) this.ask(id);
-    }
+    for (const [id, since] of this.pending) if (now - since >= ANSWER_MS) (excluded ??= []).push(id);
     return excluded;
   }
 
@@ -66,6 +66,12 @@ export class Registrations {
   remove(id: NodeId): void {
     this.pending.delete(id);
     this.confirmed.delete(id);
+  }
+
+  /** An answer may have been lost with the member's stream. */
+  private retry(): void {
+    for (const id of this.pending.keys()) if (this.messenger.queuedInLane(id, EVENT_LANE) === 0) this.ask(id);
+    if (this.pending.size > 0) this.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
   }
 
   private ask(id: NodeId): void {

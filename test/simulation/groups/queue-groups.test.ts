@@ -194,6 +194,20 @@ describe('a group that the emitter does not know yet', () => {
     expect([runs[0], late.node.metrics().groupEventsLost]).toEqual([numbers(10 - lost), lost]);
   });
 
+  it('does not get old events from an emitter that returns from a partition', async () => {
+    const { cluster, network, runs, addMember } = await setUp(0);
+    const emitter = await cluster.start();
+    await cluster.converge();
+    await emitter.emit('job', 0);
+    cluster.isolate(emitter.node);
+    network.advance(40_000);
+    await addMember();
+    await emitter.emit('job', 1);
+    network.heal();
+    await network.run(15_000);
+    expect([runs, emitter.node.metrics().groupEventsLost]).toEqual([[[1]], 0]);
+  });
+
   it('gets the events for a new zone before later ones that were waiting', async () => {
     const { cluster, network, members, runs, addMember, emitAll } = await setUp(1);
     await cluster.add(1);
@@ -258,7 +272,9 @@ describe('backpressure', () => {
     await fail(setup);
     await emitAll([1]);
     await network.run(afterMs);
+    const began = network.now();
     await cluster.outcome(emitAll(numbers(1_200, 2)));
+    expect(network.now() - began).toBeLessThan(500);
     expect(emitter.node.metrics().groupEventsPending).toBeGreaterThan(1_200);
     expect(emitter.node.metrics().backpressureMs).toBe(0);
   });
@@ -399,6 +415,15 @@ describe('members that fail or leave', () => {
     await cluster.outcome(emitter.stop());
     expect(emitter.node.metrics().groupEventsLost).toBe(3);
     expect(cluster.complaints).toEqual([expect.stringContaining('3 events (first "job") may not have run: this node')]);
+  });
+
+  it('runs the waiting events of a member whose node is closed before its server', async () => {
+    const options = { server: { concurrency: 1 } };
+    const { cluster, network, members, runs, emitAll } = await setUp(1, (_, each) => each.sleep(100), options);
+    await emitAll(numbers(5));
+    await network.run(50);
+    await cluster.outcome(members[0].node.close());
+    expect(runs).toEqual([numbers(5)]);
   });
 
   it('hands back the events that a draining member has no time for', async () => {

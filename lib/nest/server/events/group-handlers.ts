@@ -40,7 +40,7 @@ export class GroupHandlers {
     private readonly node: GwyhNode,
     private readonly host: GroupHandlersHost,
   ) {
-    this.backlog = new HandlerBacklog(node, host.maxBacklogBytes, host.logger);
+    this.backlog = new HandlerBacklog(node, host.maxBacklogBytes, host.logger, true);
   }
 
   get isServing(): boolean {

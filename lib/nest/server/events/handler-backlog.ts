@@ -28,10 +28,12 @@ export class HandlerBacklog {
   /** Arrival time of the event being started, which it keeps if it moves on to another queue. */
   private startingSince: number | undefined;
 
+  /** @param isForGroups keeps the events of a closing node, which waits for their handlers. */
   constructor(
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
     logger: Pick<GwyhLogger, 'warn'>,
+    private readonly isForGroups = false,
   ) {
     this.shares = new BacklogShares(maxBytes);
     this.overflow = new ThrottledWarning(logger);
@@ -115,7 +117,7 @@ export class HandlerBacklog {
   }
 
   private readonly check = (): void => {
-    if (this.node.isClosed) return this.clear();
+    if (this.node.isClosed) return this.isForGroups ? undefined : this.clear();
     const now = this.node.clock.now();
     for (const queue of this.active) {
       queue.check(now);
