@@ -13,7 +13,7 @@ function fairness(shares: readonly number[]): number {
 
 describe('a path that loses 30 %', () => {
   // With seed 5 a round told of more losses than it had datagrams: the rate fell to the least, and stayed there.
-  it.each([1, 2, 3, 4, 5, 6, 7])('keeps its rate for good: seed %i', seed => {
+  it.each([1, 2, 3, 4, 5, 6, 7])('sustains its rate: seed %i', seed => {
     const { share } = run({ mbits: 10, loss: 0.3, deafUntil: 10_000, seed, warmUpMs: 45_000, ms: 30_000 });
     expect(share).toBeGreaterThanOrEqual(0.6);
   });
@@ -22,7 +22,7 @@ describe('a path that loses 30 %', () => {
 describe('several senders at a bottleneck', () => {
   const settings = [10, 100].flatMap(mbits => [1, 2, 3].map(seed => ({ mbits, seed })));
 
-  it.each(settings)('of which one comes later share it evenly five seconds after: %o', setting => {
+  it.each(settings)('share it evenly five seconds after one joins late: %o', setting => {
     const { shares, loss } = run({ ...setting, jitterMs: 0.2, ours: [0, 3_000], warmUpMs: 8_000, ms: 8_000 });
     expect(fairness(shares)).toBeGreaterThanOrEqual(0.95);
     expect(shares[0]! + shares[1]!).toBeGreaterThanOrEqual(0.9);
@@ -30,14 +30,14 @@ describe('several senders at a bottleneck', () => {
   });
 });
 
-describe('two senders of which one was a little quicker at the start', () => {
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])('share evenly in the seconds after: seed %i', seed => {
+describe('two senders with unequal initial rates', () => {
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])('share the link evenly within seconds: seed %i', seed => {
     const { shares } = run({ mbits: 100, jitterMs: 0.2, seed, ours: [0, 150], warmUpMs: 3_000, ms: 10_000 });
     expect(fairness(shares)).toBeGreaterThanOrEqual(0.9);
   });
 });
 
-describe('beside a TCP, which fills the buffer', () => {
+describe('beside a TCP flow that fills the buffer', () => {
   it.each([
     { mbits: 10, ours: [0], tcps: [5_000] },
     { mbits: 10, ours: [5_000], tcps: [0] },
@@ -54,7 +54,7 @@ describe('beside a TCP, which fills the buffer', () => {
   });
 
   // What arrives by a short buffer shrinks with the window: here a sender gave way to nothing, and stayed there.
-  it.each([1, 2, 3, 4, 5])('a sender holds its own at a buffer of 20 ms, too: seed %i', seed => {
+  it.each([1, 2, 3, 4, 5])('a sender keeps its share with a buffer of 20 ms: seed %i', seed => {
     const setting = { mbits: 10, bufferMs: 20, latencyMs: 0.2, jitterMs: 0.2, seed, ours: [0], tcps: [0] };
     expect(run({ ...setting, warmUpMs: 10_000, ms: 20_000 }).share).toBeGreaterThanOrEqual(0.25);
   });
@@ -86,7 +86,7 @@ describe('beside a TCP, which fills the buffer', () => {
     expect(total(true) / total(false)).toBeGreaterThanOrEqual(0.95);
   });
 
-  it('a sender has the whole link again, and a short queue, soon after that has gone', () => {
+  it('a sender regains the whole link and a short queue soon after the TCP flow ends', () => {
     const clock = new Clock();
     const link = new Bottleneck(clock, 1_250, 50);
     const options = { latencyMs: 0.1, jitterMs: 0, loss: 0, startAt: 0 };

@@ -17,7 +17,7 @@ describe('one sender at a bottleneck', () => {
     expect(waitMs).toBeLessThanOrEqual(20);
   });
 
-  it('fills a slow one, too', () => {
+  it('fills a slow link', () => {
     expect(run({ mbits: 1 }).share).toBeGreaterThanOrEqual(0.8);
   });
 
@@ -30,7 +30,7 @@ describe('one sender at a bottleneck', () => {
   });
 
   // Right behind data a request for a report was what found such a buffer full: without reports the sender went on too fast.
-  it.each([10, 20])('fills it where the buffer takes so many datagrams, however short: latency of %d ms', latencyMs => {
+  it.each([10, 20])('fills it when its buffer is limited by datagram count: latency of %d ms', latencyMs => {
     const { share, loss } = run({ mbits: 10, bufferDatagrams: 30, latencyMs, warmUpMs: 5_000, ms: 20_000 });
     expect(share).toBeGreaterThanOrEqual(0.92);
     expect(loss).toBeLessThanOrEqual(0.07);
@@ -45,13 +45,13 @@ describe('one sender at a bottleneck', () => {
   });
 });
 
-describe('clocks that do not go alike', () => {
+describe('clocks that drift or jump', () => {
   // One that is set by 0.5 ms a second, as ntpd does for hours; one that is set quickly, as by chrony; one that stalled with its host.
   it.each([
     ['slowly', (now: number) => now + 0.0005 * now],
     ['quickly', (now: number) => now + 0.083 * Math.min(6_000, Math.max(0, now - 10_000))],
     ['at once', (now: number) => now + (now > 10_000 ? 2_000 : 0)],
-  ])('are not taken for a queue: %s', (_, receiverClock) => {
+  ])('are not mistaken for queueing delay: %s', (_, receiverClock) => {
     const clock = new Clock();
     const link = new Bottleneck(clock, 1_250, 100);
     const path = { latencyMs: 10, jitterMs: 0, loss: 0, startAt: 0, receiverClock };
@@ -96,7 +96,7 @@ describe('a path that becomes slow', () => {
 
 describe('a path that becomes twenty times as slow', () => {
   // While a queue drained nobody looked how much was lost: the path was flooded for many seconds.
-  it.each([0, 50, 100, 150, 200, 250])('is not flooded, whatever the sender was about: %i ms later', laterMs => {
+  it.each([0, 50, 100, 150, 200, 250])('is not flooded in any phase of the sender: %i ms later', laterMs => {
     expect(slowedTo(5, laterMs).loss).toBeLessThanOrEqual(0.02);
   });
 });
@@ -111,8 +111,8 @@ describe('losses without congestion', () => {
   });
 });
 
-describe('a receiver that was silent until the rate was the least', () => {
-  it.each([{ loss: 0 }, { loss: 0.3 }])('is sent to as fast as before half a minute after it is back: %o', setting => {
+describe('a receiver that was silent until the send rate reached its minimum', () => {
+  it.each([{ loss: 0 }, { loss: 0.3 }])('regains the former rate within 30 s of its return: %o', setting => {
     const healthy = run({ mbits: 10, ...setting }).share;
     const { share } = run({ mbits: 10, ...setting, deafUntil: 30_000, warmUpMs: 60_000 });
     expect(share).toBeGreaterThanOrEqual(0.8 * healthy);

@@ -76,12 +76,12 @@ describe('a node that may send larger datagrams', () => {
     expect(origin.engine.peer(other.id)!.flow.path.datagramsLost).toBe(0);
   });
 
-  it('needs fewer of them for small messages', () => {
+  it('sends small messages in fewer datagrams', () => {
     const [usual, jumbo] = [1_200, 8_900].map(datagramsWith);
     expect(jumbo).toBeLessThan(0.5 * usual!);
   });
 
-  it('goes back to those that get through everywhere when the path changes, and loses no message', () => {
+  it('falls back to the safe size when the path narrows, and loses no message', () => {
     const { cluster, origin, other, paths } = pair(8_900, 9_000);
     let messages = burstsFor(cluster, origin, 1_000);
     expect(sizeTo(origin, other)).toBe(8_900);
@@ -97,7 +97,7 @@ describe('a node that may send larger datagrams', () => {
     expect(sizeTo(origin, other)).toBe(1_352);
   });
 
-  it('sends no probe while it has little to say', () => {
+  it('sends no size probe under light traffic', () => {
     const { cluster, origin, paths } = pair(8_900, 1_500);
     for (let i = 0; i < 20; i++, cluster.advance(1_000)) origin.broadcast(new Uint8Array(MESSAGE_BYTES));
     expect(Math.max(...paths.sent)).toBeLessThanOrEqual(NETWORK_DATAGRAM_BYTES);
@@ -106,7 +106,7 @@ describe('a node that may send larger datagrams', () => {
 });
 
 describe('a node with the defaults', () => {
-  it('sends nothing larger than what gets through everywhere', () => {
+  it('sends no datagram above the safe size', () => {
     const { cluster, origin, other, paths } = pair(NETWORK_DATAGRAM_BYTES, 1_200);
     const messages = burstsFor(cluster, origin, 1_000);
     cluster.advance(2_000);

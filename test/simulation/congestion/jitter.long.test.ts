@@ -8,7 +8,7 @@ const place = ({ address }: Endpoint) => Number(address.split('.')[3]);
 const latencyMs = (a: number, b: number) => 5 + ((31 * (a + b) + 7 * a * b) % 21);
 
 describe('a path whose delay varies, without any queue', () => {
-  it.each([1, 2, 3, 4, 5, 6, 40])('brings large messages soon: seed %i', seed => {
+  it.each([1, 2, 3, 4, 5, 6, 40])('delivers large messages promptly: seed %i', seed => {
     const conditions = { latencyMs: 30, jitterMs: 60, loss: 0.05 };
     const cluster = new VirtualCluster({ seed, checkEvery: 0, conditions });
     const [origin, other] = [cluster.add(), cluster.add()];
@@ -27,7 +27,7 @@ describe('a path whose delay varies, without any queue', () => {
   });
 });
 
-it('feeds stay while nothing changes but single delays', () => {
+it('jitter alone changes no feed', () => {
   const cluster = startCluster(16, {
     seed: 9,
     checkEvery: 0,

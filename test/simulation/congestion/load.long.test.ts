@@ -13,21 +13,21 @@ function withoutCipher<T>(run: () => T): T {
   }
 }
 
-describe('an origin that offers ten times what the slowest line takes', () => {
+describe('an origin that offers ten times the capacity of the slowest link', () => {
   const result = withoutCipher(() => runSlowLinks({ nodes: 12, seconds: 2 }));
   const [slow, ...others] = result.classes;
 
-  it('reaches fast nodes with all it sends', () => {
+  it('delivers every accepted event to the fast nodes', () => {
     for (const { worstDelivered } of others) expect(worstDelivered).toBe(1);
   });
 
-  it('leaves only the slowest behind, and they know of all they miss', () => {
+  it('loses events only at the slowest nodes, which report every loss', () => {
     expect(slow!.worstDelivered).toBeLessThan(1);
     expect(slow!.delivered).toBeGreaterThan(0.8);
     expect(result.uncounted).toBe(0);
   });
 
-  it('makes nobody take a slow node for dead', () => {
+  it('causes no slow node to be reported as down', () => {
     expect(result.falseDowns).toBe(0);
   });
 
@@ -39,16 +39,16 @@ describe('an origin that offers ten times what the slowest line takes', () => {
   });
 });
 
-describe('minutes in which anything happens', () => {
+describe('minutes of random faults', () => {
   const result = withoutCipher(() => runSoak({ nodes: 6, hours: 0.05, checkEvery: 100 }));
 
-  it('leave a cluster that is whole, and no message was handled twice', () => {
+  it('leave the cluster connected, with no message handled twice', () => {
     expect(result.isWhole).toBe(true);
     expect(result.duplicates).toBe(0);
     expect(result.deliveries).toBeGreaterThan(1_000);
   });
 
-  it('leave nothing behind in the nodes', () => {
+  it('leak no state in the nodes', () => {
     expect(result.left).toEqual([]);
   });
 });

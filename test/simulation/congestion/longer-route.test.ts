@@ -20,7 +20,7 @@ class Line implements PathModel {
   }
 }
 
-it('messages now and then do not become slower and slower when the route becomes longer', () => {
+it('the latency of occasional messages does not keep growing after the route becomes longer', () => {
   const line = new Line();
   const cluster = new VirtualCluster({ seed: 3, paths: line, checkEvery: 0 });
   const [sender, receiver] = [cluster.add(), cluster.add()];

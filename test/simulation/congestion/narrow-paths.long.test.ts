@@ -9,7 +9,7 @@ describe.each(['127.0.0.1', '10.0.0.1'])('a path to %s', address => {
     }
   });
 
-  it('is not taken for narrow at 30 % random loss, or in an outage', () => {
+  it('is not mistaken for narrow at 30 % random loss, or in an outage', () => {
     for (let seed = 1; seed <= 10; seed++) {
       const { deliver, warnings, sender, path } = startPair(address, Infinity, { loss: 0.3, seed });
       for (let i = 0; i < 60; i++) {

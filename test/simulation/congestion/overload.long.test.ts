@@ -40,7 +40,7 @@ function offerFor(ms: number): { accepted: number; answersMs: number[] } {
 const windowRatio = () => slow.engine.metrics().receiveWindowShare;
 
 describe('a node whose handlers are slow', () => {
-  it('takes less from the others, so that heartbeats and other control do not wait behind data', () => {
+  it('receives data more slowly, so that heartbeats and control frames do not wait behind it', () => {
     slow.handlingMs = HANDLING_MS;
     offerFor(1_000);
     const { answersMs } = offerFor(1_000);
@@ -50,7 +50,7 @@ describe('a node whose handlers are slow', () => {
     expect(answersMs.length).toBeGreaterThan(20);
   });
 
-  it('slows the others down to what it handles, and nothing is lost', () => {
+  it('slows its senders to its own rate, and loses nothing', () => {
     slow.handlingMs = HANDLING_MS;
     // Until the queues to it are full.
     const first = offerFor(4_000);
@@ -65,7 +65,7 @@ describe('a node whose handlers are slow', () => {
     );
   });
 
-  it('takes as much as before soon after it is quick again', () => {
+  it('regains its former rate soon after it recovers', () => {
     slow.handlingMs = HANDLING_MS;
     offerFor(1_000);
     slow.handlingMs = 0;

@@ -33,7 +33,7 @@ class Lines implements PathModel {
 }
 
 describe('no event is lost', () => {
-  it('of two datagrams and more while small ones come as fast as a line of 10 Mbit/s takes them', () => {
+  it('among multi-segment events while small ones saturate a link of 10 Mbit/s', () => {
     const cluster = new VirtualCluster({ paths: new Lines(1_250, () => 5), checkEvery: 0 });
     const [origin, other] = [cluster.add(), cluster.add()];
     cluster.join();
@@ -46,7 +46,7 @@ describe('no event is lost', () => {
   });
 
   it(
-    'in a region that is 75 ms away, of many from a node that was quiet and waits for room',
+    'in a burst of 120,000 events from a previously quiet origin to a region that is 75 ms away',
     { tags: ['release'] },
     () => {
       const heard = new Map<string, number>();
@@ -70,7 +70,7 @@ describe('no event is lost', () => {
     },
   );
 
-  it('where paths that took 1,452 bytes take 1,280 from now on, and little is said', () => {
+  it('when the path MTU drops from 1,452 to 1,280 bytes under light traffic', () => {
     const paths = new Lines(125_000, () => 5);
     const cluster = startCluster(8, { paths, checkEvery: 0, engine: { maxDatagramBytes: 1_452 } });
     const [origin, ...others] = cluster.nodes;
@@ -84,7 +84,7 @@ describe('no event is lost', () => {
     expect(others.map(({ arrivals }) => arrivals.length)).toEqual(others.map(() => 20 * 60 + 4 * 12));
   });
 
-  it('where the path is long and loses 30 %, though there are thousands a second', () => {
+  it('at thousands of events a second on a long path with 30 % loss', () => {
     const cluster = new VirtualCluster({ conditions: { latencyMs: 60, loss: 0.3 }, checkEvery: 0 });
     const [origin, other] = [cluster.add(), cluster.add()];
     cluster.join();

@@ -4,7 +4,7 @@ import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const isHello = (datagram: Uint8Array) => datagram.length >= 168 && datagram.length <= 231;
 
-it('who reads along cannot have a node dial others by copies of one answer', () => {
+it('copies of a handshake answer from other addresses make a node dial none of them', () => {
   const cluster = new VirtualCluster({ seed: 3 });
   const [dialler, , other, dead] = [cluster.add(), cluster.add(), cluster.add(), cluster.add()];
   const { network } = cluster;

@@ -28,11 +28,11 @@ function costOf(from: VirtualNode, to: VirtualNode, plaintext: () => Uint8Array)
   return least;
 }
 
-describe('a datagram of an insider', () => {
+describe('a crafted datagram from a member', () => {
   it.each([
     ['a sequence', 0, 2 ** 53 - 1],
     ['a life', 1, 1],
-  ])('that claims %s in the name of another does not mute it for ever', (_, later, sequence) => {
+  ])('that forges %s of another origin mutes that origin only temporarily', (_, later, sequence) => {
     const { cluster, first, second } = startPair();
     const third = cluster.add({ seeds: [first.endpoint] });
     cluster.advance(10_000);
@@ -55,7 +55,7 @@ describe('a datagram of an insider', () => {
     expect(second.engine.metrics()['drop.malformed']).toBe(1);
   });
 
-  it('with forwarding requests does not make a node search a full queue again and again', () => {
+  it('with many forwarding requests is processed quickly while the send queue is full', () => {
     const { first, second, cluster } = startPair();
     const [full, other] = [origin(1), origin(2)];
     sendRaw(first, second, segment(other, 1));
@@ -72,14 +72,14 @@ describe('a datagram of an insider', () => {
     expect(costOf(first, second, () => join(...wishes))).toBeLessThan(20);
   });
 
-  it('with sequences that are far apart costs little', () => {
+  it('with sequence numbers that are far apart is processed quickly', () => {
     const { first, second } = startPair();
     let sequence = 1;
     const next = () => segment(origin(1), (sequence += 65_000));
     expect(costOf(first, second, () => join(...Array.from({ length: 30 }, next)))).toBeLessThan(10);
   });
 
-  it('with many challenges and a false source has one answer', () => {
+  it('with 90 path challenges and a spoofed source gets one response', () => {
     const { cluster, first, second } = startPair();
     const victim = { address: '10.66.6.6', port: 53 };
     let bytes = 0;

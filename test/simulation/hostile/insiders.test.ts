@@ -84,7 +84,7 @@ describe('a member that sends malformed frames', () => {
     expect(target.arrivals.at(-1)!.payload[0]).toBe(1);
   });
 
-  it('cannot make a node throw with genuine frames that are cut or bent anywhere', () => {
+  it('cannot make a node throw with truncated or corrupted frames', () => {
     const { cluster, insider, target } = clusterWithInsider(32);
     const random = new SeededRandom(6);
     const writer = new MessagePackWriter(2_000);
@@ -117,7 +117,7 @@ describe('a member that sends malformed frames', () => {
     expect(target.engine.isReady).toBe(true);
   });
 
-  it('cannot kill others by telling of their death: they refute it', () => {
+  it('cannot remove live members by reporting them as down', () => {
     const { cluster, insider } = clusterWithInsider(34);
     const writer = new MessagePackWriter(200);
     for (const victim of cluster.nodes.slice(1)) {
@@ -156,7 +156,7 @@ function newsOf(id: string, incarnation: number, state: number): Uint8Array {
 }
 
 describe('a member that lies', () => {
-  it('cannot push an incarnation to where it can no longer be written: others still join through its victim', () => {
+  it('cannot raise the incarnation of a node so far that joins through it fail', () => {
     const { cluster, insider, target } = clusterWithInsider(41);
     for (const incarnation of [2 ** 53 - 1, 2 ** 48 + 1, 2 ** 48]) insider.send(newsOf(target.id, incarnation, 0));
     cluster.advance(1_000);
@@ -185,7 +185,7 @@ describe('a member that lies', () => {
     expect(target.engine.isReady).toBe(true);
   });
 
-  it('cannot tell a node how far its own stream is, nor that it has begun anew', () => {
+  it('cannot change the sequence number or boot time of the stream of the receiver', () => {
     const { cluster, insider, target } = clusterWithInsider(43);
     target.broadcast(Uint8Array.of(1));
     const writer = new MessagePackWriter(200);
@@ -206,7 +206,7 @@ describe('a member that lies', () => {
     expect(target.engine.lastSequence).toBe(2);
   });
 
-  it('has what its digest puts out of reach counted as lost', () => {
+  it('causes every segment that it announces and never sends to be counted as lost', () => {
     const { cluster, insider, target } = clusterWithInsider(45);
     const writer = new MessagePackWriter(500);
     const id = Uint8Array.from(Buffer.from(insider.id, 'hex'));
@@ -227,7 +227,7 @@ describe('a member that lies', () => {
     expect(target.engine.metrics().streamsWithGaps).toBe(0);
   });
 
-  it('may add elements to frames, as a later version might: what follows them is read', () => {
+  it('may append elements to a frame without hiding the frames that follow', () => {
     const { cluster, insider, target } = clusterWithInsider(44);
     const writer = new MessagePackWriter(500);
     const id = Uint8Array.from(Buffer.from(insider.id, 'hex'));
@@ -267,8 +267,8 @@ describe('a member that lies', () => {
 const toldBy = (cluster: VirtualCluster, type: string) =>
   cluster.nodes.reduce((sum, { events }) => sum + events.filter(event => event.type === type).length, 0);
 
-describe('a member that accuses', () => {
-  it('everybody of everything, with as many accusers as fit, brings nobody down: they refute it, each time', () => {
+describe('a member that sends false membership updates', () => {
+  it('brings no member down by suspecting all of them repeatedly', () => {
     const { cluster, insider } = clusterWithInsider(61);
     for (let round = 0; round < 100; round++) {
       for (const victim of cluster.nodes) insider.send(accusationOf(victim, MAX_SUSPECTERS));
@@ -287,7 +287,7 @@ describe('a member that accuses', () => {
     }
   });
 
-  it('somebody of having left, ends no link with who is there: those who hear it do not believe it', () => {
+  it('closes no link by reporting that a live member has left', () => {
     const { cluster, insider } = clusterWithInsider(62);
     const victim = cluster.nodes[1]!;
     const links = () => victim.engine.links.length;
@@ -302,7 +302,7 @@ describe('a member that accuses', () => {
     expect(victim.engine.metrics().refutations).toBeGreaterThan(10);
   });
 
-  it('as fast as it can costs the others little: what they tell of it is told at most twenty times a second', () => {
+  it('causes bounded traffic with 1,000 suspicions a second', () => {
     const { cluster, insider, target } = clusterWithInsider(62);
     const victim = cluster.nodes[1]!;
     let sent = 0;
@@ -326,7 +326,7 @@ describe('a member that accuses', () => {
     expect(target.engine.metrics().outboxBytes).toBeLessThan(100_000);
   });
 
-  it('members that do not exist, or under incarnations of long ago, changes nothing', () => {
+  it('changes nothing by suspecting unknown members or old incarnations', () => {
     const { cluster, insider, target } = clusterWithInsider(63);
     const writer = new MessagePackWriter(500);
     for (let i = 0; i < 2_000; i++) {
@@ -352,7 +352,7 @@ describe('a member that accuses', () => {
   });
 
   it.each([['a suspect without accusers', 1, 0]])(
-    'in a form that is none is not believed, and counted: %s',
+    'is ignored and counted if the update is malformed: %s',
     (_, state, suspectedBy) => {
       const { cluster, insider, target } = clusterWithInsider(64);
       const news = accusationOf(cluster.nodes[1]!, suspectedBy);
@@ -375,8 +375,8 @@ function sendRequests(insider: Insider, ids: readonly Uint8Array[]): void {
   );
 }
 
-describe('a member that asks others to reach members', () => {
-  it('cannot make a node grow: it looks for a few at a time, and counts the others', () => {
+describe('a member that requests indirect probes', () => {
+  it('cannot exceed the limit on relayed probes, and the excess is counted', () => {
     const { cluster, insider, target } = clusterWithInsider(71);
     const writer = new MessagePackWriter(500);
     // A thousand members that are nowhere.
@@ -409,7 +409,7 @@ describe('a member that asks others to reach members', () => {
     expect(target.arrivals.at(-1)!.payload[0]).toBe(1);
   });
 
-  it('cannot aim others at a victim: many who ask at once cost it one heartbeat, and the asker gets one answer each', () => {
+  it('cannot amplify traffic to the probed member or to itself', () => {
     const { cluster, insider, target } = clusterWithInsider(72);
     const victim = cluster.nodes[1]!;
     cluster.advance(1_000);
@@ -427,7 +427,7 @@ describe('a member that asks others to reach members', () => {
     expect(target.engine.metrics().favours).toBe(0);
   });
 
-  it('for unknown ones, for us and for itself gets no more than an answer', () => {
+  it('leaves no probe open for an unknown member, the receiver or itself', () => {
     const { cluster, insider, target } = clusterWithInsider(73);
     sendRequests(insider, [madeUp(1), bytesOf(target.id), bytesOf(insider.id)]);
     cluster.advance(5_000);
@@ -436,8 +436,8 @@ describe('a member that asks others to reach members', () => {
   });
 });
 
-describe('a member that testifies', () => {
-  it('that the dead live cannot keep them in the list: others tell of their death', () => {
+describe('a member that sends false probe results', () => {
+  it('cannot keep a killed member in the member list', () => {
     const cluster = startCluster(6, { seed: 81, checkEvery: 100 });
     const [target] = cluster.nodes;
     const insider = new Insider(cluster.network, target!.endpoint, keyring, 81);
@@ -455,7 +455,7 @@ describe('a member that testifies', () => {
     }
   });
 
-  it('that the living are dead does not harm them', () => {
+  it('cannot bring a live member down', () => {
     const { cluster, insider, target } = clusterWithInsider(82);
     const others = cluster.nodes.slice(1);
     for (let ms = 0; ms < 20_000; ms += 50) {
@@ -526,7 +526,7 @@ function secondsOf(work: () => void): number {
   return (user + system) / 1e6;
 }
 
-describe('a member that says what it wants and offers what it likes', () => {
+describe('a member that sends arbitrary forwarding requests and offers', () => {
   const numbers = [0, 1, 2, 65_535, 65_536, 65_537, 2 ** 31, 2 ** 32, 2 ** 48, LARGEST - 65_536, LARGEST - 1, LARGEST];
 
   it('cannot make a node throw or hang with forwarding requests, offers, IHAVEs and backfills of any numbers', () => {
@@ -564,7 +564,7 @@ describe('a member that says what it wants and offers what it likes', () => {
     expect(seconds).toBeLessThan(30);
   });
 
-  it('cannot make a node wait for segments beyond what can be counted', () => {
+  it('cannot make a node wait for sequence numbers beyond the safe integers', () => {
     const { cluster, insider, target } = clusterWithInsider(52);
     const seconds = secondsOf(() => {
       insider.send(segmentOf(madeUp(1), LARGEST, 0, 60));
@@ -615,7 +615,7 @@ describe('a member that says what it wants and offers what it likes', () => {
     expect(timers).toBeLessThan(before.timers! + 20);
   });
 
-  it('cannot have a node look for all it holds again and again', () => {
+  it('cannot make a node scan its segment cache repeatedly', () => {
     const { cluster, insider, target } = clusterWithInsider(55);
     // As much as a node keeps of one stream, and one number far ahead: nothing else lies between.
     for (let sequence = 1; sequence <= 20_000; sequence++) {

@@ -3,7 +3,7 @@ import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
 const ELSEWHERE = { address: '192.0.2.1', port: 6969 };
 
-it('who reads along, and has a copy of each Hello come first from elsewhere, ends no link', () => {
+it('a replayed Hello from another address closes no link', () => {
   const cluster = new VirtualCluster({ checkEvery: 0, conditions: { latencyMs: 20 } });
   const { network, nodes } = cluster;
   for (let i = 0; i < 5; i++) cluster.add();

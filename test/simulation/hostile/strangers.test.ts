@@ -82,7 +82,7 @@ describe('a sender without the key', () => {
     expect(replies()).toBe(0);
   });
 
-  it('who repeats genuine data datagrams, from anywhere, changes nothing', () => {
+  it('changes nothing by replaying data datagrams from any address', () => {
     const cluster = liveCluster();
     const target = cluster.nodes[1]!;
     const recorded: Uint8Array[] = [];

@@ -17,9 +17,9 @@ describe.each([
   { nodes: 100, datagramMs: 1, byteMs: 0, restMs: 15_000 },
   { nodes: 200, datagramMs: 0.7, byteMs: 0.001, restMs: 40_000 },
 ])(
-  '$nodes homies that start in two processes which take $datagramMs ms for a datagram and $byteMs ms for a byte',
+  '$nodes nodes that start in two processes which take $datagramMs ms for a datagram and $byteMs ms for a byte',
   ({ nodes, datagramMs, byteMs, restMs }) => {
-    it.each([1, 2])('come to rest, and nobody suspects anybody (seed %i)', seed => {
+    it.each([1, 2])('settle without any suspicion (seed %i)', seed => {
       const random = new SeededRandom(seed);
       const machine = new OneMachine(random.fork());
       const cluster = new VirtualCluster({ seed, paths: machine });

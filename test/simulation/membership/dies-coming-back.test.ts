@@ -25,7 +25,7 @@ function dieComingBack(seed: number): number | undefined {
 }
 
 // The accusation of a member that counts as dead changed nothing, and the link stayed for three minutes.
-it('a link with a member that dies while it comes back ends as any other', () => {
+it('the link to a member that is killed while it rejoins closes within 15 s', () => {
   const times = Array.from({ length: 8 }, (_, i) => dieComingBack(i + 1)).filter(time => time !== undefined);
   expect(times.length).toBeGreaterThan(0);
   expect(Math.max(...times)).toBeLessThan(15_000);

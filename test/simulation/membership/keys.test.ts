@@ -47,7 +47,7 @@ describe('keys', () => {
     expect(new Set(sessions.map(session => session.keyId))).toEqual(new Set([id]));
   });
 
-  it('that only one side removes keep the others together, and leave out who has the old one only', () => {
+  it('that all nodes but one remove exclude only that node', () => {
     const cluster = setUp(4);
     for (const node of cluster.nodes.slice(1)) {
       node.engine.setKeyring(cluster.network.now(), keyringOf(NEW));
@@ -59,7 +59,7 @@ describe('keys', () => {
     for (const node of cluster.nodes.slice(1)) expect(node.engine.members.length).toBe(2);
   });
 
-  it('that were given by mistake and taken back leave the links as they were', () => {
+  it('that are added by mistake and removed again do not affect the links', () => {
     const cluster = setUp(6);
     cluster.advance(60_000);
     const [origin, other] = cluster.nodes;

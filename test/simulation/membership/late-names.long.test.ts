@@ -9,7 +9,7 @@ const peers = ['first', 'second', 'cluster'];
 
 // Two start together, near each other, and the cluster is far. The first is found by the second before its own names are resolved.
 it.each([150, 300])(
-  'a node that is found before it knows its seeds, %i ms after its start, is not ready by that: its first event reaches the whole cluster',
+  'a node that is dialled before its seeds resolve after %i ms delivers its first event to the whole cluster',
   async lateMs => {
     const network = new VirtualNetwork({
       seed: 3,

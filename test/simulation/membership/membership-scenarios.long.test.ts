@@ -33,7 +33,7 @@ function swallowBroadcasts(stage: Stage, node: number): void {
 /** Nothing dies or pauses here unless a test makes it so; longer than any engine waits before it tells of a death. */
 const QUIET = { scenario: 'false-downs', disturbedMs: 60_000, pausedShare: 0 } as const;
 
-describe('a run about members', () => {
+describe('a membership scenario', () => {
   it.each([
     { scenario: 'detection', kills: 2 },
     { scenario: 'false-downs', disturbedMs: 60_000 },
@@ -43,12 +43,12 @@ describe('a run about members', () => {
     expect(reproducible({ ...options, loss: 0.1, seed: 8 }).digest).not.toBe(first.digest);
   });
 
-  it('of a cluster in which nothing happens has nothing to complain of, and holds the invariants of the engines', () => {
+  it('passes its checks and the engine invariants in a cluster without faults', () => {
     const result = run({ ...QUIET, checkEvery: 1 });
     expect(result).toMatchObject({ falseDowns: 0, trueDowns: 0, excusedDowns: 0, convergenceMs: 0, failures: [] });
   });
 
-  it('fails when a member is told to be down that the scenario has not cut off', () => {
+  it('fails when a member that it did not cut off is reported as down', () => {
     const result = run(QUIET, { prepare: cutOff });
     expect(result.falseDowns).toBeGreaterThanOrEqual(11);
     expect(result.falselyDownMembers).toBeGreaterThan(0);
@@ -56,7 +56,7 @@ describe('a run about members', () => {
     expect(result.failures.join()).toContain('told to be down');
   });
 
-  it('excuses what is told of a member that the scenario has cut off, and still sees that it never came back', () => {
+  it('allows reports about a member that it cut off, but detects that the member never returns', () => {
     const result = run(QUIET, {
       prepare: stage => {
         cutOff(stage);
@@ -79,14 +79,14 @@ describe('detection', () => {
     expect(detectionMs!.max).toBe(detection!.perSurvivorMs.max);
   });
 
-  it('starts the nodes of a small cluster again', () => {
+  it('restarts the nodes of a small cluster', () => {
     const { detection, ...result } = run({ scenario: 'detection', nodes: 5, kills: 4 });
     expect(result).toMatchObject({ failures: [], trueDowns: 4 * 4 });
     expect(detection).toMatchObject({ kills: 4, isRestarting: true });
     expect(detection!.rejoinMs!.p50).toBeGreaterThan(0);
   });
 
-  it('fails when a survivor does not tell of a death', () => {
+  it('fails when a survivor does not report a killed member', () => {
     const result = run(
       { scenario: 'detection', kills: 1 },
       {
@@ -112,7 +112,7 @@ describe('pauses', () => {
 });
 
 describe('one-way faults', () => {
-  it('are a table that says who could be reached by whom, and what was told of them', () => {
+  it('are reported as a table of reachability and membership events', () => {
     const { oneWay } = run({ scenario: 'one-way', nodes: 13, minutesMs: 30_000, settleMs: 5_000 });
     const shares = Object.fromEntries(oneWay!.map(({ name, reachedByShare }) => [name, reachedByShare]));
     expect(shares).toMatchObject({
@@ -152,7 +152,7 @@ describe('a partition', () => {
     expect(failures.join()).toContain('did not see each other');
   });
 
-  it('after which a broadcast is lost fails, and says where', () => {
+  it('fails if a broadcast is lost after healing, and names the place', () => {
     const { partition, failures } = run({ scenario: 'partition' }, { prepare: stage => swallowBroadcasts(stage, 4) });
     const { lost, lostWithoutPath, examples } = partition!.broadcasts;
     expect(lost).toBeGreaterThan(10);
@@ -164,7 +164,7 @@ describe('a partition', () => {
 });
 
 describe('idle', () => {
-  it('counts what is sent, and of what it consists', () => {
+  it('counts the traffic and breaks it down', () => {
     const result = run({ scenario: 'idle' });
     const { idle, idleBytesPerSecondPerNode: bytes, idlePacketsPerSecondPerNode: packets } = result;
     expect(result.failures).toEqual([]);
@@ -175,13 +175,13 @@ describe('idle', () => {
     expect(idle!.bytesPerSecondByFrame!['heartbeat']).toBeGreaterThan(0);
   });
 
-  it('cannot look into datagrams that are encrypted', () => {
+  it('cannot break down encrypted datagrams', () => {
     expect(run({ scenario: 'idle', nodes: 3, cipher: 'xsalsa20-poly1305' }).idle!.bytesPerSecondByFrame).toBeNull();
   });
 });
 
 describe('a mass start', () => {
-  it('tells when each node was ready, and when it knew all others', () => {
+  it('reports when each node became ready, and when it knew all members', () => {
     const { join, start, convergenceMs, failures } = run({ scenario: 'join', nodes: 20 });
     expect(failures).toEqual([]);
     expect(start).toBe('cold');
@@ -197,7 +197,7 @@ describe('a mass start', () => {
 });
 
 describe('a rolling restart', () => {
-  it.each([false, true])('ends all lives and starts as many, while broadcasts go on (killed: %s)', isHard => {
+  it.each([false, true])('replaces every node while broadcasts continue (killed: %s)', isHard => {
     const result = run({ scenario: 'rolling', nodes: 8, isHard });
     expect(result.rolling).toMatchObject({ restarts: 8, atATime: 2, isHard, unready: 0 });
     expect(result.rolling!.broadcasts.sent).toBeGreaterThan(20);
@@ -206,7 +206,7 @@ describe('a rolling restart', () => {
     expect(result.trueDowns > 0).toBe(isHard);
   });
 
-  it('in which broadcasts do not reach nodes that were there fails', () => {
+  it('fails if a broadcast misses a running node', () => {
     const hooks: MembershipHooks = {
       prepare: stage => {
         for (let node = 0; node < stage.nodes; node++) swallowBroadcasts(stage, node);

@@ -15,7 +15,7 @@ describe('members', () => {
     }
   });
 
-  it('do not die of 20 % loss in twenty minutes', () => {
+  it('are never reported as down in twenty minutes at 20 % loss', () => {
     const cluster = startCluster(8, { seed: 5, conditions: { latencyMs: 20, loss: 0.2 }, checkEvery: 200 });
     cluster.advance(1_200_000);
     for (const node of cluster.nodes) {
@@ -34,7 +34,7 @@ describe('members', () => {
 });
 
 describe('a node that is killed', () => {
-  it('together with both who watch it from beside it on the ring is suspected soon after they are', () => {
+  it('together with both of its ring neighbours is suspected within five seconds', () => {
     const cluster = startSettled(60);
     const ring = cluster.nodes.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     for (const [place, node] of ring.entries()) if (place % 6 < 3) node.kill();
@@ -44,7 +44,7 @@ describe('a node that is killed', () => {
     }
   });
 
-  it('together with many others is down everywhere within eight seconds, however few of its links live on', () => {
+  it('together with a third of the cluster is down everywhere within eight seconds', () => {
     const cluster = startSettled(120, { seed: 2 });
     for (const [place, node] of cluster.nodes.entries()) if (place % 3 === 1) node.kill();
     cluster.advance(8_000);
@@ -52,7 +52,7 @@ describe('a node that is killed', () => {
     expect(living.map(node => node.engine.members.length)).toEqual(Array(80).fill(79));
   });
 
-  it('and started again two seconds later is ready within seconds, though others still look for its former life', () => {
+  it('and restarted two seconds later is ready within three seconds', () => {
     const cluster = startSettled(30, { seed: 2 });
     for (let first = 5; first < 30; first += 5) {
       const former = cluster.nodes.slice(first, first + 5);
@@ -66,7 +66,7 @@ describe('a node that is killed', () => {
 });
 
 describe('nodes that are killed', () => {
-  it('are down in the end also when most of the cluster dies at once and a dial ends before the detection time does', () => {
+  it('are reported as down when most of the cluster dies and dials time out before the detection time', () => {
     const cluster = startSettled(30, { engine: { heartbeat: { intervalMs: 5_000, missed: 2 } } });
     const left = cluster.nodes.slice(24);
     for (const node of cluster.nodes.slice(0, 24)) node.kill();
@@ -75,9 +75,9 @@ describe('nodes that are killed', () => {
   });
 });
 
-describe('a node that does not run for a while', () => {
+describe('a stalled node', () => {
   it.each(['datagrams', 'timers'] as const)(
-    'twice, and runs for a moment in between in which it hears of no accusation yet, is never down: %s first',
+    'is never reported as down if it stalls twice with 5 ms in between: %s first',
     first => {
       const cluster = startSettled(20, { conditions: { latencyMs: 50, jitterMs: 25 } });
       // The accusation comes some 2 s after the first standstill began, and the death 3 s after the accusation.
@@ -96,7 +96,7 @@ describe('a node that does not run for a while', () => {
     },
   );
 
-  it('three times within seconds is never down either', () => {
+  it('is never reported as down if it stalls three times within seconds', () => {
     const cluster = startSettled(20, { conditions: { latencyMs: 50, jitterMs: 25 } });
     for (let i = 0; i < 15; i++) {
       const sleepers = [0, 1, 2].map(each => cluster.nodes[(3 * i + each) % 20]!);
@@ -116,7 +116,7 @@ describe('a node that does not run for a while', () => {
 });
 
 describe('a node that changes its address', { tags: ['release'] }, () => {
-  it('is known to all under the new one though datagrams are lost', () => {
+  it('is known to all members at the new address despite loss', () => {
     const elsewhere = { address: '10.77.0.1', port: 1234 };
     const behind: number[] = [];
     for (let seed = 1; seed <= 12; seed++) {
@@ -135,7 +135,7 @@ describe('a node that changes its address', { tags: ['release'] }, () => {
 });
 
 describe('a node whose links all died at once', { tags: ['release'] }, () => {
-  it('does not take those for dead who live', () => {
+  it('reports no live member as down', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = startCluster(60, {
         seed,
@@ -155,7 +155,7 @@ describe('a node whose links all died at once', { tags: ['release'] }, () => {
     }
   });
 
-  it('hears others again within four seconds', () => {
+  it('has a new feed within four seconds', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = startSettled(60, { seed });
       const lonely = cluster.nodes.toSorted((a, b) => a.engine.links.length - b.engine.links.length)[0]!;
@@ -169,7 +169,7 @@ describe('a node whose links all died at once', { tags: ['release'] }, () => {
   it.each([
     ['runs', 0],
     ['stands still for a third of the time', 1_000],
-  ])('takes those for dead who are soon after everybody else does, while its process %s', (_, stallThresholdMs) => {
+  ])('reports the killed members as down within 15 s while its process %s', (_, stallThresholdMs) => {
     for (let seed = 1; seed <= 3; seed++) {
       const cluster = startSettled(60, { seed });
       const lonely = cluster.nodes.toSorted((a, b) => a.engine.links.length - b.engine.links.length)[0]!;

@@ -7,7 +7,7 @@ import { doubts, forgetEvents, startSettled, told } from './settled-cluster.js';
 const DETECTION_MS = 3_000;
 
 describe('members', () => {
-  it('find each other when two name each other as seeds and say Hello at once', () => {
+  it('find each other when two seeds dial each other simultaneously', () => {
     const cluster = new VirtualCluster();
     const a = { address: '10.9.0.1', port: 6969 };
     const b = { address: '10.9.0.2', port: 6969 };
@@ -32,7 +32,7 @@ describe('members', () => {
     expect(() => cluster.join(20_000)).not.toThrow();
   });
 
-  it('that leave are told as left everywhere, once, and never as down', () => {
+  it('that leave are reported as left once by every member, and never as down', () => {
     const cluster = startCluster(20, { seed: 5 });
     cluster.advance(1_000);
     const leaver = cluster.nodes[6]!;
@@ -46,7 +46,7 @@ describe('members', () => {
     for (const node of others) expect(node.engine.members.length).toBe(18);
   });
 
-  it('that move to another address keep their sessions and their place', () => {
+  it('that change their address keep their sessions and membership', () => {
     const cluster = startCluster(4, { seed: 5 });
     cluster.advance(10_000);
     const mover = cluster.nodes[2]!;
@@ -65,7 +65,7 @@ describe('members', () => {
   it.each([
     [0, 1_500],
     [0.1, 3_500],
-  ])('learn a thousand others from one, though pages overtake each other (loss %d): in %d ms (median)', (loss, ms) => {
+  ])('sync 1,000 members from one peer despite reordered pages (loss %d) in %d ms (median)', (loss, ms) => {
     const times = Array.from({ length: 15 }, (_, seed) => {
       const cluster = new VirtualCluster({ seed, checkEvery: 0, conditions: { latencyMs: 20, jitterMs: 10, loss } });
       const knowing = cluster.add();
@@ -112,7 +112,7 @@ describe('a node that is killed', () => {
     [30, 0, 4_000, 6_000],
     [30, 0.1, 5_000, 8_000],
   ])(
-    'in a cluster of %d at a loss of %d is in doubt everywhere within %d ms, and down within %d ms',
+    'in a cluster of %d at a loss of %d is suspected everywhere within %d ms, and down within %d ms',
     (nodes, loss, inDoubtMs, downMs) => {
       const cluster = startSettled(nodes, { conditions: { latencyMs: 20, jitterMs: 10, loss } });
       const victim = cluster.nodes.at(-1)!;
@@ -140,7 +140,7 @@ describe('a node that is killed', () => {
     }
   });
 
-  it('in the second in which it joined is down as well', () => {
+  it('within a second of joining is reported as down', () => {
     const cluster = startSettled(10);
     const late = cluster.add();
     cluster.network.advanceUntil(
@@ -152,7 +152,7 @@ describe('a node that is killed', () => {
     expect(told(cluster, 'down', late.id)).toEqual(Array(10).fill(1));
   });
 
-  it('and started again on the same address is known to all as somebody new, and only its former life is down', () => {
+  it('and restarted at the same address joins as a new member, and only the old one is down', () => {
     const cluster = startSettled(15);
     const former = cluster.nodes[6]!;
     former.kill();
@@ -182,8 +182,8 @@ function startWithOneSeed(): { cluster: VirtualCluster; first: VirtualNode } {
   return { cluster, first };
 }
 
-describe('the only seed of all', () => {
-  it('is back within seconds when it leaves and starts again, though it knows nobody but itself', () => {
+describe('the only seed of a cluster', () => {
+  it('rejoins within 15 s after a graceful restart', () => {
     const { cluster, first } = startWithOneSeed();
     first.leave();
     cluster.advance(2_000);
@@ -192,7 +192,7 @@ describe('the only seed of all', () => {
     expect(cluster.network.advanceUntil(() => next.engine.members.length === 4, 15_000)).toBe(true);
   });
 
-  it('is found as soon as somebody looks for its former life there', () => {
+  it('rejoins within 3 s after it is killed and restarted', () => {
     const { cluster, first } = startWithOneSeed();
     first.kill();
     cluster.advance(500);
@@ -202,7 +202,7 @@ describe('the only seed of all', () => {
 });
 
 describe('two nodes', () => {
-  it('do not take each other for dead when they are cut off for up to 4 s again and again', () => {
+  it('do not report each other as down during repeated partitions of up to 4 s', () => {
     const cluster = startSettled(2);
     for (let i = 0; i < 60; i++) {
       cluster.network.partition([cluster.nodes[0]!.endpoint.address]);
@@ -215,7 +215,7 @@ describe('two nodes', () => {
 });
 
 describe('nodes that are killed', () => {
-  it('are down in the end also where every process is busy with callbacks of 400 ms, one after the other', () => {
+  it('are reported as down while every process blocks for 400 ms at a time', () => {
     const cluster = startSettled(12);
     const { network } = cluster;
     const work = (node: VirtualNode): void => {
@@ -237,8 +237,8 @@ describe('nodes that are killed', () => {
   });
 });
 
-describe('a path that takes longer than the time between two heartbeats', () => {
-  it('carries feeds all the same, at little more traffic', () => {
+describe('a path whose latency exceeds the heartbeat interval', () => {
+  it('still carries feeds, with little extra traffic', () => {
     const cluster = new VirtualCluster({ seed: 3, conditions: { latencyMs: 900, jitterMs: 20 } });
     for (let i = 0; i < 10; i++) cluster.add();
     cluster.advance(40_000);
@@ -249,8 +249,8 @@ describe('a path that takes longer than the time between two heartbeats', () => 
   });
 });
 
-describe('a node that does not run for a while', () => {
-  it.each(['datagrams', 'timers'] as const)('of 4 s is never down, and takes nobody else for dead: %s first', first => {
+describe('a stalled node', () => {
+  it.each(['datagrams', 'timers'] as const)('is not down after 4 s, and suspects nobody: %s first', first => {
     const cluster = startSettled(20);
     const sleeper = cluster.nodes[7]!;
     sleeper.pause();
@@ -263,7 +263,7 @@ describe('a node that does not run for a while', () => {
   });
 
   it.each(['datagrams', 'timers'] as const)(
-    'of 20 s is down, comes back by itself, and accuses nobody: %s first',
+    'is down after 20 s, then rejoins and suspects no other member: %s first',
     first => {
       const cluster = startSettled(20);
       const sleeper = cluster.nodes[7]!;
@@ -280,7 +280,7 @@ describe('a node that does not run for a while', () => {
     },
   );
 
-  it('with half of the cluster, for 4 s, brings nobody down', () => {
+  it('brings no member down when half of the cluster stalls with it for 4 s', () => {
     const cluster = startSettled(20);
     for (const node of cluster.nodes.slice(10)) node.pause();
     cluster.advance(4_000);
@@ -292,7 +292,7 @@ describe('a node that does not run for a while', () => {
 });
 
 describe('a node that cannot be reached', () => {
-  it('by one of its links only is not accused: the two find other links', () => {
+  it('by one peer is not suspected, and both find other links', () => {
     const cluster = startSettled(15);
     const one = cluster.nodes[4]!;
     const link = one.engine.links.find(({ roles }) => roles.isFeedActive)!;
@@ -304,7 +304,7 @@ describe('a node that cannot be reached', () => {
     expect(one.engine.links.some(({ id }) => id === other.id)).toBe(false);
   });
 
-  it('in one direction only, by one of its links, is not accused either', () => {
+  it('by one peer in one direction is not suspected', () => {
     const cluster = startSettled(15);
     const one = cluster.nodes[4]!;
     const other = cluster.nodes.find(({ id }) => id === one.engine.links[0]!.id)!;
@@ -313,7 +313,7 @@ describe('a node that cannot be reached', () => {
     expect(doubts(cluster)).toEqual([]);
   });
 
-  it('by anybody accuses nobody itself, and is back soon when it can be reached again', () => {
+  it('by any member suspects none of them, and rejoins within 10 s of healing', () => {
     const cluster = startSettled(15);
     const lonely = cluster.nodes[4]!;
     isolate(cluster, lonely);
@@ -327,7 +327,7 @@ describe('a node that cannot be reached', () => {
     expect(doubts(cluster).filter(doubt => doubt.includes('down'))).toEqual([]);
   });
 
-  it('by anybody for long takes all others for lost, and learns of them again when it can be reached', () => {
+  it('by any member eventually reports all as down, and rejoins within 10 s of healing', () => {
     const cluster = startSettled(15);
     const lonely = cluster.nodes[4]!;
     isolate(cluster, lonely);
@@ -345,7 +345,7 @@ describe('a node that cannot be reached', () => {
 
 describe('a partition', () => {
   it.each([60_000, 300_000])(
-    'in halves of %d ms heals soon after its end, and nobody is declared down after it',
+    'into halves for %d ms heals within 10 s, and no member is reported as down afterwards',
     ms => {
       const cluster = startSettled(16);
       const hosts = cluster.nodes.map(node => node.endpoint.address);
@@ -363,7 +363,7 @@ describe('a partition', () => {
     },
   );
 
-  it('of every node from every other one heals also when the seed of all has died before', () => {
+  it('that isolates every node heals even if the only seed is dead', () => {
     const cluster = startSettled(12);
     cluster.nodes[0]!.kill();
     cluster.advance(20_000);
@@ -376,8 +376,8 @@ describe('a partition', () => {
   });
 });
 
-describe('a seed that answers from another address of its host than the one it is named by', () => {
-  it.each([2, 30])('is no empty place, nor has it moved again and again, among %d', nodes => {
+describe('a seed that answers from a different address than the configured one', () => {
+  it.each([2, 30])('causes no repeated refutations among %d nodes', nodes => {
     const cluster = new VirtualCluster({ seed: 5 });
     const { network } = cluster;
     const alias = { address: '192.168.0.1', port: 6969 };
@@ -394,7 +394,7 @@ describe('a seed that answers from another address of its host than the one it i
 });
 
 describe('a node that changes its address', () => {
-  it('is known to all under the new one soon, those included that have no link with it, and nobody suspects it', () => {
+  it('is soon known at the new address, also to members without a link to it, and is not suspected', () => {
     // By `nearest` all would have measured all by now, and so have a session with it.
     const cluster = startSettled(25, { engine: { strategy: 'uniform' } });
     const mover = cluster.nodes[4]!;
@@ -414,7 +414,7 @@ describe('a node that changes its address', () => {
     for (const node of cluster.nodes) expect(node.arrivals.length).toBe(node === mover ? 0 : 1);
   });
 
-  it.each([20_000, 60_000])('while nobody can reach it for %d ms comes back under the new one', ms => {
+  it.each([20_000, 60_000])('while it is unreachable for %d ms rejoins at the new address', ms => {
     const cluster = startSettled(15, { engine: { strategy: 'uniform' } });
     const mover = cluster.nodes[4]!;
     const elsewhere = { address: '10.77.0.1', port: 1234 };

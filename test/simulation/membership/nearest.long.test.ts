@@ -51,7 +51,7 @@ describe('120 nodes in eight regions that are zones', () => {
     expect(changes()).toBe(0);
   });
 
-  it('hear a broadcast of everybody over near and far links', () => {
+  it('receive the broadcasts of every node over near and far links', () => {
     const heard = () => cluster.nodes.reduce((sum, node) => sum + node.arrivals.length, 0);
     for (const node of cluster.nodes) node.broadcast(Uint8Array.of(1));
     cluster.advance(2_000);
@@ -77,11 +77,11 @@ describe('120 nodes in eight regions that are zones', () => {
   });
 });
 
-describe('120 nodes in eight regions, all told to be in one zone', { tags: ['release'] }, () => {
+describe('120 nodes in eight regions that share one zone name', { tags: ['release'] }, () => {
   const world = new RegionWorld(NODES, oneZone);
   const { cluster } = world;
 
-  it('begin with feeds anywhere', () => {
+  it('start with feeds in any region', () => {
     cluster.advance(400);
     expect(nearFeeds(world).more).toBeLessThan(NODES / 4);
   });
@@ -112,7 +112,7 @@ describe('120 nodes in eight regions, all told to be in one zone', { tags: ['rel
   });
 });
 
-describe('a node that everybody is near to, while all others are far from each other', { tags: ['release'] }, () => {
+describe('a node that is near all others, which are far from each other', { tags: ['release'] }, () => {
   let address = '';
   const cluster = new VirtualCluster({
     seed: 5,
@@ -153,7 +153,7 @@ describe('a node that everybody is near to, while all others are far from each o
     }
   });
 
-  it('is asked now and then by those whom it refused, who change no other feed for that', () => {
+  it('gets occasional retries from the nodes that it refused, which keep their other feeds', () => {
     const changes = watchFeeds(cluster, 50);
     const otherChanges = watchFeeds(cluster, 50, hub);
     cluster.advance(5 * MINUTE);
@@ -178,8 +178,8 @@ describe('a seed through which 120 nodes join at once', () => {
   });
 });
 
-describe('a far feed that is later than all others with every segment', { tags: ['release'] }, () => {
-  it('is replaced within minutes, by everyone who has chosen it', () => {
+describe('a far feed that delivers every segment last', { tags: ['release'] }, () => {
+  it('is replaced within minutes by all of its subscribers', () => {
     const world = new RegionWorld(40, ownZones);
     const { cluster } = world;
     const slow = cluster.nodes[3]!;

@@ -30,7 +30,7 @@ it('a node that moves is known to all under its new address, with the default st
 
 // One that looked for it at the old address accused it there. So all took that address over, and accused it again and again.
 it.each([8, 10, 22])(
-  'a homie that comes back from an outage at a new address is known there to all (seed %d)',
+  'a node that returns from an outage at a new address is known there to all members (seed %d)',
   seed => {
     const cluster = start(50, seed, 0, 'uniform');
     const { network, nodes } = cluster;
@@ -50,7 +50,7 @@ it.each([8, 10, 22])(
 );
 
 // Those who met it at the new one asked at the old one whether it still lives there, and took any answer for its own.
-it.each([1, 3, 5, 7])('so it is when somebody else has taken its old address meanwhile (seed %d)', seed => {
+it.each([1, 3, 5, 7])('the new address spreads even if another node has taken the old one (seed %d)', seed => {
   const cluster = start(30, seed, 0, 'uniform');
   const { network, nodes } = cluster;
   cluster.advance(10_000);

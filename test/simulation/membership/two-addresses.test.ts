@@ -28,8 +28,8 @@ function startDualStack(options: VirtualClusterOptions): VirtualCluster {
   return cluster;
 }
 
-describe('nobody seems to move all the time', () => {
-  it('where two who have two addresses each find each other at another one at the same moment', () => {
+describe('the address of a member stays stable', () => {
+  it('when two nodes with two addresses each dial each other simultaneously', () => {
     const cluster = startDualStack({ seed: 1, conditions: { latencyMs: 5, jitterMs: 0.05 } });
     cluster.join();
     cluster.advance(10_000);
@@ -41,7 +41,7 @@ describe('nobody seems to move all the time', () => {
     expect((cluster.network.counts.sent - sent) / 10 / 10).toBeLessThan(10);
   });
 
-  it('where hosts have an IPv4 and an IPv6 address, and the seeds both', () => {
+  it('when hosts have an IPv4 and an IPv6 address, and both are seeds', () => {
     const cluster = startDualStack({ seed: 3 });
     cluster.join();
     const before = refutationsOf(cluster);
@@ -49,7 +49,7 @@ describe('nobody seems to move all the time', () => {
     expect(refutationsOf(cluster) - before).toBe(0);
   });
 
-  it('where a port mapping leads to hosts that answer from another address than they advertise', () => {
+  it('when port mapping makes hosts answer from an address that they do not advertise', () => {
     const cluster = new VirtualCluster({ seed: 5, checkEvery: 100 });
     const { network } = cluster;
     const send = network.send.bind(network);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { startCluster } from '../../support/engine/virtual-cluster.js';
 
-it('a node whose clock is set right a second after its start joins at once, and not with its next round of Hellos', () => {
+it('a node joins within two seconds after its clock is corrected', () => {
   const cluster = startCluster(5);
   const { network } = cluster;
   const setAt = network.now() + 1_000;

@@ -33,13 +33,13 @@ describe('equal servers', () => {
     expect(closedLoop(1, 200)).toEqual([0.25, 0.25, 0.25, 0.25]);
   });
 
-  it('get equal shares when there are more than one choice compares', async () => {
+  it('get equal shares when they outnumber the candidates of one choice', async () => {
     const { closedLoop } = await lab('jittery', 10);
     expect(Math.min(...closedLoop(5, 500).slice(1))).toBeGreaterThan(0.08);
   });
 });
 
-describe('the own zone', () => {
+describe('the zone of the caller', () => {
   const zones = [{ zone: 'a' }, { zone: 'b' }, { zone: 'c' }];
 
   it.each([
@@ -57,7 +57,7 @@ describe('the own zone', () => {
     },
   );
 
-  it('spills what it cannot do, stays well used, and gets everything back', async () => {
+  it('spills excess requests to other zones, stays well used, and regains them afterwards', async () => {
     const { network, servers, openLoop } = await startLab(zones, { zone: 'a' });
     // Each server does one job of 20 ms at a time.
     for (const server of servers) {
@@ -88,7 +88,7 @@ describe('the own zone', () => {
 });
 
 describe('a bad server', () => {
-  it.each([1, 4, 100])('attracts nothing by failing quickly (%i at a time)', async concurrency => {
+  it.each([1, 4, 100])('attracts no extra requests by failing quickly (%i at a time)', async concurrency => {
     const { servers, closedLoop } = await lab('jittery', 4);
     servers[0].handle = fail;
     // The first requests leave before any error is known.
@@ -96,7 +96,7 @@ describe('a bad server', () => {
     expect(closedLoop(concurrency, 1_000)[1]).toBeLessThan(0.05);
   });
 
-  it.each(['stuck', 'slow', 'failing'])('gets little while it is %s, and its share afterwards', async fault => {
+  it.each(['stuck', 'slow', 'failing'])('gets few requests while %s, and its share afterwards', async fault => {
     const { servers, openLoop } = await lab('jittery', 4);
     const [bad] = servers;
     const { handle, handlerMs } = bad;

@@ -20,7 +20,7 @@ function workload({ network }: NodeCluster, handlerMs: number) {
   };
 }
 
-it.each(SEEDS)('answers 10,000 requests once each at a tenth loss, seed %i', async seed => {
+it.each(SEEDS)('answers 10,000 requests once each at 10 % loss, seed %i', async seed => {
   const cluster = new NodeCluster(seed);
   const { runs, serve, send, failures } = workload(cluster, 0);
   const nodes = await cluster.add(20, (node, i) => i >= 5 && serve(node));
@@ -34,7 +34,7 @@ it.each(SEEDS)('answers 10,000 requests once each at a tenth loss, seed %i', asy
   expect(runs).toHaveLength(10_000);
 });
 
-it.each(SEEDS)('fails no request in a rolling restart at a tenth loss, seed %i', async seed => {
+it.each(SEEDS)('fails no request in a rolling restart at 10 % loss, seed %i', async seed => {
   const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const { runs, logs, serve, send, failures } = workload(cluster, 100);
@@ -131,7 +131,7 @@ it.each([0, 20, 40])("answers a caller's first request %i ms into a distant serv
   expect(log.ends).toEqual(['complete']);
 });
 
-it('keeps serving and sending while one caller does not take its stream', async () => {
+it('keeps serving and sending while one caller does not read its stream', async () => {
   const cluster = new NodeCluster();
   const small = { maxSendQueueBytes: 65_536 };
   const [server, stalled, other] = await cluster.add([small, {}, {}]);

@@ -26,12 +26,12 @@ async function requestAll(size: number) {
   };
 }
 
-it('requestAll() accounts for each of 200 members at a tenth loss', async () => {
+it('requestAll() accounts for each of 200 members at 10 % loss', async () => {
   const { actual, expected } = await requestAll(200);
   expect(actual).toEqual(expected);
 });
 
-it('requestAll() accounts for each of 1,000 members at a tenth loss', { tags: ['release'] }, async () => {
+it('requestAll() accounts for each of 1,000 members at 10 % loss', { tags: ['release'] }, async () => {
   const { actual, expected } = await requestAll(1_000);
   expect(actual).toEqual(expected);
 });

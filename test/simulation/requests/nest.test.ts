@@ -22,7 +22,7 @@ async function start(servers: number, run) {
 it.each([
   [1, new RpcException('no database')],
   [40, new Error('no database')],
-])('an instance that throws at once attracts nothing (%i at a time)', async (concurrency, error) => {
+])('an instance that throws at once attracts no extra requests (%i at a time)', async (concurrency, error) => {
   const { network, client, pause } = await start(4, index => (index === 1 ? Promise.reject(error) : pause(20)));
   let [sent, failed] = [0, 0];
   const work = async () => {

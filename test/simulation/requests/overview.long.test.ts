@@ -35,7 +35,7 @@ async function startShop(zones = ['a', 'a', 'a']) {
 const problemsOf = ({ services }) =>
   services.flatMap(({ replicas }) => replicas.flatMap(({ id, problem }) => (problem ? [[id, problem.text]] : [])));
 
-it('shows who calls whom, and takes an idle zone for healthy', async () => {
+it('shows calls between services, and reports an idle zone as healthy', async () => {
   const { run } = await startShop(['a', 'a', 'b']);
   const { services, flows } = await run(5);
   expect(services).toMatchObject([
@@ -135,7 +135,7 @@ it('draws events to the services with a matching handler, and reports bytes by z
   expect([remote.sameZoneBytes, remote.crossZoneBytes / measured]).toEqual([0, expect.closeTo(1, 0)]);
 });
 
-it('does not count its own questions as traffic across zones', async () => {
+it('does not count its own status requests as traffic across zones', async () => {
   const { run } = await startShop();
   const instances = (await run(5)).members.filter(({ isVisitor }) => !isVisitor);
   expect(instances.map(each => [each.sameZoneBytes > 0, each.crossZoneBytes])).toEqual(Array(4).fill([true, 0]));

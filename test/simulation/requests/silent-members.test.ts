@@ -7,7 +7,7 @@ const cutLogs = nodes => nodes.flatMap(({ logs }) => logs.filter(line => line.in
 const stateOf = (caller, { node }) => caller.node.members().find(({ id }) => id === node.id)?.state ?? 'down';
 
 describe('a silent member', () => {
-  it('gets no request after a few round trips, and is probed without any', async () => {
+  it('gets no more requests after a few round trips, and is probed instead', async () => {
     const { network, servers, openLoop, cut } = await startLab(3);
     openLoop(100, 500);
     cut(servers[0]);
@@ -102,7 +102,7 @@ describe('a cut path', () => {
 });
 
 describe('a blocked event loop', () => {
-  it.each([2_000, 4_000, 8_000, 15_000])('of a server for %i ms fails no request, and is no cut', async ms => {
+  it.each([2_000, 4_000, 8_000, 15_000])('of a server for %i ms fails no request and cuts no path', async ms => {
     const { network, all, servers, send, openLoop } = await startLab([{}, { serves: false }, { serves: false }]);
     servers[0].handlerMs = () => 100;
     const open = send();
@@ -115,7 +115,7 @@ describe('a blocked event loop', () => {
     expect(cutLogs(all)).toEqual([]);
   });
 
-  it.each([4_000, 8_000, 15_000])('of a caller for %i ms keeps its replies, and is no cut', async ms => {
+  it.each([4_000, 8_000, 15_000])('of a caller for %i ms loses no reply and cuts no path', async ms => {
     const { network, all, caller, servers, send } = await startLab(3);
     const calls = [100, ms / 2, ms - 100, ms + 2_000].map(handlerMs => {
       for (const server of servers) server.handlerMs = () => handlerMs;
@@ -168,7 +168,7 @@ describe('a killed server', () => {
     expect(runs()).toBe(2);
   });
 
-  it('does not take a third member with it through an idempotent request', async () => {
+  it('has its idempotent request repeated on one other member only', async () => {
     const { network, servers, call, victim, runs } = await withOpenRequest(3, { idempotent: true });
     network.advance(1_000);
     servers.find(server => server !== victim && server.runs > 0).kill();

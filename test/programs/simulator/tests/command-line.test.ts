@@ -18,7 +18,7 @@ describe('the command line', () => {
     expect(options).toMatchObject({ scenario: 'quiet', nodes: 1_000, loss: 0.1, strategy: 'prefer-local' });
   });
 
-  it('takes scenarios about members, with hours and minutes', () => {
+  it('parses membership scenarios, and durations in hours and minutes', () => {
     expect(parse('--scenario detection --nodes 300 --loss 0.05 --seed 2')).toMatchObject({
       subject: 'members',
       options: { ...MEMBERSHIP_DEFAULTS, nodes: 300, loss: 0.05, seed: 2 },
@@ -34,13 +34,13 @@ describe('the command line', () => {
     expect(parse('--scenario rolling --hard --seeds 7').options).toMatchObject({ isHard: true, seeds: 7 });
   });
 
-  it('checks the invariants after each input of a run about members, or when it is told to', () => {
+  it('enables invariant checks by default for membership scenarios, and otherwise on request', () => {
     expect(parse('--scenario join').options.checkEvery).toBe(1);
     expect(parse('--scenario join --check 100').options.checkEvery).toBe(100);
     expect(parse('').options.checkEvery).toBe(0);
   });
 
-  it('takes seconds for the settling', () => {
+  it('parses the settling time in seconds', () => {
     expect(parse('--settle 2.5').options.settleMs).toBe(2_500);
   });
 
@@ -75,7 +75,7 @@ describe('the command line', () => {
     expect(() => parse(text)).toThrow(UsageError);
   });
 
-  it('has no more origins than nodes unless they were asked for', () => {
+  it('limits the default number of origins to the number of nodes', () => {
     expect(parse('--nodes 10 --scenario many-origins').options).toMatchObject({ origins: 10 });
   });
 
