@@ -118,7 +118,7 @@ export class FrameDispatch {
           dissemination.forwarding.onRequest(peer, reader, now);
           break;
         case Frame.offer:
-          dissemination.onOffer(peer, reader, now);
+          dissemination.onOffer(peer, reader, length, now);
           break;
         case Frame.pathChallenge:
           if (isChallenged) reader.skip();

@@ -389,16 +389,16 @@ export class Dissemination {
     this.streams.positions.markChanged(stream.position, now);
   }
 
-  /** `[12, origin, boot, first, count]` */
-  onOffer(peer: Peer, reader: MessagePackReader, now: number): void {
-    const offer = readOffer(reader);
+  /** `[12, origin, boot, first, count, kind]` */
+  onOffer(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
+    const offer = readOffer(reader, length);
     if (offer === undefined) return;
-    const { idBytes, boot, first, count } = offer;
+    const { idBytes, boot, first, count, kind } = offer;
     // Beyond the safe integers, a loop over sequences would never end.
     if (first < 1 || first > Number.MAX_SAFE_INTEGER - MAX_SEGMENT_COUNT) return;
     const stream = this.streams.ofIhave(peer, idBytes, boot, first, 0, now);
     if (stream === undefined) return;
-    this.large.onOffer(stream, peer, first, count, now);
+    this.large.onOffer(stream, peer, first, count, kind, now);
     this.streams.positions.markChanged(stream.position, now);
   }
 

@@ -27,7 +27,7 @@ export const Frame = {
   pathResponse: 10,
   /** `[11, origin, boot, mode, from]`: sets a stream's `ForwardingMode`, starting at sequence `from`. */
   forwardingMode: 11,
-  /** `[12, origin, boot, first, count]`: offers a large message, which the sender forwards on request. */
+  /** `[12, origin, boot, first, count, kind]`: offers a large message, which the sender forwards on request. */
   offer: 12,
   /** `[13, id]`: requests an indirect probe of a member. */
   probeRequest: 13,

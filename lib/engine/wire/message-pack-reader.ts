@@ -47,6 +47,11 @@ export class MessagePackReader {
     return this.fail();
   }
 
+  /** The first byte of the next value, which is the value itself for an integer below 128. Consumes nothing. */
+  peek(): number | undefined {
+    return this.buffer[this.position];
+  }
+
   /** A view, valid as long as the datagram is. */
   bytes(): Uint8Array {
     const length = this.skipBytes();

@@ -10,14 +10,16 @@ function write(
   { idBytes, boot }: StreamName,
   first: number,
   second: number,
+  extra = 0,
 ): Uint8Array {
   writer.reset();
-  writer.array(5);
+  writer.array(extra === 0 ? 5 : 6);
   writer.uint(type);
   writer.bytes(idBytes);
   writer.uint(boot);
   writer.uint(first);
   writer.uint(second);
+  if (extra !== 0) writer.uint(extra);
   return writer.take();
 }
 
@@ -45,15 +47,35 @@ export function readForwardingMode(
     : { idBytes, boot, mode: mode as ForwardingMode, from };
 }
 
-/** `[12, origin, boot, first, count]` */
-export function writeOffer(writer: MessagePackWriter, stream: StreamName, first: number, count: number): Uint8Array {
-  return write(writer, Frame.offer, stream, first, count);
+/** An offer's optional last element. Releases before 0.4.0 skip it, and take every offer for a plain one. */
+export const OfferKind = {
+  plain: 0,
+  /** The origin serves the message only if no relay offers it in time. */
+  standby: 1,
+  /** A relay now has the whole message. */
+  complete: 2,
+} as const;
+
+/** `[12, origin, boot, first, count, kind]` */
+export function writeOffer(
+  writer: MessagePackWriter,
+  stream: StreamName,
+  first: number,
+  count: number,
+  kind = 0,
+): Uint8Array {
+  return write(writer, Frame.offer, stream, first, count, kind);
 }
 
-/** Undefined if malformed. */
-export function readOffer(reader: MessagePackReader): (StreamName & { first: number; count: number }) | undefined {
+/** Undefined if malformed. Leaves `kind` for the caller to skip, like any trailing element. */
+export function readOffer(
+  reader: MessagePackReader,
+  length: number,
+): (StreamName & { first: number; count: number; kind: number | undefined }) | undefined {
   const [idBytes, boot, first, count] = read(reader);
-  return reader.failed ? undefined : { idBytes, boot, first, count };
+  return reader.failed
+    ? undefined
+    : { idBytes, boot, first, count, kind: length > 5 ? reader.peek() : OfferKind.plain };
 }
 
 /** `[18, origin, boot, before, age]` */

@@ -7,13 +7,14 @@ import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode } from '../../wire/frame.js';
 import { MAX_SEGMENT_COUNT, restrictionOf, type Segment } from '../../wire/segment-frame.js';
+import { roundTripMs } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import { LargeMessage } from '../stream/large-message.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import { CACHE_SEGMENTS } from '../stream/segment-cache.js';
 import { isWithheld, sendModeOf } from '../stream/send-mode.js';
 import type { BroadcastTree } from './broadcast-tree.js';
-import { writeOffer } from '../../wire/stream-control-frames.js';
+import { OfferKind, writeOffer } from '../../wire/stream-control-frames.js';
 
 /**
  * Min time without a segment before a large message has stalled, ms. A shorter time causes needless grafts; a longer
@@ -30,6 +31,13 @@ export const MAX_EXCESS_DUPLICATES = 4;
  */
 export const CLAIM_MS = 1_000;
 
+/** An origin uploads a message of this many segments to `TAKERS` links only. A shorter one is not worth another hop. */
+const RELAYED_SEGMENTS = 64;
+const TAKERS = 2;
+
+/** A node changes its source if it lacks half of a message this long after another link had all of it, ms. */
+const SLOW_SOURCE_MS = 500;
+
 /**
  * Offers large messages at their first segment. Each node grafts the first offerer, so segments stream down a tree of
  * the fastest links and reach each node once.
@@ -38,6 +46,8 @@ export class LargeMessages {
   /** Bytes of local messages that no peer has claimed, and the time of the last offer. */
   private unclaimed = 0;
   private offeredAt = -Infinity;
+  /** The streams for which `checkSource` is under way. */
+  private readonly checkedStreams = new Set<OriginStream>();
 
   constructor(
     private readonly context: EngineContext,
@@ -50,7 +60,10 @@ export class LargeMessages {
   forwarded(stream: OriginStream, segment: Segment, from: Peer | undefined, now: number): void {
     const first = segment.sequence - segment.index;
     const message = this.messageOf(stream, first, segment.count);
+    if (segment.index === segment.count - 1 && segment.count >= RELAYED_SEGMENTS && !stream.isOwn)
+      this.offer(stream, first, segment.count, from, now, OfferKind.complete);
     if (message === undefined) {
+      stream.large!.queuedAt = now;
       // A later message overtook this one. Offer it anyway, or a peer new to the stream would not expect it.
       if (segment.index === 0) this.offer(stream, first, segment.count, from, now);
       return;
@@ -102,20 +115,26 @@ export class LargeMessages {
   }
 
   /** Handles the offer of a message of `count` segments. */
-  onOffer(stream: OriginStream, peer: Peer, first: number, count: number, now: number): void {
+  onOffer(stream: OriginStream, peer: Peer, first: number, count: number, kind: number | undefined, now: number): void {
     if (count < 1 || count > MAX_SEGMENT_COUNT || stream.isOwn) return;
     const link = stream.link(peer);
     link.provedToHold(first);
     // The stream may have begun with a small message that overtook this one.
     this.retransmission.expectFrom(stream, first, now);
+    if (kind === OfferKind.complete) this.checkSource(link, first + (count >> 1), now);
     if (stream.window.has(first)) return;
     const message = this.messageOf(stream, first, count);
-    if (message === undefined || message.hasBegun) return;
+    if (message?.hasBegun === true) return;
     // The existing eager peer should send this message too. An offer from it means that it has reset the graft.
     const eager = this.eagerLinkOf(stream);
-    if (message.timer.isSet && eager !== link) return;
-    if (eager === undefined || eager === link) this.tree.graft(link, now, first);
-    this.context.timers.set(message.timer, now + this.stallTimeoutMs(stream));
+    const isStandby = kind === OfferKind.standby;
+    // `message` is undefined if the origin's standby offer of a later message came first.
+    const isGrafted = (eager === link && message !== undefined) || (eager === undefined && !isStandby);
+    if (isGrafted) this.tree.graft(link, now, first);
+    if (message === undefined || (message.timer.isSet && !isGrafted)) return;
+    // A relay's offer follows the origin's by its graft, its first segment and its own way here.
+    const relayMs = isStandby ? 2 * roundTripMs(peer) : 0;
+    this.context.timers.set(message.timer, now + relayMs + this.stallTimeoutMs(stream));
   }
 
   /** Whether this segment belongs to a message that is being received, so that it will come by itself. */
@@ -129,17 +148,47 @@ export class LargeMessages {
   }
 
   /** Offers the message to the non-eager links that may lack it. */
-  private offer(stream: OriginStream, first: number, count: number, from: Peer | undefined, now: number): void {
-    const zones = stream.scopes?.find(first)?.zones;
-    const frame = writeOffer(this.context.writer, stream, first, count);
-    for (const peer of this.peers.broadcastLinks) {
-      if (peer === from || peer.id === stream.id || peer.isBorder || isWithheld(stream, peer, zones, now)) continue;
+  private offer(
+    stream: OriginStream,
+    first: number,
+    count: number,
+    from: Peer | undefined,
+    now: number,
+    kind: number = OfferKind.plain,
+  ): void {
+    const links = this.linksFor(stream, stream.scopes?.find(first)?.zones, now).filter(peer => !peer.isBorder);
+    const lacking = links.filter(peer => {
       const link = stream.links.get(peer);
       // A peer with a later sequence may still lack this message, because small ones overtake it.
-      const isHeld = link !== undefined && link.held >= first && link.held < first + count;
-      if (isHeld || link?.sendMode === ForwardingMode.eager) continue;
+      const isHeld = kind === OfferKind.plain && link !== undefined && link.held >= first && link.held < first + count;
+      return peer !== from && peer.id !== stream.id && !isHeld && link?.sendMode !== ForwardingMode.eager;
+    });
+    let plain = Infinity;
+    if (stream.isOwn && count >= RELAYED_SEGMENTS) {
+      plain = TAKERS - (links.length - lacking.length);
+      lacking.sort((a, b) => Number(a.isUnresponsive) - Number(b.isUnresponsive) || roundTripMs(a) - roundTripMs(b));
+    }
+    for (const peer of lacking) {
+      const frame = writeOffer(this.context.writer, stream, first, count, plain-- > 0 ? kind : OfferKind.standby);
       this.peers.send(peer, Priority.control, frame);
     }
+  }
+
+  /** Changes to a link that has a whole message, unless the message's `middle` arrives soon. */
+  private checkSource(holder: StreamLink, middle: number, now: number): void {
+    const { stream } = holder;
+    if (stream.window.has(middle) || this.checkedStreams.has(stream)) return;
+    this.checkedStreams.add(stream);
+    const timer = new Timer(at => {
+      this.checkedStreams.delete(stream);
+      // With a backlog on this node's own link, no other source is faster.
+      if (stream.window.has(middle) || !holder.peer.isLink || at < stream.routing.backloggedUntil) return;
+      const source = this.eagerLinkOf(stream);
+      if (source === holder || stream.large === undefined) return;
+      if (source !== undefined) this.tree.prune(source, at);
+      this.tree.graft(holder, at, stream.window.settled + 1);
+    });
+    this.context.timers.set(timer, now + SLOW_SOURCE_MS);
   }
 
   private offered(own: OriginStream, { zones, count, payload }: Segment, now: number): void {
@@ -175,7 +224,8 @@ export class LargeMessages {
     if (stream.window.settled >= message.last) return;
     // On a full link the message is queued behind those that keep arriving, and another source would only add copies.
     const isQueued = now < stream.routing.backloggedUntil && !message.hasBegun;
-    const dueAt = (isQueued ? stream.activeAt : message.arrivedAt) + this.stallTimeoutMs(stream);
+    const activeAt = message.hasBegun ? message.arrivedAt : message.queuedAt;
+    const dueAt = (isQueued ? stream.activeAt : activeAt) + this.stallTimeoutMs(stream);
     if (now < dueAt) return this.context.timers.set(message.timer, dueAt);
     message.grafts++;
     if (!message.hasBegun && message.grafts <= this.peers.broadcastLinks.length) {

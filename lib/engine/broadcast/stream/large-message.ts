@@ -20,6 +20,8 @@ export class LargeMessage {
   isOffered = false;
   /** Graft attempts since the last segment. */
   grafts = 0;
+  /** When a segment of an earlier large message last came, behind which this one may be queued. */
+  queuedAt = -Infinity;
   /** Highest segment that came. */
   private newest = 0;
   /** When a segment came last, and the mean time between two, smoothed, ms. */

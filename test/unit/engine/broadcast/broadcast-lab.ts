@@ -99,7 +99,7 @@ export class BroadcastLab extends EngineLab {
   }
 
   offer(from: Peer, first: number, count: number, now: number, { origin = ORIGIN, boot = BOOT } = {}): void {
-    this.dissemination.onOffer(from, frameReader([Frame.offer, origin, boot, first, count]).reader, now);
+    this.dissemination.onOffer(from, frameReader([Frame.offer, origin, boot, first, count]).reader, 5, now);
   }
 
   stream(origin = ORIGIN): OriginStream | undefined {
