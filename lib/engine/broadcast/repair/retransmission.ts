@@ -230,9 +230,9 @@ export class Retransmission {
     request.sentTo(peer, wanted.at(-2)! + wanted.at(-1)! - 1, now);
   }
 
-  /** The end of a stream that keeps arriving is only queued somewhere, and a detour would bring copies. */
+  /** A stream that fills the way here, or the end of one that keeps arriving, is only queued. A detour would add copies. */
   private isOverdue(stream: OriginStream, { first, progressAt }: Nack, minMs: number, now: number): boolean {
-    if (!this.peers.hasOtherZones) return false;
+    if (!this.peers.hasOtherZones || isQueuedForUs(stream, now)) return false;
     let longestMs = 0;
     for (const peer of this.peers.broadcastLinks) longestMs = Math.max(longestMs, roundTripMs(peer));
     const since = first < stream.newest ? progressAt : Math.max(progressAt, stream.activeAt);
