@@ -36,7 +36,7 @@ it.each(seedsUpTo(3).flatMap(seed => [2, 15, Infinity].map(every => ({ seed, eve
     await pass(5_000, 50);
     expect(listeners[1].received).toBe(sent);
     expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
-    // The link carries 2,800 in that time.
-    expect(sent).toBeGreaterThan(2_000);
+    // The link carries 2,800 in that time, but up to half can be copies from the other zone.
+    expect(sent).toBeGreaterThan(1_300);
   },
 );
