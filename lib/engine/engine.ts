@@ -91,7 +91,7 @@ export class GwyhEngine {
 
   /**
    * Sends a copy of the payload to the cluster, or to the nodes in the given zones.
-   * @param isEvent whether it is the application's, and so waits for the listeners' handlers.
+   * @param isEvent whether it is the application's, and so needs room in the listeners' handler backlogs.
    * @param isForced whether it is owed its share of the links, and so does not wait for them.
    */
   broadcast(
@@ -104,10 +104,16 @@ export class GwyhEngine {
     const { dissemination, flow } = this.coordinator;
     this.now = now;
     if (payload.length > this.context.options.maxMessageBytes) return 'too_large';
-    if (!flow.window.admits(isEvent, isForced, now)) return 'queue_full';
-    const result = dissemination.broadcast(payload, zones, now, isForced);
+    const isAdmitted = isForced || flow.window.admits(isEvent, now);
+    const result = isAdmitted ? dissemination.broadcast(payload, zones, now, isForced) : 'queue_full';
     if (result === 'accepted') flow.window.sent(payload.length, now);
+    else if (result === 'queue_full') flow.window.refused(now);
     return result;
+  }
+
+  /** The listener that is too far behind, if any. A sender that can wait should pause until there is none. */
+  findDelayingListener(isEvent: boolean): string | undefined {
+    return this.coordinator.flow.window.findDelayingListener(isEvent, this.now);
   }
 
   /** Sends a message to one member, reliably. Returns it if it has to wait. */

@@ -121,6 +121,7 @@ export class GwyhNode {
       // Before the start, a broadcast stays in the queue.
       send: (payload, zones, isEvent, isForced) =>
         this.running?.send(payload, zones, isEvent, isForced) ?? 'queue_full',
+      findDelayingListener: isEvent => this.engine?.findDelayingListener(isEvent),
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
       servicesChanged: () => this.requests?.servicesChanged(),
     });
@@ -258,6 +259,7 @@ export class GwyhNode {
     const refusal = isRouted ? undefined : this.requests?.groups.emitter.refuseUnrouted(pattern, payload);
     if (refusal !== undefined) return Promise.reject(refusal);
     const taken = this.parts.queue.taken;
+    this.parts.lastPattern = pattern;
     const sending = this.broadcast(payload, options);
     if (this.parts.queue.taken === taken) return sending;
     this.meters.emitted(pattern).count++;

@@ -72,7 +72,7 @@ export class Dissemination {
   readonly streamStarts: StreamStarts;
   readonly tree: BroadcastTree;
   private readonly large: LargeMessages;
-  private readonly backpressure: Backpressure;
+  readonly backpressure: Backpressure;
   readonly forwarding: ForwardingRequests;
   private readonly segment = new Segment();
   private readonly segmentation: Segmentation;

@@ -184,8 +184,8 @@ interface UndeliveredEvent {
 }
 
 /**
- * - `slow`: it keeps up less than a quarter of the median rate.
- * - `silent`: it has stopped reporting.
+ * - `slow`: it keeps up less than a quarter of the median rate, or lags by more than the repair cache holds.
+ * - `silent`: it has stopped reporting, and lags by as much.
  * - `stalled`: it waits for segments that do not arrive.
  */
 export type LeftBehindReason = 'slow' | 'silent' | 'stalled';

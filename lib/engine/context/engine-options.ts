@@ -74,6 +74,8 @@ export interface EngineOptions {
   readonly isChannelOrdered?: (zone: string) => boolean;
   /** Sampled while an origin sends heavily, or its events wait for handlers. Default: the host keeps no backlog. */
   readonly handlerLoad?: (origin: NodeId) => HandlerLoad | undefined;
+  /** Whether the host has no use for an origin's messages, so that the origin need not wait for this node. */
+  readonly isBystander?: (origin: NodeId) => boolean;
   readonly random: RandomFill;
   /** Unix time, ms. Used for the clock skew limit and the initial incarnation. */
   readonly wallClock: () => number;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../base/node-id.js';
 import type { LeftBehindReason } from '../context/engine-event.js';
-import type { Progress } from '../wire/flow-frames.js';
+import { BYSTANDER_POSITION, type Progress } from '../wire/flow-frames.js';
 import { costOf } from './recent-rate.js';
 
 /**
@@ -26,8 +26,15 @@ const SILENT_MS = 1_500;
 /** A listener that holds the origin up for this long without receiving anything is stalled, ms. */
 const STALLED_MS = 3_000;
 
-/** A listener that has not reported for this long is forgotten, ms. */
+/** Slow start: a listener's own limit takes half a second, so the lead begins at this part and grows with its progress. */
+const START_SHARE = 1 / 3;
+
+/** A listener that was left behind is followed again when it has kept up for this long, ms. */
+const RECOVERY_MS = 3_000;
+
+/** A listener that has not reported for this long is forgotten, ms. One that was left behind is remembered for longer. */
 const FORGET_MS = 5_000;
+const FORGET_LEFT_BEHIND_MS = 30_000;
 
 const MAX_LISTENERS = 4_096;
 
@@ -36,6 +43,8 @@ interface Listener {
   reportedAt: number;
   /** When its position last rose, or the origin last did not wait for it. */
   advancedAt: number;
+  /** When it was last seen beyond its limits. */
+  behindAt: number;
   slowSince: number;
   unansweredPolls: number;
   unansweredSince: number;
@@ -54,11 +63,27 @@ export interface SenderState {
   readonly costMs: number;
 }
 
+/** The lowest of the listeners' limits, and whose it is. */
+class Limit {
+  sequence = Infinity;
+  listener: NodeId | undefined;
+
+  lower(sequence: number, listener: NodeId): void {
+    if (sequence >= this.sequence) return;
+    this.sequence = sequence;
+    this.listener = listener;
+  }
+}
+
 /** The listeners that have reported to this origin, and which of them it waits for. */
 export class FollowedListeners {
-  /** How far the slowest followed listener lets the origin send: anything, and the application's events. */
-  limit = Infinity;
-  eventLimit = Infinity;
+  /** The sequences from which the promise of a broadcast waits: that of any message, and that of an event. */
+  readonly all = new Limit();
+  readonly events = new Limit();
+  /** The sequence from which a followed listener's backlog could overflow an outbox or the repair caches. */
+  backlogLimit = Infinity;
+  /** Whether a followed listener's handler backlog is about to drop events. */
+  isShortOfMemory = false;
   private readonly listeners = new Map<NodeId, Listener>();
 
   constructor(
@@ -75,7 +100,13 @@ export class FollowedListeners {
     return [...this.listeners].flatMap(([id, { leftBehind }]) => (leftBehind === undefined ? [] : id));
   }
 
-  reported(progress: Progress, sender: SenderState, now: number): void {
+  /** False for a member that is left behind, or has no use for the stream. */
+  isFollowed(id: NodeId): boolean {
+    const listener = this.listeners.get(id);
+    return listener?.leftBehind === undefined && listener?.progress.settled !== BYSTANDER_POSITION;
+  }
+
+  reported(progress: Progress, now: number): void {
     let listener = this.listeners.get(progress.listener);
     if (listener === undefined) {
       if (this.listeners.size >= MAX_LISTENERS) return;
@@ -83,6 +114,7 @@ export class FollowedListeners {
         progress,
         reportedAt: now,
         advancedAt: now,
+        behindAt: now,
         slowSince: Infinity,
         unansweredPolls: 0,
         unansweredSince: now,
@@ -96,11 +128,6 @@ export class FollowedListeners {
     listener.reportedAt = now;
     listener.unansweredPolls = 0;
     if (progress.busyMs < MIN_BUSY_MS) listener.slowSince = Infinity;
-    const hasCaughtUp = Math.min(limitOf(progress, sender), progress.eventLimit) > sender.sequence;
-    if (listener.leftBehind === 'silent' || (hasCaughtUp && listener.leftBehind === 'stalled'))
-      listener.leftBehind = undefined;
-    else if (hasCaughtUp && listener.leftBehind === 'slow' && this.slownessOf(progress, sender) <= 1)
-      listener.leftBehind = undefined;
   }
 
   polled(now: number): void {
@@ -108,47 +135,40 @@ export class FollowedListeners {
       if (listener.unansweredPolls++ === 0) listener.unansweredSince = now;
   }
 
-  /** Recomputes the limits. Only a listener that the origin is waiting for can be left behind. */
-  update(sender: SenderState, waitsFor: 'nothing' | 'events' | 'all', now: number): void {
-    this.limit = this.eventLimit = Infinity;
+  /** Recomputes the limits, and decides which listeners are left behind. */
+  update(sender: SenderState, isWaiting: boolean, now: number): void {
+    this.all.sequence = this.events.sequence = this.backlogLimit = Infinity;
+    this.isShortOfMemory = false;
     let medianMs: number | undefined;
     for (const [id, listener] of this.listeners) {
-      if (now - listener.reportedAt >= FORGET_MS || !this.isLive(id)) {
+      const { progress, reportedAt, leftBehind } = listener;
+      if (now - reportedAt >= (leftBehind === undefined ? FORGET_MS : FORGET_LEFT_BEHIND_MS) || !this.isLive(id)) {
         this.listeners.delete(id);
         continue;
       }
-      if (listener.leftBehind !== undefined) continue;
-      const { progress } = listener;
-      const limit = limitOf(progress, sender);
-      const holdsAll = waitsFor !== 'nothing' && limit <= sender.sequence;
-      if (!holdsAll) listener.advancedAt = now;
-      if (holdsAll || (waitsFor === 'events' && progress.eventLimit <= sender.sequence)) {
-        if (listener.unansweredPolls >= SILENT_POLLS && now - listener.unansweredSince >= SILENT_MS)
-          listener.leftBehind = 'silent';
-        else if (holdsAll && (progress.settled < sender.evicted || now - listener.advancedAt >= STALLED_MS))
-          listener.leftBehind = 'stalled';
-        else if (staysSlow(listener, this.slownessOf(progress, sender, (medianMs ??= this.medianCostMs())), now))
-          listener.leftBehind = 'slow';
-      }
-      if (listener.leftBehind !== undefined) this.onLeftBehind(id, listener.leftBehind);
-      else {
-        this.limit = Math.min(this.limit, limit);
-        this.eventLimit = Math.min(this.eventLimit, limit, progress.eventLimit);
-      }
+      const backlogLimit = Math.min(progress.settled + sender.maxUnsettled, progress.arrived + sender.maxInFlight);
+      const startLimit = progress.arrived + START_SHARE * sender.maxInFlight + 2 * progress.done;
+      const limit = Math.min(progress.limit, backlogLimit, startLimit);
+      const eventLimit = Math.min(limit, progress.eventLimit);
+      if (limit > sender.sequence || !isWaiting || isSilent(listener, now)) listener.advancedAt = now;
+      if (eventLimit <= sender.sequence) {
+        listener.behindAt = now;
+        if (leftBehind === undefined && (isWaiting || isSilent(listener, now))) {
+          listener.leftBehind = judge(listener, sender, (medianMs ??= this.medianCostMs()), now);
+          if (listener.leftBehind !== undefined) this.onLeftBehind(id, listener.leftBehind);
+        }
+      } else if (now - listener.behindAt >= RECOVERY_MS) listener.leftBehind = undefined;
+      if (listener.leftBehind !== undefined || isSilent(listener, now)) continue;
+      this.all.lower(limit, id);
+      this.events.lower(eventLimit, id);
+      this.backlogLimit = Math.min(this.backlogLimit, backlogLimit);
+      this.isShortOfMemory ||= progress.eventLimit === 0;
     }
-  }
-
-  /** Above 1 for a listener that is too slow. Busy time misses the time spent keeping pace with the origin, so both add up. */
-  private slownessOf(progress: Progress, sender: SenderState, medianMs = this.medianCostMs()): number {
-    const ratio = progress.limit < Infinity ? SLOW_LINK_RATIO : SLOW_RATIO;
-    return progress.busyMs < MIN_BUSY_MS ? 0 : costOf(progress) / (ratio * (sender.costMs + medianMs));
   }
 
   /** Of the listeners that handle the events, if there are any: the others would make every handler look slow. */
   private medianCostMs(): number {
-    const all = [...this.listeners.values()]
-      .filter(({ leftBehind }) => leftBehind !== 'silent')
-      .map(each => each.progress);
+    const all = Array.from(this.listeners.values(), ({ progress }) => progress);
     const handling = orAll(all, ({ isHandling }) => isHandling);
     const addressed = orAll(handling, ({ listener }) => this.isAddressed(listener));
     const measured = orAll(addressed, ({ isSampled }) => isSampled).filter(
@@ -160,13 +180,22 @@ export class FollowedListeners {
   }
 }
 
-function staysSlow(listener: Listener, slowness: number, now: number): boolean {
+/** Why a listener that is beyond its limits must be left behind, if it must. */
+function judge(listener: Listener, sender: SenderState, medianMs: number, now: number): LeftBehindReason | undefined {
+  const { progress } = listener;
+  if (progress.settled < sender.evicted) return isSilent(listener, now) ? 'silent' : 'slow';
+  if (isSilent(listener, now)) return undefined;
+  if (now - listener.advancedAt >= STALLED_MS) return 'stalled';
+  // Busy time misses the time spent keeping pace with the origin, so both add up.
+  const allowedMs = (progress.limit < Infinity ? SLOW_LINK_RATIO : SLOW_RATIO) * (sender.costMs + medianMs);
+  const slowness = progress.busyMs < MIN_BUSY_MS ? 0 : costOf(progress) / allowedMs;
   listener.slowSince = slowness > 1 ? Math.min(listener.slowSince, now) : Infinity;
-  return (now - listener.slowSince) * slowness ** 2 >= SLOW_MS;
+  return (now - listener.slowSince) * slowness ** 2 >= SLOW_MS ? 'slow' : undefined;
 }
 
-function limitOf({ settled, arrived, limit }: Progress, { maxUnsettled, maxInFlight }: SenderState): number {
-  return Math.min(limit, settled + maxUnsettled, arrived + maxInFlight);
+/** Nothing waits for a silent listener, until its next report. */
+function isSilent({ unansweredPolls, unansweredSince }: Listener, now: number): boolean {
+  return unansweredPolls >= SILENT_POLLS && now - unansweredSince >= SILENT_MS;
 }
 
 function orAll(reports: Progress[], test: (progress: Progress) => boolean): Progress[] {

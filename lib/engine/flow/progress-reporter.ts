@@ -9,7 +9,7 @@ import type { MemberTable } from '../membership/member-table.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { type Poll, type Progress, writePoll, writeProgress } from '../wire/flow-frames.js';
+import { BYSTANDER_POSITION, type Poll, type Progress, writePoll, writeProgress } from '../wire/flow-frames.js';
 import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
 import { StreamProgress } from './stream-progress.js';
@@ -33,6 +33,16 @@ const WATCH_MS = 10_000;
 
 const MAX_WATCHES = 1_024;
 const MAX_HOPS = 16;
+
+const BYSTANDER_REPORT = {
+  settled: BYSTANDER_POSITION,
+  arrived: BYSTANDER_POSITION,
+  limit: Infinity,
+  eventLimit: Infinity,
+  busyMs: 0,
+  done: 0,
+  isHandling: false,
+};
 
 interface Watch {
   round: number;
@@ -187,9 +197,10 @@ export class ProgressReporter {
   }
 
   private report(origin: NodeId, watch: Watch, progress: StreamProgress, now: number): void {
-    const report = progress.report(this.context.events.length === 0);
+    const { options, events } = this.context;
+    const report = options.isBystander?.(origin) ? BYSTANDER_REPORT : progress.report(events.length === 0);
     watch.reportedAt = now;
     watch.reportedSettled = report.settled;
-    this.forward({ ...report, hops: 0, origin, listener: this.context.options.id, isSampled: this.isSampled(origin) });
+    this.forward({ ...report, hops: 0, origin, listener: options.id, isSampled: this.isSampled(origin) });
   }
 }

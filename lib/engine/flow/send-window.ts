@@ -27,12 +27,15 @@ const SLOW_POLL_BYTES = 32_768;
 /** While the origin waits, it polls at this interval, ms. */
 const WAITING_POLL_MS = 200;
 
+/** Messages count as a burst when this part of the lead was sent without the send queue running empty. */
+const BURST_SHARE = 1 / 4;
+
 /** Bytes of a message's headers, for the size of a lead. */
 const HEADER_BYTES = 48;
 
-/** Keeps this origin from running further ahead than its listeners can follow, wherever they are in the cluster. */
+/** Follows this origin's listeners, wherever they are in the cluster, and says when a broadcast or its promise waits. */
 export class SendWindow {
-  private readonly listeners: FollowedListeners;
+  readonly listeners: FollowedListeners;
   private readonly maxLeadBytes: number;
   private round = 0;
   private polledAt: number;
@@ -45,7 +48,12 @@ export class SendWindow {
   private pace = new RecentRate(KEPT_SEQUENCES);
   private pacedAt = 0;
   private pacedSequence = 0;
-  private waitsFor: 'nothing' | 'events' | 'all' = 'nothing';
+  private isWaiting = false;
+  private waitedAt = 0;
+  /** The last sequence before messages began to queue, and when one last had to. */
+  private burstFrom = 0;
+  private refusedAt = -Infinity;
+  private tickedAt = 0;
   private isStale = false;
   /** Whether a listener has yet to learn from a poll that it was left behind. */
   private isNoticeDue = false;
@@ -70,25 +78,38 @@ export class SendWindow {
       id => members.isLive(id) && this.isAddressed(members.get(id)!.zone),
       (id, reason) => this.leftBehind(id, reason),
     );
+    dissemination.backpressure.isFollowed = id => this.listeners.isFollowed(id);
   }
 
-  /** Whether a message may be sent now. If not, an input or a timeout follows when that changes. */
-  admits(isEvent: boolean, isForced: boolean, now: number): boolean {
+  /**
+   * Whether a message may be sent now. Only a burst is held back, and only when a followed listener's backlog is
+   * full. A steady stream that outruns a listener leaves it behind instead, or its delay would grow without end.
+   */
+  admits(isEvent: boolean, now: number): boolean {
     const { listeners } = this;
     const { lastSequence } = this.dissemination;
-    if (lastSequence < listeners.eventLimit && this.waitsFor === 'nothing') return true;
-    const mayWait = isEvent && !this.ignoresHandlers;
-    if (this.isStale) this.update(now);
-    const isFull = lastSequence >= listeners.limit;
-    // A forced message may pass the common limit, but not that of the handlers.
-    const isBacklogged = mayWait && lastSequence >= listeners.eventLimit && listeners.eventLimit < listeners.limit;
-    if (!isBacklogged && (!isFull || isForced)) {
-      if (!isFull && (mayWait || this.waitsFor === 'all')) this.setWaiting('nothing', now);
-      return true;
-    }
-    if (this.waitsFor === 'nothing') this.poll(now);
-    if (this.waitsFor !== 'events') this.setWaiting(mayWait ? 'events' : 'all', now);
+    if (lastSequence < listeners.events.sequence) return true;
+    this.flush(now);
+    const isFull =
+      lastSequence >= listeners.backlogLimit || (isEvent && !this.ignoresHandlers && listeners.isShortOfMemory);
+    if (!isFull || lastSequence - this.burstFrom < BURST_SHARE * this.state.maxUnsettled) return true;
+    this.wait(now);
     return false;
+  }
+
+  /** The listener for which the promise of an accepted message waits, if any. An input or timeout follows a change. */
+  findDelayingListener(isEvent: boolean, now: number): NodeId | undefined {
+    const limit = isEvent && !this.ignoresHandlers ? this.listeners.events : this.listeners.all;
+    const { lastSequence } = this.dissemination;
+    if (lastSequence >= limit.sequence) this.flush(now);
+    if (lastSequence < limit.sequence) return undefined;
+    this.wait(now);
+    return limit.listener;
+  }
+
+  /** Call for each message that has to queue. */
+  refused(now: number): void {
+    this.refusedAt = now;
   }
 
   /** Call for each accepted message. */
@@ -108,7 +129,7 @@ export class SendWindow {
       this.pacedAt = now;
       this.pacedSequence = this.dissemination.lastSequence;
     }
-    this.listeners.reported(progress, this.state, now);
+    this.listeners.reported(progress, now);
     this.isStale = true;
     this.context.timers.setEarlier(this.timer, now + WAITING_POLL_MS);
   }
@@ -119,7 +140,10 @@ export class SendWindow {
   }
 
   private tick(now: number): void {
-    if (this.isNoticeDue || (this.waitsFor !== 'nothing' && now - this.polledAt >= WAITING_POLL_MS / 2)) this.poll(now);
+    if (this.refusedAt < this.tickedAt) this.burstFrom = this.dissemination.lastSequence;
+    if (this.waitedAt < this.tickedAt) this.setWaiting(false, now);
+    this.tickedAt = now;
+    if (this.isNoticeDue || (this.isWaiting && now - this.polledAt >= WAITING_POLL_MS / 2)) this.poll(now);
     this.update(now);
     if (this.listeners.size > 0) this.context.timers.set(this.timer, now + WAITING_POLL_MS);
   }
@@ -128,21 +152,26 @@ export class SendWindow {
     const { listeners } = this;
     this.isStale = false;
     this.measurePace(now);
-    listeners.update(this.state, this.waitsFor, now);
-    const limit = this.waitsFor === 'events' ? listeners.eventLimit : listeners.limit;
-    if (this.dissemination.lastSequence < limit) this.waitsFor = 'nothing';
+    listeners.update(this.state, this.isWaiting, now);
+    if (this.dissemination.lastSequence < listeners.events.sequence) this.isWaiting = false;
   }
 
-  private setWaiting(waitsFor: typeof this.waitsFor, now: number): void {
-    if (waitsFor === this.waitsFor) return;
+  private wait(now: number): void {
+    this.waitedAt = now;
+    if (!this.isWaiting) this.poll(now);
+    this.setWaiting(true, now);
+  }
+
+  private setWaiting(isWaiting: boolean, now: number): void {
+    if (isWaiting === this.isWaiting) return;
     this.measurePace(now);
-    this.waitsFor = waitsFor;
+    this.isWaiting = isWaiting;
   }
 
   private measurePace(now: number): void {
     const ms = now - this.pacedAt;
     const { lastSequence } = this.dissemination;
-    this.pace.add(ms, this.waitsFor === 'nothing' ? ms : 0, lastSequence - this.pacedSequence);
+    this.pace.add(ms, this.isWaiting ? 0 : ms, lastSequence - this.pacedSequence);
     this.pacedAt = now;
     this.pacedSequence = lastSequence;
   }

@@ -25,10 +25,11 @@ const HANDLING_SHARE = 1 / 16;
 /** Each sample with traffic ages the measured mix of events by this much, ms, which halves its weight. */
 const MIX_STEP_MS = 1_400;
 
-/** While the backlog has no room, one event is let through at this interval, ms, and more while none of them has to wait. */
-const TRIAL_MS = 1_000;
-const TRIAL_GROWTH = 4;
-const MAX_TRIAL_SEQUENCES = 1_024;
+/** A backlog without room still takes an event after this pause, ms, because the next may be for another pattern. */
+const PAUSE_MS = 1_000;
+
+/** It also takes as many sequences as have passed without waiting for a handler, up to this many. */
+const MAX_PASSED = 1_024;
 
 const NO_HANDLERS: HandlerLoad = { utilization: 0, waiting: 0, queued: 0, room: Infinity, handled: 0, ignored: 0 };
 
@@ -48,7 +49,8 @@ export class StreamProgress {
   private readonly handled = new RecentRate();
   private readonly ignored = new RecentRate();
   private limit = Infinity;
-  private trial: { sequences: number; limit: number; queued: number; at: number } | undefined;
+  /** Sequences that have arrived since one last had to wait for a handler. */
+  private passed = 0;
   private load: HandlerLoad;
 
   constructor(
@@ -109,6 +111,7 @@ export class StreamProgress {
     const trafficMs = count > 0 ? MIX_STEP_MS : 0;
     this.arrivals.add(trafficMs, 0, count);
     this.queued.add(trafficMs, 0, Math.max(0, load.queued - before.queued));
+    this.passed = load.queued > before.queued ? 0 : Math.min(MAX_PASSED, this.passed + count);
     this.arrived = Math.max(this.arrived, arrived);
     this.skipped = this.stream.skipped;
     this.load = load;
@@ -137,19 +140,12 @@ export class StreamProgress {
   }
 
   private eventLimit(isDispatched: boolean): number {
-    const { load, arrived, trial, sampledAt } = this;
-    if (load.room !== 0) {
-      this.trial = undefined;
-      // Events that need no slow handler do not use up the room.
-      return arrived + Math.max(0, load.room) * Math.max(1, (this.arrivals.done + 1) / (this.queued.done + 1));
-    }
-    // Without room, the origin may still try whether its next events are for other patterns.
-    const isUsed = trial !== undefined && arrived >= trial.limit && isDispatched && !this.stream.window.hasGap;
-    const hasPassed = isUsed && load.queued === trial.queued;
-    if (trial !== undefined && !hasPassed && !(isUsed && sampledAt - trial.at >= TRIAL_MS)) return trial.limit;
-    const sequences = hasPassed ? Math.min(MAX_TRIAL_SEQUENCES, TRIAL_GROWTH * trial.sequences) : 1;
-    this.trial = { sequences, limit: arrived + sequences, queued: load.queued, at: sampledAt };
-    return this.trial.limit;
+    const { load, arrived, stream } = this;
+    if (load.room < 0) return 0;
+    // Events that need no slow handler do not use up the room.
+    if (load.room > 0) return arrived + load.room * Math.max(1, (this.arrivals.done + 1) / (this.queued.done + 1));
+    if (!isDispatched || stream.window.hasGap) return arrived;
+    return arrived + Math.max(this.passed, Number(this.sampledAt - stream.activeAt >= PAUSE_MS));
   }
 
   private updateLimit(): number {

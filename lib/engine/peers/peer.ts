@@ -12,7 +12,6 @@ import { LinkRoles } from './link-roles.js';
 import { Outbox, outboxCapacity } from './outbox.js';
 import { PeerAddress } from './peer-address.js';
 import { Timeliness } from './timeliness.js';
-import { WaitAllowance } from './wait-allowance.js';
 
 /** A link that was heard within this many ms is reachable. */
 export const RESPONSIVE_MS = 2_500;
@@ -31,7 +30,6 @@ export class Peer {
   readonly outbox: Outbox;
   readonly flow: Flow;
   readonly runLimit = new RunLimit();
-  readonly waitAllowance = new WaitAllowance();
   /** When the first session was established. */
   readonly connectedAt: number;
 

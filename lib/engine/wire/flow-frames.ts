@@ -7,6 +7,9 @@ import { readZones, writeZones } from './segment-frame.js';
 /** Listeners that one poll can name. */
 export const MAX_LEFT_BEHIND = 16;
 
+/** What a node that has no use for a stream reports as its position, so that no origin ever waits for it. */
+export const BYSTANDER_POSITION = Number.MAX_SAFE_INTEGER;
+
 const FLAGS = { isSampled: 1, isHandling: 2 } as const;
 
 /** An origin's position. It overtakes queued segments, and so shows each listener how far behind it is. */
@@ -32,7 +35,7 @@ export interface Progress {
   readonly settled: number;
   /** The position that it would have without its gaps. */
   readonly arrived: number;
-  /** How far the origin may send: anything, and the application's events. */
+  /** How far the origin should send: anything, and the application's events. The second is 0 if memory is short. */
   readonly limit: number;
   readonly eventLimit: number;
   /** Recent time for which the listener was busy with the stream, ms, and the sequences that it got through. */

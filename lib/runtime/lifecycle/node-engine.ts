@@ -9,7 +9,7 @@ export function makeEngine(
   settings: NodeSettings,
   keyring: Keyring,
   socket: DatagramSocket,
-  host: Required<Pick<EngineOptions, 'isChannelOpen' | 'isChannelOrdered' | 'handlerLoad'>>,
+  host: Required<Pick<EngineOptions, 'isChannelOpen' | 'isChannelOrdered' | 'handlerLoad' | 'isBystander'>>,
 ): GwyhEngine {
   const { network } = settings;
   return new GwyhEngine(

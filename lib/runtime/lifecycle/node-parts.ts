@@ -1,8 +1,8 @@
 import { type HandlerLoad, type NodeId, randomNodeId } from '../../engine/index.js';
-import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
-import { EmitWaits } from '../pump/emit-waits.js';
+import { BroadcastQueue, type ListenerPacing, type Send } from '../pump/broadcast-queue.js';
+import { type EmitWait, EmitWaits } from '../pump/emit-waits.js';
 import { Channels } from '../events/channel.js';
-import { GwyhClosedError } from '../base/errors.js';
+import { describeValue, GwyhClosedError } from '../base/errors.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { ZoneSpellings } from '../config/zones.js';
 import { type LabelSource, MemberLabels } from '../warnings/member-labels.js';
@@ -18,6 +18,7 @@ import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
 /** How the parts reach the engine. Each method also works before the node runs. */
 interface PartsHost extends LabelSource {
   readonly send: Send;
+  readonly findDelayingListener: ListenerPacing['findDelayingListener'];
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   servicesChanged(): void;
 }
@@ -39,6 +40,8 @@ export class NodeParts {
   readonly zoneSpellings: ZoneSpellings;
   /** Reads the backlog of a layer above the node. */
   handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
+  /** The pattern of the last event, for the warning about a wait. */
+  lastPattern: string | undefined;
 
   constructor(
     readonly settings: NodeSettings,
@@ -59,6 +62,7 @@ export class NodeParts {
       // On a virtual clock, a send loop that yields would wait forever.
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
       settings.maxMessageBytes,
+      { findDelayingListener: host.findDelayingListener, beginWait: (...wait) => this.beginWait(...wait) },
     );
     this.channels = new Channels(settings.ordered, this.listeners, this.missed, this.meters, host.broadcastOnChannel);
     const name = { service: this.instance.service, host: this.instance.host };
@@ -78,6 +82,19 @@ export class NodeParts {
       broadcastsRefused: queue.refused,
       backpressureMs: this.waits.totalMs,
     };
+  }
+
+  /** Whether nothing here has had a use for the origin's broadcasts. */
+  isBystander(origin: NodeId): boolean {
+    if (this.listeners.takesPayloads) return false;
+    const load = this.handlerLoad?.(origin);
+    return load === undefined || (load.ignored > 0 && load.handled + load.waiting === 0);
+  }
+
+  private beginWait(listener: NodeId, isEvent: boolean, onEnd: () => void): EmitWait {
+    const what = isEvent && this.lastPattern !== undefined ? describeValue(this.lastPattern) : 'messages';
+    this.labels.fetchName(listener);
+    return this.waits.begin(() => `${what} for ${this.labels.nameOf(listener)}`, onEnd);
   }
 
   /** Logs what was held back, and rejects the broadcasts that still wait. */

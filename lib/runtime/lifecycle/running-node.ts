@@ -46,6 +46,7 @@ export class RunningNode {
       isChannelOpen: listeners.isChannelOpen,
       isChannelOrdered: parts.channels.isOrdered,
       handlerLoad: origin => parts.handlerLoad?.(origin),
+      isBystander: origin => parts.isBystander(origin),
     }));
     this.pump = new EnginePump(
       engine,
@@ -179,6 +180,7 @@ export class RunningNode {
 
   /** Stops the timers and erases the keys. */
   stop(): void {
+    this.leftBehind.flush();
     this.requests.stop();
     this.pump.stop();
     this.engine.wipe();

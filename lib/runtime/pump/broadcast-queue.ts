@@ -1,6 +1,7 @@
-import { type BroadcastResult, Fifo } from '../../engine/index.js';
+import { type BroadcastResult, Fifo, type NodeId } from '../../engine/index.js';
 import { channelOf } from '../events/channel.js';
 import { GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
+import type { EmitWait } from './emit-waits.js';
 
 /** Memory of a queued message besides its payload: the entry, its byte array, promises and the Observable of an emit. */
 export const ENTRY_BYTES = 1_024;
@@ -43,6 +44,9 @@ class Lane {
   memory = 0;
   /** Bytes sent, as virtual time: a lane that is behind another is owed its share. */
   sent = 0;
+  /** The wait for a listener that is behind, and the promises of sent broadcasts that it delays. */
+  wait: EmitWait | undefined;
+  readonly delayed: (() => void)[] = [];
 
   constructor(readonly isEvent: boolean) {}
 }
@@ -54,6 +58,12 @@ export type Send = (
   isEvent: boolean,
   isForced: boolean,
 ) => BroadcastResult;
+
+/** Tells when the promise of a sent broadcast waits for a listener. */
+export interface ListenerPacing {
+  findDelayingListener(isEvent: boolean): NodeId | undefined;
+  beginWait(listener: NodeId, isEvent: boolean, onEnd: () => void): EmitWait;
+}
 
 /**
  * Provides backpressure: passes broadcasts to the engine as capacity allows. The application and each channel have a lane,
@@ -71,6 +81,7 @@ export class BroadcastQueue {
   private readonly lanes = new Map<string | undefined, Lane>([[undefined, this.events]]);
   /** The highest `sent` of all lanes. */
   private leadingSent = 0;
+  private delayedLanes = 0;
   private broadcastsOfTurn = 0;
   private bytesOfTurn = 0;
   /** Shared by all broadcasts that are accepted until it resolves. */
@@ -92,15 +103,19 @@ export class BroadcastQueue {
     private readonly maxBytes: number,
     private readonly endOfTurn: (callback: () => void) => void,
     private readonly maxMessageBytes: number,
+    private readonly pacing?: ListenerPacing,
   ) {}
 
-  /** Resolves when the engine accepts the message. The caller may reuse the payload as soon as this returns. */
+  /**
+   * Resolves when the engine has accepted the message and the listeners have room for more, or have had a second to make
+   * room. The caller may reuse the payload as soon as this returns.
+   */
   broadcast(payload: Uint8Array, zones: readonly string[] | undefined): Promise<void> {
     const lane = zones === undefined ? this.events : this.laneOf(channelOf(zones));
     if (lane.waiting.length === 0) {
       const result = this.trySend(lane, payload, zones);
       if (result === 'too_large') return Promise.reject(this.tooLarge(payload));
-      if (result === 'accepted') return this.accepted(payload.length);
+      if (result === 'accepted') return this.isDelayed(lane) ? this.delayed(lane) : this.accepted(payload.length);
     }
     if (this.isFullFor(lane, payload)) {
       this.refused++;
@@ -113,8 +128,12 @@ export class BroadcastQueue {
     });
   }
 
-  /** Sends queued messages until the engine is full again. */
+  /** Ends the waits for listeners that have room again, and sends queued messages until the engine is full. */
   readonly retry = (): void => {
+    if (this.delayedLanes > 0) {
+      for (const { wait, isEvent } of this.lanes.values())
+        if (wait !== undefined && this.pacing!.findDelayingListener(isEvent) === undefined) wait.release();
+    }
     if (this.length === 0) return;
     const open = [...this.lanes.values()].filter(({ waiting }) => waiting.length > 0);
     while (open.length > 0) {
@@ -161,9 +180,33 @@ export class BroadcastQueue {
     if (next.payload.length <= MAX_SPARE_BYTES) this.spare = next.payload;
     // Earlier broadcasts resolve first.
     if (this.turnEnd !== undefined) this.endTurn();
-    if (result === 'accepted') next.resolve();
-    else next.reject(this.tooLarge(next.payload));
+    if (result !== 'accepted') next.reject(this.tooLarge(next.payload));
+    else if (this.isDelayed(lane)) lane.delayed.push(next.resolve);
+    else next.resolve();
     return true;
+  }
+
+  /** Begins a wait if a listener is behind. A lane that another has outrun did not cause that, and does not wait. */
+  private isDelayed(lane: Lane): boolean {
+    if (lane.wait !== undefined) return true;
+    const listener = lane.sent < this.leadingSent ? undefined : this.pacing?.findDelayingListener(lane.isEvent);
+    if (listener !== undefined) this.beginWait(lane, listener);
+    return listener !== undefined;
+  }
+
+  private beginWait(lane: Lane, listener: NodeId): void {
+    if (this.turnEnd !== undefined) this.endTurn();
+    this.delayedLanes++;
+    lane.wait = this.pacing!.beginWait(listener, lane.isEvent, () => {
+      this.delayedLanes--;
+      lane.wait = undefined;
+      for (const resolve of lane.delayed.splice(0)) resolve();
+    });
+  }
+
+  private delayed(lane: Lane): Promise<void> {
+    this.taken++;
+    return new Promise(resolve => void lane.delayed.push(resolve));
   }
 
   private count(lane: Lane, { length }: Uint8Array, sign: 1 | -1): void {

@@ -1,43 +1,72 @@
 import type { LeftBehindReason, NodeId } from '../../engine/index.js';
-import type { GwyhLogger } from '../logging/logger.js';
-import { LogThrottle } from '../logging/log-throttle.js';
+import { type Clock, Coalescer } from '../base/coalescer.js';
+import type { MemberLabels } from './member-labels.js';
 
-/** Min time between two warnings about one node, ms. */
+/** Min time between two summaries, ms. */
 const INTERVAL_MS = 30_000;
 
-/** Max warnings in that time. */
-const MAX_WARNINGS = 16;
+/** How long a summary waits for further members, and for their names, ms. */
+const COLLECT_MS = 250;
+
+/** A summary names this many members, and counts the rest. */
+const MAX_NAMED = 3;
 
 const CAUSES: Record<LeftBehindReason, string> = {
-  slow: 'keeps up with less than a quarter of the rate of the others',
+  slow: 'is too slow',
   silent: 'has stopped answering',
   stalled: 'is missing events that do not reach it',
 };
 
-/** Logs, on both sides, that an emitter has stopped waiting for a listener. */
+/** What to say after each member's name. */
+type Notes = Map<NodeId, string>;
+
+/** Logs, on both sides, that an emitter has stopped waiting for a listener. Each side logs one summary per interval. */
 export class LeftBehindWarnings {
-  private readonly throttle: LogThrottle;
+  private readonly listeners: Coalescer<Notes>;
+  private readonly origins: Coalescer<Notes>;
 
   constructor(
-    clock: { now(): number },
-    private readonly logger: GwyhLogger,
+    private readonly clock: Clock,
+    private readonly labels: Pick<MemberLabels, 'nameOf' | 'fetchName' | 'warn'>,
   ) {
-    this.throttle = new LogThrottle(clock, INTERVAL_MS, MAX_WARNINGS);
+    this.listeners = this.summarize(
+      '. A listener that is left behind may miss events. Check its network, CPU and handlers, or emit more slowly.',
+    );
+    this.origins = this.summarize(
+      ', which did not keep up and may miss events. Check its network, CPU and handlers, and "concurrency".',
+    );
   }
 
   listenerLeftBehind(id: NodeId, reason: LeftBehindReason): void {
-    if (!this.throttle.admit(`to ${id}`)) return;
-    this.logger.warn(
-      `Node ${id} ${CAUSES[reason]}, so this node no longer waits for it, and it may miss events. ` +
-        'Check its network, CPU and handlers, or emit more slowly.',
-    );
+    this.listeners.add(new Map([[id, `${CAUSES[reason]} and was left behind`]]));
   }
 
   leftBehind(origin: NodeId): void {
-    if (!this.throttle.admit(`from ${origin}`)) return;
-    this.logger.warn(
-      `This node does not keep up with node ${origin}, which no longer waits for it, so it may miss events. ` +
-        'Check its network, CPU and handlers, and "concurrency".',
-    );
+    this.origins.add(new Map([[origin, 'has stopped waiting for this node']]));
+  }
+
+  flush(): void {
+    this.listeners.flush();
+    this.origins.flush();
+  }
+
+  private summarize(ending: string): Coalescer<Notes> {
+    const { labels } = this;
+    return new Coalescer<Notes>(this.clock, {
+      collectMs: COLLECT_MS,
+      intervalMs: INTERVAL_MS,
+      merge(pending = new Map(), next) {
+        for (const [id, note] of next) {
+          if (pending.size < MAX_NAMED && !pending.has(id)) labels.fetchName(id);
+          pending.set(id, note);
+        }
+        return pending;
+      },
+      emit(notes) {
+        const named = [...notes].slice(0, MAX_NAMED).map(([id, note]) => `${labels.nameOf(id)} ${note}`);
+        const more = notes.size > MAX_NAMED ? ` (and ${notes.size - MAX_NAMED} more like this)` : '';
+        labels.warn(named.join('; ') + more + ending);
+      },
+    });
   }
 }

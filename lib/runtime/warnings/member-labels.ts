@@ -42,6 +42,11 @@ export class MemberLabels implements GwyhLogger {
     return address === undefined ? who : `${who} (${address})`;
   }
 
+  /** Asks a member for its name ahead of a warning. */
+  fetchName(id: NodeId): void {
+    this.source.fetchName(id);
+  }
+
   log(message: string): void {
     this.settings.logger.log(this.complete(message));
   }

@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
+import { gossip, problemsOf } from './listeners.js';
 
 /** Application 0 emits. The others handle ten rows at a time in the given ms each, or ignore them. */
 async function start(handlerMs: (number | undefined)[], options = {}) {
@@ -28,6 +29,8 @@ async function start(handlerMs: (number | undefined)[], options = {}) {
   });
   const { network, apps } = cluster;
   const client = apps[0].get(GwyhClientProxy);
+  const node = apps[0].get(GwyhNode);
+  node.emitEvent = (_pattern, payload) => gossip(node, payload);
   async function pass(ms, stepMs = 10) {
     for (const end = network.now() + ms; network.now() < end; await network.run(0)) network.advance(stepMs);
   }
@@ -56,7 +59,7 @@ it.each([
   expect(listeners.map(({ rows }) => rows)).toEqual(handlerMs.map(ms => (ms === undefined ? 0 : sent)));
   expect(sent).toBeGreaterThan(1_200);
   expect(sent).toBeLessThan(2_200);
-  expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
+  expect(problemsOf(emitter, ...listeners)).toEqual([]);
 });
 
 it('an emitter leaves handlers behind that are a twentieth as fast, and both say so', async () => {
@@ -64,8 +67,8 @@ it('an emitter leaves handlers behind that are a twentieth as fast, and both say
   const sent = await importFor(8_000);
   expect(listeners.slice(0, 2).map(({ rows }) => rows)).toEqual([sent, sent]);
   expect(sent).toBeGreaterThan(2_000);
-  expect(emitter.warnings).toEqual([expect.stringContaining('less than a quarter')]);
-  expect(listeners[2].warnings).toContainEqual(expect.stringContaining('does not keep up'));
+  expect(problemsOf(emitter)).toEqual([expect.stringMatching(/^"nestjs-gwyh" on "10.0.0.4" .* is too slow/)]);
+  expect(listeners[2].warnings).toContainEqual(expect.stringContaining('has stopped waiting'));
 });
 
 it('handlers that take seconds do not hold a slow stream up for the others', async () => {
@@ -78,7 +81,7 @@ it('handlers that take seconds do not hold a slow stream up for the others', asy
     await pass(200, 100);
   }
   expect(listeners.slice(0, 2).map(({ rows }) => rows)).toEqual([150, 150]);
-  expect(emitter.warnings).toContainEqual(expect.stringContaining('less than a quarter'));
+  expect(emitter.warnings).toContainEqual(expect.stringContaining('is too slow'));
 });
 
 it('a backlog delays no invalidation, request or other pattern, and does not flush the cache', async () => {
@@ -96,6 +99,24 @@ it('a backlog delays no invalidation, request or other pattern, and does not flu
   expect([reader.has('a'), reader.has('b'), reader.stats().flushes]).toEqual([false, true, 0]);
 
   for (let i = 0; i < 200; i++) client.emit('other', i);
-  await pass(1_000);
+  await pass(20);
   expect(listeners[0].others).toBe(200);
+});
+
+it('a backlog delays the awaited emits of another pattern only at first', async () => {
+  const { client, listeners, pass } = await start([1_000]);
+  for (let i = 0; i < 500; i++) client.emit('row', i);
+  await pass(500);
+  void (async () => {
+    for (let i = 0; i < 500; i++) await lastValueFrom(client.emit('other', i));
+  })();
+  await pass(4_000);
+  expect(listeners[0].others).toBe(500);
+});
+
+it('a burst that is larger than the handler backlog arrives whole', async () => {
+  const { client, listeners, pass } = await start([10], { concurrency: 100, maxHandlerBacklogBytes: 2 ** 25 });
+  for (let i = 0; i < 60_000; i++) client.emit('row', 'x'.repeat(300));
+  await pass(8_000);
+  expect(listeners[0].rows).toBe(60_000);
 });

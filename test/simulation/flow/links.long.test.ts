@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { seedsUpTo } from '../../support/seeds.js';
-import { startListeners } from './listeners.js';
+import { problemsOf, startListeners } from './listeners.js';
 
 it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ threefold, seed %i', async seed => {
   const nodes = [4, 7, 12, 20, 5][seed % 5];
@@ -14,7 +14,7 @@ it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ thre
   const sent = await emitFor(12_000, bytes);
   await pass(10_000, 50);
   expect(listeners.map(({ received }) => sent - received)).toEqual(mbits.map(() => 0));
-  expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
+  expect(problemsOf(emitter, ...listeners)).toEqual([]);
   // A third of what the slowest link carries.
   expect(sent * bytes).toBeGreaterThan(1_500_000);
 });
@@ -32,10 +32,10 @@ it.each(seedsUpTo(3).flatMap(seed => [2, 15, Infinity].map(every => ({ seed, eve
   async ({ seed, every }) => {
     const zones = ['a', 'a', 'c', 'b', 'b', 'b', 'b', 'b'];
     const { emitter, listeners, emitFor, pass } = await startListeners([30, 3, 3, 3, 3, 3, 3], { zones, seed });
-    const sent = await emitFor(8_000, 1_000, emitter.node, index => ((index + 1) % every === 0 ? undefined : ['c']));
+    const sent = await emitFor(8_000, 1_000, index => ((index + 1) % every === 0 ? undefined : ['c']));
     await pass(5_000, 50);
     expect(listeners[1].received).toBe(sent);
-    expect([emitter, ...listeners].flatMap(({ warnings }) => warnings)).toEqual([]);
+    expect(problemsOf(emitter, ...listeners)).toEqual([]);
     // The link carries 2,800 in that time, but up to half can be copies from the other zone.
     expect(sent).toBeGreaterThan(1_300);
   },

@@ -3,6 +3,13 @@ import { NodeCluster } from '../../support/nodes/node-cluster.js';
 /** What a switch queues for a port before it drops, ms. */
 const BUFFER_MS = 50;
 
+/** The warnings besides the one that every awaited loop gets, which says for which listener it waits. */
+export const problemsOf = (...hosts) =>
+  hosts.flatMap(({ warnings }) => warnings).filter(line => !line.startsWith('Backpressure delays'));
+
+/** Sends by gossip, however few the listeners are. */
+export const gossip = (node, payload: Uint8Array, zones?: string[]) => node.parts.queue.broadcast(payload, zones);
+
 /** An emitter with a fast link, and listeners whose links have the given rates in Mbit/s. `zones` begins with the emitter's. */
 export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.25, options = {}, zones = [] } = {}) {
   const rates = [1_000, ...mbits];
@@ -30,10 +37,10 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
       zone: zones[index],
       ...options,
     });
-    const host = { node, warnings, received: 0, hops: 0 };
-    node.onBroadcast((_payload, { hops }) => {
+    const host = { node, warnings, received: 0, longestMs: 0, stop: undefined };
+    host.stop = node.onBroadcast(payload => {
       host.received++;
-      host.hops = hops;
+      host.longestMs = Math.max(host.longestMs, network.now() - Buffer.from(payload.subarray(0, 8)).readDoubleLE());
     });
     await node.start();
     hosts.push(host);
@@ -46,18 +53,37 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
     for (const end = network.now() + ms; network.now() < end; await network.run(0)) network.advance(stepMs);
   }
 
+  /** The longest time that the promise of a broadcast took, ms. */
+  const promises = { longestMs: 0 };
+
+  async function emit(payload: Buffer, zones?: string[]) {
+    const since = network.now();
+    payload.writeDoubleLE(since);
+    await gossip(emitter.node, payload, zones);
+    promises.longestMs = Math.max(promises.longestMs, network.now() - since);
+  }
+
   /** Awaits one broadcast after another for this long. Resolves with their number. */
-  async function emitFor(ms: number, bytes: number, sender = emitter.node, zonesOf = _index => undefined) {
+  async function emitFor(ms: number, bytes: number, zonesOf = _index => undefined) {
     const end = network.now() + ms;
     const payload = Buffer.alloc(bytes);
     const loop = { sent: 0, isDone: false };
     void (async () => {
-      for (; network.now() < end; loop.sent++) await sender.broadcast(payload, { zones: zonesOf(loop.sent) });
+      for (; network.now() < end; loop.sent++) await emit(payload, zonesOf(loop.sent));
       loop.isDone = true;
     })();
     while (!loop.isDone) await pass(2);
     return loop.sent;
   }
 
-  return { network, emitter, listeners, rates, pass, emitFor };
+  /** Broadcasts 200 kB a second without awaiting anything. Resolves with the number of broadcasts. */
+  async function streamFor(ms: number) {
+    for (let sent = 0; sent < ms / 5; sent += 4) {
+      for (let i = 0; i < 4; i++) void emit(Buffer.alloc(1_000));
+      await pass(20, 20);
+    }
+    return ms / 5;
+  }
+
+  return { network, emitter, listeners, rates, promises, pass, emit, emitFor, streamFor };
 }

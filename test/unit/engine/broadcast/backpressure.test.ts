@@ -2,17 +2,15 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import {
   Backpressure,
-  LAGGARD_RATIO,
-  LAGGARD_SILENCE_MS,
   MAX_QUEUE_CAPACITY_BYTES,
   MIN_QUEUE_CAPACITY_BYTES,
   OPEN_RATIO,
   QUEUE_CAPACITY_MS,
+  SILENCE_MS,
 } from '../../../../lib/engine/broadcast/backpressure.js';
 import { OriginStream } from '../../../../lib/engine/broadcast/stream/origin-stream.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
-import { WAIT_ALLOWANCE_MS } from '../../../../lib/engine/peers/wait-allowance.js';
 import { ForwardingMode } from '../../../../lib/engine/wire/frame.js';
 import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 
@@ -43,24 +41,28 @@ function mode(link: Peer, mode: ForwardingMode): void {
   own.link(link).sendMode = mode;
 }
 
-describe('capacity for a local message', () => {
-  it('exists while no link has more than 100 ms queued', () => {
-    for (const link of links) fill(link, QUEUE_CAPACITY_MS * 1_000 - 1_000);
+const fillAll = (bytes: number, some = links) => some.forEach(link => fill(link, bytes));
+
+describe('a link is full', () => {
+  it('with 100 ms of traffic queued', () => {
+    fillAll(QUEUE_CAPACITY_MS * 1_000 - 1_000);
     expect(isThere()).toBe(true);
-    fill(links[2]!, 1_000);
+    fillAll(1_000);
     expect(isThere()).toBe(false);
   });
 
-  it('is at least that of some datagrams, and bounded for fast links', () => {
+  it('with some datagrams at least, and with a bounded queue however fast it is', () => {
     for (const link of links) link.flow.control.rate = 10;
-    fill(links[0]!, MIN_QUEUE_CAPACITY_BYTES - 1_000);
+    fillAll(MIN_QUEUE_CAPACITY_BYTES - 1_000);
     expect(isThere()).toBe(true);
     for (const link of links) link.flow.control.rate = 1e6;
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
+    fillAll(MAX_QUEUE_CAPACITY_BYTES);
     expect(isThere()).toBe(false);
   });
 
-  it('follows the last arrival rate on loopback', () => {
+  it('according to the last arrival rate on loopback', () => {
+    fillAll(MAX_QUEUE_CAPACITY_BYTES);
+    for (const link of links) mode(link, ForwardingMode.silent);
     const link = lab.meet(5, { isSubscriber: true, endpoint: { address: '127.0.0.1', port: 7_000 } });
     link.flow.path.arrivalRate = 1_000;
     fill(link, QUEUE_CAPACITY_MS * 1_000 - 1_000);
@@ -68,92 +70,46 @@ describe('capacity for a local message', () => {
     fill(link, 1_000);
     expect(isThere()).toBe(false);
   });
+});
 
-  it('ignores pruned links', () => {
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    mode(links[0]!, ForwardingMode.lazy);
+describe('a local message', () => {
+  it('is sent while a quarter of the links have capacity', () => {
+    expect(1 / links.length).toBe(OPEN_RATIO);
+    fillAll(MAX_QUEUE_CAPACITY_BYTES, links.slice(1));
     expect(isThere()).toBe(true);
   });
 
-  it('counts only grafted links for a large message', () => {
+  it('is sent when all links have pruned the stream', () => {
+    fillAll(MAX_QUEUE_CAPACITY_BYTES);
+    for (const link of links) mode(link, ForwardingMode.lazy);
+    expect(isThere()).toBe(true);
+  });
+
+  it('that is large waits only for grafted links', () => {
     fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
     expect(isThere(0, true)).toBe(true);
     mode(links[0]!, ForwardingMode.eager);
     expect(isThere(0, true)).toBe(false);
   });
 
-  it('exists when all links have pruned the stream', () => {
-    for (const link of links) mode(link, ForwardingMode.silent);
-    expect(isThere()).toBe(true);
-  });
-});
+  describe('with four full links and an open one', () => {
+    beforeEach(() => {
+      fillAll(MAX_QUEUE_CAPACITY_BYTES);
+      lab.meet(5, { isSubscriber: true });
+    });
 
-describe('a link that is far behind the others', () => {
-  it('is not waited for', () => {
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    links[0]!.flow.control.rate = 1_000 * LAGGARD_RATIO - 1;
-    expect(isThere()).toBe(true);
-  });
+    it('waits, unless a full link leads to a member that is not followed', () => {
+      expect(isThere()).toBe(false);
+      room.isFollowed = id => id !== links[0]!.id;
+      expect(isThere()).toBe(true);
+    });
 
-  it('is waited for when it is the only one', () => {
-    for (const link of links.slice(1)) lab.peers.remove(link);
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    links[0]!.flow.control.rate = 10;
-    expect(isThere()).toBe(false);
-  });
-
-  // Loopback links are unpaced. Counting their rate as infinite would make every other link look slow.
-  it('is one that is slower than the others across the network, however many are on the same host', () => {
-    for (let port = 1; port <= links.length; port++) {
-      lab.meet(4 + port, { isSubscriber: true, endpoint: { address: '127.0.0.1', port } });
-    }
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere()).toBe(false);
-    links[0]!.flow.control.rate = 1_000 * LAGGARD_RATIO - 1;
-    expect(isThere()).toBe(true);
-  });
-
-  it('includes a link whose reports have stopped', () => {
-    const [link] = links;
-    fill(link!, MAX_QUEUE_CAPACITY_BYTES);
-    for (let i = 0; i < 20; i++) link!.flow.sent(1, i, 1_200, true, 0);
-    expect(link!.flow.shouldRequestReport(0)).toBe(true);
-    expect(isThere(LAGGARD_SILENCE_MS)).toBe(false);
-    expect(isThere(LAGGARD_SILENCE_MS + 1)).toBe(true);
-  });
-});
-
-describe('a full link while others have capacity', () => {
-  it('is waited for as long as its allowance lasts', () => {
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere(0)).toBe(false);
-    expect(isThere(WAIT_ALLOWANCE_MS - 1)).toBe(false);
-    expect(isThere(2 * WAIT_ALLOWANCE_MS)).toBe(true);
-  });
-
-  it('has its own wait allowance', () => {
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere(0)).toBe(false);
-    fill(links[1]!, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere(2 * WAIT_ALLOWANCE_MS)).toBe(false);
-    expect(isThere(4 * WAIT_ALLOWANCE_MS)).toBe(true);
-  });
-
-  it('blocks without limit when under a quarter of the links have capacity', () => {
-    expect(1 / links.length).toBe(OPEN_RATIO);
-    links.push(lab.meet(5, { isSubscriber: true }));
-    for (const link of links) link.flow.control.start(1_000);
-    for (const link of links.slice(1)) fill(link, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere(0)).toBe(false);
-    expect(isThere(60_000)).toBe(false);
-  });
-
-  it('does not use up its allowance while nothing is to be sent', () => {
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere(0)).toBe(false);
-    while (links[0]!.outbox.shift(Infinity, true) !== undefined);
-    expect(isThere(1)).toBe(true);
-    fill(links[0]!, MAX_QUEUE_CAPACITY_BYTES);
-    expect(isThere(10_000)).toBe(false);
+    it('waits until the reports of a full link stop', () => {
+      const [link] = links;
+      for (let i = 0; i < 20; i++) link!.flow.sent(1, i, 1_200, true, 0);
+      expect(link!.flow.shouldRequestReport(0)).toBe(true);
+      expect(isThere(SILENCE_MS)).toBe(false);
+      expect(isThere(SILENCE_MS + 1)).toBe(true);
+    });
   });
 });

@@ -8,6 +8,8 @@ import {
   TURN_BYTES,
 } from '../../../../lib/runtime/pump/broadcast-queue.js';
 import { GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../../../../lib/runtime/base/errors.js';
+import { EmitWaits, MAX_WAIT_MS } from '../../../../lib/runtime/pump/emit-waits.js';
+import { VirtualNetwork } from '../../../../lib/testing/index.js';
 
 const MAX_BYTES = 100 * (ENTRY_BYTES + 1);
 const MAX_MESSAGE_BYTES = 1_000_000;
@@ -16,11 +18,16 @@ let sent: Uint8Array[];
 let answer: BroadcastResult;
 let turnEnds: (() => void)[];
 let queue: BroadcastQueue;
+let behind: string | undefined;
+let clock: VirtualNetwork;
 
 beforeEach(() => {
   sent = [];
   answer = 'accepted';
   turnEnds = [];
+  behind = undefined;
+  clock = new VirtualNetwork();
+  const waits = new EmitWaits(clock, { warn() {} });
   queue = new BroadcastQueue(
     payload => {
       if (answer === 'accepted') sent.push(payload.slice());
@@ -29,6 +36,7 @@ beforeEach(() => {
     MAX_BYTES,
     callback => void turnEnds.push(callback),
     MAX_MESSAGE_BYTES,
+    { findDelayingListener: () => behind, beginWait: (id, _isEvent, onEnd) => waits.begin(() => id, onEnd) },
   );
 });
 
@@ -160,6 +168,28 @@ describe('the promises of broadcasts', () => {
     calls.push(call(4));
     await Promise.all(calls);
     expect(resolved).toEqual([0, 1, 2, 3, 4]);
+  });
+});
+
+describe('a listener that is behind', () => {
+  it.each([
+    ['until it has room', () => ((behind = undefined), queue.retry())],
+    ['for a second at most', () => clock.advance(MAX_WAIT_MS)],
+  ])('delays promises %s, in call order, and no broadcast', async (_name, endWait) => {
+    const resolved = [];
+    const call = number => queue.broadcast(payload(number), undefined).then(() => resolved.push(number));
+    behind = 'listener';
+    const calls = [call(0)];
+    answer = 'queue_full';
+    calls.push(call(1));
+    answer = 'accepted';
+    queue.retry();
+    calls.push(call(2));
+    await new Promise(resolve => setImmediate(resolve));
+    expect([sent.length, queue.taken, resolved]).toEqual([3, 3, []]);
+    endWait();
+    await Promise.all(calls);
+    expect(resolved).toEqual([0, 1, 2]);
   });
 });
 
