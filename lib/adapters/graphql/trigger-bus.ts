@@ -1,13 +1,22 @@
 import { decodeEvent, encodeEvent, type GwyhChannel, GwyhEncodeError, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
+import { compileGlob } from './glob.js';
 
-type Listener = (payload: unknown) => unknown;
+export type BusEvent = ReturnType<typeof decodeEvent>;
+
+type Listener = (event: BusEvent) => unknown;
+
+interface Topic {
+  readonly listeners: Set<Listener>;
+  readonly matches: ((trigger: string) => boolean) | undefined;
+}
 
 /** Carries the events of a node's engines with one key, on one ordered channel. */
 export class TriggerBus {
   private readonly channel: GwyhChannel;
-  private readonly listeners = new Map<string, Set<Listener>>();
-  /** Set while there are listeners. Without them, the node only relays the events. */
+  private readonly triggers = new Map<string, Topic>();
+  private readonly patterns = new Map<string, Topic>();
+  /** Set while there are listeners. */
   private stopReceiving: (() => void) | undefined;
   /** Until a payload has lost a part, which is logged once. */
   private payloads: 'strict' | 'lenient' = 'strict';
@@ -21,42 +30,45 @@ export class TriggerBus {
     this.errors = new ErrorLog(node);
   }
 
-  publish(trigger: string, payload: unknown): Promise<void> {
-    const sending = this.send(trigger, payload);
+  /** @param prepare returns the payload and its metadata. What it throws fails the call. */
+  publish(trigger: string, prepare: () => Omit<BusEvent, 'pattern'>): Promise<void> {
+    const sending = this.send(trigger, prepare);
     // Code written for the in-memory PubSub rarely awaits it.
-    sending.catch((error: Error) => this.errors.add(`A GraphQL event was not sent. ${error.message}`));
+    sending.catch((error: Error) => this.errors.add(`A GraphQL event was not sent. ${error?.message}`));
     return sending;
   }
 
   /** Returns a function that removes the listener. Call it once. */
-  subscribe(trigger: string, listener: Listener): () => void {
-    const listeners = this.listeners.get(trigger) ?? new Set();
-    this.listeners.set(trigger, listeners.add(listener));
+  subscribe(name: string, isPattern: boolean, listener: Listener): () => void {
+    const topics = isPattern ? this.patterns : this.triggers;
+    const topic = topics.get(name) ?? { listeners: new Set(), matches: isPattern ? compileGlob(name) : undefined };
+    topics.set(name, topic);
+    topic.listeners.add(listener);
     this.stopReceiving ??= this.channel.onBroadcast(bytes => this.deliver(bytes));
     return () => {
-      listeners.delete(listener);
-      if (listeners.size === 0) this.listeners.delete(trigger);
-      if (this.listeners.size > 0) return;
+      topic.listeners.delete(listener);
+      if (topic.listeners.size === 0) topics.delete(name);
+      if (this.triggers.size + this.patterns.size > 0) return;
       this.stopReceiving!();
       this.stopReceiving = undefined;
     };
   }
 
-  private async send(trigger: string, payload: unknown): Promise<void> {
-    const bytes = this.encode(trigger, payload);
+  private async send(trigger: string, prepare: () => Omit<BusEvent, 'pattern'>): Promise<void> {
+    const bytes = this.encode(trigger, prepare());
     const sending = this.channel.broadcast(bytes);
     // A copy, so that resolvers see the same values on every instance.
-    if (this.listeners.has(trigger)) this.deliver(bytes);
+    if (this.triggers.has(trigger) || this.patterns.size > 0) this.deliver(bytes);
     await sending;
   }
 
-  private encode(trigger: string, payload: unknown): Uint8Array {
+  private encode(trigger: string, { data, metadata }: Omit<BusEvent, 'pattern'>): Uint8Array {
     const maxBytes = this.node.maxMessageBytes;
     try {
-      return encodeEvent(trigger, payload, undefined, { maxBytes, payloads: this.payloads });
+      return encodeEvent(trigger, data, metadata, { maxBytes, payloads: this.payloads });
     } catch (error) {
       if (this.payloads === 'lenient' || !(error instanceof GwyhEncodeError)) throw error;
-      const bytes = encodeEvent(trigger, payload, undefined, { maxBytes, payloads: 'lenient' });
+      const bytes = encodeEvent(trigger, data, metadata, { maxBytes, payloads: 'lenient' });
       this.payloads = 'lenient';
       const problem = error.message.replace(/^Cannot emit /, '');
       this.node.logger.warn(
@@ -67,15 +79,18 @@ export class TriggerBus {
   }
 
   private deliver(bytes: Uint8Array): void {
-    const { pattern, data } = decodeEvent(bytes);
-    const listeners = this.listeners.get(pattern);
-    // A listener may add or remove others.
-    for (const listener of Array.from(listeners ?? [])) if (listeners!.has(listener)) void this.call(listener, data);
+    const event = decodeEvent(bytes);
+    const matching = [...this.patterns.values()].filter(({ matches }) => matches!(event.pattern));
+    for (const topic of [this.triggers.get(event.pattern), ...matching]) {
+      // A listener may add or remove others.
+      for (const listener of Array.from(topic?.listeners ?? []))
+        if (topic!.listeners.has(listener)) void this.call(listener, event);
+    }
   }
 
-  private async call(listener: Listener, payload: unknown): Promise<void> {
+  private async call(listener: Listener, event: BusEvent): Promise<void> {
     try {
-      await listener(payload);
+      await listener(event);
     } catch (error) {
       this.errors.add(`A subscriber to GraphQL events threw: ${error instanceof Error ? error.stack : String(error)}`);
     }

@@ -60,7 +60,7 @@ it('works with withFilter(), and keeps nothing of ended subscriptions', async ()
   engines[1].unsubscribe(1);
   expect(engines[1]).toMatchObject({
     subscriptions: new Map(),
-    bus: { listeners: new Map(), stopReceiving: undefined },
+    bus: { triggers: new Map(), stopReceiving: undefined },
   });
   const later = await listen(engines[1], 'a');
   await engines[0].publish('a', 3);
@@ -109,4 +109,65 @@ it('refuses invalid arguments', async () => {
   expect(() => new GwyhPubSub(nodes[0], { eventEmitter: {} })).toThrow(/unknown. Use key/);
   await expect(engines[0].subscribe('a')).rejects.toThrow(/"onMessage"/);
   await expect(engines[0].publish(undefined, 1)).rejects.toThrow(/use a string/);
+});
+
+it.each([
+  ['project.7.*', ['project.7.', 'project.7.task', 'project.7.a.b/c'], ['project.7', 'project.77.task', 'projectx7.a']],
+  ['h?llo', ['hello', 'h😀llo'], ['hllo', 'heello']],
+  ['[a-cx\\]]1', ['b1', 'x1', ']1'], ['d1', '-1', '\\1']],
+  ['[^a]*z', ['bz', 'bzaz'], ['az', 'bza']],
+  ['a\\*', ['a*'], ['ab', 'a\\*']],
+  ['*a'.repeat(30), ['a'.repeat(30)], ['a'.repeat(200) + 'b']],
+])('matches the pattern %s as Redis does', async (pattern, matching, others) => {
+  const { network, engines } = await startEngines(2);
+  const received = [[], []];
+  for (const i of [0, 1]) await engines[i].subscribe(pattern, name => received[i].push(name), { pattern: true });
+  for (const name of [...others, ...matching]) void engines[0].publish(name, name);
+  await network.run(100);
+  expect(received).toEqual([matching, matching]);
+});
+
+it.each(['asyncIterableIterator', 'asyncIterator'])('%s() passes its options to triggerTransform', async method => {
+  const { cluster, nodes, engines } = await startEngines(2);
+  const engine = new GwyhPubSub(nodes[1], { triggerTransform: (trigger, { repo }) => `${trigger}.${repo}.*` });
+  const next = engine[method]('comments', { repo: 'a', pattern: true }).next();
+  for (const repo of 'ba') await engines[0].publish(`comments.${repo}.added`, repo);
+  expect(await cluster.outcome(next)).toEqual({ value: 'a', done: false });
+});
+
+const reviver = (key, value) => (key === 'n' ? value + 1 : value);
+const deserializer = (message, context) => [message.toString(), context];
+
+it.each([
+  [{}, { reviver }, { n: 2, at: '1970-01-01T00:00:00.000Z' }],
+  [{}, { deserializer }, ['{"n":1,"at":"1970-01-01T00:00:00.000Z"}', { channel: 'ab', pattern: 'a*' }]],
+  [{ serializer: ({ n }) => `{"n":${n}}` }, {}, { n: 1 }],
+  [{ serializer: ({ n }) => `{"n":${n}}` }, { reviver }, { n: 2 }],
+  [{ serializer: () => 'no JSON' }, {}, 'no JSON'],
+  [{ serializer: () => Buffer.from('bytes') }, { deserializer }, ['bytes', { channel: 'ab', pattern: 'a*' }]],
+])('converts a payload from %o to %o', async (publisher, subscriber, expected) => {
+  const { network, nodes } = await startEngines(2);
+  const received = [];
+  await new GwyhPubSub(nodes[1], subscriber).subscribe('a*', payload => received.push(payload), { pattern: true });
+  await new GwyhPubSub(nodes[0], publisher).publish('ab', { n: 1, at: new Date(0) });
+  await network.run(100);
+  expect(received).toEqual([expected]);
+});
+
+it('close() ends the subscriptions of one engine only', async () => {
+  const { nodes, engines } = await startEngines(1);
+  const other = new GwyhPubSub(nodes[0]);
+  const received = [await listen(engines[0], 'added'), await listen(other, 'added')];
+  await engines[0].close();
+  await other.publish('added', 1);
+  expect(received).toEqual([[], [1]]);
+  await expect(engines[0].publish('added', 2)).rejects.toMatchObject({ name: 'GwyhClosedError' });
+  await expect(listen(engines[0], 'added')).rejects.toMatchObject({ name: 'GwyhClosedError' });
+});
+
+it('refuses options that exclude each other or belong to Redis', async () => {
+  const [node] = (await startEngines(1)).nodes;
+  expect(() => new GwyhPubSub(node, { reviver, deserializer })).toThrow(/"reviver".*either/);
+  expect(() => new GwyhPubSub(node, { serializer: 'json' })).toThrow(/"serializer".*use a function/);
+  expect(() => new GwyhPubSub(node, { connection: {} })).toThrow(/"connection".*unknown/);
 });

@@ -1,0 +1,30 @@
+const TOKEN = /\\.|\[(?:\\.|[^\]\\])*\]?|./gsu;
+const RANGE = /\\(.)|(.)-(.)|(.)/gsu;
+
+/** Returns a test for names. As in Redis, a pattern has `*`, `?`, `[a-z]`, `[^a]`, and `\` to escape them. */
+export function compileGlob(pattern: string): (name: string) => boolean {
+  const tokens = (pattern.match(TOKEN) ?? []).map(compileToken);
+  // Not a regular expression: with several stars, its backtracking could block the process.
+  return name => {
+    const characters = [...name];
+    let [next, afterStar, starEnd] = [0, -1, 0];
+    for (let i = 0; i < characters.length;) {
+      const token = tokens[next];
+      if (token === '*') [afterStar, starEnd] = [++next, i];
+      else if (token?.(characters[i]!)) [next, i] = [next + 1, i + 1];
+      else if (afterStar < 0) return false;
+      else [next, i] = [afterStar, ++starEnd];
+    }
+    return tokens.slice(next).every(token => token === '*');
+  };
+}
+
+function compileToken(token: string): '*' | ((character: string) => boolean) {
+  if (token === '*') return token;
+  if (token === '?') return () => true;
+  if (token[0] !== '[') return character => character === token || `\\${character}` === token;
+  const ranges = Array.from(token.replace(/^\[\^?|\]$/g, '').matchAll(RANGE), ([, escaped, from, to, single]) =>
+    [from ?? escaped ?? single!, to ?? escaped ?? single!].sort(),
+  );
+  return character => ranges.some(([from, to]) => from! <= character && character <= to!) !== (token[1] === '^');
+}
