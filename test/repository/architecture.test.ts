@@ -10,7 +10,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   adapters: {
     parts: ['index.ts'],
     packages:
-      /^(@nestjs\/(common|platform-socket\.io)|socket\.io-adapter|graphql-subscriptions|node:(crypto|stream|util))$/,
+      /^(@nestjs\/(common|core|platform-socket\.io)|socket\.io-adapter|graphql-subscriptions|node:(crypto|stream|timers\/promises|util))$/,
   },
   metrics: {
     parts: ['index.ts', 'runtime', 'cache'],

@@ -1,6 +1,6 @@
 import { type GwyhNode, optionParsers, parseOptions } from '../../index.js';
 import { SharedByKey } from '../shared-by-key.js';
-import { GwyhAdapter } from './namespace-adapter.js';
+import { type AdapterSettings, GwyhAdapter } from './namespace-adapter.js';
 import { ServerLink } from './server-link.js';
 
 /**
@@ -13,14 +13,35 @@ export interface GwyhAdapterOptions {
   readonly key?: string;
   /** How long `fetchSockets()` and `serverSideEmit()` wait for answers, in milliseconds. Default: 5,000. */
   readonly requestsTimeout?: number | string;
+  /**
+   * With `connectionStateRecovery`, the memory for packets, and separately for sessions, in bytes. Default: 33,554,432
+   * (32 MiB).
+   */
+  readonly maxRecoveryBytes?: number;
 }
 
-const links = new SharedByKey('gwyh:io:', (node, name, key) => new ServerLink(node, name, key));
+export const DEFAULT_KEY = 'socket.io';
+const DEFAULT_PATH = 'socket.io';
+
+export const links = new SharedByKey('gwyh:io:', (node, name, key) => new ServerLink(node, name, key));
 
 /** Throws a GwyhOptionsError. */
-export function resolveAdapterOptions(options: unknown): { key: string; requestsTimeout: number } {
-  const parsers = { key: optionParsers.string, requestsTimeout: optionParsers.timeout };
-  return { key: 'socket.io', requestsTimeout: 5_000, ...parseOptions(options, parsers) };
+export function resolveAdapterOptions(options: unknown): AdapterSettings & { key: string } {
+  const maxRecoveryBytes = optionParsers.integer(1_024, 2 ** 30);
+  const parsers = { key: optionParsers.string, requestsTimeout: optionParsers.timeout, maxRecoveryBytes };
+  return { key: DEFAULT_KEY, requestsTimeout: 5_000, maxRecoveryBytes: 2 ** 25, ...parseOptions(options, parsers) };
+}
+
+/**
+ * Keeps apart the servers that Nest creates for other paths and ports. Ports may differ between instances.
+ *
+ * @param paths of the application's earlier servers. This one's is added.
+ */
+export function keyOfServer(key: string, givenPath: string | undefined, paths: string[]): string {
+  const path = givenPath?.replace(/^\/|\/$/g, '') ?? DEFAULT_PATH;
+  const earlier = paths.filter(each => each === path).length;
+  paths.push(path);
+  return path === DEFAULT_PATH && earlier === 0 ? key : `${key} /${path} ${earlier}`;
 }
 
 /**
@@ -30,10 +51,10 @@ export function resolveAdapterOptions(options: unknown): { key: string; requests
  * @publicApi
  */
 export function createAdapter(node: GwyhNode, options: GwyhAdapterOptions = {}): (namespace: object) => GwyhAdapter {
-  const { key, requestsTimeout } = resolveAdapterOptions(options);
+  const { key, ...settings } = resolveAdapterOptions(options);
   const link = links.get(node, key);
   // Not an arrow function: socket.io calls it with `new`.
   return function (namespace) {
-    return new GwyhAdapter(namespace, link, requestsTimeout);
+    return new GwyhAdapter(namespace, link, settings);
   };
 }

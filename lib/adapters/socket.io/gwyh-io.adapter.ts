@@ -1,7 +1,9 @@
+import { setImmediate } from 'node:timers/promises';
 import type { INestApplicationContext } from '@nestjs/common';
 import { IoAdapter } from '@nestjs/platform-socket.io';
 import { GwyhNode } from '../../index.js';
-import { createAdapter, type GwyhAdapterOptions, resolveAdapterOptions } from './create-adapter.js';
+import { createAdapter, type GwyhAdapterOptions, keyOfServer, resolveAdapterOptions } from './create-adapter.js';
+import { runningDisconnectHooks, trackDisconnectHooks } from './disconnect-hooks.js';
 
 /**
  * The options of `GwyhIoAdapter`.
@@ -17,8 +19,6 @@ export interface GwyhIoAdapterOptions extends GwyhAdapterOptions {
   readonly maxWaitingMessages?: number;
 }
 
-const DEFAULT_PATH = 'socket.io';
-
 /**
  * Connects an application's gateways to those of the other instances:
  * `app.useWebSocketAdapter(new GwyhIoAdapter(app))`. Throws a GwyhOptionsError for an invalid option.
@@ -27,7 +27,7 @@ const DEFAULT_PATH = 'socket.io';
  */
 export class GwyhIoAdapter extends IoAdapter {
   private readonly node: GwyhNode;
-  private readonly settings: Required<GwyhAdapterOptions>;
+  private readonly settings: ReturnType<typeof resolveAdapterOptions>;
   private readonly serverPaths: string[] = [];
 
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
@@ -36,21 +36,35 @@ export class GwyhIoAdapter extends IoAdapter {
     super(app, { maxConcurrentMessages, maxWaitingMessages });
     this.node = node ?? app.get(GwyhNode);
     this.settings = resolveAdapterOptions(others);
+    trackDisconnectHooks(app);
   }
 
   override createIOServer(
     port: Parameters<IoAdapter['createIOServer']>[0],
     options?: Parameters<IoAdapter['createIOServer']>[1],
   ): ReturnType<IoAdapter['createIOServer']> {
-    const adapter = createAdapter(this.node, { ...this.settings, key: this.nextKey(options?.path) });
+    const key = keyOfServer(this.settings.key, options?.path, this.serverPaths);
+    const adapter = createAdapter(this.node, { ...this.settings, key });
     return super.createIOServer(port, { ...options!, adapter: options?.adapter ?? adapter });
   }
 
-  /** Keeps apart the servers that Nest creates for other paths and ports. Ports may differ between instances. */
-  private nextKey(givenPath: string | undefined): string {
-    const path = givenPath?.replace(/^\/|\/$/g, '') ?? DEFAULT_PATH;
-    const earlier = this.serverPaths.filter(each => each === path).length;
-    this.serverPaths.push(path);
-    return path === DEFAULT_PATH && earlier === 0 ? this.settings.key : `${this.settings.key} /${path} ${earlier}`;
+  /** Closes the server, and waits up to `requestsTimeout` for the gateways' `handleDisconnect()`, so that they can still emit. */
+  override async close(server: Parameters<IoAdapter['close']>[0]): Promise<void> {
+    // Nest would leave the server open, so as not to wait for HTTP requests. Its clients must be disconnected now.
+    if (this.forceCloseConnections && server.httpServer === this.httpServer) server.httpServer = undefined as never;
+    await super.close(server);
+    // Nest resolves a request-scoped gateway before it calls the hook.
+    await setImmediate();
+    const running = runningDisconnectHooks(server);
+    if (running.size === 0) return;
+    const { requestsTimeout } = this.settings;
+    let timer: NodeJS.Timeout | undefined;
+    await Promise.race([Promise.all(running), new Promise(resolve => (timer = setTimeout(resolve, requestsTimeout)))]);
+    clearTimeout(timer);
+    if (running.size === 0) return;
+    this.node.logger.warn(
+      `Shutdown continues while ${running.size} calls of handleDisconnect() are still running after ${requestsTimeout} ms. ` +
+        'If they need longer, raise "requestsTimeout".',
+    );
   }
 }

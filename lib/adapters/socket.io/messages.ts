@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import type { BroadcastFlags, Room } from 'socket.io-adapter';
 import { encodeEvent } from '../../index.js';
 
 export type MemberId = string;
@@ -13,10 +14,22 @@ export type OperationName =
   | 'fetchSockets'
   | 'allRooms'
   | 'serverSideEmit'
-  | 'serverSideEmitWithAck';
+  | 'serverSideEmitWithAck'
+  | 'restoreSession'
+  | 'forgetSession'
+  | 'handOver';
 
-/** The data of an operation. Each server numbers its own from 1. A question is an operation that is answered. */
-export type OperationData = [id: number, isQuestion: boolean, namespace: string, args: unknown[]];
+/** Which sockets an operation applies to. */
+export type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefined];
+
+/** The type of a socket.io packet that holds an event. */
+export const EVENT_PACKET = 2;
+
+/**
+ * The data of an operation. Each server numbers its own from 1. A question is an operation that is answered. `idleMs` is
+ * the time since the server's previous operation; 0.3.0 does not send it.
+ */
+export type OperationData = [id: number, isQuestion: boolean, namespace: string, args: unknown[], idleMs?: number];
 
 /** An answer is a `count`, and then that many of `item` or `error`. The data of each is the question's id and a value. */
 export type AnswerName = 'count' | 'item' | 'error';
@@ -29,6 +42,15 @@ export interface Answer {
 
 export function encodeMessage(name: OperationName | AnswerName, data: unknown[], maxBytes: number): Uint8Array {
   return encodeEvent(name, data, undefined, { maxBytes, payloads: 'lenient', replace: asClientsSeeIt });
+}
+
+export function describeFailure(error: Error, name: OperationName, namespace: string, event: unknown): string {
+  const call = `${name}(${event === undefined ? '' : quote(event)})`;
+  return `${call} in namespace ${quote(namespace)} failed for the other instances. ${error.message}`;
+}
+
+function quote(name: unknown): string {
+  return JSON.stringify(String(name).slice(0, 100));
 }
 
 /** Clients of other instances must get what local ones get: every kind of binary data, and no stack traces. */

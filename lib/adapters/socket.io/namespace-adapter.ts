@@ -1,10 +1,14 @@
-import { Adapter, type BroadcastFlags, type BroadcastOptions, type Room } from 'socket.io-adapter';
-import type { Answer, OperationName } from './messages.js';
+import { Adapter, type BroadcastOptions, type Room, type Session } from 'socket.io-adapter';
+import { type Answer, describeFailure, EVENT_PACKET, type OperationName, type Selection } from './messages.js';
 import type { ServerLink } from './server-link.js';
-import { batchWrites, type Connection } from './write-batching.js';
+import { batchWrites } from './write-batching.js';
 
-/** Which sockets an operation applies to, as it travels. */
-type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefined];
+export interface AdapterSettings {
+  readonly requestsTimeout: number;
+  readonly maxRecoveryBytes: number;
+}
+
+const CONNECTION_EVENTS = new Set(['connect', 'connection', 'new_namespace']);
 
 /** A socket.io packet. Its data is the event's name, followed by the arguments. */
 export interface Packet {
@@ -28,25 +32,61 @@ interface LocalSocket {
  * @publicApi
  */
 export class GwyhAdapter extends Adapter {
+  private readonly requestsTimeout: number;
+  private isClosed = false;
+
   /** @internal */
   constructor(
     namespace: object,
     private readonly link: ServerLink,
-    private readonly requestsTimeout: number,
+    { requestsTimeout, maxRecoveryBytes }: AdapterSettings,
   ) {
     super(namespace);
-    link.add(this);
+    this.requestsTimeout = requestsTimeout;
+    const durationMs: number | undefined = this.nsp.server.opts?.connectionStateRecovery?.maxDisconnectionDuration;
+    link.add(this, durationMs ? { durationMs, maxBytes: maxRecoveryBytes, timeoutMs: requestsTimeout } : undefined);
+  }
+
+  /** @internal */
+  get onlyEmits(): boolean {
+    const { nsp } = this;
+    return (
+      !nsp.server.engine &&
+      this.sids.size === 0 &&
+      nsp.eventNames().every((name: string) => CONNECTION_EVENTS.has(name))
+    );
   }
 
   override close(): void {
+    this.isClosed = true;
     this.link.remove(this);
   }
 
   /** Every socket joins the room of its id when it connects. */
   override addAll(id: string, rooms: Set<Room>): void {
-    const connection: Connection | undefined = this.nsp.sockets.get(id)?.conn;
-    if (connection !== undefined) batchWrites(connection);
+    const socket = this.nsp.sockets.get(id);
+    if (socket?.conn !== undefined) batchWrites(socket.conn);
+    // `cleanupEmptyChildNamespaces` can remove the namespace while a session is restored. The client then reconnects.
+    if (socket && this.isClosed && this.link.recovery) queueMicrotask(() => socket.conn.close());
+    // Before the rooms, whose listeners may emit.
+    for (const data of (socket && this.link.recovery?.attach(socket)) ?? [])
+      socket.packet({ type: EVENT_PACKET, data });
     super.addAll(id, rooms);
+    this.link.advertiseIfNeeded();
+  }
+
+  override delAll(id: string): void {
+    super.delAll(id);
+    this.link.recovery?.detach(id);
+  }
+
+  override persistSession(session: Omit<Session, 'missedPackets'>): void {
+    this.link.recovery?.persist(session);
+  }
+
+  /** Resolves with null unless the session and all packets after the offset are available, on any instance. */
+  override async restoreSession(pid: string, offset: string): Promise<Session> {
+    return (await this.link.recovery?.restore(this.nsp.name, pid, offset)) ?? null!;
   }
 
   /** Counts the servers with this adapter's key. Never rejects, because socket.io would not handle that. */
@@ -58,8 +98,7 @@ export class GwyhAdapter extends Adapter {
   }
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
-    if (!options.flags?.local) this.tell('emit', [selectionOf(options), packet], packet.data?.[0]);
-    super.broadcast(packet, options);
+    this.perform('emit', options, packet, packet.data?.[0]);
   }
 
   /** socket.io waits for one call of `onCount` per server, and then for as many acknowledgements as those add up to. */
@@ -76,7 +115,7 @@ export class GwyhAdapter extends Adapter {
     if (options.flags?.local) void countOthers(0);
     else {
       this.link.ask('emitWithAck', this.nsp.name, [selectionOf(options), packet], this.timeoutOf(options), {
-        item: onAck,
+        item: response => onAck(response),
         end: (error, clients) => {
           if (error === undefined) void countOthers(clients);
           // socket.io reports its own timeout, also after any other error.
@@ -88,18 +127,15 @@ export class GwyhAdapter extends Adapter {
   }
 
   override addSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!options.flags?.local) this.tell('socketsJoin', [selectionOf(options), rooms]);
-    super.addSockets(options, rooms);
+    this.perform('socketsJoin', options, rooms);
   }
 
   override delSockets(options: BroadcastOptions, rooms: Room[]): void {
-    if (!options.flags?.local) this.tell('socketsLeave', [selectionOf(options), rooms]);
-    super.delSockets(options, rooms);
+    this.perform('socketsLeave', options, rooms);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
-    if (!options.flags?.local) this.tell('disconnectSockets', [selectionOf(options), close]);
-    super.disconnectSockets(options, close);
+    this.perform('disconnectSockets', options, close);
   }
 
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
@@ -117,7 +153,7 @@ export class GwyhAdapter extends Adapter {
 
   override serverSideEmit(args: unknown[]): void {
     const callback = args.at(-1);
-    if (typeof callback !== 'function') return this.tell('serverSideEmit', args, args[0]);
+    if (typeof callback !== 'function') return void this.tell('serverSideEmit', args, args[0]);
     const responses: unknown[] = [];
     this.link.ask('serverSideEmitWithAck', this.nsp.name, args.slice(0, -1), this.requestsTimeout, {
       item: response => responses.push(response),
@@ -155,8 +191,15 @@ export class GwyhAdapter extends Adapter {
     }
   }
 
-  private tell(name: OperationName, args: unknown[], event?: unknown): void {
-    this.link.tell(name, this.nsp.name, args, error => this.report(error, name, event));
+  /** Runs an operation here and, unless it is local, on the other servers. */
+  private perform(name: OperationName, options: BroadcastOptions, value: unknown, event?: unknown): void {
+    const args = [selectionOf(options), value];
+    const id = options.flags?.local ? undefined : this.tell(name, args, event);
+    this.link.runOwn(name, this.nsp.name, args, id, this);
+  }
+
+  private tell(name: OperationName, args: unknown[], event?: unknown): number {
+    return this.link.tell(name, this.nsp.name, args, error => this.report(error, name, event));
   }
 
   private collect(name: OperationName, args: unknown[], timeoutMs: number): Promise<unknown[]> {
@@ -176,10 +219,7 @@ export class GwyhAdapter extends Adapter {
   /** Does not throw: an application that relays its clients' messages would let any client end the process. */
   private report(error: Error, name: OperationName, event: unknown): void {
     if (this.listenerCount('error') > 0) return void this.emit('error', error);
-    const call = `${name}(${event === undefined ? '' : quote(event)})`;
-    this.link.errors.add(
-      `${call} in namespace ${quote(this.nsp.name)} failed for the other instances. ${error.message}`,
-    );
+    this.link.errors.add(describeFailure(error, name, this.nsp.name, event));
   }
 }
 
@@ -199,8 +239,4 @@ function detailsOf({ id, handshake, rooms, data }: LocalSocket): object {
 function answerWith(answer: Answer, items: readonly unknown[]): void {
   answer.count(items.length);
   for (const item of items) answer.item(item);
-}
-
-function quote(name: unknown): string {
-  return JSON.stringify(String(name).slice(0, 100));
 }

@@ -5,8 +5,8 @@ import type { AnswerName, MemberId, OperationName } from './messages.js';
 const SUSPECT_SHARE = 0.9;
 
 export interface QuestionObserver {
-  item(value: unknown): void;
-  /** @param total the number of items that the other servers announced. */
+  item(value: unknown, from: MemberId): void;
+  /** @param total the number of items that the other servers announced, without those that were given up. */
   end(error: Error | undefined, total: number): void;
 }
 
@@ -52,13 +52,14 @@ export class Question {
       this.setOwed(from, value as number);
     } else if (name !== 'count' && owed > 0) {
       this.setOwed(from, owed - 1);
-      if (name === 'item') this.observer.item(value);
+      if (name === 'item') this.observer.item(value, from);
       else this.error ??= new GwyhRemoteError(this.name, from, String(value));
     }
     this.endIfComplete();
   }
 
   giveUp(id: MemberId): void {
+    if (this.hasCountOf(id)) this.total -= this.owed.get(id)!;
     this.setOwed(id, 0);
     this.endIfComplete();
   }

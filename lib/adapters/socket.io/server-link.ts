@@ -18,6 +18,7 @@ import {
 } from './messages.js';
 import { Newcomers } from './newcomers.js';
 import { Question, type QuestionObserver } from './question.js';
+import { NO_NAMESPACE, Recovery, type RecoverySettings } from './recovery.js';
 
 const NAMESPACE = 'gwyh:socket.io';
 
@@ -26,9 +27,14 @@ const REPEAT_MS = 250;
 
 const MAX_QUESTIONS = 100_000;
 
+/** An answer with this id says that its server has closed. No question has it, so 0.3.0 ignores the answer. */
+const CLOSED = 0;
+
 /** One namespace of this node's server. */
 interface LinkedNamespace {
   readonly nsp: { readonly name: string; readonly server: object };
+  /** Whether it has no clients, cannot get any, and has no listener for `serverSideEmit()`. */
+  readonly onlyEmits: boolean;
   /** Applies another server's operation. Only a question has an `answer`. */
   run(name: OperationName, args: unknown[], answer: Answer | undefined): void;
   emit(event: 'missed', info: MissedInfo): unknown;
@@ -40,11 +46,18 @@ interface LinkedNamespace {
  */
 export class ServerLink {
   readonly errors: ErrorLog;
+  /** Set while a server with `connectionStateRecovery` is open. */
+  recovery: Recovery | undefined;
   private readonly channel: GwyhChannel;
   private readonly namespaces = new Map<string, LinkedNamespace>();
   private readonly questions = new Map<number, Question>();
   private readonly newcomers = new Newcomers();
+  /** The members that have asked the open server something. */
+  private readonly askers = new Set<MemberId>();
   private lastId = 0;
+  private lastSentAt = 0;
+  private isListening = false;
+  private isAdvertised = false;
   private finding: Promise<MemberId[]> | undefined;
   private stopServing: (() => void) | undefined;
 
@@ -55,11 +68,17 @@ export class ServerLink {
     private readonly key: string,
   ) {
     this.errors = new ErrorLog(node);
-    const onMissed = (info: MissedInfo): void => this.namespaces.forEach(each => each.emit('missed', info));
+    const onMissed = (info: MissedInfo): void => {
+      this.recovery?.log.add({});
+      this.namespaces.forEach(each => each.emit('missed', info));
+    };
     this.channel = node.channel(this.name, { ordered: true, onMissed });
-    this.channel.onBroadcast((payload, { origin }) => this.receiveBroadcast(payload, origin.id));
-    for (const event of ['down', 'left'] as const)
-      node.on(event, ({ id }) => this.questions.forEach(each => each.giveUp(id)));
+    for (const event of ['down', 'left'] as const) {
+      node.on(event, ({ id }) => {
+        this.askers.delete(id);
+        this.questions.forEach(each => each.giveUp(id));
+      });
+    }
     node.on('unready', () => {
       if (node.isClosed) this.questions.forEach(each => each.end(new GwyhClosedError('The node was closed.')));
     });
@@ -67,10 +86,16 @@ export class ServerLink {
   }
 
   /** Throws a GwyhOptionsError if another server uses the link. */
-  add(namespace: LinkedNamespace): void {
+  add(namespace: LinkedNamespace, recovery: RecoverySettings | undefined): void {
     const [other] = this.namespaces.values();
-    if (other === undefined) this.serve(true);
-    else if (other.nsp.server !== namespace.nsp.server) {
+    if (other === undefined) {
+      // Not before: a node that only emits needs none of the traffic.
+      if (!this.isListening)
+        this.channel.onBroadcast((payload, { origin }) => this.receiveBroadcast(payload, origin.id));
+      this.isListening = true;
+      this.recovery = recovery && new Recovery(this.node, this, recovery);
+      this.serve(true);
+    } else if (other.nsp.server !== namespace.nsp.server) {
       throw new GwyhOptionsError('key', this.key, 'another socket.io server on this node has it. Give each its own.');
     }
     this.namespaces.set(namespace.nsp.name, namespace);
@@ -79,7 +104,14 @@ export class ServerLink {
   remove(namespace: LinkedNamespace): void {
     if (this.namespaces.get(namespace.nsp.name) !== namespace) return;
     this.namespaces.delete(namespace.nsp.name);
-    if (this.namespaces.size === 0) this.serve(false);
+    if (this.namespaces.size > 0) return;
+    this.serve(false);
+    this.recovery?.close();
+    this.recovery = undefined;
+    // Not on the channel, where it could overtake answers. The listener that closed the server may still answer.
+    const askers = [...this.askers];
+    this.askers.clear();
+    queueMicrotask(() => askers.forEach(asker => this.answer(asker, CLOSED, 'count', 0)));
   }
 
   /** The other members that have a server with this key. Calls in one turn get the same list. */
@@ -90,18 +122,20 @@ export class ServerLink {
       .finally(() => (this.finding = undefined)));
   }
 
-  /** Has the other servers run an operation. */
-  tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): void {
+  /** Has the other servers run an operation. Returns its id. */
+  tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number {
+    const [id, idleMs] = this.nextId();
     try {
-      this.channel.broadcast(this.encode(name, [++this.lastId, false, namespace, args])).catch(onError);
+      this.channel.broadcast(this.encode(name, [id, false, namespace, args, idleMs])).catch(onError);
     } catch (error) {
       onError(error as Error);
     }
+    return id;
   }
 
   /** The same for an operation that they answer. The observer also gets the errors. */
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void {
-    const id = ++this.lastId;
+    const [id, idleMs] = this.nextId();
     const question = new Question(this.node, name, timeoutMs, {
       item: observer.item,
       end: (error, total) => {
@@ -112,7 +146,7 @@ export class ServerLink {
     const fail = (error: Error): void => question.end(error);
     try {
       if (this.questions.size >= MAX_QUESTIONS) throw new GwyhQueueFullError('request');
-      const payload = this.encode(name, [id, true, namespace, args]);
+      const payload = this.encode(name, [id, true, namespace, args, idleMs]);
       this.questions.set(id, question);
       this.channel.broadcast(payload).catch(fail);
       this.findServers().then(servers => {
@@ -124,9 +158,42 @@ export class ServerLink {
     }
   }
 
+  /** Has this node's server, if any, run an operation of this node. One that the others were not told has no id. */
+  runOwn(
+    name: OperationName,
+    namespace: string,
+    args: unknown[],
+    id?: number,
+    target = this.namespaces.get(namespace),
+  ): void {
+    const recorded = this.recovery?.record(name, namespace, args, this.node.id, id) ?? args;
+    target?.run(name, recorded, undefined);
+  }
+
+  /** Makes the others wait for this server again if it can now answer. Returns whether they wait for it. */
+  advertiseIfNeeded(): boolean {
+    if (!this.isAdvertised && this.canAnswer()) this.serve(true);
+    return this.isAdvertised;
+  }
+
+  private canAnswer(): boolean {
+    for (const namespace of this.namespaces.values()) if (!namespace.onlyEmits) return true;
+    return false;
+  }
+
+  private nextId(): [id: number, idleMs: number] {
+    // Not when the server is created, because it gets its port and listeners after that.
+    if (this.isAdvertised !== this.canAnswer()) this.serve(!this.isAdvertised);
+    const [id, before] = [++this.lastId, this.lastSentAt];
+    this.lastSentAt = this.node.clock.now();
+    this.recovery?.log.countOperation(this.node.id, id);
+    return [id, Math.ceil(this.lastSentAt - before)];
+  }
+
   /** A closed server is not waited for, but may still ask. An open one has clients until it closes, also while the node drains. */
   private serve(advertise: boolean): void {
     this.stopServing?.();
+    this.isAdvertised = advertise;
     const options = { namespace: NAMESPACE, advertise, listWhileDraining: true };
     this.stopServing = this.node.serve(this.name, ({ payload, from }) => this.receiveDirect(payload, from.id), options);
   }
@@ -145,7 +212,8 @@ export class ServerLink {
 
   private receiveBroadcast(payload: Uint8Array, from: MemberId): void {
     const { pattern, data } = decodeEvent(payload);
-    const [id, isQuestion] = data as OperationData;
+    const [id, isQuestion, , , idleMs] = data as OperationData;
+    this.recovery?.log.countOperation(from, id, idleMs);
     if (this.newcomers.acceptBroadcast(from, id, isQuestion))
       this.run(pattern as OperationName, data as OperationData, from);
   }
@@ -154,6 +222,7 @@ export class ServerLink {
     const { pattern, data } = decodeEvent(payload);
     const [id, value] = data as [number, unknown];
     if (pattern === 'count' || pattern === 'item' || pattern === 'error') {
+      if (id === CLOSED) this.questions.forEach(each => each.giveUp(from));
       return this.questions.get(id)?.receive(from, pattern, value);
     }
     const verdict = this.newcomers.judgeRepeat(from, id);
@@ -168,14 +237,19 @@ export class ServerLink {
           item: (value: unknown) => this.answer(from, id, 'item', value),
         }
       : undefined;
+    if (namespace === NO_NAMESPACE && this.recovery) return this.recovery.run(name, args, from, answer);
+    // Also for a dynamic namespace that does not exist here yet.
+    const recorded = this.recovery?.record(name, namespace, args, from, id) ?? args;
     const target = this.namespaces.get(namespace);
-    if (target === undefined) answer?.count(0);
-    else target.run(name, args, answer);
+    if (target === undefined || !this.advertiseIfNeeded()) return answer?.count(0);
+    if (isQuestion) this.askers.add(from);
+    target.run(name, recorded, answer);
   }
 
   private answer(to: MemberId, id: number, name: AnswerName, value: unknown): void {
     try {
-      this.sendTo(to, this.encode(name, [id, value]));
+      // In an array, undefined would become null.
+      this.sendTo(to, this.encode(name, value === undefined ? [id] : [id, value]));
     } catch (error) {
       this.sendTo(to, this.encode('error', [id, (error as Error).message.slice(0, 250)]));
     }

@@ -1,4 +1,6 @@
 // Needs redis-server on the PATH.
+import { once } from 'node:events';
+import { createConnection, createServer } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { io as connectClient } from 'socket.io-client';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -294,6 +296,34 @@ describe('the gwyh adapter with unusual messages', () => {
     expect(await servers[1].run((_io, _argument, state) => state.largestWrite)).toBeGreaterThan(10);
   });
 
+  it('applies the operations of an emitter', async () => {
+    const all = await connectThree(['red'], ['red', 'blue'], ['blue']);
+    const tenant = await connect(servers[1], 't', { namespace: '/tenant-1' });
+    await servers[0].run((_io, _argument, { createEmitter, node }) => {
+      const emitter = createEmitter(node);
+      emitter.to('red').except('blue').compress(false).emit('news', 'only red');
+      emitter.in('blue').socketsJoin('green');
+      emitter.in('red').socketsLeave(['green']);
+      emitter.to('green').emit('news', 'green');
+      emitter.of('tenant-1').volatile.emit('news', 'tenant');
+      emitter.of('/tenant-1').disconnectSockets();
+    });
+    expect(await newsOf(all)).toEqual([['only red'], [], ['green']]);
+    await until(() => tenant.socket.connected, false);
+    expect(tenant.news).toEqual(['tenant']);
+  });
+
+  it('stops waiting for the acknowledgements of a closed server', async () => {
+    await connect(servers[0], 'a');
+    const closing = await startServer({});
+    const silent = await connect(closing, 'd', { acknowledges: false });
+    await until(() => servers[0].run(io => io.sockets.adapter.serverCount()), 4);
+    const asking = askAll(servers[0], 20_000);
+    await until(() => silent.news.length, 1);
+    await closing.run(io => io.close());
+    expect(await asking).toEqual({ responses: ['a'] });
+  });
+
   it('completes a local broadcast with acknowledgements', async () => {
     await connectThree();
     expect(await servers[0].run(io => io.local.timeout(20_000).emitWithAck('news'))).toEqual(['a']);
@@ -303,5 +333,76 @@ describe('the gwyh adapter with unusual messages', () => {
     await connectThree();
     await servers[1].run(io => io.sockets.sockets.forEach(({ data }) => (data.self = data)));
     await expect(namesIn(servers[0])).rejects.toThrow(/"fetchSockets" to node \w+ failed: .*data\.self is a circular/);
+  });
+});
+
+/** A load balancer. While it is cut, it passes nothing on, and the server does not learn that its client has gone. */
+async function startProxy(server) {
+  const proxy = { server, url: '', cut() {} };
+  const listener = createServer(front => {
+    if (proxy.server === undefined) return void front.destroy();
+    const back = createConnection(new URL(proxy.server.url).port, '127.0.0.1');
+    for (const socket of [front, back]) cleanups.push(() => socket.destroy());
+    for (const socket of [front, back]) socket.on('error', () => undefined);
+    front.pipe(back).pipe(front);
+    proxy.cut = () => {
+      proxy.server = undefined;
+      front.unpipe(back);
+      back.unpipe(front).resume();
+      front.destroy();
+    };
+  }).listen(0, '127.0.0.1');
+  cleanups.push(() => listener.close());
+  await once(listener, 'listening');
+  return Object.assign(proxy, { url: `http://127.0.0.1:${listener.address().port}` });
+}
+
+describe('connection state recovery at 5 % loss', () => {
+  const options = { loss: 0.05, server: { connectionStateRecovery: {} } };
+  useServers(() => options);
+
+  it.each([
+    ['stays up', false],
+    ['shuts down', true],
+  ])('a client that is cut off for 5 s continues on another process while its server %s', async (_title, closes) => {
+    const first = await startServer(options);
+    await first.run((_io, _argument, { node }) => node.ready());
+    const proxy = await startProxy(first);
+    const socket = connectClient(proxy.url, {
+      transports: ['websocket'],
+      reconnectionDelayMax: 500,
+      auth: { name: 'a', rooms: ['red'] },
+    });
+    clients.push({ socket });
+    const news = [[], [], []];
+    socket.on('news', (sender, n) => news[sender].push(n));
+    await once(socket, 'connect');
+    const { id } = socket;
+    const emitting = servers.map((server, i) =>
+      server.run(async (io, sender) => {
+        for (let n = 0; n < 800; n++) {
+          io.to('red').emit('news', sender, n);
+          io.to('blue').emit('news', sender, 'for others');
+          await new Promise(resolve => setTimeout(resolve, 10));
+        }
+      }, i),
+    );
+    await until(() => news[0].length > 50, true);
+    proxy.cut();
+    const away = delay(5_000);
+    if (closes) {
+      await delay(1_000);
+      // The promise of io.close() would wait 30 s for the dead connection.
+      await first.run((io, _argument, { node }) => (void io.close(), node.close()));
+      await first.worker.kill();
+    }
+    await away;
+    proxy.server = servers[1];
+    await until(() => socket.connected, true);
+    expect({ id: socket.id, recovered: socket.recovered }).toEqual({ id, recovered: true });
+    await Promise.all(emitting);
+    await until(() => news.every(each => each.includes(799)), true);
+    expect(news).toEqual(Array(3).fill(numbers(800)));
+    expect(await namesIn(servers[0], 'red')).toEqual(['a']);
   });
 });

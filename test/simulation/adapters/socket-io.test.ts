@@ -1,6 +1,6 @@
 import { Server } from 'socket.io';
 import { expect, it } from 'vitest';
-import { createAdapter } from '../../../lib/adapters/socket.io/index.js';
+import { createAdapter, createEmitter } from '../../../lib/adapters/socket.io/index.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { labNode } from '../../support/nodes/request-lab.js';
 
@@ -115,6 +115,61 @@ it('names a live server that does not answer, and keeps the other responses', as
   const { result, ms } = await timed(servers[0].io.serverSideEmitWithAck('who', 1));
   expect(result).toMatchObject({ name: 'GwyhTimeoutError', member: servers[2].node.id, responses: ['b'] });
   expect(ms).toBeCloseTo(5_000, -2);
+});
+
+it('stops waiting for a server that closes before it answers, and keeps an answer given before', async () => {
+  const { servers, timed } = await startServers('abc');
+  servers[1].io.on('who', () => servers[1].adapter.close());
+  servers[2].io.sockets.removeAllListeners('who').on('who', () => servers[2].adapter.close());
+  const { result, ms } = await timed(servers[0].io.serverSideEmitWithAck('who', 1));
+  expect(result).toEqual(['b']);
+  expect(ms).toBeLessThan(20);
+});
+
+it('keeps an empty response undefined', async () => {
+  const { cluster, servers } = await startServers('ab');
+  servers[1].io.on('ping', acknowledge => acknowledge());
+  expect(await cluster.outcome(servers[0].io.serverSideEmitWithAck('ping'))).toStrictEqual([undefined]);
+});
+
+it("an emitter reaches every server, its own node's too, and is not waited for", async () => {
+  const { cluster, network, servers, timed } = await startServers('ab');
+  const worker = labNode(cluster, { serves: false });
+  createEmitter(worker.node).serverSideEmit('who', 1);
+  await cluster.converge();
+  createEmitter(servers[0].node).serverSideEmit('who', 2);
+  createEmitter(servers[0].node, { key: 'admin' }).serverSideEmit('who', 3);
+  await network.run(100);
+  for (const { heard } of servers) expect(heard).toEqual([1, 2]);
+  worker.freeze(3_000);
+  const { result, ms } = await timed(servers[0].io.serverSideEmitWithAck('who', 4));
+  expect(result).toEqual(['b']);
+  expect(ms).toBeLessThan(20);
+});
+
+it('a server without a port that only emits is not waited for, until it has a listener', async () => {
+  const { cluster, network, servers, timed } = await startServers('ab');
+  const worker = labNode(cluster, { serves: false });
+  const io = new Server({ adapter: createAdapter(worker.node) });
+  io.emit('progress');
+  await cluster.converge();
+  const ask = () => timed(servers[0].io.serverSideEmitWithAck('who', 1));
+  expect((await ask()).result).toEqual(['b']);
+  worker.freeze(1_000);
+  expect((await ask()).ms).toBeLessThan(20);
+  io.on('who', (_n, acknowledge) => acknowledge('worker'));
+  await network.run(2_000);
+  worker.freeze(1_000);
+  expect((await ask()).result).toEqual(['b', 'worker']);
+});
+
+it('an emitter refuses reserved events and callbacks, and logs what it cannot send', async () => {
+  const { servers } = await startServers('a');
+  const emitter = createEmitter(servers[0].node);
+  expect(() => emitter.emit('disconnect')).toThrow(/socket.io reserves it/);
+  expect(() => emitter.serverSideEmit('who', () => {})).toThrow(/gets no acknowledgements/);
+  emitter.of('chat').emit('large', 'x'.repeat(2 ** 20));
+  expect(servers[0].logs.at(-1)).toMatch(/^emit\("large"\) in namespace "\/chat" failed/);
 });
 
 it("answers while the application's events fill the link", async () => {
