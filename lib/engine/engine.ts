@@ -260,6 +260,18 @@ export class GwyhEngine {
     return this.coordinator.dissemination.lastSequence;
   }
 
+  /** Whether the origin's messages up to the sequence have all been queued as events, given up, or precede the join. */
+  hasSettled(origin: string, sequence: number): boolean {
+    const { streams } = this.coordinator.dissemination;
+    const { baseline = 0, retired = 0 } = streams.positions.get(origin) ?? {};
+    const stream = streams.ofOrigin(origin);
+    if (stream === undefined) return Math.max(baseline, retired) >= sequence;
+    const { order, window, isBackfilling } = stream;
+    if (order.passed >= sequence || order.isHolding) return order.passed >= sequence;
+    const arrived = order.passed >= 0 ? window.firstUnexcused - 1 : 0;
+    return Math.max(arrived, window.excused, retired, isBackfilling ? 0 : baseline) >= sequence;
+  }
+
   /** Bytes that wait for the pacers of the links, or to be drained. */
   get waitingBytes(): number {
     return this.coordinator.peers.waitingBytes;

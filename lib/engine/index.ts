@@ -4,11 +4,12 @@ export { type Endpoint, formatEndpoint, isLoopback, sameEndpoint } from './base/
 export { Fifo } from './base/fifo.js';
 export { JUMBO_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';
 export { isLive, type Member, type MemberRecord } from './base/member.js';
-export { NODE_ID_BYTES, type NodeId, randomNodeId } from './base/node-id.js';
+export { isObserverId, NODE_ID_BYTES, type NodeId, randomNodeId } from './base/node-id.js';
 export { type RandomFill, randomUnit } from './base/random.js';
 export { default as sodium } from './base/sodium.cjs';
 export { Timer, TimerHeap } from './base/timer-heap.js';
 export type { BroadcastResult } from './broadcast/dissemination.js';
+export { NOTICE_ZONE } from './broadcast/message/handover.js';
 export { cacheBytes } from './broadcast/stream/segment-cache.js';
 export {
   BroadcastEvent,
@@ -31,12 +32,13 @@ export {
   type HeartbeatOptions,
   STRATEGIES,
   type Strategy,
+  usesBridges,
 } from './context/engine-options.js';
 export { passphraseSalt } from './crypto/key-schedule.js';
 export { Keyring, MAX_KEYS } from './crypto/keyring.js';
 export { GwyhEngine } from './engine.js';
 export { SEGMENTED_RATIO } from './peers/outbox.js';
-export type { Peer } from './peers/peer.js';
+export { type Peer, RESPONSIVE_MS } from './peers/peer.js';
 export type { Transmit } from './peers/transmits.js';
 export { UNICAST_KEPT_BYTES } from './unicast/message-framing.js';
 export type { QueuedMessage } from './unicast/message-queue.js';

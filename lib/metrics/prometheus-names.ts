@@ -13,6 +13,7 @@ export const NODE: Record<Exclude<AnyNodeMetricName, `drop.${string}`> | 'ready'
   eventsTooLate: ['gwyh_events_too_late_total', 'Events dropped because a later one was already delivered.'],
   eventsHeldBytes: ['gwyh_events_held_bytes', 'Events that wait for an earlier one.'],
   listenersLeftBehind: ['gwyh_listeners_left_behind_total', 'Times that this node stopped waiting for a listener.'],
+  eventsUnhandled: ['gwyh_events_unhandled_total', 'Own events that no member handles.'],
   backpressureMs: ['gwyh_backpressure_seconds_total', 'Time in which emits waited for listeners.'],
   broadcastsUndelivered: ['gwyh_broadcasts_undelivered_total', 'Own broadcasts that no peer confirmed.'],
   broadcastsUnheard: ['gwyh_broadcasts_unheard_total', 'Broadcasts made without a link.'],

@@ -34,6 +34,7 @@ import type {
 import { type GwyhMetrics, ZERO_METRICS } from './statistics/node-metrics.js';
 import { deferCall } from './requests/deferred-call.js';
 import type { GroupListener, GroupPattern } from './directory/own-groups.js';
+import { APPLICATION_LANE, type Patterns } from './directory/interest.js';
 import { isBytes, NO_BYTES } from './messaging/messages.js';
 import type { CallMode } from './requests/call.js';
 import type {
@@ -53,7 +54,7 @@ import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
 import { untilReady } from './lifecycle/until-ready.js';
-import { isReservedNamespace } from './base/reserved-names.js';
+import { isReservedNamespace, NEST_NAMESPACE } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';
 
@@ -107,6 +108,8 @@ export class GwyhNode {
   /** The number of `rotateKeys()` calls, and the call that supplied the current keys. */
   private rotations = 0;
   private rotationInUse = 0;
+  /** Of the event being emitted. It is no argument of `broadcast()`, which a subclass may override. */
+  private pattern: string | undefined;
 
   /** Throws a GwyhOptionsError that names the option, its value and the fix. */
   constructor(options: GwyhNodeOptionsInput = {}) {
@@ -186,7 +189,9 @@ export class GwyhNode {
   onBroadcast(listener: BroadcastListener): () => void {
     const remove = this.parts.listeners.onBroadcast(listener);
     this.meters.catchAlls.add(remove);
+    const withdraw = this.announceInterest(listener);
     return () => {
+      withdraw();
       this.meters.catchAlls.delete(remove);
       remove();
     };
@@ -199,6 +204,17 @@ export class GwyhNode {
    */
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
     return this.parts.listeners.onBroadcastEvent(listener);
+  }
+
+  /**
+   * Has other members send the events that a listener wants. Replaces what was announced for it before. Returns a
+   * function that withdraws it.
+   *
+   * @param patterns Default: all events.
+   * @internal
+   */
+  announceInterest(listener: object, patterns?: Patterns): () => void {
+    return this.parts.services.interest.set(APPLICATION_LANE, listener, patterns);
   }
 
   /**
@@ -233,7 +249,7 @@ export class GwyhNode {
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
     const rejected = this.rejectIfUnsendable(payload, this.state === 'running');
     if (rejected !== undefined) return rejected;
-    if (options?.zones === undefined) return this.parts.queue.broadcast(payload, undefined);
+    if (options?.zones === undefined) return this.requests!.events.broadcast(payload, undefined, this.pattern);
     let zones: readonly string[];
     try {
       zones = parseZones(options.zones);
@@ -241,13 +257,14 @@ export class GwyhNode {
       return Promise.reject(error as Error);
     }
     for (const zone of zones) this.parts.zoneSpellings.note(zone);
-    return this.parts.queue.broadcast(payload, zones);
+    return this.requests!.events.broadcast(payload, zones, this.pattern);
   }
 
   /**
    * Broadcasts an event and, unless that fails at once, sends it to one member of each queue group that handles the
    * pattern. The promise also waits for groups that are behind.
    *
+   * @param encodedPattern The pattern in the payload, if a serializer has changed it.
    * @internal
    */
   emitEvent(
@@ -255,17 +272,28 @@ export class GwyhNode {
     payload: Uint8Array,
     options: BroadcastOptions | undefined,
     isRouted = true,
+    encodedPattern = pattern,
   ): Promise<void> {
     const refusal = isRouted ? undefined : this.requests?.groups.emitter.refuseUnrouted(pattern, payload);
     if (refusal !== undefined) return Promise.reject(refusal);
     const taken = this.parts.queue.taken;
     this.parts.lastPattern = pattern;
-    const sending = this.broadcast(payload, options);
+    let sending: Promise<void>;
+    try {
+      this.pattern = isRouted ? encodedPattern : undefined;
+      sending = this.broadcast(payload, options);
+    } finally {
+      this.pattern = undefined;
+    }
     if (this.parts.queue.taken === taken) return sending;
     this.meters.emitted(pattern).count++;
     if (!isRouted) return sending;
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
-    const pressure = this.requests!.groups.emitter.emit(pattern, payload, zones);
+    const { events, groups, directory } = this.requests!;
+    const isHandled = events.hadListeners || groups.emitter.hasGroups(pattern, zones);
+    if (!isHandled && !this.parts.services.interest.of(APPLICATION_LANE)?.matches(encodedPattern))
+      this.parts.unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
+    const pressure = groups.emitter.emit(pattern, payload, zones);
     return pressure === undefined ? sending : Promise.all([sending, pressure]).then(() => undefined);
   }
 
@@ -411,6 +439,7 @@ export class GwyhNode {
   handlersBehind(origin: NodeId): void {
     if (this.state !== 'running' || origin === this.id) return;
     this.engine!.handlersBehind(this.clock.now(), origin);
+    this.requests!.events.receiver.handlersBehind(origin);
     this.running!.pump.drainAfterReactions();
   }
 
@@ -460,7 +489,7 @@ export class GwyhNode {
 
   /** Cumulative counters and current gauges, by name. */
   metrics(): GwyhMetrics {
-    return { ...ZERO_METRICS, ...this.running?.metrics(), ...this.parts.metrics() };
+    return { ...ZERO_METRICS, ...this.running?.metrics(), ...this.parts.metrics(this.requests?.events.sender.log) };
   }
 
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
@@ -605,7 +634,7 @@ export class GwyhNode {
     if (rejected !== undefined) return rejected;
     // A failure rejects the queued broadcasts.
     if (this.state === 'new') this.start().catch(() => undefined);
-    return this.parts.queue.broadcast(payload, zones);
+    return this.requests?.events.broadcast(payload, zones, undefined) ?? this.parts.queue.broadcast(payload, zones);
   }
 
   private rejectIfUnsendable(payload: Uint8Array, isOpen: boolean): Promise<never> | undefined {

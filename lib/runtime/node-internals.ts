@@ -1,5 +1,6 @@
 import type { BroadcastEvent, HandlerLoad, NodeId } from '../engine/index.js';
 import type { BroadcastOptions, GwyhNode } from './gwyh-node.js';
+import type { Patterns } from './directory/interest.js';
 import type { RequestHandler, ServeOptions } from './messaging/request-types.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
@@ -9,6 +10,7 @@ export interface NodeInternals {
   readonly meters: Meters;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
+  announceInterest(listener: object, patterns?: Patterns): () => void;
   setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
   emitEvent(
@@ -16,6 +18,7 @@ export interface NodeInternals {
     payload: Uint8Array,
     options: BroadcastOptions | undefined,
     isRouted?: boolean,
+    encodedPattern?: string,
   ): Promise<void>;
 }
 
@@ -30,6 +33,7 @@ export function internalsOf(node: GwyhNode): NodeInternals {
     meters: new Meters(performance),
     labels: { labelOf: id => id },
     onBroadcastEvent: listener => substitute.onBroadcastEvent?.(listener) ?? (() => undefined),
+    announceInterest: () => () => undefined,
     setHandlerLoad: () => undefined,
     serveReserved: (name, handler, options) => node.serve(name, handler, options),
     emitEvent: (_pattern, payload, options) => node.broadcast(payload, options),

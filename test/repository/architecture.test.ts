@@ -59,6 +59,7 @@ const RUNTIME_LAYERS = [
   'pump',
   'messaging',
   'directory',
+  'direct',
   'load-balancing',
   'queue-groups',
   'requests',

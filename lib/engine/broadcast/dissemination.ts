@@ -26,7 +26,7 @@ import { readOffer } from '../wire/stream-control-frames.js';
 import { Backpressure } from './backpressure.js';
 import { Delivery } from './message/delivery.js';
 import { type EarlyMessage, EarlyMessages } from './message/early-messages.js';
-import { Handover } from './message/handover.js';
+import { Handover, NOTICE_ZONE } from './message/handover.js';
 import { Segmentation } from './message/segmentation.js';
 import { Backfill } from './repair/backfill.js';
 import { CacheServer } from './repair/cache-server.js';
@@ -133,6 +133,10 @@ export class Dissemination {
       if (!segmentation.begin(payload.length, zones)) return 'too_large';
       if (!this.hasJoined) early.push(payload, zones, segmentation.segment.count, now);
       else if (early.length > 0 || !this.send(payload, now, isForced)) return 'queue_full';
+    }
+    if (zones?.[0] === NOTICE_ZONE) {
+      this.handover.skip(this.lastSequence);
+      return 'accepted';
     }
     counters.broadcastsSent++;
     if (this.peers.broadcastLinks.length === 0) counters.broadcastsUnheard++;

@@ -39,6 +39,9 @@ const EARLY_BACKOFF_MS = 250;
 const MAX_BACKOFF_MS = 1_000;
 const EARLY_SILENCE_MS = 4_000;
 
+/** A message waits this long at most for another lane, ms. */
+const MAX_BEHIND_MS = 250;
+
 const DIAL_RETRY_MS = 250;
 
 /** Retransmission timeouts in a row before the peer is blamed. Fewer may only mean that this node was stalled. */
@@ -58,6 +61,8 @@ export interface UnicastMessage {
   readonly body: Uint8Array;
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
+  /** Another lane, whose present messages go first unless that takes too long. */
+  readonly behind?: number | undefined;
 }
 
 /** What a connection needs from the table of all connections. */
@@ -113,7 +118,7 @@ export class Connection {
   }
 
   /** Returns the message if it has to wait. */
-  send({ lane, kind, id, body, isStable }: UnicastMessage, now: number): QueuedMessage | undefined {
+  send({ lane, kind, id, body, isStable, behind }: UnicastMessage, now: number): QueuedMessage | undefined {
     const stream = this.openStream(now);
     const isDirect =
       body.length <= FRAGMENT_BYTES &&
@@ -122,7 +127,10 @@ export class Connection {
       this.peers.get(this.id)?.supports(Capability.unicast) === true;
     let queued: QueuedMessage | undefined;
     if (isDirect) stream.write(kind, id, body);
-    else queued = (this.queue ??= new MessageQueue()).push(lane, kind, id, isStable ? body : new Uint8Array(body));
+    else {
+      const turn = behind === undefined ? undefined : { behind, until: now + MAX_BEHIND_MS };
+      queued = (this.queue ??= new MessageQueue()).push(lane, kind, id, isStable ? body : new Uint8Array(body), turn);
+    }
     this.recount();
     return queued;
   }
@@ -228,7 +236,7 @@ export class Connection {
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
     const { writer, counters } = this.context;
-    for (this.fill(stream, peer); stream.canSend; this.fill(stream, peer)) {
+    for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
       if (peer.outbox.unicastBytes >= MAX_OUTBOX_BYTES) return false;
       writer.reset();
       if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
@@ -240,10 +248,10 @@ export class Connection {
   }
 
   /** Moves queued messages into the stream. */
-  private fill(stream: SendStream, peer: Peer): void {
+  private fill(stream: SendStream, peer: Peer, now: number): void {
     const { queue } = this;
     if (queue === undefined || queue.isEmpty) return;
-    while (!queue.isEmpty && this.takesMore(stream)) queue.writeNext(stream, peer.supports(Capability.fragments));
+    while (!queue.isEmpty && this.takesMore(stream)) queue.writeNext(stream, peer.supports(Capability.fragments), now);
     this.recount();
   }
 

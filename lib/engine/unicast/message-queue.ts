@@ -49,6 +49,9 @@ export class MessageQueue {
   /** Each lane is in the class of its first message. `served` is the class's virtual time in bytes. */
   private readonly classes = Array.from({ length: SIZE_CLASSES }, () => ({ lanes: new Fifo<Lane>(), served: 0 }));
 
+  /** Lanes that have not had a turn yet, because they follow a message of another lane. */
+  private readonly following = new Fifo<{ lane: Lane; leader: Message; until: number }>();
+
   get isEmpty(): boolean {
     return this.lanes.size === 0;
   }
@@ -57,15 +60,26 @@ export class MessageQueue {
     return this.lanes.get(lane)?.bytes ?? 0;
   }
 
-  /** Keeps the body, which must not change afterwards. */
-  push(key: number, kind: number, id: number, body: Uint8Array): QueuedMessage {
+  /**
+   * Keeps the body, which must not change afterwards.
+   * @param turn makes a new lane wait for the present messages of another one, until that time.
+   */
+  push(
+    key: number,
+    kind: number,
+    id: number,
+    body: Uint8Array,
+    turn?: { behind: number; until: number },
+  ): QueuedMessage {
     const lane = this.lanes.get(key) ?? { key, first: undefined, last: undefined, bytes: 0 };
     const message: Message = { state: 'waiting', kind, id, lane, rest: body, next: undefined };
     this.count(lane, OVERHEAD_BYTES + body.length);
     if (lane.last === undefined) {
       lane.first = message;
       this.lanes.set(key, lane);
-      this.schedule(lane);
+      const leader = turn && this.lanes.get(turn.behind)?.last;
+      if (leader === undefined) this.schedule(lane);
+      else this.following.push({ lane, leader, until: turn!.until });
     } else lane.last.next = message;
     return (lane.last = message);
   }
@@ -86,7 +100,12 @@ export class MessageQueue {
   }
 
   /** Moves one message or fragment into the stream. Requires that the queue is not empty. */
-  writeNext(stream: Pick<SendStream, 'write'>, mayFragment: boolean): void {
+  writeNext(stream: Pick<SendStream, 'write'>, mayFragment: boolean, now = 0): void {
+    for (let next = this.following.peek(); next !== undefined; next = this.following.peek()) {
+      const { state } = next.leader;
+      if ((state === 'waiting' || state === 'writing') && now < next.until) break;
+      this.schedule(this.following.shift()!.lane);
+    }
     const sizeClass = this.nextClass();
     const turn = this.classes[sizeClass]!;
     const lane = turn.lanes.peek()!;

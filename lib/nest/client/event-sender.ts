@@ -67,7 +67,12 @@ export class EventSender {
     const route = String(this.encoder.normalizePattern(plain.pattern));
     const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
     const transmit = (packet: Packet) =>
-      this.transmit(route, this.encoder.encode(packet.pattern, packet.data, packet.metadata), options);
+      this.transmit(
+        route,
+        this.encoder.encode(packet.pattern, packet.data, packet.metadata),
+        options,
+        this.encoder.routeOf(packet.pattern, 'emit'),
+      );
     if (!isPromise(serialized)) return transmit(serialized);
     const serializing = Promise.resolve(serialized);
     const sending = serializing.then(transmit);
@@ -96,10 +101,15 @@ export class EventSender {
     return result;
   }
 
-  private transmit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
+  private transmit(
+    route: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+    encodedRoute = route,
+  ): Promise<void> {
     const { connection } = this;
     if (!connection.isConnected && connection.node.isRunning) connection.markConnected();
-    if (connection.isConnected && this.waiting === 0) return this.emit(route, payload, options);
+    if (connection.isConnected && this.waiting === 0) return this.emit(route, payload, options, encodedRoute);
     this.waiting++;
     connection.preparing.begin();
     const copy = payload.slice();
@@ -107,7 +117,7 @@ export class EventSender {
       () => {
         this.waiting--;
         connection.preparing.end();
-        return this.emit(route, copy, options);
+        return this.emit(route, copy, options, encodedRoute);
       },
       (error: unknown) => {
         this.waiting--;
@@ -117,8 +127,13 @@ export class EventSender {
     );
   }
 
-  private emit(route: string, payload: Uint8Array, options: BroadcastOptions | undefined): Promise<void> {
-    return this.connection.internals.emitEvent(route, payload, options, isRouted(payload, 0));
+  private emit(
+    route: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+    encodedRoute: string,
+  ): Promise<void> {
+    return this.connection.internals.emitEvent(route, payload, options, isRouted(payload, 0), encodedRoute);
   }
 
   /** The node counts only the events that it has taken. */

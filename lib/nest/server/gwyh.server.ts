@@ -26,7 +26,7 @@ import { EventDispatcher } from './events/event-dispatcher.js';
  * Runs `@EventPattern()` handlers for events from other nodes. `GwyhModule` provides and starts it; in an explicit
  * bootstrap, pass it as the `strategy`.
  *
- * Every node receives every event, so events without a handler are ignored. A handler with a `queue` runs on one member
+ * The node announces the patterns of its handlers, so that emitters send it only those events. A handler with a `queue` runs on one member
  * of that group. `@MessagePattern()` handlers need the `requests` option.
  *
  * @publicApi
@@ -230,6 +230,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.requestHandlers.clear();
     this.messageHandlers.clear();
     addHandlers();
+    if (this.opening !== undefined) this.events.announceHandlers();
     // The listen() that follows a registration reports any failure.
     if (this.opening !== undefined && this.closing === undefined) this.listen(() => undefined);
   }

@@ -1,5 +1,5 @@
 import { Capability, type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.js';
-import { Kind } from '../messaging/messages.js';
+import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
 import {
   decodeReferences,
@@ -107,6 +107,16 @@ export class Directory {
     if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ owner: id, version: 0 }]));
     this.queried.add(id);
     return true;
+  }
+
+  sendOwnProfile(to: NodeId): void {
+    this.sendProfiles(to, [{ owner: this.messenger.self.id, version: 0 }]);
+  }
+
+  /** Whether a live member, or this node, serves the name. */
+  isServed(namespace: string, name: string): boolean {
+    const service = { namespace, name, key: `${namespace}\0${name}`, prefix: NO_BYTES };
+    return [this.messenger.self, ...this.engine.members].some(({ id }) => this.profileOf(id).catalog.serves(service));
   }
 
   announceSoon(): void {

@@ -2,6 +2,7 @@ import { NODE_ID_BYTES, type NodeId, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } f
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from '../messaging/messages.js';
 import { compilePattern } from '../messaging/wildcards.js';
+import { Interest, isStrings } from './interest.js';
 import type { MemberName } from '../members/member-info.js';
 
 const VERSION_BYTES = 6;
@@ -22,7 +23,9 @@ export class Catalog {
   constructor(
     names: readonly string[],
     private readonly patternKeys: readonly string[],
-    readonly json = JSON.stringify({ names, patterns: patternKeys }),
+    /** Undefined for a member that gets events by gossip only. */
+    readonly interest?: Interest,
+    readonly json = JSON.stringify({ names, patterns: patternKeys, interest }),
   ) {
     this.names = new Set(names);
     this.patterns = patternKeys.map(compileKey);
@@ -152,9 +155,9 @@ export class ProfileDecoder {
   private catalogOf(json: string): Catalog | undefined {
     const known = this.catalogs.get(json);
     if (known !== undefined) return known;
-    const { names, patterns } = (parse(json) ?? {}) as Record<string, unknown>;
+    const { names, patterns, interest } = (parse(json) ?? {}) as Record<string, unknown>;
     if (!isStrings(names) || !isStrings(patterns)) return undefined;
-    const catalog = new Catalog(names, patterns, json);
+    const catalog = new Catalog(names, patterns, Interest.parse(interest), json);
     if (this.catalogs.size >= MAX_SHARED_CATALOGS) this.catalogs.clear();
     this.catalogs.set(json, catalog);
     return catalog;
@@ -179,8 +182,4 @@ function parse(json: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-function isStrings(value: unknown): value is string[] {
-  return Array.isArray(value) && value.every(each => typeof each === 'string');
 }

@@ -1,9 +1,11 @@
 import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
+import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import { GwyhArgumentError } from '../base/errors.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Meters } from '../statistics/meters.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
+import { OwnInterest } from './interest.js';
 import { OwnGroups } from './own-groups.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { type ServiceName, serviceName } from '../messaging/messages.js';
@@ -29,20 +31,25 @@ export interface Service extends Account {
 export class Services {
   isDraining = false;
   readonly groups = new OwnGroups(this);
+  readonly interest: OwnInterest;
+  tags: Tags;
   private readonly byKey = new Map<string, Service>();
   private advertisedBytes = 0;
   private cachedProfile: Profile | undefined;
 
   constructor(
     readonly name: MemberName,
-    public tags: Tags,
+    private readonly settings: NodeSettings,
     readonly meters: Meters,
     private readonly onChange: () => void,
-  ) {}
+  ) {
+    this.tags = settings.tags;
+    this.interest = new OwnInterest(settings.maxMessageBytes, settings.network, () => this.changed());
+  }
 
   /** Whether there is nothing to tell other nodes. */
   get isBlank(): boolean {
-    return !this.advertisesNames && Object.keys(this.tags).length === 0;
+    return this.profile.catalog.interest === undefined && !this.advertisesNames && Object.keys(this.tags).length === 0;
   }
 
   get advertisesNames(): boolean {
@@ -57,7 +64,12 @@ export class Services {
       if (isAdvertised && (isListedWhileDraining || !this.isDraining))
         (matches === undefined ? names : patterns).push(key);
     }
-    return (this.cachedProfile = { tags: this.tags, catalog: new Catalog(names, patterns) });
+    const interest = this.settings.observer ? undefined : this.interest.current;
+    const fits = this.advertisedBytes + Buffer.byteLength(JSON.stringify(interest ?? '')) <= MAX_ADVERTISED_BYTES;
+    return (this.cachedProfile = {
+      tags: this.tags,
+      catalog: new Catalog(names, patterns, fits ? interest : undefined),
+    });
   }
 
   add(

@@ -38,6 +38,10 @@ export interface GwyhChannelOptions {
 /** A channel is a zone that no node is in, so versions without channels relay its messages and do not deliver them. */
 const PREFIX = '\0gwyh:';
 
+export function zoneOfChannel(name: string): string {
+  return PREFIX + name;
+}
+
 /** The channel that a broadcast to these zones belongs to, if any. */
 export function channelOf(zones: readonly string[] | undefined): string | undefined {
   return zones?.length === 1 && zones[0]!.startsWith(PREFIX) ? zones[0] : undefined;
@@ -54,6 +58,8 @@ export class Channels {
     private readonly missed: MissedNotifier,
     private readonly meters: Meters,
     private readonly broadcast: (payload: Uint8Array, zones: readonly string[]) => Promise<void>,
+    /** Tells other members that this node listens. Returns a function that withdraws the listener. */
+    private readonly announce: (zone: string, listener: object) => () => void,
   ) {}
 
   readonly isOrdered = (zone: string): boolean => this.ordered.has(zone);
@@ -67,7 +73,7 @@ export class Channels {
     if (typeof ordered !== 'boolean') throw new GwyhOptionsError('ordered', ordered, 'use true or false.');
     if (onMissed !== undefined && typeof onMissed !== 'function')
       throw new GwyhOptionsError('onMissed', onMissed, 'use a function.');
-    const zone = PREFIX + name;
+    const zone = zoneOfChannel(name);
     const zones = [zone];
     if (ordered) this.ordered.add(zone);
     if (onMissed) this.listeners.onMissed(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
@@ -75,12 +81,19 @@ export class Channels {
       broadcast: payload => this.broadcast(payload, zones),
       onBroadcast: listener => this.listeners.onChannel(zone, listener),
     };
-    return name === PROBE_CHANNEL ? channel : meteredChannel(channel, `channel:${name}`, this.meters);
+    return name === PROBE_CHANNEL
+      ? channel
+      : listedChannel(channel, `channel:${name}`, this.meters, listing => this.announce(zone, listing));
   }
 }
 
-/** Counts the channel's messages in the statistics, as events of the pattern. */
-function meteredChannel(channel: GwyhChannel, pattern: string, meters: Meters): GwyhChannel {
+/** Announces the channel's listeners, and counts its messages in the statistics, as events of the pattern. */
+function listedChannel(
+  channel: GwyhChannel,
+  pattern: string,
+  meters: Meters,
+  announce: (listing: object) => () => void,
+): GwyhChannel {
   return {
     broadcast(payload) {
       meters.emitted(pattern).count++;
@@ -92,7 +105,9 @@ function meteredChannel(channel: GwyhChannel, pattern: string, meters: Meters): 
         if (listing.isFirst) listing.meter.count++;
         return listener(payload, meta);
       });
+      const withdraw = announce(listing);
       return () => {
+        withdraw();
         listing.remove();
         remove();
       };

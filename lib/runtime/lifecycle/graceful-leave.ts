@@ -3,6 +3,7 @@ import type { BroadcastQueue } from '../pump/broadcast-queue.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { EnginePump } from '../pump/engine-pump.js';
+import type { EventRouting } from '../direct/event-routing.js';
 import type { QueueGroups } from '../queue-groups/queue-groups.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
@@ -24,17 +25,26 @@ export async function leaveGracefully(
   pump: EnginePump,
   socket: DatagramSocket,
   groups: QueueGroups,
+  { sender, receiver }: EventRouting,
 ): Promise<void> {
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
   const limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
   let deadline = limit;
   let remaining = Infinity;
+  let hasSaidFarewell = false;
+  sender.beginClose(network.now());
   for (;;) {
     const now = network.now();
+    receiver.confirmAll();
+    const awaited = hasSaidFarewell ? 0 : sender.countAwaited(now);
+    if (!hasSaidFarewell && (awaited === 0 || now >= deadline)) {
+      hasSaidFarewell = true;
+      if (sender.sayFarewell(now)) deadline = Math.max(deadline, now + FLUSH_MS);
+    }
     const hasSpread = engine.requestConfirmations(now);
     pump.drain();
-    const unconfirmed = queue.length + engine.unconfirmedMessages + groups.countUnconfirmed(now);
+    const unconfirmed = awaited + queue.length + engine.unconfirmedMessages + groups.countUnconfirmed(now);
     if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : FLUSH_MS));
     remaining = unconfirmed;
     const isFlushed = hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
@@ -44,6 +54,8 @@ export async function leaveGracefully(
   // Twice, since one datagram may be lost.
   for (let i = 0; i < 2; i++) {
     if (engine.peerCount > 0) await pause(LEAVE_PAUSE_MS);
+    if (i === 0) receiver.confirmAll();
+    pump.drain();
     engine.leave(network.now());
     pump.drain();
   }

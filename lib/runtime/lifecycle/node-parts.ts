@@ -13,6 +13,7 @@ import { Services } from '../directory/services.js';
 import { Meters } from '../statistics/meters.js';
 import { describeInstance } from '../status/instance.js';
 import type { InstanceInfo } from '../status/status-types.js';
+import { UnhandledEvents } from '../warnings/unhandled-events.js';
 import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
 
 /** How the parts reach the engine. Each method also works before the node runs. */
@@ -32,6 +33,7 @@ export class NodeParts {
   readonly listeners: NodeListeners;
   readonly missed: MissedNotifier;
   readonly undelivered: UndeliveredWarnings;
+  readonly unhandled: UnhandledEvents;
   readonly waits: EmitWaits;
   readonly queue: BroadcastQueue;
   readonly channels: Channels;
@@ -55,6 +57,7 @@ export class NodeParts {
     this.listeners = new NodeListeners(logger);
     this.missed = new MissedNotifier(network, this.labels, info => this.listeners.emitMissed(info));
     this.undelivered = new UndeliveredWarnings(logger);
+    this.unhandled = new UnhandledEvents(logger);
     this.waits = new EmitWaits(network, logger);
     this.queue = new BroadcastQueue(
       host.send,
@@ -64,21 +67,30 @@ export class NodeParts {
       settings.maxMessageBytes,
       { findDelayingListener: host.findDelayingListener, beginWait: (...wait) => this.beginWait(...wait) },
     );
-    this.channels = new Channels(settings.ordered, this.listeners, this.missed, this.meters, host.broadcastOnChannel);
+    this.channels = new Channels(
+      settings.ordered,
+      this.listeners,
+      this.missed,
+      this.meters,
+      host.broadcastOnChannel,
+      (zone, listener) => this.services.interest.set(zone, listener),
+    );
     const name = { service: this.instance.service, host: this.instance.host };
-    this.services = new Services(name, settings.tags, this.meters, host.servicesChanged);
+    this.services = new Services(name, settings, this.meters, host.servicesChanged);
     this.queries = new QueryParser(settings);
     this.zoneSpellings = new ZoneSpellings(logger);
     this.zoneSpellings.note(settings.zone);
   }
 
-  metrics(): Record<string, number> {
+  /** @param direct the events that wait for single listeners. */
+  metrics(direct = { waiting: 0, waitingBytes: 0 }): Record<string, number> {
     const { queue } = this;
     return {
+      broadcastsWaiting: queue.length + direct.waiting,
+      broadcastsWaitingBytes: queue.bytes + direct.waitingBytes,
       missed: this.missed.raised,
       listenerErrors: this.listeners.errors,
-      broadcastsWaiting: queue.length,
-      broadcastsWaitingBytes: queue.bytes,
+      eventsUnhandled: this.unhandled.count,
       broadcastsRefused: queue.refused,
       backpressureMs: this.waits.totalMs,
     };

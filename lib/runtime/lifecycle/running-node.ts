@@ -1,9 +1,9 @@
 import {
-  BroadcastEvent,
   type BroadcastResult,
   type EngineEvent,
   type GwyhEngine,
   type Keyring,
+  NOTICE_ZONE,
 } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import { EnginePump } from '../pump/engine-pump.js';
@@ -18,6 +18,7 @@ import { makeEngine } from './node-engine.js';
 import type { MemberInfo } from '../events/node-listeners.js';
 import { SeedResolver } from '../discovery/seed-resolver.js';
 import { ConnectionWarnings } from '../warnings/connection-warnings.js';
+import { APPLICATION_LANE } from '../directory/interest.js';
 import { Requests } from '../requests/requests.js';
 import type { StatusService } from '../status/status-service.js';
 import type { NodeParts } from './node-parts.js';
@@ -43,8 +44,8 @@ export class RunningNode {
     const { id, settings, listeners, labels } = parts;
     const { network } = settings;
     const engine = (this.engine = makeEngine(id, settings, keyring, socket, {
-      isChannelOpen: listeners.isChannelOpen,
-      isChannelOrdered: parts.channels.isOrdered,
+      isChannelOpen: zone => zone === NOTICE_ZONE || listeners.isChannelOpen(zone),
+      isChannelOrdered: zone => zone === NOTICE_ZONE || parts.channels.isOrdered(zone),
       handlerLoad: origin => parts.handlerLoad?.(origin),
       isBystander: origin => parts.isBystander(origin),
     }));
@@ -57,8 +58,10 @@ export class RunningNode {
         parts.queue.retry();
         this.requests.resumeWriters();
       },
+      () => this.requests.events.sender.flush(),
     );
     const self = Object.freeze({ id, zone: settings.zone });
+    this.leftBehind = new LeftBehindWarnings(network, labels);
     this.requests = new Requests(self, settings, engine, this.pump, parts.services, {
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       labels,
@@ -66,8 +69,20 @@ export class RunningNode {
       tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
+      events: {
+        interest: parts.services.interest,
+        queue: parts.queue,
+        waits: parts.waits,
+        missed: parts.missed,
+        labels,
+        leftBehind: this.leftBehind,
+        undelivered: parts.undelivered,
+        handlerLoad: origin => parts.handlerLoad?.(origin),
+        isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
+        deliver: (lane, event) =>
+          lane === APPLICATION_LANE ? listeners.emitBroadcast(event) : listeners.emitChannel(lane, event),
+      },
     });
-    this.leftBehind = new LeftBehindWarnings(network, labels);
     this.connectionWarnings = new ConnectionWarnings(
       settings,
       () => engine.peerCount > 0,
@@ -113,8 +128,11 @@ export class RunningNode {
 
   metrics(): Record<string, number> {
     const { socket, requests } = this;
+    const engine = this.engine.metrics();
     return {
-      ...this.engine.metrics(),
+      ...engine,
+      broadcastsUnconfirmed: engine.broadcastsUnconfirmed! + requests.events.sender.log.unconfirmed,
+      eventsHeldBytes: engine.eventsHeldBytes! + requests.events.receiver.heldBytes,
       sendErrors: socket.sendErrors,
       socketQueueBytes: socket.queuedBytes,
       socketOffload: socket.offload?.isActive ? 1 : 0,
@@ -146,15 +164,11 @@ export class RunningNode {
     isForced: boolean,
   ): BroadcastResult {
     const { engine, pump } = this;
-    const { settings } = this.parts;
     const sequence = engine.lastSequence + 1;
     const result = engine.broadcast(pump.timeOfMessage(), payload, zones, isEvent, isForced);
     if (result !== 'accepted') return result;
+    this.requests.events.gossiped(payload, zones, sequence);
     pump.drainAfterMessage(payload.length);
-    if (settings.deliverToSelf && (zones === undefined || zones.includes(settings.zone))) {
-      // `Buffer.slice()` would share memory, which the caller may change.
-      this.deliverToSelf(new Uint8Array(payload), sequence);
-    }
     return result;
   }
 
@@ -172,10 +186,18 @@ export class RunningNode {
     engine.ignoreHandlers();
     parts.services.drain();
     await requests.close();
-    await leaveGracefully(parts.settings, engine, parts.queue, this.pump, this.socket, requests.groups);
+    await leaveGracefully(
+      parts.settings,
+      engine,
+      parts.queue,
+      this.pump,
+      this.socket,
+      requests.groups,
+      requests.events,
+    );
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
-    return engine.discardUnconfirmed();
+    return engine.discardUnconfirmed() + requests.events.sender.discardUnconfirmed();
   }
 
   /** Stops the timers and erases the keys. */
@@ -190,7 +212,7 @@ export class RunningNode {
     const { parts } = this;
     switch (event.type) {
       case 'broadcast':
-        return parts.listeners.emitBroadcast(event);
+        return this.requests.events.receiveGossiped(APPLICATION_LANE, event);
       case 'unicast':
         return this.requests.receive(event);
       case 'unicast_path':
@@ -198,7 +220,7 @@ export class RunningNode {
       case 'unicast_failed':
         return this.requests.abandon(event.id, event.reason === 'unsupported');
       case 'channel':
-        return parts.listeners.emitChannel(event.zone, event.broadcast);
+        return this.requests.events.receiveGossiped(event.zone, event.broadcast);
       case 'message_lost':
         return parts.listeners.emitMessageLost(event.message);
       case 'missed':
@@ -243,11 +265,5 @@ export class RunningNode {
         if (!parts.listeners.hasMemberListeners(event.type)) return;
         parts.listeners.emitMember(event.type, this.describe(event.member));
     }
-  }
-
-  private deliverToSelf(payload: Uint8Array, sequence: number): void {
-    const { id, settings, listeners } = this.parts;
-    const event = new BroadcastEvent({ id, zone: settings.zone }, sequence, 0, id, payload, 0, payload.length);
-    settings.network.endOfTurn(() => listeners.emitBroadcast(event));
   }
 }

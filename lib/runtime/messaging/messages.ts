@@ -31,6 +31,10 @@ export const Kind = {
   groupLeavingAck: 40,
   groupRegister: 41,
   groupRegistered: 42,
+  events: 48,
+  eventProgress: 49,
+  eventPositions: 50,
+  eventsRelayed: 51,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

@@ -1,6 +1,7 @@
 import type { GwyhEngine, NodeId, QueuedMessage, UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { EnginePump } from '../pump/engine-pump.js';
+import { EVENT_LANE } from './group-messages.js';
 import { Kind, NO_BYTES } from './messages.js';
 import type { MemberIdentity } from './request-types.js';
 
@@ -23,7 +24,11 @@ export class Messenger {
     private readonly settings: NodeSettings,
     private readonly engine: GwyhEngine,
     private readonly pump: EnginePump,
-    private readonly receiver: { receive(message: UnicastEvent): void; resumeWriters(): void },
+    private readonly receiver: {
+      receive(message: UnicastEvent): void;
+      resumeWriters(): void;
+      beforeRequest(to: NodeId): void;
+    },
   ) {
     this.maxBytes = Math.max(settings.maxSendQueueBytes, 4 * settings.maxMessageBytes, 2 ** 22);
   }
@@ -57,8 +62,9 @@ export class Messenger {
     this.enqueue(to, lane, kind, id, body, false);
   }
 
-  /** Keeps the body. Returns the message if it has to wait. */
+  /** Keeps the body. Returns the message if it has to wait. It follows the events that were emitted before. */
   sendRequest(to: NodeId, id: number, body: Uint8Array): QueuedMessage | undefined {
+    this.receiver.beforeRequest(to);
     return this.enqueue(to, id, Kind.request, id, body, true);
   }
 
@@ -99,7 +105,8 @@ export class Messenger {
       if (kind === Kind.reply) this.localLanes.set(lane, this.queuedInLane(to, lane) + bytes);
       return undefined;
     }
-    const queued = this.engine.send(this.pump.timeOfMessage(), to, { lane, kind, id, body, isStable });
+    const behind = kind === Kind.request ? EVENT_LANE : undefined;
+    const queued = this.engine.send(this.pump.timeOfMessage(), to, { lane, kind, id, body, isStable, behind });
     this.pump.drainAfterReactions();
     return queued;
   }

@@ -142,6 +142,20 @@ export class BroadcastQueue {
     }
   };
 
+  /** Sends a message of the protocol itself, in the order of a lane. A full queue drops it, unless it is a fence for later events. */
+  notify(payload: Uint8Array, zones: readonly string[], channel: string | undefined): void {
+    const lane = this.laneOf(channel);
+    if (lane.waiting.length === 0 && this.trySend(lane, payload, zones) !== 'queue_full') return;
+    if (channel === zones[0] && this.isFullFor(lane, payload)) return;
+    this.count(lane, payload, 1);
+    lane.waiting.push({ payload, zones, resolve: () => undefined, reject: () => undefined });
+  }
+
+  /** Whether broadcasts of the channel, or of the application, are queued. */
+  isWaiting(channel: string | undefined): boolean {
+    return this.length > 0 && this.laneOf(channel).waiting.length > 0;
+  }
+
   /** Rejects all queued broadcasts. */
   close(error: Error): void {
     for (const lane of this.lanes.values()) {
@@ -233,7 +247,8 @@ export class BroadcastQueue {
     return new GwyhMessageTooLargeError(payload.length, this.maxMessageBytes);
   }
 
-  private accepted(bytes: number): Promise<void> {
+  /** Counts a broadcast that was taken at once, and returns its promise. */
+  accepted(bytes: number): Promise<void> {
     this.taken++;
     if (this.turnEnd !== undefined) return this.turnEnd;
     this.broadcastsOfTurn++;

@@ -102,13 +102,17 @@ export class EnginePump {
   private backlogBytes = 0;
   private backlogDropped = 0;
 
-  /** @param onTurn called at the end of each turn: what was sent may have made room. */
+  /**
+   * @param onTurn called at the end of each turn: what was sent may have made room.
+   * @param beforeSend called before datagrams are packed, to pass the engine what was gathered.
+   */
   constructor(
     private readonly engine: GwyhEngine,
     private readonly network: Pick<DatagramNetwork, 'now' | 'schedule' | 'endOfTurn' | 'afterReactions'>,
     socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload'>,
     private readonly onEvent: (event: EngineEvent) => void,
     private readonly onTurn: () => void = () => undefined,
+    private readonly beforeSend: () => void = () => undefined,
   ) {
     this.sender = new DatagramSender(engine, socket);
   }
@@ -197,6 +201,7 @@ export class EnginePump {
 
   /** Sends pending datagrams. Returns false if the socket is full. */
   private send(): boolean {
+    this.beforeSend();
     const isAll = this.sender.send();
     this.drainedAt = this.network.now();
     return isAll;
@@ -261,11 +266,13 @@ export class EnginePump {
   private readonly dispatch = (): void => {
     const { engine, network } = this;
     this.isDispatching = false;
-    for (let count = 1; !this.isStopped; count++) {
+    for (let count = 0; !this.isStopped;) {
       const event = engine.nextEvent();
-      if (event === undefined) return this.endDispatch(count - 1);
+      if (event === undefined) return this.endDispatch(count);
       this.onEvent(event);
-      if (count % EVENTS_AT_ONCE > 0 || network.afterReactions === undefined) continue;
+      // A large unicast message may be a batch of events.
+      count += event.type === 'unicast' && event.length > SMALL_BYTES ? EVENTS_AT_ONCE / 2 : 1;
+      if (count < EVENTS_AT_ONCE || network.afterReactions === undefined) continue;
       // Yield to the event loop if the budget is spent, otherwise only to promise callbacks.
       if (network.now() >= this.dispatchUntil) {
         this.noteWait();

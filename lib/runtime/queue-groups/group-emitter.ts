@@ -78,6 +78,10 @@ export class GroupEmitter {
     return new GwyhMessageTooLargeError(payload.length + 2, this.settings.maxMessageBytes);
   }
 
+  hasGroups(pattern: string, zones: readonly string[] | undefined): boolean {
+    return this.known.find(pattern, zones).length > 0;
+  }
+
   ready(now: number): void {
     this.readyAt = Math.min(this.readyAt, now);
   }

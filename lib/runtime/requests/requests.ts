@@ -11,6 +11,8 @@ import { AllCaller } from './call-all.js';
 import { CallStatistics } from './call-statistics.js';
 import type { CallMode } from './call.js';
 import { Directory } from '../directory/directory.js';
+import type { DirectParts } from '../direct/direct-parts.js';
+import { EventRouting } from '../direct/event-routing.js';
 import { QueueGroups } from '../queue-groups/queue-groups.js';
 import { JoinProgress } from '../directory/join-progress.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
@@ -45,10 +47,12 @@ interface RequestsHost {
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
   readonly onListenerError: (error: unknown) => void;
+  readonly events: Omit<DirectParts, 'engine' | 'pump' | 'messenger' | 'scheduler' | 'directory' | 'join'>;
 }
 
 /** Connects the parts that implement requests, queue groups and tags on a running node. */
 export class Requests {
+  readonly events: EventRouting;
   readonly groups: QueueGroups;
   readonly directory: Directory;
   private readonly scheduler: Scheduler;
@@ -76,6 +80,7 @@ export class Requests {
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
     this.directory = new Directory(engine, messenger, scheduler, services, (id, haveTagsChanged) => {
       this.routesChanged();
+      this.events.profileChanged(id);
       this.groups.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     });
@@ -113,6 +118,15 @@ export class Requests {
       host.onListenerError,
     );
     this.oneWay = new OneWaySender(engine, messenger, this.directory, parts);
+    this.events = new EventRouting(settings, {
+      ...host.events,
+      engine,
+      pump,
+      messenger,
+      scheduler,
+      join,
+      directory: this.directory,
+    });
     const { labels, waits } = host;
     const { directory } = this;
     this.groups = new QueueGroups(settings, { ...parts, engine, join, directory, labels, waits }, services);
@@ -158,10 +172,12 @@ export class Requests {
     const { from, kind, body } = message;
     switch (kind) {
       case Kind.request:
-      case Kind.oneWay:
       case Kind.cancel:
       case Kind.keepAlive:
       case Kind.drainingAck:
+        if (this.events.receiver.holdRequest(message, this.serve)) return;
+        return this.server.receive(message);
+      case Kind.oneWay:
         return this.server.receive(message);
       case Kind.draining:
         this.reachability.markDraining(from);
@@ -174,8 +190,12 @@ export class Requests {
         if (!this.directory.receive(from, kind, body ?? NO_BYTES)) this.engine.context.counters.drop('malformed');
         return;
       default:
-        if (!this.groups.receive(message)) this.client.receive(message);
+        if (!this.events.receive(message) && !this.groups.receive(message)) this.client.receive(message);
     }
+  }
+
+  beforeRequest(to: NodeId): void {
+    this.events.sender.precede(to);
   }
 
   resumeWriters(): void {
@@ -189,6 +209,7 @@ export class Requests {
 
   ready(): void {
     this.join.ready(this.scheduler.now());
+    this.events.ready(this.scheduler.now());
     this.groups.emitter.ready(this.scheduler.now());
   }
 
@@ -197,11 +218,13 @@ export class Requests {
     this.routesChanged();
     this.directory.memberChanged(event.member.id);
     this.reachability.memberChanged(event);
+    this.events.memberChanged(event);
     this.groups.memberChanged(event);
   }
 
   pathChanged(id: NodeId, state: PathState): void {
     this.reachability.pathChanged(id, state);
+    this.events.pathChanged(id, state);
     this.groups.pathChanged(id, state);
     if (state === 'responsive') this.waitList.wake();
     else if (state === 'silent') this.client.avoid(id);
@@ -214,6 +237,7 @@ export class Requests {
     this.reachability.abandoned(id, isUnsupported);
     this.routesChanged();
     this.directory.abandoned(id, isUnsupported);
+    this.events.pathChanged(id, undefined);
     this.groups.abandoned(id);
     this.oneWay.abandoned(id);
     // Before any listener runs: it could complete a reply stream that now has a hole.
@@ -257,6 +281,8 @@ export class Requests {
       scheduler.now() + this.settings.closeTimeoutMs,
     );
   }
+
+  private readonly serve = (message: UnicastEvent): void => this.server.receive(message);
 
   private routesChanged(): void {
     this.router.invalidate();

@@ -90,6 +90,7 @@ const LATER_NAMES = [
   'groupEventsPending',
   'socketOffload',
   'backpressureMs',
+  'eventsUnhandled',
 ] as const;
 
 export type AnyNodeMetricName = GwyhNodeMetricName | (typeof LATER_NAMES)[number];

@@ -147,11 +147,11 @@ describe('three Nest processes', () => {
     expect(await stepsOf({ id: 8, item: 'tea' }, last, { denied: 'yes' })).toEqual(['guard', last]);
   });
 
-  it('say nothing about events they have no handler for', async () => {
+  it('log an event without a handler at its emitter only', async () => {
     await a.emit('nobody.cares', { a: 1 });
     await passMarker(a, [b, c], 'after nobody');
-    const told = [b, c].flatMap(node => node.all('log')).filter(({ message }) => message.includes('nobody.cares'));
-    expect(told.map(({ level }) => level)).toEqual(['debug', 'debug']);
+    const told = [a, b, c].map(node => node.all('log').filter(({ message }) => message.includes('nobody.cares')));
+    expect(told.map(lines => lines.map(({ level }) => level))).toEqual([['log'], [], []]);
   });
 
   it('fail send() at once, and say to use emit()', async () => {

@@ -174,6 +174,8 @@ it('an emitter refuses reserved events and callbacks, and logs what it cannot se
 
 it("answers while the application's events fill the link", async () => {
   const { network, servers, timed } = await startServers('ab');
+  servers[1].node.onBroadcast(() => undefined);
+  await network.run(100);
   for (let i = 0; i < 400; i++) servers[0].node.broadcast(new Uint8Array(100_000)).catch(() => undefined);
   network.conditions = () => ({ latencyMs: 20 });
   expect((await timed(servers[0].rooms())).result).toBe('ab');

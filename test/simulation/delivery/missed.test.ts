@@ -16,6 +16,7 @@ it.each([
 ])('names origin and count, once, if the origin %s', async (_, before, ms) => {
   const deployment = new Deployment(1);
   const [origin, ...others] = await deployment.start(5);
+  await deployment.pass(1_000);
   deployment.emit(origin, before);
   await deployment.pass(2_000);
   await cut(deployment, origin, ms, () => deployment.emit(origin, 3));

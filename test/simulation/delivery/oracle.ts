@@ -72,7 +72,7 @@ export class Oracle {
   /** Each event follows the earlier ones of its origin, or else a `missed` that was raised after they were emitted. */
   private outOfOrder(instance: Instance) {
     const expected = new Map<string, object[]>();
-    for (const event of this.deployment.eventsFor(instance).toReversed()) {
+    for (const event of this.deployment.eventsFor(instance).toSorted((a, b) => b.number - a.number)) {
       if (!expected.has(event.origin.node.id)) expected.set(event.origin.node.id, []);
       expected.get(event.origin.node.id).push(event);
     }
@@ -120,6 +120,7 @@ export class Oracle {
       event =>
         event.origin === sender &&
         event.zones === undefined &&
+        event.pattern === undefined &&
         instances.every(other => other === sender || this.resolvedAt(other, event) === Infinity),
     );
     if (vanished.length <= sender.undelivered) return [];

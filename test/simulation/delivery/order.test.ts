@@ -15,9 +15,9 @@ async function emitMixed(options) {
   return others.map(numbersAt);
 }
 
-/** Event 1 reaches nobody, and requests for it do not reach its origin. */
+/** Gossiped event 1 reaches nobody, and requests for it do not reach its origin. */
 async function loseOne() {
-  const deployment = new Deployment(1);
+  const deployment = new Deployment(1, {}, { isGossipOnly: true });
   const [origin, receiver] = await deployment.start(3);
   const { network, instances } = deployment;
   deployment.emit(origin);
@@ -30,12 +30,12 @@ async function loseOne() {
   return { deployment, origin, receiver };
 }
 
-it('events arrive in order across sizes, zones and loss', async () => {
-  expect(await emitMixed({})).toEqual([upTo(90), upTo(90), upTo(90)]);
+it.each([false, true])('events arrive in order across sizes, zones and loss (gossip only: %s)', async isGossipOnly => {
+  expect(await emitMixed({ isGossipOnly })).toEqual([upTo(90), upTo(90), upTo(90)]);
 });
 
-it('with ordered: false, an event does not wait for earlier ones', async () => {
-  const [numbers] = await emitMixed({ ordered: false });
+it('with ordered: false, a gossiped event does not wait for earlier ones', async () => {
+  const [numbers] = await emitMixed({ ordered: false, isGossipOnly: true });
   expect(numbers).not.toEqual(upTo(90));
   expect(numbers.toSorted((a, b) => a - b)).toEqual(upTo(90));
 });

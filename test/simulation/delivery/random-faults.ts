@@ -3,18 +3,33 @@ import { Deployment } from '../../support/nodes/deployment.js';
 import { Oracle } from './oracle.js';
 import { RandomZones } from './random-zones.js';
 
+/** The first has so many listeners that large clusters gossip it, and the last has few. */
+const PATTERNS = ['p1', 'p2', 'p3', 'p4', 'p5'];
+
 /**
  * Runs 2 to 50 nodes at 0 to 30 % loss through three rounds of overlapping faults of 1 s to 30 min.
  * `isZoned` spreads them over 2 to 5 zones, and adds restricted events and faults of hubs.
+ * `hasPatterns` gives them different and changing patterns. `OldNode` is the class of an earlier release, which some of the
+ * first nodes then run.
  */
-export async function runRandomFaults(seed: number, isZoned = false) {
+export async function runRandomFaults(
+  seed: number,
+  { isZoned = false, hasPatterns = false, OldNode = undefined } = {},
+) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const logUniform = (min: number, max: number) => Math.round(min * (max / min) ** random.unit());
   const size = logUniform(2, 50);
   const conditions = { loss: pick([0, 0.02, 0.1, 0.2, 0.3]), latencyMs: pick([0.3, 2, 30]), jitterMs: pick([0, 3]) };
   const zones = isZoned ? new RandomZones(random, seed) : undefined;
-  const deployment = new Deployment(seed, zones?.conditions(conditions) ?? conditions, zones?.options);
+  const somePatterns = () => PATTERNS.filter((_, i) => random.unit() < 0.9 ** (1 + 4 * i));
+  const optionsOf = (host: string) => {
+    const isOld = OldNode !== undefined && deployment.instances.length < size && random.unit() < 0.3;
+    const own = isOld ? { Node: OldNode } : hasPatterns && random.unit() < 0.9 ? { patterns: somePatterns() } : {};
+    return { ...zones?.options(host), ...own };
+  };
+  const deployment = new Deployment(seed, zones?.conditions(conditions) ?? conditions, optionsOf);
+  if (hasPatterns) deployment.nextPattern = () => pick(PATTERNS);
   const oracle = new Oracle(deployment);
   const { network } = deployment;
   const log = [`${size} nodes, ${JSON.stringify(conditions)} ${zones ?? ''}`];
@@ -50,6 +65,14 @@ export async function runRandomFaults(seed: number, isZoned = false) {
       deployment.emit(job, 1 + random.below(5));
       job.close();
     },
+    ...(hasPatterns && {
+      changePatterns(instance) {
+        const origin = pick(awake());
+        deployment.emit(origin, 2);
+        if (instance.patterns !== undefined) instance.listen(somePatterns());
+        return deployment.pass(1).then(() => PATTERNS.forEach(name => deployment.emit(origin, 1, 40, undefined, name)));
+      },
+    }),
     ...zones?.activities(deployment, awake, logUniform),
   };
   async function perform(actions) {

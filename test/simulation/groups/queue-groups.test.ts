@@ -80,7 +80,8 @@ describe('routing', () => {
   });
 
   it('sends nothing to a group if emit() fails', async () => {
-    const { network, emitter, runs } = await setUp(1, undefined, { emitter: { maxSendQueueBytes: 65_536 } });
+    const { network, cluster, emitter, runs } = await setUp(1, undefined, { emitter: { maxSendQueueBytes: 65_536 } });
+    await cluster.add(1, node => node.onBroadcast(() => undefined));
     await expect(emitter.emit('job', new GwyhRecord(-1, {}, []))).rejects.toThrow('zones');
     const outcomes = Promise.allSettled(numbers(40).map(id => emitter.emit('job', { id, text: 'x'.repeat(100_000) })));
     await network.run(10_000);

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { GwyhInspector } from '../../../lib/runtime/index.js';
+import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 import { startLab } from '../../support/nodes/request-lab.js';
 
@@ -15,9 +16,14 @@ it('an error names the service and host of a killed member, and escapes them', a
   expect(call.message).toContain(`to node ${labelOf(servers[0].node, '"bill\\u{202e}ing"')} failed`);
 });
 
+function withoutProfile(node) {
+  announceNoInterest(node);
+  node.onBroadcast(() => undefined);
+}
+
 it('a warning asks a member without a profile for its name', async () => {
   const cluster = new NodeCluster();
-  const [listener, emitter] = await cluster.add([{ maxMessageBytes: 1_024 }, { service: 'billing' }]);
+  const [listener, emitter] = await cluster.add([{ maxMessageBytes: 1_024 }, { service: 'billing' }], withoutProfile);
   expect(listener.members()[0].service).toBeUndefined();
   await emitter.broadcast(Buffer.alloc(5_000));
   await cluster.network.run(2_000);
@@ -26,7 +32,7 @@ it('a warning asks a member without a profile for its name', async () => {
 
 it.each(['times out', 'is cut short by close()'])('a warning is logged once if that question %s', async ending => {
   const cluster = new NodeCluster();
-  const [listener, emitter] = await cluster.add([{ maxMessageBytes: 1_024, closeTimeoutMs: 0 }, {}]);
+  const [listener, emitter] = await cluster.add([{ maxMessageBytes: 1_024, closeTimeoutMs: 0 }, {}], withoutProfile);
   listener.on('missed', () => ending === 'times out' || void listener.close());
   await emitter.broadcast(Buffer.alloc(5_000));
   await cluster.network.run(100);

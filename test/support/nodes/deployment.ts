@@ -8,6 +8,8 @@ export class Deployment {
   events = [];
   /** Called after each step of time. */
   onStep = () => {};
+  /** Chooses the pattern of an emit, such as `p1`. Events without one go to every instance. */
+  nextPattern = (): string | undefined => undefined;
   private numbers = 0;
 
   constructor(
@@ -53,14 +55,16 @@ export class Deployment {
     return this.running;
   }
 
-  emit(origin: Instance, count = 1, bytes = 40, zones?: string[]) {
+  emit(origin: Instance, count = 1, bytes = 40, zones?: string[], pattern = this.nextPattern()) {
     const emittedAt = this.network.now();
     for (let i = 0; i < count; i++) {
       const number = this.numbers++;
       const payload = Buffer.alloc(bytes);
       payload.writeUInt32BE(number);
-      origin.node.broadcast(payload, { zones }).then(
-        () => this.events.push({ number, origin, zones, at: this.network.now(), emittedAt }),
+      payload[4] = Number(pattern?.slice(1) ?? 0);
+      const { node } = origin;
+      (pattern === undefined ? node.broadcast(payload, { zones }) : node.emitEvent(pattern, payload, { zones })).then(
+        () => this.events.push({ number, origin, zones, pattern, at: this.network.now(), emittedAt }),
         () => {},
       );
     }
@@ -96,8 +100,11 @@ export class Deployment {
   /** The events in its scope that were emitted after it joined. */
   eventsFor(instance: Instance) {
     return this.events.filter(
-      ({ origin, emittedAt, zones }) =>
-        origin !== instance && emittedAt > instance.joinedAt && (zones?.includes(instance.node.zone) ?? true),
+      ({ origin, emittedAt, zones, pattern }) =>
+        origin !== instance &&
+        instance.handles(pattern, emittedAt) &&
+        emittedAt > instance.joinedAt &&
+        (zones?.includes(instance.node.zone) ?? true),
     );
   }
 }

@@ -1,4 +1,5 @@
 import { GwyhNode } from '../../../lib/runtime/index.js';
+import { announceNoInterest } from './gossip-only.js';
 
 const SOCKET_BUFFER_DATAGRAMS = 200;
 
@@ -21,14 +22,17 @@ export class Instance {
   isStalled = false;
   private deferred = [];
 
+  /** Since when it has handled each pattern. Undefined if it handles everything. */
+  patterns: Map<string, number> | undefined;
+
   constructor(
     private network,
     readonly host: string,
-    options,
+    { Node = GwyhNode, patterns = undefined, isGossipOnly = false, ...options },
   ) {
     const run = callback => (this.isStalled ? void this.deferred.push(callback) : callback());
     const warn = line => void this.warnings.push(line);
-    this.node = new GwyhNode({
+    this.node = new Node({
       bind: `${host}:6969`,
       keys: [`hex:${'5e0c91d7'.repeat(8)}`],
       logger: { log() {}, warn, error: warn },
@@ -53,12 +57,21 @@ export class Instance {
       },
       ...options,
     });
-    this.node.onBroadcast((payload, { origin }) => {
-      const number = new DataView(payload.buffer, payload.byteOffset).getUint32(0);
+    if (isGossipOnly) announceNoInterest(this.node);
+    const handle = (payload, { origin }) => {
+      const view = new DataView(payload.buffer, payload.byteOffset);
+      const number = view.getUint32(0);
+      // Like a Nest server, it ignores what gossip brings for other handlers.
+      if (view.getUint8(4) > 0 && !this.handles(`p${view.getUint8(4)}`, Infinity)) return;
       this.handled.push({ number, origin: origin.id, missed: this.missed.length });
       if (this.handledAt.has(number)) this.duplicates++;
       else this.handledAt.set(number, network.now());
-    });
+    };
+    if (patterns === undefined) this.node.onBroadcast(handle);
+    else {
+      this.node.onBroadcastEvent(event => handle(event.payload, event));
+      this.listen(patterns);
+    }
     this.node.on('missed', info => void this.missed.push({ ...info, at: network.now() }));
     this.node.on('ready', () => void (this.joinedAt = Math.min(this.joinedAt, network.now())));
     this.node.on('up', ({ id }) => void this.members.add(id));
@@ -80,6 +93,17 @@ export class Instance {
       (sum, line) => sum + Number(/^(\d+) events? \w+ not delivered/.exec(line)?.[1] ?? 0),
       0,
     );
+  }
+
+  /** Replaces its patterns, which are `p1`, `p2` and so on. */
+  listen(names: string[]) {
+    this.patterns = new Map(names.map(name => [name, this.patterns?.get(name) ?? this.network.now()]));
+    this.node.announceInterest(this, { names, wildcards: [] });
+  }
+
+  /** Whether it has handled the pattern from before that time until now. */
+  handles(pattern: string | undefined, since: number) {
+    return pattern === undefined || this.patterns === undefined || this.patterns.get(pattern) < since;
   }
 
   stall() {

@@ -27,6 +27,7 @@ it.each([1, 2])('visits 20 busy nodes without suspicion or missed events (seed %
   for (const node of nodes) {
     for (const event of ['suspect', 'down', 'missed'])
       node.on(event, about => alarms.push(`${event} ${about.address}`));
+    node.onBroadcast(() => undefined);
     await node.start();
   }
   await network.run(6_000);

@@ -49,7 +49,7 @@ describe('the links of a node', () => {
     expect(new GwyhNode({ network, logger }).links()).toEqual([]);
   });
 
-  it('tell who is there, and nothing of what was not measured yet', async () => {
+  it('list each peer with its roles and measurements', async () => {
     const node = await pair(APART);
     await network.run(100);
     expect(node.links()).toEqual([
@@ -59,7 +59,7 @@ describe('the links of a node', () => {
         zone: 'b',
         feed: true,
         subscriber: true,
-        bytesPerSecond: undefined,
+        bytesPerSecond: expect.any(Number) as number,
         roundTripMs: 40,
         pathQueueMs: 0,
         lossShare: 0,

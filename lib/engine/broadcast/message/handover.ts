@@ -1,6 +1,9 @@
 import { Fifo } from '../../base/fifo.js';
 import type { EngineContext } from '../../context/engine-context.js';
 
+/** The reserved zone of the host's own protocol messages. They are not counted as the application's. */
+export const NOTICE_ZONE = '\0gwyh';
+
 /** Messages accepted within this many ms share an entry. */
 const RUN_MS = 1_000;
 
@@ -33,12 +36,18 @@ export class Handover {
   accepted(lastSequence: number, now: number): void {
     const segments = lastSequence - this.lastSequence;
     const run = this.runs.peekLast();
+    const isNext = run?.lastSequence === this.lastSequence && run.segments === segments;
     this.lastSequence = lastSequence;
     this.unconfirmed++;
-    if (run !== undefined && ((run.segments === segments && now - run.at < RUN_MS) || this.runs.length >= MAX_RUNS)) {
+    if (run !== undefined && ((isNext && now - run.at < RUN_MS) || this.runs.length >= MAX_RUNS)) {
       run.messages++;
       run.lastSequence = lastSequence;
     } else this.runs.push({ at: now, segments, messages: 1, lastSequence });
+  }
+
+  /** The sequences up to this one belong to a message that is not tracked. */
+  skip(lastSequence: number): void {
+    this.lastSequence = lastSequence;
   }
 
   /** A peer has everything up to this sequence. */

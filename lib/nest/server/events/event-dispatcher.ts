@@ -74,6 +74,7 @@ export class EventDispatcher implements EventRouteHost {
   /** Holds events until the first {@link start}: the node may start earlier, through `emit()` or `ready()`. */
   private readonly startupQueue: HandlerQueue;
   private readonly deserializerQueue: HandlerQueue;
+  private withdrawInterest: () => void;
   private ignoreEvents: (() => void) | undefined;
 
   constructor(
@@ -99,6 +100,8 @@ export class EventDispatcher implements EventRouteHost {
     });
     this.undecodable = new ThrottledWarning(logger);
     this.ignoreEvents = this.internals.onBroadcastEvent(event => this.receive(event));
+    // The handlers are not known yet.
+    this.withdrawInterest = this.internals.announceInterest(this);
     // A deserializer may change the pattern.
     if (deserializer !== undefined) this.internals.meters.catchAlls.add(this);
     this.internals.setHandlerLoad(origin => ({ ...this.backlog.loadOf(origin), ...this.tally.of(origin) }));
@@ -154,10 +157,19 @@ export class EventDispatcher implements EventRouteHost {
     // The node kept running while the server was closed.
     if (this.ignoreEvents === undefined && this.node.isRunning) this.node.reportMissed({ reason: 'lost' });
     this.ignoreEvents ??= this.internals.onBroadcastEvent(event => this.receive(event));
+    this.announceHandlers();
     this.startupQueue.release();
   }
 
+  /** Has emitters send the events of the present handlers. A deserializer may change the pattern, and so gets all. */
+  announceHandlers(): void {
+    if (this.ignoreEvents === undefined) return;
+    const patterns = this.deserializer === undefined ? this.plainRouter.interest : undefined;
+    this.withdrawInterest = this.internals.announceInterest(this, patterns);
+  }
+
   stopIntake(): void {
+    this.withdrawInterest();
     this.ignoreEvents?.();
     this.ignoreEvents = undefined;
   }

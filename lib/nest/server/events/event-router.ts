@@ -1,3 +1,4 @@
+import type { Patterns } from '../../../runtime/directory/interest.js';
 import { compilePattern } from '../../../runtime/messaging/wildcards.js';
 import type { EventRoute } from './event-route.js';
 
@@ -23,6 +24,10 @@ export class EventRouter {
 
   get patterns(): string[] {
     return [...this.registered.keys()];
+  }
+
+  get interest(): Patterns {
+    return { names: this.patterns.filter(name => !this.wildcards.has(name)), wildcards: [...this.wildcards.keys()] };
   }
 
   /** The first route that was added with exactly this pattern. */

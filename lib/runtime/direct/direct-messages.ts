@@ -1,0 +1,199 @@
+import type { NodeId } from '../../engine/index.js';
+import { type Position, Topic } from './topic.js';
+
+/** Flags of an `events` message. See docs/internals/protocol/direct-events.md. */
+export const Flag = {
+  /** The emitter has nothing earlier to retransmit. */
+  first: 1,
+  /** It holds further events back, or may do so. */
+  more: 2,
+  /** It asks for a progress report. */
+  report: 4,
+  /** It no longer waits for this listener. */
+  behind: 8,
+  /** The event exceeds the listener's limit, and is left out. */
+  tooLarge: 16,
+  /** The events up to `previous` are overdue. The message says nothing else. */
+  late: 32,
+  /** A closing emitter repeats it for all members. Each takes it if it wants it, and lacks it. */
+  farewell: 64,
+} as const;
+
+/** Flags (1 byte), epoch (4), previous (6), after (6), age (4), count (1) and the topic's length (2). */
+export const HEADER_BYTES = 24;
+
+/** Before each payload. */
+export const LENGTH_BYTES = 4;
+
+/** Of the topics in one `positions` message, so that it fits any member's limit. */
+const MAX_KEY_BYTES = 32_768;
+
+const MAX_CACHED_TOPICS = 1_024;
+const MAX_UINT32 = 2 ** 32 - 1;
+
+/** Consecutive events of one topic, as one listener gets them. The message's id is `last`. */
+export interface EventsMessage {
+  readonly flags: number;
+  /** Of the interest by which the emitter chose the events. */
+  readonly epoch: number;
+  /** The last sequence that was sent to this listener before. */
+  readonly previous: number;
+  readonly last: number;
+  /** The emitter's last gossiped event that precedes these, by the sequence of its last segment. */
+  readonly after: number;
+  readonly ageMs: number;
+  readonly count: number;
+  readonly topic: Topic;
+  readonly payloads: Uint8Array;
+}
+
+/** @param scratch used if the message fits. */
+export function encodeEvents(message: EventsMessage, scratch?: Buffer): Buffer {
+  const { topic, payloads } = message;
+  const start = HEADER_BYTES + topic.bytes.length;
+  const length = start + payloads.length;
+  const body = scratch && length <= scratch.length ? scratch.subarray(0, length) : Buffer.allocUnsafe(length);
+  body[0] = message.flags;
+  body.writeUInt32BE(message.epoch, 1);
+  body.writeUIntBE(message.previous, 5, 6);
+  body.writeUIntBE(message.after, 11, 6);
+  body.writeUInt32BE(Math.min(MAX_UINT32, Math.max(0, Math.floor(message.ageMs))), 17);
+  body[21] = message.count;
+  body.writeUInt16BE(topic.bytes.length, 22);
+  body.set(topic.bytes, HEADER_BYTES);
+  body.set(payloads, start);
+  return body;
+}
+
+export class EventsDecoder {
+  private readonly topics = new Map<string, Topic>();
+
+  /** Undefined if malformed. The payloads are a view of the body. */
+  decode(last: number, body: Uint8Array): EventsMessage | undefined {
+    if (body.length < HEADER_BYTES) return undefined;
+    const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+    const flags = bytes[0]!;
+    const count = bytes[21]!;
+    const start = HEADER_BYTES + bytes.readUInt16BE(22);
+    let end = start;
+    let found = 0;
+    for (; end + LENGTH_BYTES <= bytes.length; found++) end += LENGTH_BYTES + bytes.readUInt32BE(end);
+    const topic = this.topicOf(bytes.toString('utf8', HEADER_BYTES, start));
+    const isWhole = end === bytes.length && found === (flags & Flag.tooLarge ? 0 : count) && count <= last;
+    if (topic === undefined || !isWhole) return undefined;
+    return {
+      flags,
+      epoch: bytes.readUInt32BE(1),
+      previous: bytes.readUIntBE(5, 6),
+      last,
+      after: bytes.readUIntBE(11, 6),
+      ageMs: bytes.readUInt32BE(17),
+      count,
+      topic,
+      payloads: body.subarray(start),
+    };
+  }
+
+  private topicOf(key: string): Topic | undefined {
+    let topic = this.topics.get(key);
+    if (topic !== undefined) return topic;
+    if (this.topics.size >= MAX_CACHED_TOPICS) this.topics.clear();
+    topic = Topic.parse(key);
+    if (topic !== undefined) this.topics.set(key, topic);
+    return topic;
+  }
+}
+
+/** A listener's report to an emitter. */
+export interface Progress {
+  readonly lane: string;
+  /** Nothing up to this sequence is awaited any more. */
+  readonly last: number;
+  /** `gap`: retransmit from `last` on. `idle`: the listener expects events that do not come. */
+  readonly wish?: 'gap' | 'idle' | undefined;
+  /** As in `HandlerLoad`. `room` is absent for no limit. */
+  readonly waiting?: number | undefined;
+  readonly room?: number | undefined;
+  /** Whether handlers are still working through earlier events. */
+  readonly isBusy?: boolean | undefined;
+  /** Answers a greeting: its `at`, less the time for which the listener had then wanted more than the emitter knew. */
+  readonly since?: number | undefined;
+  readonly epoch?: number | undefined;
+}
+
+/** How far an emitter's topics go. From the emitter, or from a listener after the emitter has failed. */
+export interface PositionsMessage {
+  readonly origin: NodeId;
+  readonly lane: string;
+  readonly positions: readonly Position[];
+  /** Precedes a gossiped event: how many events of the lane were sent directly. */
+  readonly offset?: number | undefined;
+  /** Asks since when the listener wants events: the epoch that the emitter knew before, and the time on its clock. */
+  readonly greeting?: readonly [epoch: number, at: number] | undefined;
+  /** Asks another listener for the events after this sequence. */
+  readonly lacks?: number | undefined;
+}
+
+export function encodeProgress(progress: Progress): Uint8Array {
+  return Buffer.from(JSON.stringify(progress));
+}
+
+/** Undefined if malformed. */
+export function decodeProgress(body: Uint8Array): Progress | undefined {
+  const fields = parse(body);
+  const { lane, last, waiting, room, since, epoch } = fields;
+  const isValid = typeof lane === 'string' && isSequence(last) && [waiting, room, since, epoch].every(isOptionalNumber);
+  return isValid ? (fields as unknown as Progress) : undefined;
+}
+
+export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
+  const newestFirst = message.positions.toSorted((a, b) => b.sequence - a.sequence);
+  const positions: unknown[] = [];
+  let bytes = 0;
+  for (const { topic, sequence, at } of newestFirst) {
+    const isFull = (bytes += topic.bytes.length) > MAX_KEY_BYTES;
+    positions.push([isFull ? new Topic(topic.lane).key : topic.key, sequence, Math.floor(now - at)]);
+    if (isFull) break;
+  }
+  return Buffer.from(JSON.stringify({ ...message, positions }));
+}
+
+/** Undefined if malformed. */
+export function decodePositions(body: Uint8Array, now: number): PositionsMessage | undefined {
+  const { origin, lane, positions: entries, offset, greeting, lacks } = parse(body);
+  if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
+  if (!Array.isArray(entries) || (offset !== undefined && !isSequence(offset))) return undefined;
+  const [epoch, at] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
+  const positions: Position[] = [];
+  for (const entry of entries as unknown[]) {
+    const [key, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
+    const topic = typeof key === 'string' ? Topic.parse(key) : undefined;
+    if (topic === undefined || !isSequence(sequence) || typeof ageMs !== 'number') return undefined;
+    positions.push({ topic, sequence, at: now - ageMs });
+  }
+  const isGreeting = typeof epoch === 'number' && typeof at === 'number';
+  return {
+    origin,
+    lane,
+    positions,
+    offset,
+    greeting: isGreeting ? [epoch, at] : undefined,
+    lacks: isSequence(lacks) ? lacks : undefined,
+  };
+}
+
+function parse(body: Uint8Array): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.length).toString()));
+  } catch {
+    return {};
+  }
+}
+
+function isSequence(value: unknown): value is number {
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 48;
+}
+
+function isOptionalNumber(value: unknown): boolean {
+  return value === undefined || Number.isFinite(value);
+}

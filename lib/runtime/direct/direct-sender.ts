@@ -1,0 +1,343 @@
+import { type GwyhEngine, type LeftBehindReason, type NodeId, RESPONSIVE_MS, Timer } from '../../engine/index.js';
+import { GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import { APPLICATION_LANE } from '../directory/interest.js';
+import { EVENT_LANE } from '../messaging/group-messages.js';
+import { Kind } from '../messaging/messages.js';
+import { ENTRY_BYTES } from '../pump/broadcast-queue.js';
+import { type Audience, Audiences } from './audiences.js';
+import { Backpressure } from './backpressure.js';
+import { encodePositions, HEADER_BYTES, LENGTH_BYTES, type Progress } from './direct-messages.js';
+import type { DirectParts } from './direct-parts.js';
+import { type Batch, EventLog, Lane } from './event-log.js';
+import { gossipFarewell } from './farewell.js';
+import { DETOUR_MS, type Listener } from './listener.js';
+import type { Notices } from './notices.js';
+
+/** A batch fits a unicast message that needs no fragments, and its handlers run without a pause for promise callbacks. */
+const BATCH_BYTES = 4_096 - HEADER_BYTES;
+const BATCH_EVENTS = 64;
+
+const REVIEW_MS = 1_000;
+
+/** The part of the send queue that an audience may use even when others have filled it. */
+const RESERVED_SHARE = 1 / 16;
+
+/** A request waits for events that were gossiped within this many ms before it. */
+const RECENT_MS = 1_000;
+
+/** Sends this node's events straight to their listeners. See docs/internals/protocol/direct-events.md. */
+export class DirectSender {
+  readonly self: NodeId;
+  readonly log: EventLog;
+  readonly audiences: Audiences;
+  readonly lanes = new Map<string, Lane>();
+  private closingSince = Infinity;
+  private readonly engine: GwyhEngine;
+  private readonly backpressure: Backpressure;
+  /** The listeners that have something to confirm. */
+  private readonly active = new Set<Listener>();
+  private readonly reviewTimer = new Timer(now => this.review(now));
+  private readonly expiryTimer = new Timer(now => this.expire(now));
+  /** The batch that the events of this turn are gathered in. */
+  private readonly open = { bytes: Buffer.allocUnsafeSlow(BATCH_BYTES), length: 0, count: 0, last: 0, at: 0 };
+  private openFor: Audience | undefined;
+  private isFlushing = false;
+
+  constructor(
+    private readonly settings: NodeSettings,
+    private readonly parts: DirectParts,
+    private readonly notices: Notices,
+  ) {
+    const { engine, scheduler } = parts;
+    this.engine = engine;
+    this.self = parts.messenger.self.id;
+    this.log = new EventLog(
+      settings.repairCache,
+      name => this.laneOf(name),
+      count => this.countUndelivered(count),
+    );
+    this.audiences = new Audiences(settings, engine, parts.directory, this);
+    this.backpressure = new Backpressure({
+      waits: parts.waits,
+      now: () => scheduler.now(),
+      nameOf: id => parts.labels.nameOf(id),
+      isMemoryShort: () => this.log.waitingMemory > settings.maxSendQueueBytes / 2,
+      isAwaitedBy: id => (parts.handlerLoad(id)?.waiting ?? 0) > 0,
+      leftBehind: (listener, reason) => this.leaveBehind(listener, reason),
+    });
+  }
+
+  get isClosing(): boolean {
+    return this.closingSince < Infinity;
+  }
+
+  /** Takes an event, and returns its sequence. Copies the payload. Throws if it is too large, or the queue is full. */
+  add(audience: Audience, payload: Uint8Array, now: number): number {
+    const { open, engine, settings } = this;
+    const { lane, topic } = audience;
+    if (payload.length > settings.maxMessageBytes)
+      throw new GwyhMessageTooLargeError(payload.length, settings.maxMessageBytes);
+    if (this.log.waiting > 0) this.makeRoom(audience, payload.length + ENTRY_BYTES, now);
+    const size = LENGTH_BYTES + payload.length;
+    // No listener's limit is below 1 KiB, so an event that may exceed one stays alone.
+    const isAlone = payload.length > 1_024;
+    if (this.openFor !== audience || isAlone || open.length + size + topic.bytes.length > BATCH_BYTES) this.flush();
+    lane.offset++;
+    if (open.count++ === 0) {
+      this.openFor = audience;
+      open.last = engine.lastSequence + lane.offset;
+      open.at = now;
+    } else open.last++;
+    const bytes = isAlone ? Buffer.allocUnsafe(size) : open.bytes;
+    bytes.writeUInt32BE(payload.length, open.length);
+    bytes.set(payload, open.length + LENGTH_BYTES);
+    open.length += size;
+    if (isAlone) this.close(bytes);
+    else if (open.count === BATCH_EVENTS) this.flush();
+    return open.last;
+  }
+
+  /** Returns a promise if the emitter should wait before its next event. */
+  pressureOf(audience: Audience, now: number): Promise<void> | undefined {
+    const unsent = this.openFor === audience ? this.open.count : 0;
+    return this.backpressure.check(audience.topic, audience.listeners, unsent, now);
+  }
+
+  /** Passes the open batch to its listeners. */
+  flush(): void {
+    if (this.openFor !== undefined) this.close(Buffer.from(this.open.bytes.subarray(0, this.open.length)));
+  }
+
+  /** Call before an event is gossiped. Tells its listeners which direct events precede it. */
+  fence(lane: Lane, now: number): void {
+    this.flush();
+    if (lane.fenced === lane.last && !lane.isFenceDue) return;
+    const positions = lane.positions.all.filter(({ sequence }) => sequence > lane.fenced);
+    const body = encodePositions({ origin: this.self, lane: lane.name, positions, offset: lane.offset }, now);
+    this.notices.send(undefined, Kind.eventPositions, 0, body, lane.name);
+    lane.fenced = lane.last;
+    lane.isFenceDue = false;
+  }
+
+  /** Call before a request to the member, so that it does not overtake the application's events. */
+  precede(to: NodeId): void {
+    this.flush();
+    const { now } = this.engine;
+    if (now - (this.lanes.get(APPLICATION_LANE)?.gossipedAt ?? -Infinity) < RECENT_MS)
+      this.audiences.listenerOf(to, APPLICATION_LANE)?.announceGossip(now);
+  }
+
+  receive(from: NodeId, progress: Progress, now: number): void {
+    this.flush();
+    const listener = this.audiences.listenerOf(from, progress.lane);
+    if (listener === undefined) return;
+    listener.receive(progress, now);
+    if (listener.isSettled) this.active.delete(listener);
+    else this.activate(listener);
+    this.backpressure.update(listener, now);
+  }
+
+  /** Call when the state or the profile of a member has changed. */
+  memberChanged(id: NodeId, now: number): void {
+    this.flush();
+    this.audiences.forgetDown(now);
+    this.audiences.memberChanged(id, this.lanes.values(), now);
+    for (const lane of this.lanes.values()) lane.isFenceDue = lane.offset > 0;
+    for (const listener of this.active) if (listener.member.id === id) this.backpressure.update(listener, now);
+  }
+
+  /** @param isSilent undefined if the stream to the member was discarded. */
+  pathChanged(id: NodeId, isSilent: boolean | undefined, now: number): void {
+    this.flush();
+    this.audiences.pathChanged(id, isSilent, now);
+  }
+
+  /** Asks all listeners to confirm what they have. */
+  beginClose(now: number): void {
+    this.flush();
+    this.closingSince = now;
+    for (const listener of this.active)
+      if (!listener.transmit(now) || listener.backlog.next === undefined) listener.poll(now);
+  }
+
+  /** How many events a closing node still waits for. Listeners that are left behind or unreachable do not count. */
+  countAwaited(now: number): number {
+    this.flush();
+    // A node that is cut off has nobody to leave its events with yet.
+    let count = this.hasHeardLink ? 0 : this.log.unconfirmed;
+    for (const listener of this.active) {
+      if (listener.load.isBehind || listener.isUnreachable(DETOUR_MS, now)) continue;
+      count = Math.max(count, 1, listener.backlog.events);
+      listener.pollUnlessAsked(now);
+    }
+    return count;
+  }
+
+  /** Leaves the last events with the members that stay. Returns whether it is worth waiting for their confirmation. */
+  sayFarewell(now: number): boolean {
+    this.flush();
+    const lanes = [...this.lanes.values()].filter(({ last }) => last > 0);
+    for (const lane of lanes) gossipFarewell(this.self, lane, this.log, this.notices, now);
+    return lanes.length > 0 && this.hasHeardLink;
+  }
+
+  /** Counts the events that no listener has confirmed as undelivered, and returns their number. */
+  discardUnconfirmed(): number {
+    this.engine.context.counters.broadcastsUndelivered += this.log.unconfirmed;
+    return this.log.unconfirmed;
+  }
+
+  // AudiencesHost
+
+  laneOf(name: string): Lane {
+    let lane = this.lanes.get(name);
+    if (lane === undefined) {
+      // The application's events share a unicast lane with those for queue groups, which keeps them all in order.
+      lane = new Lane(name, name === APPLICATION_LANE ? EVENT_LANE : EVENT_LANE - 1 - this.lanes.size);
+      this.lanes.set(name, lane);
+    }
+    return lane;
+  }
+
+  activate(listener: Listener): void {
+    this.active.add(listener);
+    this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
+  }
+
+  remove(listener: Listener): void {
+    this.flush();
+    listener.backlog.removeWhile(() => true, listener.member.isDown || this.isAlone ? 'dropped' : 'unwanted');
+    this.active.delete(listener);
+    this.backpressure.release(listener);
+  }
+
+  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, isStable: boolean): void {
+    const { engine } = this;
+    const { pump } = this.parts;
+    engine.send(this.isFlushing ? engine.now : pump.timeOfMessage(), to, {
+      lane,
+      kind,
+      id,
+      body,
+      isStable,
+      behind: undefined,
+    });
+    // The events of a batch have had their own drain scheduled.
+    if (!this.isFlushing) pump.drainAfterReactions();
+  }
+
+  gossip(to: NodeId, kind: number, id: number, body: Uint8Array): void {
+    this.notices.send(to, kind, id, body);
+  }
+
+  isAcknowledged(id: NodeId): boolean {
+    return this.engine.unicast.queuedFor(id) === 0;
+  }
+
+  canGossip(to: NodeId, since: number): boolean {
+    const heardAfter = Math.max(since, this.parts.scheduler.now() - RESPONSIVE_MS);
+    return this.engine.links.some(
+      ({ id, isObserver, lastReceivedAt }) => id !== to && !isObserver && lastReceivedAt > heardAfter,
+    );
+  }
+
+  private get hasHeardLink(): boolean {
+    return this.canGossip(this.self, this.closingSince);
+  }
+
+  private get isAlone(): boolean {
+    return this.engine.links.every(({ isObserver }) => isObserver);
+  }
+
+  private close(payloads: Uint8Array): void {
+    const { open, log, settings } = this;
+    const { topic, lane, listeners } = this.openFor!;
+    const { last, count, at } = open;
+    this.openFor = undefined;
+    open.length = open.count = 0;
+    const batch: Batch = {
+      topic,
+      last,
+      count,
+      payloads,
+      at,
+      after: lane.gossiped,
+      holders: 0,
+      unsent: 0,
+      isSettled: false,
+    };
+    lane.last = last;
+    lane.positions.record(topic, last, at);
+    log.add(batch);
+    this.parts.scheduler.after(this.expiryTimer, settings.repairCache.maxAgeMs);
+    this.isFlushing = true;
+    for (const listener of listeners) {
+      listener.push(batch, at);
+      this.activate(listener);
+    }
+    this.isFlushing = false;
+    if (!this.isAlone) return;
+    this.engine.context.counters.broadcastsUnheard += count;
+    // An event with a pattern counts as unhandled instead, or waits for a queue group.
+    if (listeners.length > 0 || topic.pattern !== undefined) return;
+    batch.isSettled = true;
+    this.countUndelivered(count);
+  }
+
+  /** Drops half of the largest backlog if emits no longer follow its listener. Otherwise the emitter is too fast. */
+  private makeRoom({ listeners }: Audience, bytes: number, now: number): void {
+    const limit = this.settings.maxSendQueueBytes;
+    while (this.log.waiting > 0 && this.log.waitingMemory + bytes > limit) {
+      const unpaced = [...this.active].filter(
+        each => each.backlog.waitingMemory > 0 && this.backpressure.isUnpaced(each, now),
+      );
+      if (unpaced.length === 0) {
+        if (listeners.every(({ backlog }) => backlog.waitingMemory <= RESERVED_SHARE * limit)) return;
+        this.parts.queue.refused++;
+        throw new GwyhQueueFullError();
+      }
+      const largest = unpaced.reduce((a, b) => (b.backlog.waitingMemory > a.backlog.waitingMemory ? b : a));
+      const kept = largest.backlog.waitingMemory / 2;
+      this.drop(largest, () => largest.backlog.waitingMemory > kept, now);
+    }
+  }
+
+  private drop(listener: Listener, test: (batch: Batch) => boolean, now: number): void {
+    listener.backlog.removeWhile(test, 'dropped');
+    if (!listener.member.isDown) this.leaveBehind(listener, listener.isUnreachable(DETOUR_MS, now) ? 'silent' : 'slow');
+    listener.transmit(now);
+  }
+
+  private leaveBehind(listener: Listener, reason: LeftBehindReason): void {
+    if (listener.load.isBehind) return;
+    listener.load.leftBehind = reason;
+    this.engine.context.counters.listenersLeftBehind++;
+    this.parts.leftBehind.listenerLeftBehind(listener.member.id, reason);
+    this.backpressure.release(listener);
+  }
+
+  private review(now: number): void {
+    const { maxAgeMs } = this.settings.repairCache;
+    this.flush();
+    for (const listener of this.active) {
+      const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
+      // Half at a time, because each gap raises `missed`.
+      if (isExpired && this.backpressure.isUnpaced(listener, now))
+        this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
+      listener.review(now);
+      if (listener.isSettled || listener.isDormant) this.active.delete(listener);
+    }
+    if (this.active.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
+  }
+
+  private expire(now: number): void {
+    this.log.expire(now);
+    if (!this.log.isEmpty) this.parts.scheduler.after(this.expiryTimer, this.settings.repairCache.maxAgeMs / 4);
+  }
+
+  private countUndelivered(count: number): void {
+    this.engine.context.counters.broadcastsUndelivered += count;
+    this.parts.undelivered.add(count);
+  }
+}

@@ -1,0 +1,4 @@
+/** Makes a node that has not started announce no interest, like one of release 0.3.0. Emitters then gossip every event. */
+export function announceNoInterest(node) {
+  Object.defineProperty(node.parts.services.interest, 'current', { value: undefined });
+}
