@@ -14,7 +14,7 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { Exploration, NEAR_ENOUGH_MS } from './exploration.js';
 import { leastUseful, REPLACED_MS, REVIEW_MS } from './feed-review.js';
-import { ringSuccessor, selectFeeds } from './feed-selection.js';
+import { ringPredecessor, ringSuccessor, selectFeeds } from './feed-selection.js';
 import { isClearlyNearer, nearSlots } from './nearest.js';
 import { rendezvousScore } from './rendezvous.js';
 import { chooseZoneFeeds, NO_ZONE_FEEDS, withRequired, type ZoneFeeds } from './zone-feeds.js';
@@ -110,13 +110,15 @@ export class Feeds {
     this.restrict(member, { avoidUntil: now + AVOID_MS }, now);
   }
 
-  /** Avoids a member after a failed dial. A chosen feed is also reported silent, even before `DIAL_TIMEOUT_FACTOR`. */
+  /**
+   * Avoids a member after a failed dial. A chosen feed is also reported silent, even before `DIAL_TIMEOUT_FACTOR`. So is
+   * the ring predecessor: it may have no other monitor, and repeated dials for unicast keep it from being chosen.
+   */
   dialFailed(id: NodeId, now: number): void {
     // The dial was only a round-trip probe, or another session exists.
     if (this.exploration?.failed(id, now) === true || this.peers.get(id) !== undefined) return;
-    const since = this.dialledSince.get(id);
-    const member = this.table.get(id);
-    if (since !== undefined && member !== undefined) this.liveness.silent(member.id, since, now);
+    const since = this.dialledSince.get(id) ?? (id === this.predecessor?.id ? now - this.dialTimeoutMs : undefined);
+    if (since !== undefined && this.table.get(id) !== undefined) this.liveness.silent(id, since, now);
     this.avoid(id, now);
   }
 
@@ -169,6 +171,15 @@ export class Feeds {
     return this.near.size === 0;
   }
 
+  /** The live member before this node on the ring, even if it cannot be a feed. */
+  private get predecessor(): Member | undefined {
+    return ringPredecessor(this.context.options.id, this.table.live);
+  }
+
+  private get dialTimeoutMs(): number {
+    return DIAL_TIMEOUT_FACTOR * detectionMs(this.context.options.heartbeat);
+  }
+
   /** The live members that are not known to be observers. */
   private relays(): readonly Member[] {
     return this.table.live.filter(member => !member.history.isObserver);
@@ -200,6 +211,15 @@ export class Feeds {
       if (!this.reviewTimer.isSet) this.context.timers.set(this.reviewTimer, now + this.reviewDelay());
     }
     this.connect(now);
+    this.monitorObserver(now);
+  }
+
+  /** Nobody subscribes to an observer, so its ring successor dials it now and then, in case its feeds have lost it. */
+  private monitorObserver(now: number): void {
+    const { predecessor } = this;
+    if (predecessor?.history.isObserver !== true) return;
+    if (this.peers.get(predecessor.id) === undefined) this.dialer.dial(now, predecessor.endpoint, predecessor.id);
+    this.context.timers.setEarlier(this.selectTimer, now + AVOID_MS);
   }
 
   private selectZoneFeeds(available: readonly Member[], now: number): void {
@@ -257,8 +277,7 @@ export class Feeds {
   private dial(member: Member, now: number): void {
     const since = this.dialledSince.get(member.id);
     if (since === undefined) this.dialledSince.set(member.id, now);
-    else if (now - since >= DIAL_TIMEOUT_FACTOR * detectionMs(this.context.options.heartbeat))
-      this.liveness.silent(member.id, since, now);
+    else if (now - since >= this.dialTimeoutMs) this.liveness.silent(member.id, since, now);
     this.dialer.dial(now, member.endpoint, member.id);
   }
 
