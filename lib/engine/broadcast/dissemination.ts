@@ -88,10 +88,10 @@ export class Dissemination {
   ) {
     const own = new OriginStream(nodeIdToBytes(context.options.id), boot, 1, now);
     own.isOwn = true;
-    const begun = (stream: OriginStream, at: number) => this.begun(stream, at);
+    const onStreamCreated = (stream: OriginStream, at: number) => this.onStreamCreated(stream, at);
     this.handover = new Handover(context);
     this.early = new EarlyMessages(context.options.repairCache, (message, at) => this.skip(message, at));
-    this.streams = new Streams(context, members, own, begun, stream => this.forget(stream));
+    this.streams = new Streams(context, members, own, onStreamCreated, stream => this.forget(stream));
     const { table } = this.streams;
     this.cache = new SegmentCache(context.options.repairCache);
     this.segmentation = new Segmentation(context, own, peers, this.cache);
@@ -212,7 +212,7 @@ export class Dissemination {
     const { segment, slab, end } = this.segmentation;
     const stream = this.streams.own;
     stream.window.addRange(segment.sequence, segment.last, now);
-    this.note(segment, slab, end - frame.length, end, stream, now);
+    this.recordSegment(segment, slab, end - frame.length, end, stream, now);
     this.forwarder.forward(frame, 0, frame.length, segment, undefined, stream, now);
   }
 
@@ -232,14 +232,14 @@ export class Dissemination {
   ): void {
     if (!readSegment(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
     const stream = this.streams.ofSegment(this.segment, now);
-    if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
+    if (stream !== undefined) this.receiveSegment(stream, peer, bytes, start, reader.position, now);
   }
 
   /** `[40, hops, origin, boot, sequence, payloads, zones]` */
   onBatch(peer: Peer, bytes: Uint8Array, start: number, reader: MessagePackReader, length: number, now: number): void {
     if (!readBatch(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
     const stream = this.streams.ofSegment(this.segment, now);
-    if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
+    if (stream !== undefined) this.receiveSegment(stream, peer, bytes, start, reader.position, now);
   }
 
   /** `[17, hops, tag, sequence, index, count, payload]` */
@@ -253,7 +253,7 @@ export class Dissemination {
   ): void {
     if (!readContinuation(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
     const stream = this.streams.ofTag(this.segment.tag);
-    if (stream !== undefined) this.take(stream, peer, bytes, start, reader.position, now);
+    if (stream !== undefined) this.receiveSegment(stream, peer, bytes, start, reader.position, now);
   }
 
   /** `[26, hops, origin, boot, sequence, span, zones]` */
@@ -288,7 +288,14 @@ export class Dissemination {
   }
 
   /** Deduplicates a segment or batch, forwards it without re-encoding, then delivers the complete messages. */
-  private take(stream: OriginStream, peer: Peer, plaintext: Uint8Array, start: number, end: number, now: number): void {
+  private receiveSegment(
+    stream: OriginStream,
+    peer: Peer,
+    plaintext: Uint8Array,
+    start: number,
+    end: number,
+    now: number,
+  ): void {
     const { segment } = this;
     const { counters } = this.context;
     segment.origin = stream.idBytes;
@@ -303,7 +310,7 @@ export class Dissemination {
     // The expected range now starts before the pending NACKs, so start them over.
     if (window.expectFrom(sequence - segment.index)) this.retransmission.forget(stream);
     if (span > 1 && window.countSeen(sequence, last) % span > 0) {
-      return this.takeEach(stream, peer, plaintext.subarray(start, end), now);
+      return this.receiveEachSegment(stream, peer, plaintext.subarray(start, end), now);
     }
     const verdict = window.addRange(sequence, last, now);
     if (verdict === 'old') {
@@ -330,7 +337,7 @@ export class Dissemination {
     if (segment.hops < MAX_HOPS) plaintext[start + HOPS_OFFSET] = segment.hops + 1;
     // The sender gets no copy back. If it is the origin or normally gets one, acknowledge by IHAVE instead.
     if (link.isOrigin || isFlooded(stream, peer, peer, this.context.options.subscriptions)) link.brought(last);
-    this.note(segment, plaintext, start, end, stream, now);
+    this.recordSegment(segment, plaintext, start, end, stream, now);
     if (segment.hops >= MAX_HOPS) counters.drop('hop_limit', span);
     else if (this.forwarder.forward(plaintext, start, end, segment, peer, stream, now))
       this.delivery.isForwarded = true;
@@ -342,15 +349,15 @@ export class Dissemination {
     this.delivery.arrived(stream, segment, peer, plaintext, start, end, now);
   }
 
-  /** Takes the segments of a batch one by one, because only some of them are new. */
-  private takeEach(stream: OriginStream, peer: Peer, batch: Uint8Array, now: number): void {
+  /** Receives the segments of a batch one by one, because only some of them are new. */
+  private receiveEachSegment(stream: OriginStream, peer: Peer, batch: Uint8Array, now: number): void {
     const reader = new MessagePackReader();
     for (const frame of splitBatch(batch)) {
       reader.reset(frame);
       const length = reader.array();
       reader.uint();
       readSegment(reader, length, this.segment);
-      this.take(stream, peer, frame, 0, frame.length, now);
+      this.receiveSegment(stream, peer, frame, 0, frame.length, now);
     }
   }
 
@@ -456,9 +463,9 @@ export class Dissemination {
     this.delivery.reassembly.check();
   }
 
-  private begun(stream: OriginStream, now: number): void {
+  private onStreamCreated(stream: OriginStream, now: number): void {
     stream.beganUnreconciled = this.peers.broadcastLinks.some(peer => !peer.supports(Capability.positions));
-    this.backfill.begun(stream, now);
+    this.backfill.onStreamCreated(stream, now);
     if (stream.window.hasGap) this.retransmission.watch(stream, now);
     if (stream.window.highest > 0) this.streams.positions.markChanged(stream.position, now);
   }
@@ -472,8 +479,8 @@ export class Dissemination {
     this.failover.forget(stream);
   }
 
-  /** Notes a new segment, before it is passed on. */
-  private note(
+  /** Records a new segment, before it is passed on. */
+  private recordSegment(
     segment: Segment,
     bytes: Uint8Array,
     start: number,

@@ -50,7 +50,7 @@ export class Backfill {
   ) {}
 
   /** Call when a stream is created or restarted. */
-  begun(stream: OriginStream, now: number): void {
+  onStreamCreated(stream: OriginStream, now: number): void {
     if (stream.window.expectedFrom <= 1) return;
     const timer = new Timer(at => this.sendRequest(stream, at));
     this.queries.set(stream, { timer, attempts: 0 });

@@ -27,7 +27,7 @@ export class Streams {
     /** The stream of local messages. */
     readonly own: OriginStream,
     /** Called when a remote stream is created or restarted. */
-    private readonly begun: (stream: OriginStream, now: number) => void,
+    private readonly onStreamCreated: (stream: OriginStream, now: number) => void,
     /** Called before a stream is removed or restarted, to cancel its pending work. */
     private readonly ended: (stream: OriginStream) => void,
   ) {
@@ -164,7 +164,7 @@ export class Streams {
     if (!this.table.add(stream)) return this.overflow();
     if (position.retired > 0) stream.window.resumeAfter(position.retired);
     this.register(stream, position);
-    this.begun(stream, now);
+    this.onStreamCreated(stream, now);
     return stream;
   }
 
@@ -187,6 +187,6 @@ export class Streams {
     this.context.counters.drop('segment_lost', count);
     if (count > 0) this.context.events.push({ type: 'missed', reason: 'lost', count });
     this.register(stream, this.positions.obtain(stream.id, boot)!);
-    this.begun(stream, now);
+    this.onStreamCreated(stream, now);
   }
 }
