@@ -1,21 +1,59 @@
 // Type-checks and builds the package and the sample application into dist.
 import { spawnSync } from 'node:child_process';
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { isAbsolute, posix, resolve } from 'node:path';
+import { build } from 'rolldown';
 
 // TypeScript 7 compiles ten times as fast, but has no API yet for the Nest CLI and TypeDoc, which use `typescript`.
 const TSC = 'node_modules/@typescript/native/bin/tsc';
+/** Not published. It is the bundler's input, and tests import private modules from it. */
+const UNBUNDLED = 'dist/unbundled/lib';
 const PAGE = 'dist/lib/dashboard/page';
 
-for (const output of ['lib', 'cjs', 'sample-app']) rmSync(`dist/${output}`, { recursive: true, force: true });
+for (const output of ['lib', 'cjs', 'unbundled', 'sample-app']) {
+  rmSync(`dist/${output}`, { recursive: true, force: true });
+}
 
 // The page comes first, so that the library overwrites the modules that both emit.
-for (const project of ['lib/dashboard/page', 'lib', 'lib/tsconfig.cjs.json', 'sample-app']) {
-  const { status } = spawnSync(process.execPath, [TSC, '-p', project], { stdio: 'inherit' });
-  if (status !== 0) process.exit(status ?? 1);
-}
+compile('lib/dashboard/page');
+compile('lib', '--outDir', UNBUNDLED, '--declarationDir', 'dist/lib');
+await bundle();
+compile('lib/tsconfig.cjs.json');
 writeFileSync('dist/cjs/package.json', JSON.stringify({ type: 'commonjs' }));
+compile('sample-app');
 
+cpSync(`${UNBUNDLED}/dashboard/page`, PAGE, { recursive: true });
 for (const file of ['index.html', 'style.css']) cpSync(`lib/dashboard/page/${file}`, `${PAGE}/${file}`);
 // Copying one file of Cytoscape spares every application the whole package.
 cpSync('node_modules/cytoscape/dist/cytoscape.min.js', `${PAGE}/cytoscape.js`);
 cpSync('node_modules/cytoscape/LICENSE', `${PAGE}/cytoscape.LICENSE`);
+
+function compile(project, ...flags) {
+  const { status } = spawnSync(process.execPath, [TSC, '-p', project, ...flags], { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}
+
+/** Node.js loads a few large files much faster than hundreds of small ones. All entry points share the same chunks. */
+async function bundle() {
+  const { exports, bin } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const published = [...Object.values(exports).flatMap(target => target.default ?? []), ...Object.values(bin)];
+  const entries = published.map(file => posix.relative('dist/lib', file));
+  // Bundled, these would need `import.meta`, which an application's CommonJS bundle does not have.
+  const commonJs = readdirSync(UNBUNDLED, { recursive: true }).filter(file => file.endsWith('.cjs'));
+  for (const file of commonJs) cpSync(`${UNBUNDLED}/${file}`, `dist/lib/${file}`);
+
+  await build({
+    cwd: resolve(UNBUNDLED),
+    input: Object.fromEntries(entries.map(file => [file, `./${file}`])),
+    platform: 'node',
+    external: id => id.endsWith('.cjs') || !(id.startsWith('.') || isAbsolute(id)),
+    output: {
+      dir: resolve('dist/lib'),
+      entryFileNames: '[name]',
+      chunkFileNames: 'chunks/[name].js',
+      keepNames: true,
+      minifyInternalExports: false,
+      comments: { jsdoc: false },
+    },
+  });
+}

@@ -109,6 +109,17 @@ describe('the package', () => {
     expect(loaded).not.toMatch(/prom-client|opentelemetry|prometheus|socket\.io|graphql|adapters.error-log/);
   });
 
+  it('is bundled, with one copy of each class under its own name', () => {
+    const scripts = readdirSync(`${ROOT}dist/lib`, { recursive: true, encoding: 'utf8' }).filter(
+      file => file.endsWith('.js') && !file.includes('page'),
+    );
+    expect(scripts.length).toBeLessThan(50);
+    const code = scripts.map(file => readFileSync(`${ROOT}dist/lib/${file}`, 'utf8')).join('\n');
+    for (const name of ['GwyhNode', 'GwyhEngine', 'GwyhOptionsError', 'GwyhServer']) {
+      expect(code.match(new RegExp(`\\b${name} = class\\b`, 'g'))).toHaveLength(1);
+    }
+  });
+
   it('has an entry that loads nothing of Nest', () => {
     expect(loadsNest('nestjs-gwyh')).toBe(true);
     expect(loadsNest('nestjs-gwyh/node')).toBe(false);

@@ -26,10 +26,11 @@ export function transpile(source: string, output: string): void {
 
 /**
  * Translates a folder of test/programs with all the test code that it imports, and returns its main file. The output
- * goes to dist/test, where relative imports of `lib` mean the built library.
+ * goes to dist/unbundled/test, where relative imports of `lib` mean the built modules, private ones included.
  */
 export function transpileProgram(name: string): string {
-  const outputOf = (source: string) => join(TEST, '../dist/test', relative(TEST, source).replace(/ts$/, 'js'));
+  const outputOf = (source: string) =>
+    join(TEST, '../dist/unbundled/test', relative(TEST, source).replace(/ts$/, 'js'));
   // The support folder has files that are forked rather than imported.
   const folders = [join(TEST, 'programs', name), join(TEST, 'support/processes')];
   const sources = new Set(

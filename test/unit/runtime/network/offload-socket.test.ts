@@ -32,7 +32,7 @@ const numbered = length => Buffer.alloc(length).map((_, i) => i % 251);
 
 /** Runs a module that has `bind(listener, port)`, and returns its output. */
 async function runProgram(code) {
-  const network = new URL('../../../../dist/lib/runtime/network/udp-network.js', import.meta.url).href;
+  const network = new URL('../../../../dist/unbundled/lib/runtime/network/udp-network.js', import.meta.url).href;
   const bind = `async (listener, port = 0) =>
     (await import('${network}')).udpNetwork.bind({ address: '127.0.0.1', port }, listener, 0, true)`;
   const program = `const bind = ${bind};\n${code}`;
