@@ -15,13 +15,15 @@ const CATCH_UP_MS = 2_000;
 /** What is kept of the latest events, once the node has joined. */
 const CATCH_UP_BYTES = 1_048_576;
 
-/** Members that appear this soon after the node became ready may have been there all along, ms. */
+/** The longest time that a node takes after it became ready to learn the groups that were there, ms. */
 const JOIN_MS = 5_000;
+
+const SURVEY_POLL_MS = 25;
 
 /** A group that has had no member for this long is taken for removed, ms. */
 const FORGET_MS = 600_000;
 
-/** A node that closes right after its join asks up to this many members for their profiles. Each costs a handshake. */
+/** A node that emits right after its join asks up to this many members for their profiles. Each costs a handshake. */
 const MAX_MEMBERS_ASKED = 32;
 
 /** In a larger cluster it waits this long for gossip instead, ms. */
@@ -42,6 +44,9 @@ export class GroupEmitter {
   /** The members with unknown subscriptions that were asked for their age. */
   private readonly asked = new Map<NodeId, { zone: string; catalog: Catalog; seenAt: number; askedAt: number }>();
   private readyAt = Infinity;
+  /** From when on the node knows the groups that were there at its join. */
+  private surveyedAt = Infinity;
+  private readonly surveyTimer = new Timer(now => this.survey(now));
   private readonly expiryTimer = new Timer(now => this.expire(now));
   private readonly forgetTimer = new Timer(now => this.forget(now));
 
@@ -52,7 +57,7 @@ export class GroupEmitter {
     private readonly lost: LostEvents,
   ) {
     this.recent = new RecentEvents(() =>
-      this.isNew(parts.engine.now) || this.asked.size > 0 ? settings.repairCache.maxBytes : CATCH_UP_BYTES,
+      parts.engine.now < this.readyAt + JOIN_MS || this.asked.size > 0 ? settings.repairCache.maxBytes : CATCH_UP_BYTES,
     );
   }
 
@@ -61,6 +66,7 @@ export class GroupEmitter {
     const { engine, scheduler } = this.parts;
     const sequence = this.recent.add(pattern, zones, payload, engine.now);
     scheduler.after(this.expiryTimer, this.settings.repairCache.maxAgeMs);
+    if (sequence === 1) scheduler.after(this.surveyTimer, 0);
     const destinations = this.known.find(pattern, zones);
     if (destinations.length === 0) return undefined;
     const now = scheduler.now();
@@ -83,20 +89,21 @@ export class GroupEmitter {
   }
 
   ready(now: number): void {
-    this.readyAt = Math.min(this.readyAt, now);
+    if (this.readyAt < Infinity) return;
+    [this.readyAt, this.surveyedAt] = [now, now + JOIN_MS];
+    if (this.recent.hasEmitted) this.survey(now);
   }
 
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
-    const { engine, directory, join, messenger, scheduler } = this.parts;
+    const { engine, directory, messenger, scheduler } = this.parts;
     const isSelf = id === messenger.self.id;
     const member = isSelf ? undefined : engine.member(id);
     const { zone } = member ?? messenger.self;
     const { catalog } = isSelf || isLive(member?.state ?? 'down') ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
     if (this.asked.has(id)) return;
-    const isFirstJoin = this.isNew(now) && join.isJoining(now);
-    if (member !== undefined && this.recent.hasEmitted && !isFirstJoin && this.known.isNew(zone, catalog)) {
+    if (member !== undefined && this.recent.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
       this.asked.set(id, { zone, catalog, seenAt: member.changedAt, askedAt: now });
       return this.sender.registrations.requestFrom(id, now);
     }
@@ -113,9 +120,8 @@ export class GroupEmitter {
     const { zone, catalog, seenAt, askedAt } = asked;
     const now = this.parts.scheduler.now();
     const since = ageMs === undefined ? seenAt - CATCH_UP_MS : Math.max(askedAt, now - PROPAGATION_MS) - ageMs;
-    // The events from before this node's join count as emitted then.
-    const wasThere = ageMs === undefined ? this.isNew(seenAt) : since <= this.readyAt;
-    this.catchUp(this.known.update(id, zone, catalog, now), wasThere ? -Infinity : since, now);
+    // A member from the time of the survey may have replaced one that this node never saw.
+    this.catchUp(this.known.update(id, zone, catalog, now), this.isNew(since) ? -Infinity : since, now);
     this.memberChanged(id);
   }
 
@@ -136,7 +142,13 @@ export class GroupEmitter {
   }
 
   private isNew(now: number): boolean {
-    return now < this.readyAt + JOIN_MS;
+    return now < this.surveyedAt;
+  }
+
+  private survey(now: number): void {
+    if (this.readyAt === Infinity || !this.isNew(now)) return;
+    if (this.parts.join.knowsAllMembers(now) && !this.fetchMissingGroups(now)) this.surveyedAt = now;
+    else this.parts.scheduler.after(this.surveyTimer, SURVEY_POLL_MS);
   }
 
   private catchUp(added: readonly Subscription[], since: number, now: number): void {
