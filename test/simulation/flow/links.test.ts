@@ -22,10 +22,13 @@ it.each(['directly', 'by a relay'])('an emitter follows a listener at a third of
 
 it('an emitter leaves a listener at a twentieth of the rate behind, and both say so', async () => {
   const { emitter, listeners, emitFor, pass } = await startListeners([6, 6, 0.3]);
-  const sent = await emitFor(6_000, 1_000);
+  const before = await emitFor(4_500, 1_000);
+  const after = await emitFor(1_500, 1_000);
+  const sent = before + after;
   await pass(1_000, 50);
   expect(listeners.slice(0, 2).map(({ received }) => received)).toEqual([sent, sent]);
-  expect(sent).toBeGreaterThan(2_500);
+  // The other links carry 1,050 in that time.
+  expect(after).toBeGreaterThan(800);
   expect(problemsOf(emitter)).toEqual([expect.stringMatching(/\(10.0.0.4:6969\) is too slow and was left behind/)]);
   expect(listeners[2].warnings).toContainEqual(expect.stringMatching(/\(10.0.0.1:6969\) has stopped waiting/));
 });
