@@ -61,7 +61,7 @@ export class FrameDispatch {
           dissemination.onContinuation(peer, plaintext, start, reader, length, now);
           continue;
         case Frame.unicastData:
-          unicast.onData(peer, reader, now);
+          unicast.onData(peer, reader, length, now);
           break;
         case Frame.unicastAck:
           unicast.onAck(peer, reader, now);

@@ -28,6 +28,16 @@ export const UNREACHABLE_MS = 20_000;
 const ACK_DELAY_MS = 10;
 const ACK_BYTES = 32_768;
 
+/**
+ * At a low rate, an ack for each message would double the packets. If no message is urgent, little is in flight and
+ * nothing was lost for a while, the sender therefore lets acks wait this long. A lost last packet then costs as much as in TCP.
+ */
+const PATIENT_ACK_DELAY_MS = 200;
+const PATIENT_BYTES = 16_384;
+const LOSS_MEMORY_MS = 60_000;
+
+const SPARSE_MS = 5;
+
 /** Unicast bytes in a peer's outbox. The rest waits in the stream, where it does not hold back broadcasts. */
 const MAX_OUTBOX_BYTES = 16_384;
 
@@ -61,6 +71,8 @@ export interface UnicastMessage {
   readonly body: Uint8Array;
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
+  /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
+  readonly isPatient?: boolean | undefined;
   /** Another lane, whose present messages go first unless that takes too long. */
   readonly behind?: number | undefined;
 }
@@ -87,10 +99,14 @@ export class Connection {
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */
   private queue: MessageQueue | undefined;
-  /** Never cancelled or postponed, so that a request does not re-arm the system timer. */
   private readonly timer = new Timer(now => this.timeout(now));
   private ackAt = Infinity;
   private retryAt = Infinity;
+  /** Whether everything that is queued was sent with `isPatient`. */
+  private isPatient = false;
+  private lostAt = -Infinity;
+  /** Whether the last message came long after the one before. */
+  private isSparse = true;
 
   constructor(
     readonly id: NodeId,
@@ -118,8 +134,8 @@ export class Connection {
   }
 
   /** Returns the message if it has to wait. */
-  send({ lane, kind, id, body, isStable, behind }: UnicastMessage, now: number): QueuedMessage | undefined {
-    const stream = this.openStream(now);
+  send({ lane, kind, id, body, isStable, isPatient, behind }: UnicastMessage, now: number): QueuedMessage | undefined {
+    const stream = this.openStream(now, isPatient === true && this.queuedBytes + body.length < PATIENT_BYTES);
     const isDirect =
       body.length <= FRAGMENT_BYTES &&
       this.queue?.isEmpty !== false &&
@@ -137,7 +153,7 @@ export class Connection {
 
   /** Makes sure that the member has something to acknowledge. */
   probe(now: number): void {
-    if (this.queuedBytes === 0) this.writeProbe(this.openStream(now));
+    if (this.queuedBytes === 0 || this.isPatient) this.writeProbe(this.openStream(now, false));
   }
 
   withdraw(message: QueuedMessage): boolean {
@@ -179,8 +195,8 @@ export class Connection {
     if (result === 'out_of_order' || this.incoming.unackedBytes >= ACK_BYTES) {
       this.ackAt = now;
       this.host.activate(this);
-    } else if (this.ackAt === Infinity) {
-      this.ackAt = now + ACK_DELAY_MS;
+    } else {
+      this.ackAt = Math.min(this.ackAt, now + (data.isPatient ? PATIENT_ACK_DELAY_MS : ACK_DELAY_MS));
       this.wakeAt(this.ackAt);
     }
   }
@@ -194,7 +210,7 @@ export class Connection {
       this.retryAt = Infinity;
     }
     this.recount();
-    if (this.queuedBytes === 0) return;
+    if (this.queuedBytes === 0) return this.postponeTimer();
     this.wakeAt(stream.detectLoss(now));
     this.host.activate(this);
   }
@@ -220,11 +236,16 @@ export class Connection {
       if (peer !== undefined) this.peers.send(peer, Priority.control, writer.take());
     }
     this.wakeAt(this.ackAt);
+    this.postponeTimer();
     return isDone;
   }
 
   /** Prepares for another message. */
-  private openStream(now: number): SendStream {
+  private openStream(now: number, isPatient: boolean): SendStream {
+    const wasPatient = this.isPatient;
+    this.isPatient = isPatient && (wasPatient || this.queuedBytes === 0) && now - this.lostAt >= LOSS_MEMORY_MS;
+    if (wasPatient && !this.isPatient) this.retryAt = Infinity;
+    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.isPatient;
     if (this.queuedBytes === 0) {
       this.path.restart(now);
       this.busySince = now;
@@ -240,8 +261,12 @@ export class Connection {
       if (peer.outbox.unicastBytes >= MAX_OUTBOX_BYTES) return false;
       writer.reset();
       if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
-      if (stream.hasLost) counters.unicastRetransmissions++;
-      writeUnicastData(writer, stream.next(peer.datagramSize.frameBytes - UNICAST_OVERHEAD, now));
+      if (stream.hasLost) {
+        counters.unicastRetransmissions++;
+        this.lostAt = now;
+        this.isPatient = false;
+      }
+      writeUnicastData(writer, stream.next(peer.datagramSize.frameBytes - UNICAST_OVERHEAD, now, this.isPatient));
       if (!this.peers.send(peer, Priority.unicast, writer.take())) break;
     }
     return true;
@@ -299,7 +324,8 @@ export class Connection {
   private retryMs({ roundTripMs, deviationMs }: SendStream, peer: Peer, now: number): number {
     const { progressAt, retries } = this.path;
     const expectedMs = roundTripMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
-    const timeoutMs = expectedMs + 4 * deviationMs + 2 * ACK_DELAY_MS;
+    const timeoutMs =
+      expectedMs + 4 * deviationMs + 2 * ACK_DELAY_MS + (this.isPatient ? 1.25 * PATIENT_ACK_DELAY_MS : 0);
     const maxMs = now - progressAt < EARLY_SILENCE_MS ? EARLY_BACKOFF_MS : MAX_BACKOFF_MS;
     return Math.max(timeoutMs, Math.min(maxMs, timeoutMs * 2 ** retries));
   }
@@ -308,6 +334,16 @@ export class Connection {
     const bytes = (this.outgoing?.queuedBytes ?? 0) + (this.queue?.bytes ?? 0);
     this.host.queuedBytes += bytes - this.queuedBytes;
     this.queuedBytes = bytes;
+  }
+
+  /** At a high rate the timer stays, because a wake-up now and then costs less than re-arming it for every request. */
+  private postponeTimer(): void {
+    const { outgoing, queuedBytes } = this;
+    // A large buffer needs the timer to be freed, and an overtaken chunk to be found lost.
+    if (!this.isSparse || (outgoing && (outgoing.bufferBytes > PATIENT_BYTES || outgoing.isOvertaken))) return;
+    const at = Math.min(this.ackAt, queuedBytes > 0 ? this.retryAt : Infinity);
+    if (at === Infinity) this.context.timers.cancel(this.timer);
+    else if (at > this.timer.at) this.context.timers.set(this.timer, at);
   }
 
   private wakeAt(at: number): void {

@@ -13,6 +13,8 @@ interface Chunk {
   end: number;
   number: number;
   sentAt: number;
+  /** Its ack may have been held back, and so says nothing about the round trip. */
+  isPatient: boolean;
   state: 'in_flight' | 'lost' | 'received';
 }
 
@@ -43,6 +45,15 @@ export class SendStream {
     return this.end - this.acked;
   }
 
+  get bufferBytes(): number {
+    return this.buffer.length;
+  }
+
+  /** Whether a chunk is held although a later transmission has been acknowledged. */
+  get isOvertaken(): boolean {
+    return this.chunks.some(({ number }) => number < this.ackedNumber);
+  }
+
   get hasLost(): boolean {
     return this.lostChunks > 0;
   }
@@ -61,12 +72,13 @@ export class SendStream {
   }
 
   /** The next transmission, lost data first. Requires `canSend`. The bytes are valid until the next `write`. */
-  next(maxBytes: number, now: number): UnicastData {
+  next(maxBytes: number, now: number, isPatient = false): UnicastData {
     const chunk = this.hasLost ? this.takeLost(maxBytes) : this.takeNew(maxBytes, now);
     chunk.number = ++this.lastNumber;
     chunk.sentAt = now;
+    chunk.isPatient = isPatient;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);
-    return { number: chunk.number, base: this.base, offset: chunk.start, bytes };
+    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, isPatient };
   }
 
   /** Returns whether the ack covers anything new. */
@@ -80,7 +92,7 @@ export class SendStream {
       if (chunk.end > reportedEnd) break;
       while (range < ranges.length && ranges[range + 1]! < chunk.end) range += 2;
       if (chunk.state === 'received' || (chunk.end > offset && chunk.start < ranges[range]!)) continue;
-      if (chunk.number === number) this.sample(now - chunk.sentAt);
+      if (chunk.number === number && !chunk.isPatient) this.sample(now - chunk.sentAt);
       this.setState(chunk, 'received');
       isProgress = true;
     }
@@ -123,7 +135,7 @@ export class SendStream {
   private takeNew(maxBytes: number, now: number): Chunk {
     const start = this.sent;
     this.sent = Math.min(this.sendLimit, start + maxBytes);
-    const chunk: Chunk = { start, end: this.sent, number: 0, sentAt: now, state: 'in_flight' };
+    const chunk: Chunk = { start, end: this.sent, number: 0, sentAt: now, isPatient: false, state: 'in_flight' };
     this.chunks.push(chunk);
     return chunk;
   }

@@ -124,8 +124,8 @@ export class Unicast implements ConnectionHost {
     path.probedIndirectly(isReached && member.state === 'up' && !isAnswering, now);
   }
 
-  onData(peer: Peer, reader: MessagePackReader, now: number): void {
-    const data = readUnicastData(reader);
+  onData(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
+    const data = readUnicastData(reader, length);
     if (data !== undefined) this.connectionTo(peer.id).receiveData(peer, data, now);
   }
 

@@ -5,7 +5,7 @@ import type { MessagePackWriter } from './message-pack-writer.js';
 export const MAX_ACK_RANGES = 32;
 
 /** Upper bound of a data frame without its bytes, plus a piggybacked ack without ranges. */
-export const UNICAST_OVERHEAD = 32 + 21;
+export const UNICAST_OVERHEAD = 33 + 21;
 
 /** A part of the byte stream from one node to another. */
 export interface UnicastData {
@@ -15,6 +15,8 @@ export interface UnicastData {
   readonly base: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
+  /** Whether the sender lets the ack wait longer. */
+  readonly isPatient?: boolean;
 }
 
 export interface UnicastAck {
@@ -26,23 +28,28 @@ export interface UnicastAck {
   readonly ranges: readonly number[];
 }
 
-export function writeUnicastData(writer: MessagePackWriter, { number, base, offset, bytes }: UnicastData): void {
-  writer.array(5);
+export function writeUnicastData(
+  writer: MessagePackWriter,
+  { number, base, offset, bytes, isPatient }: UnicastData,
+): void {
+  writer.array(isPatient ? 6 : 5);
   writer.uint(Frame.unicastData);
   writer.uint(number);
   writer.uint(base);
   writer.uint(offset - base);
   writer.bytes(bytes);
+  if (isPatient) writer.uint(1);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
-export function readUnicastData(reader: MessagePackReader): UnicastData | undefined {
+export function readUnicastData(reader: MessagePackReader, length = 5): UnicastData | undefined {
   const number = reader.uint();
   const base = reader.uint();
   const offset = base + reader.uint();
   const bytes = reader.bytes();
   if (bytes.length === 0 || !Number.isSafeInteger(offset + bytes.length)) reader.fail();
-  return reader.failed ? undefined : { number, base, offset, bytes };
+  // The caller skips the sixth element, whatever it is.
+  return reader.failed ? undefined : { number, base, offset, bytes, isPatient: length > 5 };
 }
 
 export function writeUnicastAck(writer: MessagePackWriter, { number, offset, ranges }: UnicastAck): void {

@@ -221,6 +221,7 @@ export class DirectSender {
       id,
       body,
       isStable,
+      isPatient: kind === Kind.events && !this.isClosing,
       behind: undefined,
     });
     // The events of a batch have had their own drain scheduled.

@@ -105,8 +105,17 @@ export class Messenger {
       if (kind === Kind.reply) this.localLanes.set(lane, this.queuedInLane(to, lane) + bytes);
       return undefined;
     }
+    const isPatient = kind === Kind.groupDone || kind === Kind.eventProgress;
     const behind = kind === Kind.request ? EVENT_LANE : undefined;
-    const queued = this.engine.send(this.pump.timeOfMessage(), to, { lane, kind, id, body, isStable, behind });
+    const queued = this.engine.send(this.pump.timeOfMessage(), to, {
+      lane,
+      kind,
+      id,
+      body,
+      isStable,
+      isPatient,
+      behind,
+    });
     this.pump.drainAfterReactions();
     return queued;
   }
