@@ -23,7 +23,7 @@ describe('equal servers', () => {
     ['exponential', 40],
   ] as const)('get equal shares, the caller included (%s latency, %i at a time)', async (latency, concurrency) => {
     const { closedLoop } = await lab(latency, 3, { serves: true });
-    const shares = closedLoop(concurrency, 600);
+    const shares = closedLoop(concurrency, 2_000);
     expect(Math.min(...shares)).toBeGreaterThan(0.2);
     expect(Math.max(...shares)).toBeLessThan(0.3);
   });
