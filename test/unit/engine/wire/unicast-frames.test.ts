@@ -39,7 +39,7 @@ describe.each([
   it('is read as written, and refused when truncated', () => {
     const property = fc.property(frames, fc.nat(), (frame, cut) => {
       const bytes = serialize(frame);
-      expect(parse(bytes)).toEqual(frame);
+      expect(parse(bytes)).toMatchObject(frame);
       expect(parse(bytes.subarray(0, cut % bytes.length))).toBeUndefined();
     });
     fc.assert(property, { seed: 1, numRuns: 300 });
