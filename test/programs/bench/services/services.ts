@@ -9,7 +9,7 @@ import { ROWS } from './rows.js';
 import { servicesTable } from './services-table.js';
 import { judgeRow } from './targets.js';
 
-export const DEFAULTS = { runs: 5, warmUpSeconds: 4, seconds: 6 };
+export const DEFAULTS = { runs: 5, warmUpSeconds: 8, seconds: 8 };
 const QUICK = { runs: 1, warmUpSeconds: 2, seconds: 2 };
 
 export const services: Bench<ServicesResult> = {
