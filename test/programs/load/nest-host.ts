@@ -94,7 +94,10 @@ const commands = {
     self = number;
     @Module({ imports: [GwyhModule.forRoot(options)], controllers: [LoadController] })
     class LoadModule {}
-    app = await NestFactory.createApplicationContext(LoadModule, { logger: ['error', 'warn'] });
+    // Standard output is for the result.
+    app = await NestFactory.createApplicationContext(LoadModule, {
+      logger: { log() {}, warn: console.error, error: console.error },
+    });
     client = app.get(GwyhClientProxy);
     lag = monitorEventLoopDelay({ resolution: LAG_RESOLUTION_MS });
     lag.enable();
