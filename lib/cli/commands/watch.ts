@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { decodeEvent, GWYH_VISITOR, matchesPattern } from '../../index.js';
+import { type BroadcastMeta, decodeEvent, GWYH_VISITOR, matchesPattern } from '../../index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
 import { print, printError, shortId, stdout, toJson } from '../output.js';
@@ -25,7 +25,7 @@ export function watch(filter: unknown, flags: WatchFlags): Promise<number> {
     node.on('unready', () => node.isClosed || printError('Lost the connection to the cluster. Reconnecting.'));
     node.on('missed', ({ reason }) => printError(`Missed events (${reason}), so this output is incomplete.`));
     const done = new Promise<number>(resolve => {
-      node.onBroadcast((payload, { origin, hops }) => {
+      const show = ({ payload, origin, hops }: BroadcastMeta & { payload: Uint8Array }): void => {
         const { pattern, data, metadata: headers } = decode(payload);
         if (remaining === 0 || !matches(filter, pattern)) return;
         if (stdout.writableLength > MAX_UNWRITTEN_BYTES) return void skipped++;
@@ -33,7 +33,11 @@ export function watch(filter: unknown, flags: WatchFlags): Promise<number> {
         if (flags.json) print(toJson({ time, origin, hops, pattern, data, headers }));
         else print([time, shortId(origin.id), origin.zone ?? '-', pattern ?? '(bytes)', toJson(data)].join('  '));
         if (--remaining === 0) resolve(Exit.ok);
-      });
+      };
+      if (typeof filter !== 'string') return void node.onBroadcast((payload, meta) => show({ ...meta, payload }));
+      // Emitters then send nothing else, which matters on a slow link.
+      node.announceInterest(show, { names: [], wildcards: [filter] });
+      node.onBroadcastEvent(show);
     });
     await join(node, flags);
     printError('Watching. Press Ctrl-C to stop.');
