@@ -240,8 +240,8 @@ export class GwyhNode {
   }
 
   /**
-   * Sends a message to all nodes, or to those in `options.zones`. Resolves, in call order, when the listeners have room
-   * for it, so awaiting each call provides backpressure. Delivery is not acknowledged. The payload is copied before the call returns.
+   * Sends a message to all nodes that listen, or to those in `options.zones`. Resolves when the listeners have room for
+   * more, or after waiting a second for them, so awaiting each call provides backpressure. Delivery is not acknowledged. The payload is copied before the call returns.
    *
    * Rejects with a GwyhMessageTooLargeError, a GwyhClosedError, a GwyhOptionsError for invalid arguments or options, or a
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
