@@ -9,9 +9,9 @@ const QUICK = [
   `{unit,support,programs}/**/${NOT_LONG}`,
   'repository/{architecture,public-api}',
   'repository/docs/{api-reference,commands,links,options,protocol-*}',
-  'simulation/wire-digests',
+  'simulation/{wire-digests,direct/cost}',
   // Property tests, with their first seed.
-  'simulation/{cache/coherence,delivery/promise,delivery/no-false-alarm,groups/random-groups,requests/bad-member}',
+  'simulation/{cache/coherence,delivery/promise,delivery/no-false-alarm,direct/isolation,groups/random-groups,requests/bad-member}',
   'integration/sockets/{entry-points,fake-timers,offload,request-context}',
 ].map(pattern => `test/${pattern}.test.ts`);
 

@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { Hosts } from './hosts.js';
+
+/** Three services of two replicas exchange 1,000 events a second. All other members handle something else. */
+async function measure(members: number) {
+  const hosts = new Hosts();
+  const all = [];
+  for (let i = 0; i < members; i++) all.push(await hosts.add({ [i < 6 ? `to.${i % 3}` : 'other']: null }));
+  await hosts.join();
+  await hosts.pass(20_000, 500);
+  const [busy, bystanders] = [all.slice(0, 6), all.slice(6)];
+  async function during(run) {
+    const read = () => all.map(({ node }) => node.metrics().bytesReceived);
+    const before = read();
+    await run();
+    return read().map((bytes, i) => bytes - before[i]);
+  }
+  // Idle traffic varies, because members measure other paths now and then.
+  const idle = (await during(() => hosts.pass(90_000, 500))).map(bytes => bytes / 3);
+  const loaded = await during(async () => {
+    for (let id = 0; id < 30_000; id++) {
+      void busy[id % 6].emit(`to.${(id + 1) % 3}`, id, 300);
+      await hosts.pass(1, 1);
+    }
+  });
+  await hosts.pass(100);
+  expect(busy.reduce((sum, { got }) => sum + got.length, 0)).toBe(60_000);
+  const worstRatio = Math.max(...bystanders.map((_, i) => loaded[6 + i] / idle[6 + i]));
+  const sum = list => list.reduce((a, b) => a + b);
+  return { worstRatio, bytesPerEvent: (sum(loaded) - sum(idle)) / 30_000 };
+}
+
+async function check(members: number) {
+  const { worstRatio, bytesPerEvent } = await measure(members);
+  expect(worstRatio).toBeLessThan(2);
+  expect(bytesPerEvent).toBeLessThan(900);
+}
+
+it.each([12, 60])('with %i members, those that handle nothing receive little more than when idle', check);
+
+it('the same holds with 300 members', { tags: ['release'] }, () => check(300));

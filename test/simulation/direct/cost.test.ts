@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { startServices } from './services.js';
+
+it.each([
+  ['two replicas', false, { datagrams: 3.5, bytes: 1_300, wakeUps: 1.1 }],
+  ['a queue group', true, { datagrams: 3, bytes: 700, wakeUps: 0.8 }],
+])('an event of 500 bytes for %s costs few datagrams, bytes and wake-ups', async (_name, isGrouped, limits) => {
+  const { measure } = await startServices(6, 2, isGrouped);
+  await measure(2_000, 10);
+  const spent = await measure(10_000, 10);
+  expect(spent.handled).toBe(spent.events * (isGrouped ? 1 : 2));
+  for (const [name, limit] of Object.entries(limits)) expect(spent[name] / spent.events, name).toBeLessThan(limit);
+});

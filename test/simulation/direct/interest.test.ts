@@ -1,0 +1,134 @@
+import { describe, expect, it } from 'vitest';
+import { Deployment } from '../../support/nodes/deployment.js';
+import { Hosts, upTo } from './hosts.js';
+
+const segmentsOf = hosts => hosts.all.reduce((sum, { node }) => sum + node.metrics().segmentsReceived, 0);
+const delivered = ({ node }) => node.metrics().broadcastsDelivered;
+
+describe('an event', () => {
+  it('goes only to the members that handle it, once each, without gossip', async () => {
+    const hosts = new Hosts();
+    const emitter = await hosts.add();
+    const exact = await hosts.add({ 'order.paid': null });
+    const overlapping = await hosts.add({ 'order.*': null, 'order.>': null });
+    const deserializing = await hosts.add({}, { server: { deserializer: { deserialize: packet => packet } } });
+    const raw = await hosts.add();
+    raw.node.onBroadcast(() => undefined);
+    const bystander = await hosts.add({ 'user.created': null });
+    await hosts.join();
+    await emitter.emit('order.paid');
+    await emitter.emit('order.created');
+    await hosts.pass(100);
+    expect([exact, overlapping, deserializing, raw, bystander].map(delivered)).toEqual([1, 2, 2, 2, 0]);
+    expect(segmentsOf(hosts)).toBe(0);
+  });
+
+  it('is routed by the pattern that a serializer gives it', async () => {
+    const hosts = new Hosts();
+    const [emitter, listener] = [await hosts.add(), await hosts.add({ 'v2.paid': null })];
+    await hosts.join();
+    const { constructor: Client } = emitter.client;
+    const serializer = { serialize: packet => ({ ...packet, pattern: `v2.${packet.pattern}` }) };
+    new Client(emitter.node, { serializer }).emit('paid', { id: 7 });
+    await hosts.pass(100);
+    expect(listener.ids()).toEqual([7]);
+  });
+
+  it('that nobody handles is counted at its emitter, which warns if it is meant for a request handler', async () => {
+    const hosts = new Hosts();
+    const [emitter, other] = [await hosts.add({ own: null }), await hosts.add({ 'order.paid': null })];
+    other.node.serveReserved('cart.get', () => undefined, { namespace: 'nest' });
+    await hosts.join();
+    for (const pattern of ['order.paid', 'own', 'order.payed', 'cart.get', 'cart.get']) await emitter.emit(pattern);
+    expect(emitter.node.metrics().eventsUnhandled).toBe(3);
+    expect(emitter.warnings).toEqual([expect.stringMatching(/"cart.get" reached nobody.*@MessagePattern/)]);
+  });
+
+  it('is gossiped while a member of an earlier release may want it', async () => {
+    const hosts = new Hosts();
+    const emitter = await hosts.add();
+    const old = await hosts.add({ a: null }, { isGossipOnly: true });
+    await hosts.join();
+    await emitter.emit('a');
+    await hosts.pass(100);
+    expect([old.ids(), segmentsOf(hosts)]).toEqual([[0], 1]);
+  });
+
+  it('that is too large for one listener is reported there, and only there', async () => {
+    const hosts = new Hosts();
+    const emitter = await hosts.add();
+    const [large, small] = [await hosts.add({ a: null }), await hosts.add({ a: null }, { maxMessageBytes: 2_048 })];
+    const bystander = await hosts.add({}, { maxMessageBytes: 2_048 });
+    await hosts.join();
+    await Promise.all([emitter.emit('a', 0, 500_000), emitter.emit('a', 1), hosts.pass(3_000)]);
+    expect([large.ids(), small.ids(), bystander.missed]).toEqual([[0, 1], [1], []]);
+    expect(small.missed).toMatchObject([{ reason: 'too_large', count: 1 }]);
+  });
+});
+
+it('a channel reaches only the members that listen on it, from the moment that they do', async () => {
+  const hosts = new Hosts();
+  const [emitter, listener, bystander] = [await hosts.add(), await hosts.add(), await hosts.add()];
+  await hosts.join();
+  const channel = emitter.node.channel('chat');
+  const received = [];
+  await channel.broadcast(Uint8Array.of(0));
+  await hosts.pass(100);
+  listener.node.channel('chat').onBroadcast(payload => received.push(payload[0]));
+  await channel.broadcast(Uint8Array.of(1));
+  await hosts.pass(100);
+  await channel.broadcast(Uint8Array.of(2));
+  await hosts.pass(100);
+  expect([received, delivered(bystander)]).toEqual([[1, 2], 0]);
+});
+
+it('a listener that adds a pattern gets its events from then on, in order with the others', async () => {
+  const deployment = new Deployment(1, { latencyMs: 10 }, { patterns: ['p1'] });
+  const [origin, listener] = await deployment.start(2);
+  await deployment.pass(2_000);
+  deployment.emit(origin, 1, 40, undefined, 'p2');
+  await deployment.pass(100);
+  listener.listen(['p1', 'p2']);
+  for (const pattern of ['p2', 'p1', 'p2', 'p1']) deployment.emit(origin, 1, 40, undefined, pattern);
+  await deployment.pass(1_000);
+  expect([listener.handled.map(({ number }) => number), listener.missed]).toEqual([[1, 2, 3, 4], []]);
+});
+
+it('direct and gossiped events arrive in order, with ascending sequences, also behind a slow link', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  const listeners = [
+    await hosts.add({ many: null, few: null }),
+    await hosts.add({ many: null, few: null }, { mbit: 2 }),
+  ];
+  for (let i = 0; i < 16; i++) await hosts.add({ many: null });
+  await hosts.join();
+  for (const id of upTo(60)) void emitter.emit(id % 3 === 0 ? 'many' : 'few', id, id % 3 === 1 ? 10_000 : 0);
+  await hosts.pass(5_000, 50);
+  expect(segmentsOf(hosts)).toBeGreaterThan(0);
+  for (const { ids, got, missed } of listeners) {
+    expect([ids(), missed]).toEqual([upTo(60), []]);
+    expect(got.map(({ sequence }) => sequence)).toEqual(listeners[0].got.map(({ sequence }) => sequence));
+    expect(got.every(({ sequence }, i) => i === 0 || sequence > got[i - 1].sequence)).toBe(true);
+  }
+});
+
+it.each([
+  ['small', 0, false],
+  ['large', 300_000, false],
+  ['gossiped', 5_000, true],
+])('a request does not overtake the %s event before it', async (_name, bytes, isGossiped) => {
+  const hosts = new Hosts();
+  const [caller, service] = [await hosts.add(), await hosts.add({ add: null })];
+  service.node.serve('count', () => Uint8Array.of(service.got.length));
+  await hosts.add({}, { isGossipOnly: isGossiped });
+  await hosts.join();
+  const counts = [];
+  for (const id of upTo(5)) {
+    void caller.emit('add', id, bytes);
+    void caller.node.request('count', new Uint8Array()).then(({ payload }) => counts.push(payload[0]));
+    await hosts.pass(500);
+  }
+  expect(counts).toEqual([1, 2, 3, 4, 5]);
+  expect(segmentsOf(hosts) > 0).toBe(isGossiped);
+});
