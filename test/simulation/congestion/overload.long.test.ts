@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 
 /**
- * All others broadcast whenever there is room, for a while. Returns how many messages were accepted, and how long the slow one
+ * All others broadcast whenever their link to the slow one has room, for a while. Returns how many messages were accepted, and how long the slow one
  * took to answer when it was asked what had arrived, ms.
  */
 function offerFor(ms: number): { accepted: number; answersMs: number[] } {
@@ -29,8 +29,9 @@ function offerFor(ms: number): { accepted: number; answersMs: number[] } {
   const payload = new Uint8Array(MESSAGE_BYTES);
   for (const until = cluster.network.now() + ms; cluster.network.now() < until; cluster.advance(1)) {
     for (const node of others) {
-      while (node.broadcast(payload) === 'accepted') accepted++;
-      const { path } = node.engine.peer(slow.id)!.flow;
+      const { outbox, flow } = node.engine.peer(slow.id)!;
+      for (let i = 0; i < 20 && outbox.bytes < 65_536 && node.broadcast(payload) === 'accepted'; i++) accepted++;
+      const { path } = flow;
       if (path.reportedAt > cluster.network.now() - 1) answersMs.push(path.reportedAt - path.reportedSentAt);
     }
   }
