@@ -489,7 +489,11 @@ export class GwyhNode {
 
   /** Cumulative counters and current gauges, by name. */
   metrics(): GwyhMetrics {
-    return { ...ZERO_METRICS, ...this.running?.metrics(), ...this.parts.metrics(this.requests?.events.sender.log) };
+    return {
+      ...ZERO_METRICS,
+      ...this.running?.metrics(),
+      ...this.parts.metrics(this.requests?.events.sender.longestQueue),
+    };
   }
 
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */

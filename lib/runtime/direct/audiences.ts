@@ -2,6 +2,7 @@ import { type GwyhEngine, isObserverId, type NodeId, usesBridges } from '../../e
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Directory } from '../directory/directory.js';
 import type { Interest } from '../directory/interest.js';
+import { markOf } from './direct-messages.js';
 import type { Lane } from './event-log.js';
 import { Listener, type ListenerHost, type Recipient } from './listener.js';
 import { Topic } from './topic.js';
@@ -18,6 +19,9 @@ const LARGE_BYTES = 65_536;
 const REMEMBER_MS = 600_000;
 
 const MAX_CACHED = 1_024;
+
+/** Keeps a farewell within what every member accepts. */
+const MAX_SETTLED = 4_096;
 
 /** Who gets the events of a topic. */
 export interface Audience {
@@ -82,6 +86,14 @@ export class Audiences {
     if (!member.listeners.has(lane))
       member.listeners.set(lane, new Listener(member, this.host.laneOf(lane), interest, this.host));
     return member.listeners.get(lane);
+  }
+
+  /** The members that listen in the lane, and have confirmed all that was meant for them. */
+  settledIn(lane: string): string[] {
+    return [...this.members.values()].slice(0, MAX_SETTLED).flatMap(({ id, interest, listeners }) => {
+      const epoch = interest?.lanes.get(lane)?.epoch;
+      return epoch === undefined || listeners.get(lane)?.isSettled === false ? [] : markOf(id, epoch);
+    });
   }
 
   /** Call when the state or the profile of a member has changed. */

@@ -50,6 +50,12 @@ export class Backlog {
     return this.bytes - this.bytesInFlight + (this.events - this.eventsInFlight) * ENTRY_BYTES;
   }
 
+  has(sequence: number): boolean {
+    let isFound = this.inFlight.some(({ last }) => last === sequence);
+    this.waiting.forEach(({ last }) => void (isFound ||= last === sequence));
+    return isFound;
+  }
+
   push(batch: Batch): void {
     this.waiting.push(batch);
     this.events += batch.count;

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
+import { isStrings } from '../directory/interest.js';
 import { type Position, Topic } from './topic.js';
 
 /** Flags of an `events` message. See docs/internals/protocol/direct-events.md. */
@@ -130,8 +131,14 @@ export interface PositionsMessage {
   readonly offset?: number | undefined;
   /** Asks since when the listener wants events: the epoch that the emitter knew before, and the time on its clock. */
   readonly greeting?: readonly [epoch: number, at: number] | undefined;
+  /** In a farewell: the members that have confirmed everything, each as `markOf()` gives it. */
+  readonly settled?: readonly string[] | undefined;
   /** Asks another listener for the events after this sequence. */
   readonly lacks?: number | undefined;
+}
+
+export function markOf(member: NodeId, epoch: number): string {
+  return member.slice(0, 12) + (epoch || '');
 }
 
 export function encodeProgress(progress: Progress): Uint8Array {
@@ -160,7 +167,7 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
 
 /** Undefined if malformed. */
 export function decodePositions(body: Uint8Array, now: number): PositionsMessage | undefined {
-  const { origin, lane, positions: entries, offset, greeting, lacks } = parse(body);
+  const { origin, lane, positions: entries, offset, greeting, settled, lacks } = parse(body);
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
   if (!Array.isArray(entries) || (offset !== undefined && !isSequence(offset))) return undefined;
   const [epoch, at] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
@@ -178,6 +185,7 @@ export function decodePositions(body: Uint8Array, now: number): PositionsMessage
     positions,
     offset,
     greeting: isGreeting ? [epoch, at] : undefined,
+    settled: isStrings(settled) ? settled : undefined,
     lacks: isSequence(lacks) ? lacks : undefined,
   };
 }

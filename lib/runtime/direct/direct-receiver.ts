@@ -7,6 +7,7 @@ import {
   encodeProgress,
   type EventsMessage,
   Flag,
+  markOf,
   type PositionsMessage,
   type Progress,
 } from './direct-messages.js';
@@ -22,14 +23,14 @@ const TICK_MS = 25;
 const ASK_TICKS = 250 / TICK_MS;
 const ASK_AGAIN_TICKS = 2_000 / TICK_MS;
 
-/** It raises `missed` after this long without progress: while the emitter is a member, and once it is not. */
+/** It raises `missed` after this long without progress: while the emitter is alive, and once it seems to have failed. */
 const OVERDUE_TICKS = 9_000 / TICK_MS;
-const DEPARTED_TICKS = 2_000 / TICK_MS;
+const FAILED_TICKS = 3_000 / TICK_MS;
 
 /** An emitter that only may be holding events back gets this long. If it is cut off, it may return with them. */
 const OPEN_TICKS = 25_000 / TICK_MS;
 
-/** A request waits this long for the gossiped events before it. */
+/** A request waits this long for the events before it. */
 const REQUEST_TICKS = 500 / TICK_MS;
 const MAX_HELD_REQUESTS = 1_024;
 
@@ -47,6 +48,10 @@ class Source extends Inbox {
   /** Whether the emitter's last message came by gossip, so that reports must take that way too. */
   isDetoured = false;
   reported = 0;
+  /** What another listener has last said is owed, having taken the emitter for failed. */
+  owedByReport = -1;
+  /** The last sequence that is owed to this node, and that the emitter's farewell does not repeat. */
+  beforeFarewell = 0;
   /** The epoch, and the sequence before a gap, that the emitter was last told of. */
   toldEpoch = -1;
   toldGap = -1;
@@ -58,6 +63,11 @@ class Source extends Inbox {
   isLimiting = false;
   readonly requests: (() => void)[] = [];
   requestTicks = 0;
+
+  /** Whether events that the emitter has announced are still to be delivered. */
+  get isBehind(): boolean {
+    return this.isOpen || this.isHoldingBatches;
+  }
 }
 
 /** Takes the events of other nodes, reports progress to their emitters, and raises `missed` for what does not come. */
@@ -98,7 +108,7 @@ export class DirectReceiver {
     if (flags & Flag.late) return source.delivered < previous ? source.report('delayed') : undefined;
     if (flags & Flag.farewell) {
       if (last <= source.received || !this.wanted(topic, now - message.ageMs)) return;
-      source.addBatch({ ...message, previous: source.owed }, arrival, now);
+      source.addBatch({ ...message, previous: source.beforeFarewell }, arrival, now);
       return this.changed(source);
     }
     source.isDetoured = isDetoured;
@@ -106,6 +116,7 @@ export class DirectReceiver {
     const isStale = message.epoch < interest.epoch;
     const hasGap = previous > source.received && !(flags & Flag.first);
     source.isOpen = isStale || hasGap || (flags & Flag.more) !== 0;
+    if ((isStale || hasGap) && count > 0) source.owed = Math.max(source.owed, last);
     if (isStale) {
       // Events for the new patterns may be missing in between. The emitter starts over once it has the profile.
       if (source.toldEpoch < interest.epoch) this.parts.directory.sendOwnProfile(from);
@@ -125,27 +136,33 @@ export class DirectReceiver {
   receiveRelayed(origin: NodeId, message: EventsMessage, via: NodeId, now: number): void {
     const source = this.sources.get(origin)?.get(message.topic.lane);
     if (source === undefined || message.previous > source.received || message.last <= source.received) return;
+    if (message.last > source.owed) return;
     source.addBatch(message, { hops: 2, receivedFrom: via }, now);
     this.changed(source);
   }
 
   receivePositions(from: NodeId, message: PositionsMessage, isDetoured: boolean, now: number): void {
-    const { origin, lane, positions, offset, greeting } = message;
+    const { origin, lane, positions, offset, greeting, settled } = message;
     const { interest, messenger } = this.parts;
     if (origin === messenger.self.id || interest.of(lane) === undefined) return;
     const source = this.sourceOf(origin, lane);
     let owed = 0;
     for (const { topic, sequence, at } of positions) if (sequence > owed && this.wanted(topic, at)) owed = sequence;
+    if (from === origin && settled !== undefined) {
+      // A farewell: the emitter holds nothing back that it does not name or repeat.
+      source.isOpen = false;
+      if (settled.includes(markOf(messenger.self.id, interest.of(lane)!.epoch))) owed = 0;
+      source.beforeFarewell = owed;
+    }
     // The wait for it starts now.
     if (!source.isOwed && source.bytes === 0) source.stalledTicks = 0;
     source.owed = Math.max(source.owed, owed);
     if (from !== origin && owed > source.received) {
+      source.owedByReport = source.owed;
       const request = encodePositions({ origin, lane, positions: [], lacks: source.received }, now);
       messenger.send(from, Kind.eventPositions, 0, request);
     }
     if (from === origin && offset !== undefined) source.fence(offset, owed);
-    // A farewell: the emitter holds nothing back that it does not name or repeat.
-    if (from === origin && offset === undefined && greeting === undefined) source.isOpen = false;
     if (from === origin && greeting !== undefined) {
       const [knownEpoch, at] = greeting;
       const since = at - (now - interest.grownAt(lane, knownEpoch));
@@ -159,7 +176,7 @@ export class DirectReceiver {
   /** Holds a request while earlier events of its caller are held. Returns false if it may run at once. */
   holdRequest(message: UnicastEvent, serve: (message: UnicastEvent) => void): boolean {
     const source = this.watched.size === 0 ? undefined : this.sources.get(message.from)?.get(APPLICATION_LANE);
-    if (source === undefined || !source.isHoldingBatches || source.requestTicks >= REQUEST_TICKS) return false;
+    if (source === undefined || !source.isBehind || source.requestTicks >= REQUEST_TICKS) return false;
     if (source.requests.push(() => serve(message)) >= MAX_HELD_REQUESTS) source.requestTicks = REQUEST_TICKS;
     this.changed(source);
     return true;
@@ -203,7 +220,7 @@ export class DirectReceiver {
   }
 
   private changed(source: Source): void {
-    if (source.requests.length > 0 && (!source.isHoldingBatches || source.requestTicks >= REQUEST_TICKS))
+    if (source.requests.length > 0 && (!source.isBehind || source.requestTicks >= REQUEST_TICKS))
       for (const run of source.requests.splice(0)) run();
     if (!source.isWaiting && !source.isLimiting && source.busyTicks === 0) {
       source.stalledTicks = source.requestTicks = 0;
@@ -219,12 +236,13 @@ export class DirectReceiver {
   private tick(): void {
     for (const source of this.watched) {
       source.release();
-      source.requestTicks = source.isHoldingBatches ? source.requestTicks + 1 : 0;
+      source.requestTicks = source.isBehind ? source.requestTicks + 1 : 0;
       source.stalledTicks = source.isWaiting && source.steps === source.stepsAtTick ? source.stalledTicks + 1 : 0;
       source.stepsAtTick = source.steps;
       source.quietTicks++;
       const isMember = this.isLive(source.id);
-      const owedTicks = isMember || source.isHoldingBatches ? OVERDUE_TICKS : DEPARTED_TICKS;
+      const isFailed = !isMember || source.owed === source.owedByReport;
+      const owedTicks = isFailed && !source.isHoldingBatches ? FAILED_TICKS : OVERDUE_TICKS;
       if (source.stalledTicks >= (source.isOwed || source.bytes > 0 ? owedTicks : OPEN_TICKS)) {
         source.giveUp(isMember ? 'delayed' : 'lost');
         source.stalledTicks = 0;

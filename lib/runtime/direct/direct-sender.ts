@@ -68,6 +68,17 @@ export class DirectSender {
     });
   }
 
+  /** The longest queue of a listener that is not down. */
+  get longestQueue(): { waiting: number; waitingBytes: number } {
+    let [waiting, waitingBytes] = [0, 0];
+    for (const { member, backlog } of this.active) {
+      if (member.isDown) continue;
+      waiting = Math.max(waiting, backlog.events - backlog.eventsInFlight);
+      waitingBytes = Math.max(waitingBytes, backlog.bytes - backlog.bytesInFlight);
+    }
+    return { waiting, waitingBytes };
+  }
+
   get isClosing(): boolean {
     return this.closingSince < Infinity;
   }
@@ -124,8 +135,10 @@ export class DirectSender {
   precede(to: NodeId): void {
     this.flush();
     const { now } = this.engine;
-    if (now - (this.lanes.get(APPLICATION_LANE)?.gossipedAt ?? -Infinity) < RECENT_MS)
-      this.audiences.listenerOf(to, APPLICATION_LANE)?.announceGossip(now);
+    const lane = this.lanes.get(APPLICATION_LANE);
+    const hasGossiped = lane !== undefined && now - lane.gossipedAt < RECENT_MS;
+    if (hasGossiped || this.log.waiting > 0)
+      this.audiences.listenerOf(to, APPLICATION_LANE)?.precedeRequest(hasGossiped, now);
   }
 
   receive(from: NodeId, progress: Progress, now: number): void {
@@ -133,7 +146,7 @@ export class DirectSender {
     const listener = this.audiences.listenerOf(from, progress.lane);
     if (listener === undefined) return;
     listener.receive(progress, now);
-    if (listener.isSettled) this.active.delete(listener);
+    if (listener.isAtRest) this.active.delete(listener);
     else this.activate(listener);
     this.backpressure.update(listener, now);
   }
@@ -167,7 +180,7 @@ export class DirectSender {
     // A node that is cut off has nobody to leave its events with yet.
     let count = this.hasHeardLink ? 0 : this.log.unconfirmed;
     for (const listener of this.active) {
-      if (listener.load.isBehind || listener.isUnreachable(DETOUR_MS, now)) continue;
+      if (listener.isSettled || listener.load.isBehind || listener.isUnreachable(DETOUR_MS, now)) continue;
       count = Math.max(count, 1, listener.backlog.events);
       listener.pollUnlessAsked(now);
     }
@@ -178,7 +191,8 @@ export class DirectSender {
   sayFarewell(now: number): boolean {
     this.flush();
     const lanes = [...this.lanes.values()].filter(({ last }) => last > 0);
-    for (const lane of lanes) gossipFarewell(this.self, lane, this.log, this.notices, now);
+    for (const lane of lanes)
+      gossipFarewell(this.self, lane, this.audiences.settledIn(lane.name), this.log, this.notices, now);
     return lanes.length > 0 && this.hasHeardLink;
   }
 
@@ -327,7 +341,7 @@ export class DirectSender {
       if (isExpired && this.backpressure.isUnpaced(listener, now))
         this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
       listener.review(now);
-      if (listener.isSettled || listener.isDormant) this.active.delete(listener);
+      if (listener.isAtRest) this.active.delete(listener);
     }
     if (this.active.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }

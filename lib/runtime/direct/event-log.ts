@@ -64,7 +64,7 @@ export class Lane {
 export class EventLog {
   /** The events that some listener has not been sent yet, and their payload bytes. */
   waiting = 0;
-  waitingBytes = 0;
+  private waitingBytes = 0;
   /** Events that no listener has confirmed yet. */
   unconfirmed = 0;
   private bytes = 0;

@@ -13,7 +13,7 @@ import type { NodeSettings } from '../config/node-settings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { channelOf, zoneOfChannel } from '../events/channel.js';
 import { Kind } from '../messaging/messages.js';
-import { decodePositions, decodeProgress, EventsDecoder } from './direct-messages.js';
+import { decodePositions, decodeProgress, EventsDecoder, Flag } from './direct-messages.js';
 import type { DirectParts } from './direct-parts.js';
 import { DirectReceiver } from './direct-receiver.js';
 import { DirectSender } from './direct-sender.js';
@@ -40,7 +40,7 @@ export class EventRouting {
     private readonly settings: NodeSettings,
     private readonly parts: DirectParts,
   ) {
-    const maxBytes = { broadcast: settings.maxMessageBytes, notice: settings.maxMessageBytes + UNICAST_EXTRA_BYTES };
+    const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
     this.notices = new Notices(parts.messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
       this.dispatch(carrier.origin.id, kind, id, body, carrier, true),
     );
@@ -136,6 +136,8 @@ export class EventRouting {
     const now = scheduler.now();
     if (kind === Kind.events) {
       const message = this.decoder.decode(id, body);
+      if (message !== undefined && !(message.flags & Flag.farewell))
+        this.failedEmitters.heard(from, message.count > 0, now);
       if (message !== undefined) return this.receiver.receiveEvents(from, message, arrival, isDetoured, now);
     } else if (kind === Kind.eventProgress) {
       const progress = decodeProgress(body);

@@ -7,6 +7,9 @@ import type { DirectReceiver } from './direct-receiver.js';
 /** An emitter that is suspected for this long counts as failed, ms. Most suspicions are refuted sooner. */
 const SUSPECT_MS = 3_000;
 
+/** So does one whose last event is not followed by a poll within this time. When many fail, suspicion takes longer. */
+const UNPOLLED_MS = 5_000;
+
 const MAX_FAILED = 256;
 
 /**
@@ -14,7 +17,9 @@ const MAX_FAILED = 256;
  * at the failure, and whenever one of them joins or returns. It passes on the last events to those that lack them.
  */
 export class FailedEmitters {
-  private readonly suspects = new Map<NodeId, Timer>();
+  /** When each emitter counts as failed, unless it is heard of first. */
+  private readonly deadlines = new Map<NodeId, number>();
+  private readonly timer = new Timer(now => this.expire(now));
   /** Oldest first. */
   private readonly failed = new Set<NodeId>();
 
@@ -24,18 +29,21 @@ export class FailedEmitters {
   ) {}
 
   memberChanged({ type, member: { id } }: MemberEvent): void {
-    const { scheduler } = this.parts;
-    const timer = this.suspects.get(id);
-    if (timer !== undefined && type !== 'suspect') scheduler.cancel(timer);
     if (type === 'down') return this.fail(id);
     if (type === 'suspect') {
-      if (timer === undefined) this.suspects.set(id, new Timer(() => this.fail(id)));
-      return scheduler.after(this.suspects.get(id)!, SUSPECT_MS);
+      return this.expect(id, Math.min(this.deadlines.get(id) ?? Infinity, this.parts.scheduler.now() + SUSPECT_MS));
     }
-    this.suspects.delete(id);
+    this.deadlines.delete(id);
     this.failed.delete(id);
     if (type === 'up') this.tell(id);
     else for (const inbox of this.receiver.inboxesOf(id)) inbox.forgetKept();
+  }
+
+  /** Call for each `events` message of an emitter. */
+  heard(origin: NodeId, hasEvents: boolean, now: number): void {
+    if (this.failed.size > 0 && hasEvents) this.failed.delete(origin);
+    if (hasEvents) this.expect(origin, now + UNPOLLED_MS);
+    else if (this.parts.engine.member(origin)?.state !== 'suspect') this.deadlines.delete(origin);
   }
 
   /** Call when a member has become reachable, or its interest is learned. */
@@ -47,7 +55,8 @@ export class FailedEmitters {
     for (const origin of origins) {
       for (const { lane, positions: all } of this.receiver.inboxesOf(origin)) {
         const positions = all.for(interest?.lanes.get(lane), member.zone);
-        if (positions.length === 0) continue;
+        // A merged position concerns a member only if one of the remaining topics does.
+        if (positions.length <= Number(all.isMerged)) continue;
         messenger.send(to, Kind.eventPositions, 0, encodePositions({ origin, lane, positions }, scheduler.now()));
       }
     }
@@ -69,9 +78,21 @@ export class FailedEmitters {
     });
   }
 
+  private expect(origin: NodeId, at: number): void {
+    this.deadlines.set(origin, at);
+    if (at < this.timer.at) this.parts.scheduler.at(this.timer, at);
+  }
+
+  private expire(now: number): void {
+    for (const [origin, at] of this.deadlines) {
+      if (at > now) this.parts.scheduler.at(this.timer, at);
+      else this.fail(origin);
+    }
+  }
+
   private fail(origin: NodeId): void {
     const { failed } = this;
-    this.suspects.delete(origin);
+    this.deadlines.delete(origin);
     if (failed.has(origin) || [...this.receiver.inboxesOf(origin)].every(({ received }) => received === 0)) return;
     failed.add(origin);
     if (failed.size > MAX_FAILED) {

@@ -16,7 +16,14 @@ const UNCONFIRMED_BYTES = 1_048_576;
  * A closing emitter leaves a lane's last events in the repair caches, for the listeners that it has not reached or not
  * heard of. Positions stand in for the earlier events, so that a listener that lacks one raises `missed`.
  */
-export function gossipFarewell(origin: NodeId, lane: Lane, log: EventLog, notices: Notices, now: number): void {
+export function gossipFarewell(
+  origin: NodeId,
+  lane: Lane,
+  settled: readonly string[],
+  log: EventLog,
+  notices: Notices,
+  now: number,
+): void {
   const batches = log.filter(({ topic }) => topic.lane === lane.name);
   let first = batches.length;
   for (let i = first - 1, bytes = 0; i >= 0; i--) {
@@ -31,7 +38,7 @@ export function gossipFarewell(origin: NodeId, lane: Lane, log: EventLog, notice
     undefined,
     Kind.eventPositions,
     0,
-    encodePositions({ origin, lane: lane.name, positions: earlier.all }, now),
+    encodePositions({ origin, lane: lane.name, positions: earlier.all, settled }, now),
   );
   for (const { topic, last, count, payloads, at, after } of batches.slice(first)) {
     const message = {

@@ -48,7 +48,7 @@ export class Inbox {
   /** Memory of the held messages. */
   bytes = 0;
   /** What this node has got, for the other listeners if the emitter fails. */
-  readonly positions = new Positions();
+  positions = new Positions();
   readonly kept = new Fifo<Pick<HeldBatch, 'message' | 'emittedAt'>>();
   private keptBytes = 0;
   /** Rises whenever something is delivered. */
@@ -152,14 +152,16 @@ export class Inbox {
     this.parts.missed.add({ reason, origin: this.origin, count }, this.lane === APPLICATION_LANE ? null : this.lane);
   }
 
+  /** Frees what was kept for the other listeners. */
   forgetKept(): void {
+    this.positions = new Positions();
     this.kept.clear();
     this.keptBytes = 0;
   }
 
   private keep({ message, emittedAt }: HeldBatch): void {
     const { kept } = this;
-    if (message.payloads.length > KEPT_BYTES) return this.forgetKept();
+    if (message.payloads.length > KEPT_BYTES) return;
     // A view would keep the whole datagram in memory.
     kept.push({ message: { ...message, payloads: Buffer.from(message.payloads) }, emittedAt });
     this.keptBytes += message.payloads.length + HELD_BYTES;

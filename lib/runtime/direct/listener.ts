@@ -12,7 +12,7 @@ const REPORT_EVENTS = 1_024;
 const REPORT_MS = 2_000;
 
 /** Without such a batch, an empty message requests it after this many ms. */
-const POLL_MS = 3_000;
+const POLL_MS = 2_500;
 
 /** A listener that is silent for this long gets its events by gossip, ms. Shorter silences are mostly pauses. */
 export const DETOUR_MS = 1_000;
@@ -59,6 +59,8 @@ export class Listener {
   private greeting: number | undefined;
   /** The last sequence in the unicast stream, which retransmits by itself. */
   private inStream = 0;
+  private polledBase = 0;
+  private isPolled = true;
   private askedAt = -Infinity;
   private isAsking = false;
   private unaskedBytes = 0;
@@ -67,7 +69,7 @@ export class Listener {
   private wasCutOff = false;
   private reachableSince = -Infinity;
   private toldLateAt = -Infinity;
-  private announced: Gossiped | undefined;
+  private announced: Gossiped | Batch | undefined;
 
   constructor(
     readonly member: Recipient,
@@ -83,8 +85,13 @@ export class Listener {
     return this.backlog.isSettled && this.greeting === undefined;
   }
 
+  /** Whether it needs no further review. A listener takes an emitter for failed unless a poll follows the last event. */
+  get isAtRest(): boolean {
+    return (this.isSettled && this.isPolled) || this.isDormant;
+  }
+
   /** Whether it is down, and has been told all that there is to tell. */
-  get isDormant(): boolean {
+  private get isDormant(): boolean {
     return this.member.isDown && this.backlog.events === 0 && this.path === 'probing' && this.probedAt > -Infinity;
   }
 
@@ -115,7 +122,9 @@ export class Listener {
     if (this.path === 'probing' && !this.member.isDown) this.path = 'gossip';
     if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(since ?? Infinity);
     else if (wish === 'gap') backlog.rewind();
-    if (!this.transmit(now) && (wish !== undefined || backlog.confirmed < backlog.base)) this.poll(now);
+    const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
+    this.polledBase = backlog.base;
+    if (!this.transmit(now) && (wish !== undefined || hasNewGap)) this.poll(now);
   }
 
   /** The direct path works again, or its stream was discarded. */
@@ -168,15 +177,17 @@ export class Listener {
     if (!this.isAsking) this.poll(now);
   }
 
-  /** Tells the listener of the last gossiped event, once, so that it holds later requests until it has that event. */
-  announceGossip(now: number): void {
-    if (this.announced !== this.lane.gossiped) this.poll(now);
-    this.announced = this.lane.gossiped;
+  /** Tells the listener of events that are not in its unicast stream, so that it holds the next request for them. */
+  precedeRequest(hasGossiped: boolean, now: number): void {
+    const latest = this.backlog.next ?? (hasGossiped ? this.lane.gossiped : this.announced);
+    if (latest !== this.announced) this.poll(now);
+    this.announced = latest;
   }
 
   private sendPoll(flags: number, now: number): void {
     const { backlog, lane, greeting } = this;
     this.asked(now);
+    this.isPolled = true;
     if (greeting === undefined) {
       const last = backlog.next === undefined ? lane.last : backlog.previous;
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
@@ -214,6 +225,7 @@ export class Listener {
     const { previous, isAtStart } = backlog;
     const { topic, last, count, payloads, at, after } = backlog.next!;
     backlog.advance();
+    this.isPolled = false;
     if (this.path === 'direct') this.inStream = last;
     this.unaskedBytes += payloads.length;
     this.unaskedEvents += count;
@@ -270,7 +282,7 @@ export class Listener {
     this.inStream = 0;
     for (const { sequence, at } of lane.expired.for(interest, member.zone)) {
       // The backlog may still hold what the log has dropped.
-      const isHeld = at >= (backlog.oldest?.at ?? Infinity) && since >= backlog.oldest!.at;
+      const isHeld = !lane.expired.isMerged && backlog.has(sequence);
       if (at < since || sequence <= backlog.base || isHeld) continue;
       backlog.removeWhile(({ last }) => last <= sequence, 'dropped');
       backlog.base = sequence;

@@ -4,8 +4,8 @@ import type { BroadcastQueue } from '../pump/broadcast-queue.js';
 /** Addressee (16 bytes), kind (1), id (6), the notice's number (4), its length (4), and the part's offset (4). */
 const HEADER_BYTES = NODE_ID_BYTES + 19;
 
-/** Small enough for members with a lower `maxMessageBytes` than the sender's, as long as that is not tiny. */
-const MAX_PART_BYTES = 16_384;
+/** With the header, a part fits every member's `maxMessageBytes`. */
+const PART_BYTES = 1_024 - HEADER_BYTES;
 
 const MAX_INCOMPLETE = 64;
 const EVERYONE = '0'.repeat(2 * NODE_ID_BYTES);
@@ -18,11 +18,11 @@ export class Notices {
   private sent = 0;
   private readonly incomplete = new Map<string, { parts: Uint8Array[]; bytes: number }>();
 
-  /** @param maxBytes the largest broadcast, and the largest notice that is accepted. */
+  /** @param maxBytes the largest notice that is accepted. */
   constructor(
     private readonly self: NodeId,
     private readonly queue: BroadcastQueue,
-    private readonly maxBytes: { readonly broadcast: number; readonly notice: number },
+    private readonly maxBytes: number,
     private readonly onNotice: NoticeListener,
   ) {}
 
@@ -32,26 +32,25 @@ export class Notices {
    * @param lane the lane of the send queue whose order it keeps.
    */
   send(to: NodeId | undefined, kind: number, id: number, body: Uint8Array, lane = NOTICE_ZONE): void {
-    const partBytes = Math.min(MAX_PART_BYTES, this.maxBytes.broadcast - HEADER_BYTES);
     const header = Buffer.alloc(HEADER_BYTES);
     header.write(to ?? EVERYONE, 'hex');
     header[16] = kind;
     header.writeUIntBE(id, 17, 6);
     header.writeUInt32BE(++this.sent >>> 0, 23);
     header.writeUInt32BE(body.length, 27);
-    for (let offset = 0; offset < body.length; offset += partBytes) {
+    for (let offset = 0; offset < body.length; offset += PART_BYTES) {
       header.writeUInt32BE(offset, 31);
-      this.queue.notify(Buffer.concat([header, body.subarray(offset, offset + partBytes)]), ZONES, lane || undefined);
+      this.queue.notify(Buffer.concat([header, body.subarray(offset, offset + PART_BYTES)]), ZONES, lane || undefined);
     }
   }
 
   receive(carrier: BroadcastEvent): void {
     const { payload, origin } = carrier;
-    if (payload.length < HEADER_BYTES) return;
+    if (payload.length <= HEADER_BYTES) return;
     const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
     const to = bytes.toString('hex', 0, NODE_ID_BYTES);
     const length = bytes.readUInt32BE(27);
-    if ((to !== this.self && to !== EVERYONE) || length > this.maxBytes.notice) return;
+    if ((to !== this.self && to !== EVERYONE) || length > this.maxBytes) return;
     const key = `${origin.id} ${bytes.readUInt32BE(23)}`;
     const notice = this.incomplete.get(key) ?? { parts: [], bytes: 0 };
     this.incomplete.delete(key);

@@ -24,6 +24,7 @@ export class Topic {
 
   /** Undefined if malformed. */
   static parse(key: string): Topic | undefined {
+    if (key.length > 8 * MAX_PATTERN_LENGTH) return undefined;
     try {
       const [lane, pattern, zones] = JSON.parse(key) as unknown[];
       if (typeof lane !== 'string' || (zones !== undefined && !isStrings(zones))) return undefined;
@@ -51,6 +52,8 @@ export interface Position {
 
 /** How far each topic of one emitter's lane goes. */
 export class Positions {
+  /** Whether the position without a pattern also stands for older topics. */
+  isMerged = false;
   private readonly byKey = new Map<string, Position>();
 
   get all(): Position[] {
@@ -67,6 +70,7 @@ export class Positions {
     this.byKey.set(topic.key, { topic, sequence, at });
     if (this.byKey.size <= MAX_POSITIONS) return;
     // The older half becomes one position that concerns every listener, which errs towards reporting.
+    this.isMerged = true;
     const anything = new Topic(topic.lane);
     const older = this.all.sort((a, b) => a.sequence - b.sequence).slice(0, MAX_POSITIONS / 2);
     for (const each of older) this.byKey.delete(each.topic.key);

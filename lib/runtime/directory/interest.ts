@@ -134,7 +134,9 @@ export class OwnInterest {
 
   /** Since when events are promised to this node that an emitter with an older epoch would not have sent. */
   grownAt(lane: string, knownEpoch: number): number {
-    const change = this.lanes.get(lane)?.changes.find(({ epoch }) => epoch > knownEpoch);
+    const changes = this.lanes.get(lane)?.changes ?? [];
+    const pause = changes.findLastIndex(({ interest }) => interest === undefined);
+    const change = changes.slice(pause + 1).find(({ epoch }) => epoch > knownEpoch);
     return Math.max(this.joinedAt, change?.at ?? Infinity);
   }
 

@@ -107,6 +107,13 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     if (route.backpressure.isWaiting) route.backpressure.review(this.shortageOf(route, from));
   }
 
+  /** Events need not wait for the registration at a member that is trusted with a request. */
+  precede(to: NodeId): void {
+    if (this.blocked.size === 0 || this.registrations.has(to)) return;
+    this.registrations.confirm(to);
+    this.flush(this.parts.scheduler.now());
+  }
+
   /** Must be called when a member may have become available. */
   wake(): void {
     if (this.blocked.size > 0) this.scheduler.after(this.flushTimer, 0);

@@ -100,6 +100,11 @@ export class QueueGroups {
     this.emitter.learnAge(id);
   }
 
+  /** Call before a request to the member, so that it does not overtake the first events to that member. */
+  precede(to: NodeId): void {
+    this.sender.precede(to);
+  }
+
   beginDrain(): void {
     this.profileChanged(this.parts.messenger.self.id);
     this.receiver.beginDrain();

@@ -196,6 +196,7 @@ export class Requests {
 
   beforeRequest(to: NodeId): void {
     this.events.sender.precede(to);
+    this.groups.precede(to);
   }
 
   resumeWriters(): void {
