@@ -89,7 +89,7 @@ it('adds few copies when the link between the zones is full', async () => {
   deployment.rates.set('a', 250);
   const { bytes } = await deployment.trafficInto('b', async () => {
     await deployment.stream(origin, { events: 2_000, intervalMs: 3 });
-    await deployment.pass(6_000);
+    await deployment.pass(8_000);
   });
   expect(deployment.faults).toEqual([]);
   expect(bytes / 2_000_000).toBeLessThan(1.5);
