@@ -9,7 +9,7 @@ const QUICK = [
   `{unit,support,programs}/**/${NOT_LONG}`,
   'repository/{architecture,public-api}',
   'repository/docs/{api-reference,commands,links,options,protocol-*}',
-  'simulation/{wire-digests,direct/cost}',
+  'simulation/{wire-digests,direct/cost,membership/idle}',
   // Property tests, with their first seed.
   'simulation/{cache/coherence,delivery/promise,delivery/no-false-alarm,direct/isolation,groups/random-groups,requests/bad-member}',
   'integration/sockets/{entry-points,fake-timers,offload,request-context}',

@@ -135,7 +135,7 @@ export class FrameDispatch {
           liveness.probes.onRequest(peer, reader, now);
           break;
         case Frame.probeResult:
-          liveness.probes.onResult(peer, reader);
+          liveness.probes.onResult(peer, reader, now);
           break;
         case Frame.reportRequest:
           reports.onRequest(peer, session, counter, now);

@@ -13,7 +13,10 @@ export const HELPERS = 3;
 /** Max rounds of indirect probes, since the first helpers may have failed too. */
 export const ROUNDS = 2;
 
-/** How long to wait for helpers, in detection times. Must exceed `INDIRECT_PROBE_RATIO`. */
+/** How long a helper probes, in detection times. */
+export const INDIRECT_PROBE_RATIO = 0.3;
+
+/** Max wait for helpers, in detection times. Must exceed `INDIRECT_PROBE_RATIO`, so that a nack arrives in time. */
 export const VERDICT_RATIO = 0.4;
 
 /**
@@ -118,6 +121,8 @@ interface Probe {
   acks: number;
   nacks: number;
   round: number;
+  /** Nacks end the round no sooner than this: a helper may have begun earlier, for another node. */
+  earliestVerdictAt: number;
   readonly timer: Timer;
 }
 
@@ -151,6 +156,7 @@ export class FailureDetector {
       acks: 0,
       nacks: 0,
       round: 0,
+      earliestVerdictAt: now,
       timer: new Timer(at => this.decide(fresh, at)),
     };
     this.probes.set(id, fresh);
@@ -172,11 +178,14 @@ export class FailureDetector {
     }
   }
 
-  probeAnswered(helper: Peer, id: NodeId, isReached: boolean): void {
+  probeAnswered(helper: Peer, id: NodeId, isReached: boolean, now: number): void {
     const known = this.probes.get(id);
     if (known === undefined || !known.awaited.delete(helper)) return;
     if (isReached) known.acks++;
     else known.nacks++;
+    // Without a session, the member needs the whole round to answer a second Hello.
+    if (this.peers.get(id) !== undefined && this.judge(known) === 'suspect')
+      this.context.timers.setEarlier(known.timer, Math.max(now, known.earliestVerdictAt));
   }
 
   check(): void {
@@ -196,7 +205,9 @@ export class FailureDetector {
     // With too few new helpers, ask the earlier ones again: the request or answer may have been lost.
     const again = [...awaited].filter(({ isLink }) => isLink).slice(0, HELPERS - others.length);
     for (const helper of [...others, ...again]) this.requestIndirectProbe(probe, helper, now);
-    this.context.timers.set(probe.timer, now + this.verdictMs(now));
+    const scaleMs = detectionMs(this.context.options.heartbeat) * this.health.factor(now);
+    probe.earliestVerdictAt = now + INDIRECT_PROBE_RATIO * scaleMs;
+    this.context.timers.set(probe.timer, now + VERDICT_RATIO * scaleMs);
   }
 
   private requestIndirectProbe(probe: Probe, helper: Peer, now: number): void {
@@ -205,8 +216,9 @@ export class FailureDetector {
     this.host.requestIndirectProbe(helper, probe.id, now);
   }
 
-  private verdictMs(now: number): number {
-    return VERDICT_RATIO * detectionMs(this.context.options.heartbeat) * this.health.factor(now);
+  private judge({ id, asked, acks, nacks }: Probe): Verdict {
+    const hasOthers = this.host.othersThan(id) > 0;
+    return judge({ asked, acks, nacks, hasOthers, isSuspected: this.host.isSuspected(id) });
   }
 
   private decide(probe: Probe, now: number): void {
@@ -221,9 +233,7 @@ export class FailureDetector {
     if (peer !== undefined && peer.heartbeat.pings < triesForVerdict(peer.heartbeat.answerRate)) {
       return timers.set(probe.timer, now + RECHECK_MS);
     }
-    const { asked, acks, nacks } = probe;
-    const hasOthers = this.host.othersThan(id) > 0;
-    const verdict = judge({ asked, acks, nacks, hasOthers, isSuspected: this.host.isSuspected(id) });
+    const verdict = this.judge(probe);
     if (verdict === 'local_fault') {
       this.health.penalize(now);
       if (probe.round < ROUNDS) return this.startRound(probe, now);

@@ -5,12 +5,9 @@ import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
-import { detectionMs } from './failure-detector.js';
+import { detectionMs, INDIRECT_PROBE_RATIO } from './failure-detector.js';
 import type { LocalHealth } from './local-health.js';
 import { readProbeRequest, readProbeResult, writeProbeRequest, writeProbeResult } from '../wire/probe-frames.js';
-
-/** How long a helper probes, in detection times. Below `VERDICT_RATIO`, so that its nack arrives in time. */
-export const INDIRECT_PROBE_RATIO = 0.3;
 
 /** Max concurrent probes for other nodes. Further requests are dropped: the requester has other helpers. */
 export const MAX_RELAYED_PROBES = 64;
@@ -25,7 +22,7 @@ interface IndirectProbesHost {
   dial(id: NodeId, now: number): boolean;
   /** Whether the member has answered a Hello since that time in a pending handshake. */
   isAnswering(id: NodeId, since: number): boolean;
-  probeAnswered(helper: Peer, id: NodeId, isReached: boolean): void;
+  probeAnswered(helper: Peer, id: NodeId, isReached: boolean, now: number): void;
 }
 
 interface RelayedProbe {
@@ -75,9 +72,9 @@ export class IndirectProbes {
     this.context.timers.set(timer, now + INDIRECT_PROBE_RATIO * detectionMs(this.context.options.heartbeat));
   }
 
-  onResult(helper: Peer, reader: MessagePackReader): void {
+  onResult(helper: Peer, reader: MessagePackReader, now: number): void {
     const result = readProbeResult(reader);
-    if (result !== undefined) this.host.probeAnswered(helper, result.id, result.isReached);
+    if (result !== undefined) this.host.probeAnswered(helper, result.id, result.isReached, now);
   }
 
   /** Acks the pending probe of a member that has responded. */

@@ -3,7 +3,8 @@ import type { Member } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
-import { type Heartbeats, isFresh, RING_RATIO } from '../peers/heartbeats.js';
+import { RING_RATIO } from '../peers/heartbeat-schedule.js';
+import { type Heartbeats, isFresh } from '../peers/heartbeats.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { detectionMs, FailureDetector, type Verdict } from './failure-detector.js';
@@ -52,8 +53,8 @@ export class Liveness {
       ping: (peer, now) => heartbeats.ping(peer, now),
       dial: (id, now) => this.dial(id, now),
       isAnswering: (id, since) => this.isAnswering(id, since),
-      probeAnswered: (helper, id, isReached) => {
-        this.detector.probeAnswered(helper, id, isReached);
+      probeAnswered: (helper, id, isReached, now) => {
+        this.detector.probeAnswered(helper, id, isReached, now);
         listener.memberProbed(id, isReached);
       },
     });
@@ -74,8 +75,7 @@ export class Liveness {
   suspected(member: Member, now: number): void {
     const { table } = this.membership;
     // The member's monitors may have failed too. Its new ring neighbours probe it, to confirm the suspicion sooner.
-    const hasNoSession = this.peers.get(member.id) === undefined;
-    if (hasNoSession && table.isBeside(this.context.options.id, member)) this.silent(member.id, now, now);
+    if (table.isBeside(this.context.options.id, member)) this.probeUnlinked(member.id, now);
     const latelyMs = RING_RATIO * this.context.options.heartbeat.intervalMs;
     for (const { id } of table.withNeighbours(member)) {
       const peer = this.peers.get(id);
@@ -109,6 +109,17 @@ export class Liveness {
   check(): void {
     this.detector.check();
     this.probes.check();
+  }
+
+  /** Probes a member by a handshake. An unused session is dropped first, because its silence would prove nothing. */
+  private probeUnlinked(id: NodeId, now: number): void {
+    const peer = this.peers.get(id);
+    if (peer !== undefined) {
+      const isUnused = now - peer.lastReceivedAt > detectionMs(this.context.options.heartbeat);
+      if (peer.isLink || peer.isProbed || !isUnused) return;
+      this.listener.peerLost(peer, now);
+    }
+    this.silent(id, now, now);
   }
 
   /** Pings all links and dials random members, to find responsive helpers. */

@@ -1,4 +1,3 @@
-import { randomUnit } from '../base/random.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { HeartbeatOptions } from '../context/engine-options.js';
 import { PREVIOUS_SESSION_MS } from '../crypto/session-limits.js';
@@ -6,28 +5,11 @@ import type { Session } from '../crypto/session.js';
 import { BRIDGE_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
 import { readHeartbeat, writeHeartbeat } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
+import { HeartbeatSchedule } from './heartbeat-schedule.js';
 import { type Admission, admit } from './link-limits.js';
 import { Priority } from './outbox.js';
 import type { PeerTable } from './peer-table.js';
 import type { Peer } from './peer.js';
-
-/** Relative jitter of each interval, in both directions. Keeps links from synchronizing. */
-export const HEARTBEAT_JITTER = 0.1;
-
-/**
- * Intervals that the initiator of an exchange waits before starting another. The peer normally goes first, so both
- * sides alternate and measure the round trip. Must exceed 1 plus both jitters; higher values delay failure detection.
- */
-export const TURN_INTERVALS = 1.3;
-
-/** Interval multiplier for the two ring neighbours, which detect failures. Trades traffic for detection time. */
-export const RING_RATIO = 0.5;
-
-/**
- * Max intervals between heartbeats on other links, which share one heartbeat per interval. Failure detection does not
- * depend on them. A lower value adds traffic; a higher one leaves a broken link unnoticed for longer.
- */
-export const LINK_INTERVALS = 8;
 
 /** First retry of a heartbeat: this fraction of the interval, at most `FAST_RETRY_MS`. See `replyTimeoutMs`. */
 export const FAST_RETRY_RATIO = 0.3;
@@ -98,11 +80,15 @@ export interface HeartbeatListener {
  * full state, so a loss only causes delay.
  */
 export class Heartbeats {
+  private readonly regular: HeartbeatSchedule;
+
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly listener: HeartbeatListener,
-  ) {}
+  ) {
+    this.regular = new HeartbeatSchedule(context.options, peers.links);
+  }
 
   /** Sends the current roles at once, with retries. */
   ping(peer: Peer, now: number): void {
@@ -139,7 +125,7 @@ export class Heartbeats {
     this.listener.membership.updates.piggyback(peer, now);
     this.peers.send(peer, Priority.control, this.encode(Frame.heartbeatReply, token, peer));
     if (peer.heartbeat.isAnswered) {
-      peer.heartbeat.nextAt = now + this.varied(this.regularInterval(peer));
+      peer.heartbeat.nextAt = this.regular.afterAnswering(peer, now);
       this.schedule(peer, now);
     }
     this.listener.membership.digestReceived(peer, digest, now);
@@ -154,6 +140,7 @@ export class Heartbeats {
     const answered = unanswered.find(token);
     if (answered < 0) return;
     peer.heartbeat.isAnswered = true;
+    if (answered > 0) this.regular.recordLoss(now);
     // The answers to later ones may be on their way.
     for (let i = 0; i <= answered; i++)
       peer.heartbeat.answerRate += ANSWER_GAIN * (Number(i === answered) - peer.heartbeat.answerRate);
@@ -210,7 +197,7 @@ export class Heartbeats {
   private setSubscriber(peer: Peer, isSubscriber: boolean, isRingSubscriber: boolean, now: number): void {
     const { isSubscriber: wasSubscriber, isRingSubscriber: wasRingSubscriber } = peer.roles;
     peer.roles.setSubscriber(isSubscriber, isRingSubscriber);
-    if (isRingSubscriber !== wasRingSubscriber) peer.heartbeat.nextAt = now + this.varied(this.regularInterval(peer));
+    if (isRingSubscriber !== wasRingSubscriber) peer.heartbeat.nextAt = this.regular.afterAnswering(peer, now);
     if (isSubscriber === wasSubscriber) return;
     this.listener.linkChanged(peer, now);
     this.schedule(peer, now);
@@ -260,21 +247,9 @@ export class Heartbeats {
     return Math.min(peer.heartbeat.sentAt + timeoutMs * 2 ** doublings, regular);
   }
 
-  /** Between two exchanges on a link, ms. */
-  private regularInterval({ roles }: Peer): number {
-    const { intervalMs } = this.context.options.heartbeat;
-    if (roles.isRingFeed || roles.isRingSubscriber) return RING_RATIO * intervalMs;
-    return Math.min(Math.max(1, this.peers.links.length - RING_NEIGHBOURS), LINK_INTERVALS) * intervalMs;
-  }
-
-  private varied(ms: number): number {
-    return ms * (1 - HEARTBEAT_JITTER + 2 * HEARTBEAT_JITTER * randomUnit(this.context.options.random));
-  }
-
   private schedule(peer: Peer, now: number): void {
-    if (peer.heartbeat.nextAt <= peer.heartbeat.sentAt) {
-      peer.heartbeat.nextAt = peer.heartbeat.sentAt + this.varied(TURN_INTERVALS * this.regularInterval(peer));
-    }
+    const { nextAt, sentAt } = peer.heartbeat;
+    if (nextAt <= sentAt) peer.heartbeat.nextAt = this.regular.afterSending(peer, sentAt);
     const { current } = peer;
     const rekeyAt = Math.max(Math.min(current.rekeyAt, current.expiry - PREVIOUS_SESSION_MS), now + REKEY_RETRY_MS);
     let due = Math.min(this.heartbeatDue(peer), rekeyAt, peer.current.expiry);
@@ -326,9 +301,6 @@ function acceptRoles(peer: Peer, session: Session, counter: number): boolean {
   peer.heartbeat.rolesCounter = counter;
   return true;
 }
-
-/** One on either side. */
-const RING_NEIGHBOURS = 2;
 
 /** Shortest time between two visits of the service timer, and between two tries of a rekey that is due. */
 const MIN_SERVICE_MS = 20;

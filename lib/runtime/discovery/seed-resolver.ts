@@ -78,13 +78,14 @@ export class SeedResolver {
     this.stopTimers();
   }
 
-  private scheduleNext(now: number): void {
-    const at = Math.min(this.resolveAllAt, now + RESOLVE_MS);
+  private scheduleNext(now: number, delayMs = RESOLVE_MS): void {
+    const at = Math.min(this.resolveAllAt, now + delayMs);
     this.cancelNext = this.network.schedule(at, () => {
       if (at >= this.resolveAllAt) return this.start();
       // A service that is scaled to zero has no address, and its first instance may know no seed but itself.
-      for (const seed of this.seeds) if (this.lacksAddress(seed)) void this.follow(seed);
-      this.scheduleNext(this.network.now());
+      const lacking = this.seeds.filter(seed => this.lacksAddress(seed));
+      for (const seed of lacking) void this.follow(seed);
+      this.scheduleNext(this.network.now(), lacking.length + this.unanswered.size > 0 ? RESOLVE_MS : Infinity);
     });
   }
 

@@ -8,6 +8,7 @@ import {
   detectionMs,
   FailureDetector,
   HELPERS,
+  INDIRECT_PROBE_RATIO,
   judge,
   MAX_FAILURE_PROBES,
   pickHelpers,
@@ -16,7 +17,6 @@ import {
   VERDICT_RATIO,
   type Verdict,
 } from '../../../../lib/engine/membership/failure-detector.js';
-import { INDIRECT_PROBE_RATIO } from '../../../../lib/engine/membership/indirect-probes.js';
 import { STALL_GRACE_MS, LATE_TIMER_MS, LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import { MAX_PINGS } from '../../../../lib/engine/peers/heartbeats.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
@@ -164,9 +164,9 @@ function links(...numbers: number[]): Peer[] {
 
 const helpersAsked = () => asked.map(([helper]) => helper);
 
-/** All helpers return the same result. */
-function testify(number: number, isReached: boolean, helpers = helpersAsked()): void {
-  for (const helper of helpers) detector.probeAnswered(lab.peers.get(idOf(helper))!, idOf(number), isReached);
+/** All helpers return the same result, by default as the first round ends. */
+function testify(number: number, isReached: boolean, helpers = helpersAsked(), now = VERDICT_MS): void {
+  for (const helper of helpers) detector.probeAnswered(lab.peers.get(idOf(helper))!, idOf(number), isReached, now);
 }
 
 describe('starting a probe', () => {
@@ -223,7 +223,7 @@ describe('a member that has refuted a suspicion', () => {
     expect(asked.length).toBe(HELPERS);
     lab.advanceTo(2 * VERDICT_MS - 1);
     expect(judged).toEqual([]);
-    testify(1, false);
+    testify(1, false, helpersAsked(), 2 * VERDICT_MS);
     lab.advanceTo(2 * VERDICT_MS);
     expect(judged).toEqual([{ number: 1, verdict: 'suspect', at: 2 * VERDICT_MS }]);
   });
@@ -264,8 +264,8 @@ describe('helpers', () => {
     const [, , , , stranger] = links(2, 3, 4, 5, 6);
     detector.startProbe(idOf(1), 0, 0);
     const unasked = [2, 3, 4, 5, 6].find(number => !helpersAsked().includes(number))!;
-    detector.probeAnswered(lab.peers.get(idOf(unasked))!, idOf(1), true);
-    detector.probeAnswered(stranger!, idOf(99), true);
+    detector.probeAnswered(lab.peers.get(idOf(unasked))!, idOf(1), true, 0);
+    detector.probeAnswered(stranger!, idOf(99), true, 0);
     testify(1, false);
     lab.advanceTo(VERDICT_MS);
     expect(judged).toMatchObject([{ verdict: 'suspect' }]);
@@ -279,6 +279,21 @@ describe('helpers', () => {
     for (let i = 0; i < 3; i++) testify(1, false, [helper!]);
     lab.advanceTo(VERDICT_MS);
     expect(judged).toEqual([]);
+  });
+});
+
+describe('nacks', () => {
+  it.each([
+    ['end the round at once', true, 950, 950],
+    ['end the round no sooner than a helper probes', true, 100, 900],
+    ['do not end the round for a member without a session', false, 950, VERDICT_MS],
+  ])('%s', (_, hasSession, nackAt, verdictAt) => {
+    if (hasSession) silentLink(1);
+    links(2, 3, 4);
+    detector.startProbe(idOf(1), 0, 0);
+    testify(1, false, helpersAsked(), nackAt);
+    lab.advanceTo(VERDICT_MS);
+    expect(judged).toEqual([{ number: 1, verdict: 'suspect', at: expect.closeTo(verdictAt) }]);
   });
 });
 
@@ -350,7 +365,7 @@ describe('a probe', () => {
     expect(health.score(VERDICT_MS)).toBe(1);
     expect(asked.length).toBe(ROUNDS * HELPERS);
     expect(new Set(helpersAsked()).size).toBe(ROUNDS * HELPERS);
-    testify(1, false, helpersAsked().slice(HELPERS));
+    testify(1, false, helpersAsked().slice(HELPERS), 3 * VERDICT_MS);
     lab.advanceTo(VERDICT_MS + 2 * VERDICT_MS - 1);
     expect(judged).toEqual([]);
     lab.advanceTo(3 * VERDICT_MS);

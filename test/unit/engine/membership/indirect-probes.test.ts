@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { INDIRECT_PROBE_RATIO } from '../../../../lib/engine/membership/failure-detector.js';
 import {
-  INDIRECT_PROBE_RATIO,
   IndirectProbes,
   MAX_REQUESTERS,
   MAX_RELAYED_PROBES,
@@ -41,7 +41,7 @@ beforeEach(() => {
       return known.has(id);
     },
     isAnswering: (id, since) => (answered.get(id) ?? -Infinity) > since,
-    probeAnswered: (...testimony) => testimonies.push(testimony),
+    probeAnswered: (helper, id, isReached) => testimonies.push([helper, id, isReached]),
   });
   asker = lab.meet(1);
 });
@@ -191,7 +191,7 @@ describe('the answer of a helper', () => {
     [0, false],
   ])('of %d reaches the detector with helper, member and result %s', (value, isReached) => {
     const { reader } = frameReader([Frame.probeResult, bytesOf(9), value]);
-    probes.onResult(asker, reader);
+    probes.onResult(asker, reader, 0);
     expect(testimonies).toEqual([[asker, idOf(9), isReached]]);
     expect(reader.failed).toBe(false);
   });
@@ -203,7 +203,7 @@ describe('the answer of a helper', () => {
     ['an id as text', [Frame.probeResult, 'nine', 1]],
   ])('with %s is malformed and ignored', (_, frame) => {
     const { reader } = frameReader(frame);
-    probes.onResult(asker, reader);
+    probes.onResult(asker, reader, 0);
     expect([testimonies, reader.failed]).toEqual([[], true]);
   });
 });

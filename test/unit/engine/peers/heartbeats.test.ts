@@ -1,25 +1,30 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PREVIOUS_SESSION_MS, REJECT_AFTER_MS } from '../../../../lib/engine/crypto/session-limits.js';
 import {
+  HEARTBEAT_JITTER,
+  LINK_INTERVALS,
+  LOSSY_INTERVALS,
+  OTHER_INTERVALS,
+  RING_RATIO,
+  RING_TURN_RATIO,
+  TURN_RATIO,
+} from '../../../../lib/engine/peers/heartbeat-schedule.js';
+import {
   DIRECT_PROBES,
   FAST_RETRIES,
   FAST_RETRY_MS,
   FAST_RETRY_RATIO,
-  HEARTBEAT_JITTER,
   Heartbeats,
   IDLE_PEER_MS,
-  LINK_INTERVALS,
   MAX_PINGS,
   PING_MS,
-  RING_RATIO,
-  TURN_INTERVALS,
   UNUSED_PEER_MS,
 } from '../../../../lib/engine/peers/heartbeats.js';
 import { RING_PLACES, subscriberLimit } from '../../../../lib/engine/peers/link-limits.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame, Role } from '../../../../lib/engine/wire/frame.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
-import { EngineLab, frameReader, framesTo } from '../../../support/engine/engine-lab.js';
+import { EngineLab, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
 
 const INTERVAL = 1_500;
 /** The roles that a ring successor sends. */
@@ -185,18 +190,20 @@ function nextExchange(peer: Peer, roles: number = NEIGHBOUR): number {
   return at;
 }
 
-/** Whether the values vary, within the jitter. */
-function areVaried(times: number[], around: number): boolean {
-  const isNear = (time: number) => Math.abs(time - around) <= around * HEARTBEAT_JITTER + 1e-6;
-  return times.every(isNear) && new Set(times.map(Math.round)).size > 20;
-}
-
 function linkThatAnswered(roles: number = Role.feed): Peer {
   const peer = lab.meet(1, { isSubscriber: true });
   heartbeats.ping(peer, 0);
   answer(peer, roles, 0);
   framesTo(peer);
   return peer;
+}
+
+/** Two ring neighbours send heartbeats `gapMs` apart. Returns the wait for the next exchange with the second. */
+function waitAfter(gapMs: number, now = 10): number {
+  const [first, second] = [2, 3].map(number => lab.peers.get(idOf(number)) ?? lab.meet(number)) as [Peer, Peer];
+  for (const peer of [second, first]) receive(peer, NEIGHBOUR, now);
+  receive(second, NEIGHBOUR, now + gapMs);
+  return second.heartbeat.nextAt - now - gapMs;
 }
 
 describe('readiness', () => {
@@ -221,23 +228,39 @@ describe('readiness', () => {
 });
 
 describe('the two ends of a link', () => {
-  it('alternate: the responder starts after an interval with jitter', () => {
+  const STEP = RING_RATIO * INTERVAL;
+
+  it('alternate: the responder starts the next exchange', () => {
     const peer = linkThatAnswered(NEIGHBOUR);
-    const gaps: number[] = [];
-    for (let now = 10; gaps.length < 40; now += 10) {
-      receive(peer, NEIGHBOUR, now);
-      const next = nextExchange(peer);
-      gaps.push(next - now);
-      now = next;
-    }
-    expect(areVaried(gaps, RING_RATIO * INTERVAL)).toBe(true);
+    receive(peer, NEIGHBOUR, 10);
+    expect(nextExchange(peer)).toBe(10 + STEP);
   });
 
-  it('alternate: the initiator starts later if the responder does not', () => {
+  it('alternate: the initiator starts a little later, with jitter, if the responder does not', () => {
     const peer = linkThatAnswered(NEIGHBOUR);
     const times = Array.from({ length: 40 }, () => nextExchange(peer));
-    const gaps = times.slice(1).map((time, i) => time - times[i]!);
-    expect(areVaried(gaps, TURN_INTERVALS * RING_RATIO * INTERVAL)).toBe(true);
+    const delays = times.slice(1).map((time, i) => time - times[i]! - STEP);
+    expect(Math.min(...delays)).toBeGreaterThanOrEqual(0.5 * RING_TURN_RATIO * INTERVAL);
+    expect(Math.max(...delays)).toBeLessThanOrEqual(1.5 * RING_TURN_RATIO * INTERVAL);
+    expect(new Set(delays.map(Math.round)).size).toBeGreaterThan(20);
+  });
+
+  it.each([
+    [STEP, 2 * STEP],
+    [STEP - 200, 2 * STEP],
+    [STEP + 200, 2 * STEP - 100],
+    [10 * STEP, 1.5 * STEP],
+  ])('%d ms after an exchange with the other ring neighbour, wait %d ms', (gapMs, waitMs) => {
+    expect(waitAfter(gapMs)).toBe(waitMs);
+  });
+
+  it('do not rely on the other ring neighbour for a while after a loss', () => {
+    const peer = lab.meet(1, { isSubscriber: true });
+    heartbeats.ping(peer, 0);
+    lab.advanceTo(FAST_RETRY_MS);
+    answer(peer, Role.feed, FAST_RETRY_MS);
+    expect(waitAfter(STEP, FAST_RETRY_MS)).toBe(STEP);
+    expect(waitAfter(STEP, FAST_RETRY_MS + LOSSY_INTERVALS * INTERVAL)).toBe(2 * STEP);
   });
 
   it.each([
@@ -257,8 +280,8 @@ describe('the two ends of a link', () => {
   });
 
   it.each([
-    [1, 1],
-    [5, 3],
+    [1, OTHER_INTERVALS],
+    [5, 3 * OTHER_INTERVALS],
     [LINK_INTERVALS + 2, LINK_INTERVALS],
     [30, LINK_INTERVALS],
   ])(
@@ -267,7 +290,7 @@ describe('the two ends of a link', () => {
       for (let i = 2; i <= count; i++) lab.meet(i, { isSubscriber: true });
       const due = linkThatAnswered().heartbeat.nextAt;
       expect(due).toBeGreaterThan((1 - HEARTBEAT_JITTER) * intervals * INTERVAL);
-      expect(due).toBeLessThan(TURN_INTERVALS * (1 + HEARTBEAT_JITTER) * intervals * INTERVAL + 10);
+      expect(due).toBeLessThan(TURN_RATIO * (1 + HEARTBEAT_JITTER) * intervals * INTERVAL + 10);
     },
   );
 
@@ -279,7 +302,7 @@ describe('the two ends of a link', () => {
   });
 
   it('do not begin both at once: the jitters are not as wide as the step between them', () => {
-    expect(1 + HEARTBEAT_JITTER).toBeLessThan(TURN_INTERVALS * (1 - HEARTBEAT_JITTER));
+    expect(1 + HEARTBEAT_JITTER).toBeLessThan(TURN_RATIO * (1 - HEARTBEAT_JITTER));
   });
 
   it('do not wait for each other while an answer is missing', () => {
@@ -409,7 +432,7 @@ describe('a role change', () => {
     peer.roundTrip.sample(5_000, 0);
     heartbeats.ping(peer, 0);
     framesTo(peer);
-    expect(timesUntil(peer, TURN_INTERVALS * INTERVAL * (1 + HEARTBEAT_JITTER))[0]).toBeDefined();
+    expect(timesUntil(peer, TURN_RATIO * INTERVAL * (1 + HEARTBEAT_JITTER))[0]).toBeDefined();
   });
 });
 
@@ -578,7 +601,7 @@ describe('a silent link', () => {
     const times = [0, ...timesUntil(peer, 60_000)];
     expect(times.slice(0, MAX_PINGS)).toEqual(asked(MAX_PINGS));
     const gaps = times.slice(MAX_PINGS + 1).map((time, i) => time - times[MAX_PINGS + i]!);
-    expect(Math.min(...gaps)).toBeGreaterThanOrEqual(TURN_INTERVALS * INTERVAL * (1 - HEARTBEAT_JITTER) - 1e-6);
+    expect(Math.min(...gaps)).toBeGreaterThanOrEqual(TURN_RATIO * INTERVAL * (1 - HEARTBEAT_JITTER) - 1e-6);
     expect(told).toEqual([]);
   });
 
