@@ -50,9 +50,10 @@ export class FailedEmitters {
   tell(to: NodeId, origins: Iterable<NodeId> = this.failed): void {
     const { engine, directory, messenger, scheduler } = this.parts;
     const member = engine.member(to);
-    if (this.failed.size === 0 || member === undefined || this.failed.has(to)) return;
+    if (this.failed.size === 0 || member === undefined) return;
     const { interest } = directory.profileOf(to).catalog;
     for (const origin of origins) {
+      if (origin === to) continue;
       for (const { lane, positions: all } of this.receiver.inboxesOf(origin)) {
         const positions = all.for(interest?.lanes.get(lane), member.zone);
         // A merged position concerns a member only if one of the remaining topics does.
