@@ -8,7 +8,7 @@ import type { EngineOptions } from './engine-options.js';
 import { Overload } from './overload.js';
 
 /** Frame slab size. Trades the number of allocations against the memory that one queued frame retains. */
-const FRAME_SLAB_BYTES = 16_384;
+const FRAME_SLAB_BYTES = 32_768;
 
 /** State shared by the components of one engine. */
 export class EngineContext {

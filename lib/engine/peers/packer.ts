@@ -62,8 +62,9 @@ export class Packer {
   ): Uint8Array | undefined {
     const { outbox, flow, datagramSize } = peer;
     // Control frames and retransmissions use the base size, because they must arrive after the path MTU shrinks.
+    // Unicast frames fill that size, so a larger one would only break their run.
     const max =
-      outbox.hasControl || outbox.waitingRepairs > 0
+      outbox.hasControl || outbox.waitingRepairs > 0 || outbox.unicastBytes === outbox.bytes
         ? datagramSize.base
         : outbox.isBulkNext
           ? datagramSize.bulkBytes

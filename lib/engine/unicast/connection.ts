@@ -38,11 +38,13 @@ const LOSS_MEMORY_MS = 60_000;
 
 const SPARSE_MS = 5;
 
-/** Unicast bytes in a peer's outbox. The rest waits in the stream, where it does not hold back broadcasts. */
-const MAX_OUTBOX_BYTES = 16_384;
-
-/** Untransmitted bytes in the stream. The rest waits in the queue, where it can be overtaken or withdrawn. */
-const MAX_UNSENT_BYTES = 16_384;
+/**
+ * The peer's outbox takes this much unicast data, and the stream as much again: what the link sends in the given time,
+ * within the limits. The rest waits in the queue, where it can be overtaken or withdrawn. A fast link needs a whole run.
+ */
+const AHEAD_MS = 4;
+const MIN_AHEAD_BYTES = 16_384;
+const MAX_AHEAD_BYTES = 56_000;
 
 /** Retransmissions back off to the first interval while a silence is new, and then to the second, ms. */
 const EARLY_BACKOFF_MS = 250;
@@ -69,6 +71,8 @@ export interface UnicastMessage {
   readonly kind: number;
   readonly id: number;
   readonly body: Uint8Array;
+  /** Goes before the body, so that several members can share that. Requires `isStable`, and `FRAGMENT_BYTES` at most in all. */
+  readonly prefix?: Uint8Array | undefined;
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
   /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
@@ -104,6 +108,7 @@ export class Connection {
   private retryAt = Infinity;
   /** Whether everything that is queued was sent with `isPatient`. */
   private isPatient = false;
+  private aheadBytes = MIN_AHEAD_BYTES;
   private lostAt = -Infinity;
   /** Whether the last message came long after the one before. */
   private isSparse = true;
@@ -134,7 +139,10 @@ export class Connection {
   }
 
   /** Returns the message if it has to wait. */
-  send({ lane, kind, id, body, isStable, isPatient, behind }: UnicastMessage, now: number): QueuedMessage | undefined {
+  send(
+    { lane, kind, id, body, prefix, isStable, isPatient, behind }: UnicastMessage,
+    now: number,
+  ): QueuedMessage | undefined {
     const stream = this.openStream(now, isPatient === true && this.queuedBytes + body.length < PATIENT_BYTES);
     const isDirect =
       body.length <= FRAGMENT_BYTES &&
@@ -142,10 +150,17 @@ export class Connection {
       this.takesMore(stream) &&
       this.peers.get(this.id)?.supports(Capability.unicast) === true;
     let queued: QueuedMessage | undefined;
-    if (isDirect) stream.write(kind, id, body);
+    if (isDirect) stream.write(kind, id, body, prefix);
     else {
       const turn = behind === undefined ? undefined : { behind, until: now + MAX_BEHIND_MS };
-      queued = (this.queue ??= new MessageQueue()).push(lane, kind, id, isStable ? body : new Uint8Array(body), turn);
+      queued = (this.queue ??= new MessageQueue()).push(
+        lane,
+        kind,
+        id,
+        isStable ? body : new Uint8Array(body),
+        turn,
+        prefix,
+      );
     }
     this.recount();
     return queued;
@@ -257,8 +272,9 @@ export class Connection {
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
     const { writer, counters } = this.context;
+    this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
-      if (peer.outbox.unicastBytes >= MAX_OUTBOX_BYTES) return false;
+      if (peer.outbox.unicastBytes >= this.aheadBytes) return false;
       writer.reset();
       if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
       if (stream.hasLost) {
@@ -281,7 +297,7 @@ export class Connection {
   }
 
   private takesMore(stream: SendStream): boolean {
-    return this.path.state === 'responsive' && stream.end - stream.sent < MAX_UNSENT_BYTES;
+    return this.path.state === 'responsive' && stream.end - stream.sent < this.aheadBytes;
   }
 
   private writeProbe(stream: SendStream): void {

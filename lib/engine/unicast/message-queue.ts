@@ -26,6 +26,7 @@ interface Message extends QueuedMessage {
   readonly kind: number;
   readonly id: number;
   readonly lane: Lane;
+  readonly prefix: Uint8Array | undefined;
   /** The part of the body that is not yet in the stream. */
   rest: Uint8Array;
   next: Message | undefined;
@@ -70,9 +71,10 @@ export class MessageQueue {
     id: number,
     body: Uint8Array,
     turn?: { behind: number; until: number },
+    prefix?: Uint8Array,
   ): QueuedMessage {
     const lane = this.lanes.get(key) ?? { key, first: undefined, last: undefined, bytes: 0 };
-    const message: Message = { state: 'waiting', kind, id, lane, rest: body, next: undefined };
+    const message: Message = { state: 'waiting', kind, id, lane, prefix, rest: body, next: undefined };
     this.count(lane, OVERHEAD_BYTES + body.length);
     if (lane.last === undefined) {
       lane.first = message;
@@ -119,7 +121,7 @@ export class MessageQueue {
         stream.write(FRAGMENT_KIND, sizeClass, header);
       }
       if (isFragmented) stream.write(FRAGMENT_KIND, sizeClass, part);
-      else stream.write(kind, id, part);
+      else stream.write(kind, id, part, message.prefix);
       message.rest = part.length < rest.length ? rest.subarray(part.length) : NO_BYTES;
       message.state = message.rest.length > 0 ? 'writing' : 'written';
       turn.served += HEADER_BYTES + part.length;

@@ -63,12 +63,14 @@ export class SendStream {
     return this.sent < this.sendLimit && this.chunks.length < UNICAST_WINDOW_CHUNKS;
   }
 
-  write(kind: number, id: number, body: Uint8Array): void {
-    this.reserve(HEADER_BYTES + body.length);
+  write(kind: number, id: number, body: Uint8Array, prefix: Uint8Array = NO_BYTES): void {
+    const length = prefix.length + body.length;
+    this.reserve(HEADER_BYTES + length);
     const at = this.end - this.bufferOffset;
-    writeHeader(this.buffer, at, kind, id, body.length);
-    this.buffer.set(body, at + HEADER_BYTES);
-    this.end += HEADER_BYTES + body.length;
+    writeHeader(this.buffer, at, kind, id, length);
+    if (prefix.length > 0) this.buffer.set(prefix, at + HEADER_BYTES);
+    this.buffer.set(body, at + HEADER_BYTES + prefix.length);
+    this.end += HEADER_BYTES + length;
   }
 
   /** The next transmission, lost data first. Requires `canSend`. The bytes are valid until the next `write`. */

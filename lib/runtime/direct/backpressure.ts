@@ -44,6 +44,10 @@ export class Backpressure {
 
   constructor(private readonly host: BackpressureHost) {}
 
+  get isWaiting(): boolean {
+    return this.open.size > 0;
+  }
+
   /**
    * Returns a promise if the emit should wait.
    * @param unsent events of the topic that are not in the backlogs yet.

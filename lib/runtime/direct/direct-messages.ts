@@ -48,12 +48,14 @@ export interface EventsMessage {
   readonly payloads: Uint8Array;
 }
 
-/** @param scratch used if the message fits. */
-export function encodeEvents(message: EventsMessage, scratch?: Buffer): Buffer {
-  const { topic, payloads } = message;
-  const start = HEADER_BYTES + topic.bytes.length;
-  const length = start + payloads.length;
-  const body = scratch && length <= scratch.length ? scratch.subarray(0, length) : Buffer.allocUnsafe(length);
+export function encodeEvents(message: EventsMessage): Buffer {
+  return Buffer.concat([encodeEventsHeader(message), message.payloads]);
+}
+
+/** All that goes before the payloads. */
+export function encodeEventsHeader(message: EventsMessage): Buffer {
+  const { topic } = message;
+  const body = Buffer.allocUnsafe(HEADER_BYTES + topic.bytes.length);
   body[0] = message.flags;
   body.writeUInt32BE(message.epoch, 1);
   body.writeUIntBE(message.previous, 5, 6);
@@ -62,7 +64,6 @@ export function encodeEvents(message: EventsMessage, scratch?: Buffer): Buffer {
   body[21] = message.count;
   body.writeUInt16BE(topic.bytes.length, 22);
   body.set(topic.bytes, HEADER_BYTES);
-  body.set(payloads, start);
   return body;
 }
 

@@ -1,4 +1,11 @@
-import { type GwyhEngine, type LeftBehindReason, type NodeId, RESPONSIVE_MS, Timer } from '../../engine/index.js';
+import {
+  FRAGMENT_BYTES,
+  type GwyhEngine,
+  type LeftBehindReason,
+  type NodeId,
+  RESPONSIVE_MS,
+  Timer,
+} from '../../engine/index.js';
 import { GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
@@ -15,8 +22,11 @@ import { DETOUR_MS, type Listener } from './listener.js';
 import type { Notices } from './notices.js';
 
 /** A batch fits a unicast message that needs no fragments, and its handlers run without a pause for promise callbacks. */
-const BATCH_BYTES = 4_096 - HEADER_BYTES;
+const BATCH_BYTES = FRAGMENT_BYTES - HEADER_BYTES;
 const BATCH_EVENTS = 64;
+
+/** Backpressure is judged for the first event of a batch, and then for every so many. */
+const CHECKED_EVENTS = 16;
 
 const REVIEW_MS = 1_000;
 
@@ -112,6 +122,7 @@ export class DirectSender {
   /** Returns a promise if the emitter should wait before its next event. */
   pressureOf(audience: Audience, now: number): Promise<void> | undefined {
     const unsent = this.openFor === audience ? this.open.count : 0;
+    if (unsent > 1 && unsent % CHECKED_EVENTS > 0 && !this.backpressure.isWaiting) return undefined;
     return this.backpressure.check(audience.topic, audience.listeners, unsent, now);
   }
 
@@ -226,7 +237,7 @@ export class DirectSender {
     this.backpressure.release(listener);
   }
 
-  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, isStable: boolean): void {
+  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, prefix?: Uint8Array): void {
     const { engine } = this;
     const { pump } = this.parts;
     engine.send(this.isFlushing ? engine.now : pump.timeOfMessage(), to, {
@@ -234,7 +245,8 @@ export class DirectSender {
       kind,
       id,
       body,
-      isStable,
+      prefix,
+      isStable: true,
       isPatient: kind === Kind.events && !this.isClosing,
       behind: undefined,
     });

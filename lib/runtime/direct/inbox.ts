@@ -162,8 +162,9 @@ export class Inbox {
   private keep({ message, emittedAt }: HeldBatch): void {
     const { kept } = this;
     if (message.payloads.length > KEPT_BYTES) return;
-    // A view would keep the whole datagram in memory.
-    kept.push({ message: { ...message, payloads: Buffer.from(message.payloads) }, emittedAt });
+    // A small view would keep a whole datagram in memory.
+    const isCopied = 4 * message.payloads.length < message.payloads.buffer.byteLength;
+    kept.push({ message: isCopied ? { ...message, payloads: Buffer.from(message.payloads) } : message, emittedAt });
     this.keptBytes += message.payloads.length + HELD_BYTES;
     while (this.keptBytes > KEPT_BYTES) this.keptBytes -= kept.shift()!.message.payloads.length + HELD_BYTES;
   }

@@ -68,7 +68,8 @@ export class ListenerLoad {
     return this.room < Infinity && this.pending + more > share * (this.waiting + this.room);
   }
 
-  private markAt(now: number): number {
+  /** The size from which the backlog counts as filling, bytes. */
+  markAt(now: number): number {
     const periods = Math.floor((now - this.periodStart) / HALF_SECOND_MS);
     if (periods > 0) {
       this.earlierBytes = periods === 1 ? this.recentBytes : 0;

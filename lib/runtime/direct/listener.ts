@@ -1,14 +1,14 @@
-import type { NodeId } from '../../engine/index.js';
+import { FRAGMENT_BYTES, type NodeId } from '../../engine/index.js';
 import type { LaneInterest } from '../directory/interest.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import { Backlog } from './backlog.js';
-import { encodeEvents, encodePositions, Flag, LENGTH_BYTES, type Progress } from './direct-messages.js';
+import { encodeEventsHeader, encodePositions, Flag, LENGTH_BYTES, type Progress } from './direct-messages.js';
 import type { Batch, EventLog, Gossiped, Lane } from './event-log.js';
 import { ListenerLoad } from './listener-load.js';
 
-/** A report is requested after this many bytes or events, or with the first batch after this many ms. */
-const REPORT_BYTES = 16_384;
-const REPORT_EVENTS = 1_024;
+/** A report is requested this often within a backlog's mark, after this many events, or with the first batch after this many ms. */
+const REPORTS_PER_MARK = 4;
+const REPORT_EVENTS = 2_048;
 const REPORT_MS = 2_000;
 
 /** Without such a batch, an empty message requests it after this many ms. */
@@ -25,8 +25,6 @@ const PROBE_INTERVAL_MS = 5_000;
 const LATE_MS = 9_000;
 const LATE_INTERVAL_MS = 4_000;
 
-const scratch = Buffer.allocUnsafeSlow(4_096);
-
 /** A member, as the target of this node's events. */
 export interface Recipient {
   readonly id: NodeId;
@@ -41,7 +39,8 @@ export interface ListenerHost {
   readonly self: NodeId;
   readonly log: EventLog;
   readonly isClosing: boolean;
-  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, isStable: boolean): void;
+  /** Keeps the body and the prefix. */
+  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, prefix?: Uint8Array): void;
   gossip(to: NodeId, kind: number, id: number, body: Uint8Array): void;
   /** Whether the member has acknowledged all of its unicast stream. */
   isAcknowledged(id: NodeId): boolean;
@@ -230,7 +229,9 @@ export class Listener {
     this.unaskedBytes += payloads.length;
     this.unaskedEvents += count;
     const isAsking =
-      this.unaskedBytes >= REPORT_BYTES || this.unaskedEvents >= REPORT_EVENTS || now - this.askedAt >= REPORT_MS;
+      this.unaskedBytes >= this.load.markAt(now) / REPORTS_PER_MARK ||
+      this.unaskedEvents >= REPORT_EVENTS ||
+      now - this.askedAt >= REPORT_MS;
     if (isAsking) this.asked(now);
     // A longer event is alone in its batch.
     const isTooLarge = count === 1 && payloads.length - LENGTH_BYTES > member.maxBytes;
@@ -246,7 +247,7 @@ export class Listener {
       topic,
       payloads: isTooLarge ? NO_BYTES : payloads,
     };
-    this.send(this.lane.unicastLane, Kind.events, last, encodeEvents(message, scratch));
+    this.send(this.lane.unicastLane, Kind.events, last, message.payloads, encodeEventsHeader(message));
   }
 
   private sendEmpty(flags: number, previous: number, last: number): void {
@@ -255,13 +256,21 @@ export class Listener {
     const { epoch } = interest;
     const message = { flags, epoch, previous, last, after, ageMs: 0, count: 0, topic: lane.topic, payloads: NO_BYTES };
     // The notice of a delay must not wait behind the events.
-    this.send(flags & Flag.late ? 0 : lane.unicastLane, Kind.events, last, encodeEvents(message, scratch));
+    this.send(
+      flags & Flag.late ? 0 : lane.unicastLane,
+      Kind.events,
+      last,
+      message.payloads,
+      encodeEventsHeader(message),
+    );
   }
 
-  private send(unicastLane: number, kind: number, id: number, body: Uint8Array): void {
+  private send(unicastLane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES): void {
     const { host, member } = this;
-    if (this.path === 'direct') host.unicast(member.id, unicastLane, kind, id, body, body.length > scratch.length);
-    else host.gossip(member.id, kind, id, body);
+    if (this.path !== 'direct') host.gossip(member.id, kind, id, Buffer.concat([prefix, body]));
+    else if (prefix.length + body.length <= FRAGMENT_BYTES)
+      host.unicast(member.id, unicastLane, kind, id, body, prefix);
+    else host.unicast(member.id, unicastLane, kind, id, Buffer.concat([prefix, body]));
   }
 
   private get flagsAtCursor(): number {
