@@ -1,11 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { runRandomFaults } from './random-faults.js';
 
+/** The variable names the entry point of an earlier release. Every fourth seed with patterns then has members that run it. */
+const OldNode = process.env.OLD_RELEASE && (await import(process.env.OLD_RELEASE)).GwyhNode;
+
 export function testDeliveryPromise(seeds: number[]) {
   describe.each([
     ['in one zone', () => ({})],
     ['in zones', () => ({ isZoned: true })],
-    ['with changing patterns', seed => ({ hasPatterns: true, isZoned: seed % 3 === 0 })],
+    ['with changing patterns', seed => ({ hasPatterns: true, isZoned: seed % 3 === 0, OldNode: seed % 4 === 0 ? OldNode : undefined })],
   ])('%s', (_, optionsOf) => {
     it.each(seeds)('every event is handled once and in order, or reported within 15 s, seed %i', async seed => {
       const { deployment, log, violations } = await runRandomFaults(seed, optionsOf(seed));
