@@ -202,8 +202,10 @@ export class DirectSender {
   sayFarewell(now: number): boolean {
     this.flush();
     const lanes = [...this.lanes.values()].filter(({ last }) => last > 0);
+    const { zone } = this.settings;
+    const emptyZone = this.engine.members.some(member => member.zone === zone) ? undefined : zone;
     for (const lane of lanes)
-      gossipFarewell(this.self, lane, this.audiences.settledIn(lane.name), this.log, this.notices, now);
+      gossipFarewell(this.self, lane, this.audiences.settledIn(lane.name), emptyZone, this.log, this.notices, now);
     return lanes.length > 0 && this.hasHeardLink;
   }
 

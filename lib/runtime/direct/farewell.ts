@@ -15,11 +15,13 @@ const UNCONFIRMED_BYTES = 1_048_576;
 /**
  * A closing emitter leaves a lane's last events in the repair caches, for the listeners that it has not reached or not
  * heard of. Positions stand in for the earlier events, so that a listener that lacks one raises `missed`.
+ * @param emptyZone the emitter's zone, if it has no other member. Events for just that zone go nowhere, as with gossip.
  */
 export function gossipFarewell(
   origin: NodeId,
   lane: Lane,
   settled: readonly string[],
+  emptyZone: string | undefined,
   log: EventLog,
   notices: Notices,
   now: number,
@@ -27,9 +29,10 @@ export function gossipFarewell(
   const batches = log.filter(({ topic }) => topic.lane === lane.name);
   let first = batches.length;
   for (let i = first - 1, bytes = 0; i >= 0; i--) {
-    const { payloads, holders, at } = batches[i]!;
+    const { topic, payloads, holders, at } = batches[i]!;
     if ((bytes += payloads.length) > UNCONFIRMED_BYTES) break;
-    if (holders > 0 || (bytes <= RECENT_BYTES && now - at < RECENT_MS)) first = i;
+    const isRecent = bytes <= RECENT_BYTES && now - at < RECENT_MS;
+    if (holders > 0 || (isRecent && !topic.zones?.every(zone => zone === emptyZone))) first = i;
   }
   const earlier = new Positions();
   for (const { topic, sequence, at } of lane.expired.all) earlier.record(topic, sequence, at);
