@@ -4,7 +4,7 @@ import { ZonedDeployment } from './zoned-deployment.js';
 
 describe.each(STRATEGIES)('with %s', strategy => {
   it('events for the own zone cost the others at most 5 % of their size', async () => {
-    const deployment = await ZonedDeployment.start([3, 7, 4], { strategy });
+    const deployment = await ZonedDeployment.start([3, 7, 4], { strategy, isGossipOnly: true });
     const [origin] = deployment.inZone('a');
     // Each link hears once that the stream exists.
     await deployment.stream(origin, { events: 1, intervalMs: 30_000, zones: ['a'] });
@@ -19,14 +19,31 @@ describe.each(STRATEGIES)('with %s', strategy => {
   });
 });
 
-describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
+/** Of five events during a long outage, one is for the zone of the instance that is cut off. */
+async function missedAfterOutage(options) {
+  const deployment = await ZonedDeployment.start([3, 3], options);
+  const [[origin], [cut]] = [deployment.inZone('a'), deployment.inZone('b')];
+  deployment.network.partition([cut.host]);
+  for (const zone of 'aabaa') await deployment.stream(origin, { events: 1, zones: [zone] });
+  await deployment.pass(90_000);
+  deployment.network.heal();
+  await deployment.until(() => cut.missed.length > 0);
+  return cut.missed;
+}
+
+describe.each([
+  { strategy: 'nearest', isGossipOnly: false },
+  { strategy: 'nearest', isGossipOnly: true },
+  { strategy: 'hub-and-spoke', isGossipOnly: false },
+])('with $strategy (gossip only: $isGossipOnly)', options => {
   it.each([
     ['another zone', 'b', 'a'],
     ['the origin’s zone', 'a', 'b'],
   ])('an instance of %s raises no missed after a long outage', async (_, cutZone, target) => {
-    const deployment = await ZonedDeployment.start([3, 3], { strategy });
+    const deployment = await ZonedDeployment.start([3, 3], options);
     const [origin] = deployment.inZone('a');
-    await deployment.stream(origin, { events: 1 });
+    // An unconfirmed direct event is repeated in notices, and the loss of those raises `missed`.
+    await deployment.stream(origin, { events: 1, intervalMs: options.isGossipOnly ? 50 : 4_000 });
     deployment.network.partition([deployment.inZone(cutZone)[1].host]);
     await deployment.stream(origin, { events: 20, bytes: 5_000, zones: [target] });
     await deployment.pass(90_000);
@@ -37,18 +54,11 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 
   it('an instance raises missed when one event of the outage was for its zone', async () => {
-    const deployment = await ZonedDeployment.start([3, 3], { strategy });
-    const [[origin], [cut]] = [deployment.inZone('a'), deployment.inZone('b')];
-    deployment.network.partition([cut.host]);
-    for (const zone of 'aabaa') await deployment.stream(origin, { events: 1, zones: [zone] });
-    await deployment.pass(90_000);
-    deployment.network.heal();
-    await deployment.until(() => cut.missed.length > 0);
-    expect(cut.missed).toMatchObject([{ reason: 'lost', count: 1 }]);
+    expect(await missedAfterOutage(options)).toMatchObject([{ reason: 'lost' }]);
   });
 
   it.each([100, 500])('a third zone relays an event every %i ms while it is the only path', async intervalMs => {
-    const deployment = await ZonedDeployment.start([2, 2, 2], { strategy });
+    const deployment = await ZonedDeployment.start([2, 2, 2], options);
     deployment.sever(deployment.inZone('a'), deployment.inZone('b'));
     const [origin] = deployment.inZone('a');
     const stream = (ms: number) => deployment.stream(origin, { events: ms / intervalMs, intervalMs, zones: ['b'] });
@@ -62,7 +72,7 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 
   it('a third zone stops relaying soon after a short cut', async () => {
-    const deployment = await ZonedDeployment.start([3, 3, 3], { strategy });
+    const deployment = await ZonedDeployment.start([3, 3, 3], options);
     const stream = (events: number) => deployment.stream(deployment.inZone('a')[0], { events, zones: ['b'] });
     deployment.sever(deployment.inZone('a'), deployment.inZone('b'));
     await stream(50);
@@ -74,7 +84,7 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 
   it('a closing job leaves its events with a third zone when it cannot reach theirs', async () => {
-    const deployment = await ZonedDeployment.start([1, 2, 2], { strategy });
+    const deployment = await ZonedDeployment.start([1, 2, 2], options);
     const [[job], addressed] = [deployment.inZone('a'), deployment.inZone('b')];
     deployment.sever([job], addressed);
     for (const instance of addressed) instance.stall();
@@ -87,7 +97,7 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 
   it('the only instance of a zone sends its events for that zone nowhere, and closes without a warning', async () => {
-    const deployment = await ZonedDeployment.start([1, 3], { strategy });
+    const deployment = await ZonedDeployment.start([1, 3], options);
     const [origin] = deployment.inZone('a');
     const { bytes } = await deployment.trafficInto('b', async () => {
       await deployment.stream(origin, { events: 10, bytes: 20_000, zones: ['a'] });
@@ -99,7 +109,7 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 
   it('a burst for one zone is not slowed by a narrow link to another', async () => {
-    const deployment = await ZonedDeployment.start([2, 2], { strategy, remoteMs: 40 });
+    const deployment = await ZonedDeployment.start([2, 2], { ...options, remoteMs: 40 });
     deployment.rates.set('a', 250);
     const [origin] = deployment.inZone('a');
     await deployment.stream(origin, { events: 100, intervalMs: 10 });
@@ -114,7 +124,7 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 
   it('a job in a zone of its own delivers its events before it closes', async () => {
-    const deployment = await ZonedDeployment.start([2, 8], { strategy });
+    const deployment = await ZonedDeployment.start([2, 8], options);
     const job = await deployment.add({ zone: 'jobs', peers: [`${deployment.inZone('b')[0].host}:6969`] });
     deployment.emit(job, 3, 1_000, ['a']);
     job.close();
@@ -124,18 +134,29 @@ describe.each(['nearest', 'hub-and-spoke'])('with %s', strategy => {
   });
 });
 
+it.each(['nearest', 'hub-and-spoke'])(
+  'with %s, markers keep other zones’ events out of the missed count',
+  async strategy => {
+    expect(await missedAfterOutage({ strategy, isGossipOnly: true })).toMatchObject([{ reason: 'lost', count: 1 }]);
+  },
+);
+
 it.each([
   ['one feed each', [3, 3, 3], 1],
   ['more zones than hubs', [1, 1, 1, 1, 1, 1, 1, 1], 3],
 ])('restricted events are not delayed in a cluster with %s', async (_, sizes, subscriptions) => {
-  const deployment = await ZonedDeployment.start(sizes, { strategy: 'hub-and-spoke', subscriptions });
+  const deployment = await ZonedDeployment.start(sizes, {
+    strategy: 'hub-and-spoke',
+    subscriptions,
+    isGossipOnly: true,
+  });
   for (const origin of deployment.running) await deployment.stream(origin, { events: 1, zones: ['b'] });
   expect(deployment.faults).toEqual([]);
   expect(deployment.worstLatencyMs).toBeLessThan(50);
 });
 
 it('the first event for a zone does not wait when it overtakes the marker of the one before', async () => {
-  const deployment = await ZonedDeployment.start([3, 6, 12, 3], { strategy: 'nearest' });
+  const deployment = await ZonedDeployment.start([3, 6, 12, 3], { strategy: 'nearest', isGossipOnly: true });
   for (const origin of deployment.inZone('c')) {
     for (const zone of 'ab') await deployment.stream(origin, { events: 1, zones: [zone] });
   }

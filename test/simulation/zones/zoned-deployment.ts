@@ -18,12 +18,15 @@ export class ZonedDeployment extends Deployment {
   private hosts = new Map<number, { host: string; zone: string }>();
   private freeAt = new Map<string, number>();
 
-  static async start(sizes: number[], { strategy = 'hub-and-spoke', remoteMs = 1, seed = 1, subscriptions = 5 } = {}) {
+  static async start(
+    sizes: number[],
+    { strategy = 'hub-and-spoke', remoteMs = 1, seed = 1, subscriptions = 5, isGossipOnly = false } = {},
+  ) {
     const paths = {
       arrival: (...args) => deployment.arrival(remoteMs, ...args),
       received: (_host, _bytes, now) => now,
     };
-    const deployment = new ZonedDeployment(seed, undefined, { strategy, subscriptions }, paths);
+    const deployment = new ZonedDeployment(seed, undefined, { strategy, subscriptions, isGossipOnly }, paths);
     for (const [i, size] of sizes.entries())
       for (let n = 0; n < size; n++) await deployment.add({ zone: 'abcdefgh'[i] });
     if (!(await deployment.until(() => deployment.isWhole))) throw new Error('The cluster did not form.');
