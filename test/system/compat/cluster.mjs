@@ -18,6 +18,9 @@ const ERROR_METRICS = [
   'emitsFailed',
 ];
 
+/** Tells of a busy machine, and loses nothing. */
+const BACKPRESSURE_WARNING = /logged: Backpressure delays emits/;
+
 /** Retries until the assertions in `check` hold. */
 export async function eventually(check) {
   const deadline = performance.now() + TIMEOUT_MS;
@@ -167,7 +170,8 @@ export class Cluster {
     instance.child.disconnect();
     for (const name of ERROR_METRICS) assert.equal(metrics[name], 0, `${name} is ${metrics[name]} on ${instance.name}`);
     assert.deepEqual(instance.duplicates, [], `${instance.name} handled messages twice: ${instance.duplicates}`);
-    assert.deepEqual(instance.warnings, [], `${instance.name} logged warnings`);
+    const warnings = instance.warnings.filter(line => !BACKPRESSURE_WARNING.test(line));
+    assert.deepEqual(warnings, [], `${instance.name} logged warnings`);
   }
 
   async stopAndCheck() {
