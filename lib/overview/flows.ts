@@ -9,8 +9,8 @@ export function handles({ pattern, wildcards }: PatternInfo, name: string): bool
 }
 
 /**
- * Requests are counted by their callers, for each service that they went to. An emitter does not learn who handles its
- * events, so their flow leads to each service with a matching handler, and has the errors and latency of those handlers.
+ * Requests are counted by their callers, for each service that they went to. An emitter counts its events by pattern
+ * only, so their flow leads to each service with a matching handler, and has the errors and latency of those handlers.
  */
 export function findFlows(services: ReadonlyMap<string, readonly Observation[]>): FlowView[] {
   const parts = [...services].map(([name, replicas]) => {

@@ -29,7 +29,7 @@ export function drawTotals(members: readonly MemberView[]): void {
 }
 
 export function drawProbe(members: readonly MemberView[], originId: string | undefined): void {
-  if (originId === undefined) return setText(byId('probe'), 'Send a probe to see the path that an event takes.');
+  if (originId === undefined) return setText(byId('probe'), 'Send a probe to see the path that gossip takes.');
   const origin = members.find(({ id }) => id === originId);
   const others = members.filter(
     member => member !== origin && (member.arrival || (member.isProbeTarget && isLive(member))),
