@@ -95,13 +95,10 @@ export async function installVersions(versions) {
   );
 }
 
-/** Builds into an empty directory, because the output of a deleted source file would hide its removal. */
+/** The published build, because bundling can change names and the order in which modules load. */
 async function buildWorkingTree() {
-  const directory = join(WORK, 'builds', CURRENT);
-  rmSync(directory, { recursive: true, force: true });
-  await compile('lib', '--noCheck', '--outDir', join(directory, 'dist/lib'));
-  cpSync(join(ROOT, 'package.json'), join(directory, 'package.json'));
-  return directory;
+  await run(process.execPath, ['lib/build.mjs']);
+  return ROOT;
 }
 
 /** A release never changes, so later runs reuse its build. */

@@ -1,4 +1,4 @@
-// Checks the working tree against the releases: npm run test:system -- compat [<part of a scenario's name>]
+// Checks the working tree against the releases: npm run test:system -- compat [<part of a scenario's name>...]
 // To add a scenario, write a function that takes a Cluster and a list of releases and throws on failure, and list it here.
 import { randomBytes } from 'node:crypto';
 import { Cluster } from './cluster.mjs';
@@ -94,7 +94,8 @@ const SCENARIOS = [
 
 const titleOf = ({ name, releases }) => (releases.length > 0 ? `${name} (${releases.join(', ')})` : name);
 
-const selected = SCENARIOS.filter(scenario => titleOf(scenario).includes(process.argv[2] ?? ''));
+const parts = process.argv.length > 2 ? process.argv.slice(2) : [''];
+const selected = SCENARIOS.filter(scenario => parts.some(part => titleOf(scenario).includes(part)));
 if (selected.length === 0) throw new Error(`No such scenario. Choose from: ${SCENARIOS.map(titleOf).join('; ')}`);
 
 const versions = [...new Set(selected.flatMap(({ releases }) => releases)), CURRENT];
