@@ -35,8 +35,12 @@ export interface GwyhPubSubOptions {
  *
  * @publicApi
  */
-export type GwyhPubSubIterator<T> = AsyncIterableIterator<T> &
-  (PubSubEngine extends { asyncIterableIterator(triggers: string): infer Iterator } ? Iterator : unknown);
+export type GwyhPubSubIterator<T> = ReturnType<typeof createIterator<T>>;
+
+/** Version 2 lacks the method. Only a value's type can be given a type argument. */
+declare const createIterator: PubSubEngine extends { asyncIterableIterator: infer Method }
+  ? Method
+  : <T>() => AsyncIterableIterator<T>;
 
 /** Marks the output of a serializer. */
 const SERIALIZED = { format: 'serialized' };
