@@ -92,7 +92,7 @@ const OWNERS: Record<string, RegExp> = {
   heartbeats: /^peer\.heartbeat\./,
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,
-  packer: /^peer\.runLength$/,
+  packer: /^peer\.(runLength|unpaddedLength|equalDatagrams)$/,
   connection: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,

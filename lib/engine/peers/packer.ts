@@ -18,6 +18,9 @@ const PIGGYBACK_RATE = 16_000;
 /** Max padding in a datagram of a run. More would save system calls at the cost of bandwidth. */
 const MAX_PADDING_RATIO = 1 / 5;
 
+/** So many equal datagrams in a row set the run length. Otherwise one longer datagram would pad all later ones. */
+const EQUAL_DATAGRAMS = 16;
+
 /** Gathers the frames that wait for a peer into one sealed datagram. */
 export class Packer {
   private slab = new Uint8Array(SLAB_BYTES);
@@ -112,7 +115,9 @@ export class Packer {
 
   /** Pads `length` bytes of frames to the peer's run length, or makes them the new one. Returns the length. */
   private pad(peer: Peer, start: number, length: number, room: number): number {
-    const { runLength } = peer;
+    peer.equalDatagrams = length === peer.unpaddedLength ? peer.equalDatagrams + 1 : 1;
+    peer.unpaddedLength = length;
+    const runLength = peer.equalDatagrams < EQUAL_DATAGRAMS ? peer.runLength : length;
     const isPadded = length < runLength && runLength <= room && runLength - length <= MAX_PADDING_RATIO * runLength;
     if (!isPadded || start + runLength > SLAB_BYTES) return (peer.runLength = length);
     writePadding(this.slab, start + length, start + runLength);

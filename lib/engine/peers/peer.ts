@@ -56,6 +56,9 @@ export class Peer {
   isProbed = false;
   /** Bytes of frames that the datagrams of a run are padded to. Owned by `Packer`. */
   runLength = 0;
+  /** The frame bytes of the last datagram of a run, and how many in a row had as many. Owned by `Packer`. */
+  unpaddedLength = 0;
+  equalDatagrams = 0;
   /** When the peer last requested a report. Owned by `ReceiverReports`. */
   reportRequestedAt = -Infinity;
   /** When a unicast frame last arrived. Owned by `Unicast`. */
