@@ -3,17 +3,20 @@ import { OBSERVING } from '../../../lib/cli/visit.js';
 import { Peer } from '../../../lib/engine/peers/peer.js';
 import { BROADCAST_FRAMES } from '../../../lib/engine/wire/frame.js';
 import { GwyhInspector } from '../../../lib/runtime/index.js';
+import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 afterEach(() => vi.restoreAllMocks());
 
-function createCluster(seed) {
+function createCluster(seed, isGossipOnly = false) {
   const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const shared = { keys: `hex:${'ab'.repeat(32)}`, peers: '10.0.0.1', tags: { role: 'api' } };
   const alarms = [];
   async function start(options = {}) {
     const node = cluster.create({ ...shared, ...options });
+    if (isGossipOnly) announceNoInterest(node);
+    else if (!options.observer) node.onBroadcast(() => {});
     for (const event of ['suspect', 'missed']) node.on(event, () => alarms.push(event));
     await node.start();
     return node;
@@ -29,59 +32,64 @@ function createCluster(seed) {
 
 const delivered = nodes => nodes.map(node => node.metrics().broadcastsDelivered);
 
-describe.each([1, 2, 3, 4, 5])('an observer (seed %i)', seed => {
-  it.each([1, 5])('is sent no broadcast frame, and the others get everything (%i feeds)', async subscriptions => {
-    // Only observers consult this set, for every frame that they receive.
-    const isBroadcastFrame = vi.spyOn(BROADCAST_FRAMES, 'has');
-    const { network, alarms, startMany, burst } = createCluster(seed);
-    const nodes = await startMany(5, { subscriptions });
-    await network.run(6_000);
-    const observers = await startMany(3, OBSERVING);
-    await burst(nodes);
-    await burst(nodes);
-    expect(delivered(nodes)).toEqual(Array(5).fill(2 * 84));
-    expect([...nodes, ...observers].map(node => node.isReady)).toEqual(Array(8).fill(true));
-    expect(observers[0].members().map(({ tags }) => tags.role)).toEqual(Array(7).fill('api'));
+describe.each([1, 2, 3, 4, 5].flatMap(seed => ['gossip', 'unicast'].map(way => [way, seed])))(
+  'an observer of events by %s (seed %i)',
+  (way, seed) => {
+    const isGossipOnly = way === 'gossip';
 
-    const inspector = new GwyhInspector(observers[0]);
-    const probe = inspector.probe(nodes[0].id);
-    await network.run(500);
-    const status = inspector.status(nodes[4].id);
-    await network.run(500);
-    expect((await status).probes).toMatchObject([{ id: await probe }]);
+    it.each([1, 5])('is sent no broadcast frame, and the others get everything (%i feeds)', async subscriptions => {
+      // Only observers consult this set, for every frame that they receive.
+      const isBroadcastFrame = vi.spyOn(BROADCAST_FRAMES, 'has');
+      const { network, alarms, startMany, burst } = createCluster(seed, isGossipOnly);
+      const nodes = await startMany(5, { subscriptions });
+      await network.run(6_000);
+      const observers = await startMany(3, OBSERVING);
+      await burst(nodes);
+      await burst(nodes);
+      expect(delivered(nodes)).toEqual(Array(5).fill(2 * 84));
+      expect([...nodes, ...observers].map(node => node.isReady)).toEqual(Array(8).fill(true));
+      expect(observers[0].members().map(({ tags }) => tags.role)).toEqual(Array(7).fill('api'));
 
-    for (const observer of observers) void observer.close();
-    await network.run(10_000);
-    expect(nodes.map(node => node.members().length)).toEqual(Array(5).fill(4));
-    expect(new Set(isBroadcastFrame.mock.results.map(({ value }) => value))).toEqual(new Set([false]));
-    expect(alarms).toEqual([]);
-  });
+      const inspector = new GwyhInspector(observers[0]);
+      const probe = inspector.probe(nodes[0].id);
+      await network.run(500);
+      const status = inspector.status(nodes[4].id);
+      await network.run(500);
+      expect((await status).probes).toMatchObject([{ id: await probe }]);
 
-  it('does not break the ring of nodes that ignore its capability', async () => {
-    vi.spyOn(Peer.prototype, 'isObserver', 'get').mockReturnValue(false);
-    const { network, alarms, start, startMany, burst } = createCluster(seed);
-    const nodes = await startMany(5, { subscriptions: 1 });
-    await network.run(6_000);
-    const observer = await start(OBSERVING);
-    await burst(nodes);
-    await burst(nodes);
-    expect(delivered([observer, ...nodes])).toEqual([0, ...Array(5).fill(2 * 84)]);
-    expect(alarms).toEqual([]);
-  });
+      for (const observer of observers) void observer.close();
+      await network.run(10_000);
+      expect(nodes.map(node => node.members().length)).toEqual(Array(5).fill(4));
+      expect(new Set(isBroadcastFrame.mock.results.map(({ value }) => value))).toEqual(new Set([false]));
+      expect(alarms).toEqual([]);
+    });
 
-  it('is declared down when cut off, and nobody misses events', async () => {
-    const { network, alarms, start, startMany, burst } = createCluster(seed);
-    const nodes = await startMany(3, {});
-    const observer = await start(OBSERVING);
-    await network.run(6_000);
-    for (const node of nodes) network.block(observer.address, node.address);
-    await burst(nodes);
-    await network.run(20_000);
-    expect(nodes.map(node => node.members().length)).toEqual([2, 2, 2]);
-    expect(delivered(nodes)).toEqual([42, 42, 42]);
-    expect(alarms).not.toContain('missed');
-  });
-});
+    it('does not break the ring of nodes that ignore its capability', async () => {
+      vi.spyOn(Peer.prototype, 'isObserver', 'get').mockReturnValue(false);
+      const { network, alarms, start, startMany, burst } = createCluster(seed, isGossipOnly);
+      const nodes = await startMany(5, { subscriptions: 1 });
+      await network.run(6_000);
+      const observer = await start(OBSERVING);
+      await burst(nodes);
+      await burst(nodes);
+      expect(delivered([observer, ...nodes])).toEqual([0, ...Array(5).fill(2 * 84)]);
+      expect(alarms).toEqual([]);
+    });
+
+    it('is declared down when cut off, and nobody misses events', async () => {
+      const { network, alarms, start, startMany, burst } = createCluster(seed, isGossipOnly);
+      const nodes = await startMany(3, {});
+      const observer = await start(OBSERVING);
+      await network.run(6_000);
+      for (const node of nodes) network.block(observer.address, node.address);
+      await burst(nodes);
+      await network.run(20_000);
+      expect(nodes.map(node => node.members().length)).toEqual([2, 2, 2]);
+      expect(delivered(nodes)).toEqual([42, 42, 42]);
+      expect(alarms).not.toContain('missed');
+    });
+  },
+);
 
 it('does not take the held events of a lone node, or delay its close()', async () => {
   const { network, start } = createCluster(1);

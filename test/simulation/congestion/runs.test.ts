@@ -2,12 +2,13 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_PAUSE_MS } from '../../../lib/engine/congestion/run-limit.js';
 import { GwyhNode } from '../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
+import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { simulateOffload } from '../../support/nodes/offload.js';
 import { narrow } from './narrow-path-cluster.js';
 
 const keys = [`hex:${'5a'.repeat(32)}`];
 
-async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu = 1_472 } = {}) {
+async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu = 1_472, way = 'unicast' } = {}) {
   const network = new VirtualNetwork({ seed, conditions: { latencyMs: 1, loss } });
   const path = Object.assign(narrow(network, mtu), { maxRunBytes: Infinity });
   const runs = offload ? simulateOffload(network, run => run.bytes > path.maxRunBytes) : [];
@@ -17,6 +18,11 @@ async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu 
     { length: size },
     (_, i) => new GwyhNode({ network, logger, keys, bind: `10.0.0.${i + 1}:7000`, peers: ['10.0.0.1:7000'] }),
   );
+  for (const node of nodes) {
+    if (way === 'gossip') announceNoInterest(node);
+    // Announced in advance, so that no burst begins with a catch-up.
+    node.onBroadcast(() => {});
+  }
   onTestFinished(() => network.until(Promise.all(nodes.map(node => node.close()))).then(() => {}));
   await network.until(Promise.all(nodes.map(node => node.ready())));
   await network.run(3_000);
@@ -58,12 +64,15 @@ describe('runs of datagrams', () => {
   });
 
   it.each([
-    ['equal events', () => 100, 1.03],
-    ['mixed events', mixed, 1.1],
-    ['large events', () => 50_000, 1.01],
-  ])('carry most datagrams of %s, with little padding', async (name, sizeOf, maxRatio) => {
+    ['equal events', 'gossip', () => 100, 1.03],
+    ['mixed events', 'gossip', mixed, 1.1],
+    ['large events', 'gossip', () => 50_000, 1.01],
+    ['equal events', 'unicast', () => 100, 1.05],
+    ['mixed events', 'unicast', mixed, 1.1],
+    ['large events', 'unicast', () => 50_000, 1.03],
+  ])('carry most datagrams of %s by %s, with little padding', async (name, way, sizeOf, maxRatio) => {
     const count = name === 'large events' ? 100 : 20_000;
-    const [plain, offloaded] = [await startCluster({ offload: false }), await startCluster()];
+    const [plain, offloaded] = [await startCluster({ offload: false, way }), await startCluster({ way })];
     for (const { burst } of [plain, offloaded]) await burst(count, sizeOf);
     const [before, { bytesSent }] = [plain, offloaded].map(({ nodes }) => nodes[0].metrics());
     expect(bytesSent / before.bytesSent).toBeLessThan(maxRatio);
@@ -71,8 +80,8 @@ describe('runs of datagrams', () => {
     for (const { bytes, size } of offloaded.runs) expect(bytes <= 65_000 && bytes / size <= 64).toBe(true);
   });
 
-  it('do not delay or pad a lone event', async () => {
-    const { network, nodes, runs, burst } = await startCluster();
+  it.each(['gossip', 'unicast'])('do not delay or pad a lone event by %s', async way => {
+    const { network, nodes, runs, burst } = await startCluster({ way });
     await burst(2_000, () => 100);
     const [count, { bytesSent }] = [runs.length, nodes[0].metrics()];
     let received = 0;
@@ -83,8 +92,8 @@ describe('runs of datagrams', () => {
     expect(nodes[0].metrics().bytesSent - bytesSent).toBeLessThan(250);
   });
 
-  it.each([2_000, 3_000, 4_000])('leave a black hole that only requests of %d bytes fall into', async bytes => {
-    const { network, nodes, path, burst } = await startCluster({ mtu: 8_972 });
+  it.each([2_000, 3_000, 4_000])('keep requests of %d bytes out of a black hole', async bytes => {
+    const { network, nodes, path, burst } = await startCluster({ mtu: 8_972, way: 'gossip' });
     nodes[1].serve('name', () => new Uint8Array(0));
     await burst(20_000, () => 100);
     expect(nodes[0].links()[0].datagramBytes).toBe(8_952);
@@ -96,12 +105,22 @@ describe('runs of datagrams', () => {
       tookMs.push(network.now() - start);
       await network.run(200);
     }
+    expect(Math.max(...tookMs)).toBeLessThan(20);
+  });
+
+  it.each([2_000, 3_000, 4_000])('leave a black hole that only gossiped events of %d bytes fall into', async bytes => {
+    const { nodes, path, burst } = await startCluster({ mtu: 8_972, way: 'gossip' });
+    await burst(20_000, () => 100);
+    expect(nodes[0].links()[0].datagramBytes).toBe(8_952);
+    path.maxBytes = 1_472;
+    const tookMs = [];
+    for (let i = 0; i < 30; i++) tookMs.push(await burst(1, () => bytes));
     expect(nodes[0].metrics().blackHoles).toBe(1);
     expect(Math.max(...tookMs.slice(15))).toBeLessThan(20);
   });
 
   it('grow to jumbo frames by default, and lose no event when the path shrinks', async () => {
-    const { nodes, path, burst } = await startCluster({ mtu: 8_972 });
+    const { nodes, path, burst } = await startCluster({ mtu: 8_972, way: 'gossip' });
     await burst(20_000, () => 100);
     expect(nodes[0].links()[0].datagramBytes).toBe(8_952);
     path.maxBytes = 1_472;

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { bytes, record, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 3) }, (_, i) => i + 1);
@@ -105,9 +106,12 @@ it.each([
   expect(payload.equals(reply.payload)).toBe(true);
 });
 
-it('shares a link between requests and broadcasts', async () => {
+it('shares a link between requests and gossip', async () => {
   const cluster = new NodeCluster();
-  const [a, b] = await cluster.add(2, (node, i) => i > 0 && node.serve('job', () => bytes()));
+  const [a, b] = await cluster.add(2, (node, i) => {
+    announceNoInterest(node);
+    if (i > 0) node.serve('job', () => bytes());
+  });
   let received = 0;
   b.onBroadcast(() => received++);
   for (let i = 0; i < 2_000; i++) void a.broadcast(Buffer.alloc(1_000));
