@@ -116,6 +116,12 @@ export class GwyhEngine {
     return this.coordinator.flow.window.findDelayingListener(isEvent, this.now);
   }
 
+  /** Makes every member raise `missed`. */
+  skipSequence(now: number): void {
+    this.now = now;
+    this.coordinator.dissemination.skipSequence(now);
+  }
+
   /** Sends a message to one member, reliably. Returns it if it has to wait. */
   send(now: number, to: string, message: UnicastMessage): QueuedMessage | undefined {
     this.now = now;

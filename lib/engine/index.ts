@@ -4,7 +4,14 @@ export { type Endpoint, formatEndpoint, isLoopback, sameEndpoint } from './base/
 export { Fifo } from './base/fifo.js';
 export { JUMBO_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';
 export { isLive, type Member, type MemberRecord } from './base/member.js';
-export { isObserverId, NODE_ID_BYTES, type NodeId, randomNodeId } from './base/node-id.js';
+export {
+  announcesInterest,
+  isObserverId,
+  markInterest,
+  NODE_ID_BYTES,
+  type NodeId,
+  randomNodeId,
+} from './base/node-id.js';
 export { type RandomFill, randomUnit } from './base/random.js';
 export { default as sodium } from './base/sodium.cjs';
 export { Timer, TimerHeap } from './base/timer-heap.js';

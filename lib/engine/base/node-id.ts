@@ -22,6 +22,18 @@ export function isObserverId(id: NodeId): boolean {
   return id.endsWith(OBSERVER_SUFFIX);
 }
 
+/** Digits 16 to 23 of the id of a node that announces its interest. A member record has no room for capabilities. */
+const INTEREST_MARK = '67777968';
+
+export function markInterest(id: NodeId): NodeId {
+  return id.slice(0, 16) + INTEREST_MARK + id.slice(24);
+}
+
+/** False for the members of releases before 0.4.0. */
+export function announcesInterest(id: NodeId): boolean {
+  return id.startsWith(INTEREST_MARK, 16);
+}
+
 export function nodeIdFromBytes(bytes: Uint8Array): NodeId {
   return toHex(bytes);
 }

@@ -90,7 +90,10 @@ export class Dissemination {
     own.isOwn = true;
     const onStreamCreated = (stream: OriginStream, at: number) => this.onStreamCreated(stream, at);
     this.handover = new Handover(context);
-    this.early = new EarlyMessages(context.options.repairCache, (message, at) => this.skip(message, at));
+    this.early = new EarlyMessages(context.options.repairCache, (message, at) => {
+      context.counters.drop('not_joined');
+      this.skip(message, at);
+    });
     this.streams = new Streams(context, members, own, onStreamCreated, stream => this.forget(stream));
     const { table } = this.streams;
     this.cache = new SegmentCache(context.options.repairCache);
@@ -175,11 +178,17 @@ export class Dissemination {
     this.handover.discarded(this.segmentation.sequence);
   }
 
+  /** Leaves a gap in the own stream that nobody can repair. */
+  skipSequence(now: number): void {
+    this.flush(now);
+    this.skip({ segments: 1, at: now }, now);
+    this.handover.skip(this.lastSequence);
+  }
+
   /** An expired message uses up its sequences, so that nodes running at the time detect the miss. */
-  private skip({ segments, at }: EarlyMessage, now: number): void {
+  private skip({ segments, at }: Pick<EarlyMessage, 'segments' | 'at'>, now: number): void {
     const { own, positions } = this.streams;
     const sequence = (this.segmentation.sequence += segments);
-    this.context.counters.drop('not_joined');
     own.window.announce(sequence, now);
     own.window.giveUp(sequence);
     own.arrived(sequence, at);

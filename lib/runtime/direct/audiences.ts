@@ -1,4 +1,4 @@
-import { type GwyhEngine, isObserverId, type NodeId, usesBridges } from '../../engine/index.js';
+import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Directory } from '../directory/directory.js';
 import type { Interest } from '../directory/interest.js';
@@ -58,7 +58,6 @@ export class Audiences {
 
   constructor(
     private readonly settings: NodeSettings,
-    private readonly engine: GwyhEngine,
     private readonly directory: Directory,
     private readonly host: AudiencesHost,
   ) {}
@@ -96,19 +95,19 @@ export class Audiences {
     });
   }
 
-  /** Call when the state or the profile of a member has changed. */
-  memberChanged(id: NodeId, lanes: Iterable<Lane>, now: number): void {
-    const record = this.engine.member(id);
-    if (isObserverId(id) || (!this.members.has(id) && (record?.state ?? 'down') === 'down')) return;
+  memberChanged({ type, member: { id, zone } }: MemberEvent, lanes: Iterable<Lane>, now: number): void {
+    if (isObserverId(id) || (type === 'down' && !this.members.has(id))) return;
     this.cached.clear();
-    if (record === undefined || record.state === 'left') return this.forget(id);
-    const member = this.members.get(id) ?? this.add(id, record.zone);
+    if (type === 'left') return this.forget(id);
+    const member = this.members.get(id) ?? this.add(id, zone);
     const wasDown = member.isDown;
-    member.isDown = record.state === 'down';
+    member.isDown = type === 'down';
     if (member.isDown && !wasDown) {
       member.downSince = now;
       member.silentSince = Math.min(member.silentSince, now);
       this.down.add(member);
+      // It has failed before it was ready, and will be greeted if it returns.
+      if (member.interest === undefined && announcesInterest(id)) return this.forget(id);
     } else if (wasDown && !member.isDown) {
       member.silentSince = Infinity;
       this.down.delete(member);
@@ -117,8 +116,19 @@ export class Audiences {
         this.host.activate(listener);
       }
     }
+    this.profileChanged(id, lanes, now);
+  }
+
+  profileChanged(id: NodeId, lanes: Iterable<Lane>, now: number): void {
+    const member = this.members.get(id);
     const { interest } = this.directory.profileOf(id).catalog;
-    if (!member.isDown && interest !== member.interest) this.updateInterest(member, interest, lanes, now);
+    if (member === undefined || member.isDown || interest === member.interest) return;
+    this.cached.clear();
+    this.updateInterest(member, interest, lanes, now);
+  }
+
+  has(id: NodeId): boolean {
+    return this.members.has(id);
   }
 
   /** @param isSilent undefined if the stream to the member was discarded. */

@@ -1,5 +1,8 @@
 import {
+  announcesInterest,
   FRAGMENT_BYTES,
+  isObserverId,
+  type MemberEvent,
   type GwyhEngine,
   type LeftBehindReason,
   type NodeId,
@@ -33,6 +36,9 @@ const REVIEW_MS = 1_000;
 /** The part of the send queue that an audience may use even when others have filled it. */
 const RESERVED_SHARE = 1 / 16;
 
+/** A member is normally heard of within this many ms of its start, and before it is ready. */
+const NOTICED_MS = 2_000;
+
 /** A request waits for events that were gossiped within this many ms before it. */
 const RECENT_MS = 1_000;
 
@@ -43,6 +49,7 @@ export class DirectSender {
   readonly audiences: Audiences;
   readonly lanes = new Map<string, Lane>();
   private closingSince = Infinity;
+  private toldAt = -Infinity;
   private readonly engine: GwyhEngine;
   private readonly backpressure: Backpressure;
   /** The listeners that have something to confirm. */
@@ -67,7 +74,7 @@ export class DirectSender {
       name => this.laneOf(name),
       count => this.countUndelivered(count),
     );
-    this.audiences = new Audiences(settings, engine, parts.directory, this);
+    this.audiences = new Audiences(settings, parts.directory, this);
     this.backpressure = new Backpressure({
       waits: parts.waits,
       now: () => scheduler.now(),
@@ -162,11 +169,17 @@ export class DirectSender {
     this.backpressure.update(listener, now);
   }
 
-  /** Call when the state or the profile of a member has changed. */
-  memberChanged(id: NodeId, now: number): void {
+  profileChanged(id: NodeId, now: number): void {
+    this.flush();
+    this.audiences.profileChanged(id, this.lanes.values(), now);
+  }
+
+  memberChanged(event: MemberEvent, now: number): void {
+    const { id } = event.member;
     this.flush();
     this.audiences.forgetDown(now);
-    this.audiences.memberChanged(id, this.lanes.values(), now);
+    if (event.type === 'up' && !this.audiences.has(id)) this.tellEarlierRelease(event.member, now);
+    this.audiences.memberChanged(event, this.lanes.values(), now);
     for (const lane of this.lanes.values()) lane.isFenceDue = lane.offset > 0;
     for (const listener of this.active) if (listener.member.id === id) this.backpressure.update(listener, now);
   }
@@ -269,6 +282,18 @@ export class DirectSender {
     return this.engine.links.some(
       ({ id, isObserver, lastReceivedAt }) => id !== to && !isObserver && lastReceivedAt > heardAfter,
     );
+  }
+
+  /** A member of an earlier release cannot catch up on direct events. A gap in the broadcast stream makes it raise `missed`. */
+  private tellEarlierRelease({ id, incarnation }: MemberEvent['member'], now: number): void {
+    // An incarnation begins as the time of the start.
+    const uptimeMs = this.settings.network.wallClock() - incarnation;
+    if (announcesInterest(id) || isObserverId(id) || uptimeMs < NOTICED_MS) return;
+    const since = Math.max(now - uptimeMs, this.toldAt);
+    if (![...this.lanes.values()].some(({ positions }) => positions.all.some(({ at }) => at > since))) return;
+    this.toldAt = now;
+    this.engine.skipSequence(now);
+    this.parts.pump.drainSoon();
   }
 
   private get hasHeardLink(): boolean {

@@ -108,12 +108,12 @@ export class EventRouting {
   }
 
   memberChanged(event: MemberEvent): void {
-    this.sender.memberChanged(event.member.id, this.parts.scheduler.now());
+    this.sender.memberChanged(event, this.parts.scheduler.now());
     this.failedEmitters.memberChanged(event);
   }
 
   profileChanged(id: NodeId): void {
-    this.sender.memberChanged(id, this.parts.scheduler.now());
+    this.sender.profileChanged(id, this.parts.scheduler.now());
     this.failedEmitters.tell(id);
   }
 

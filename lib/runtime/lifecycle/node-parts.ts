@@ -1,4 +1,4 @@
-import { type HandlerLoad, type NodeId, randomNodeId } from '../../engine/index.js';
+import { type HandlerLoad, markInterest, type NodeId, randomNodeId } from '../../engine/index.js';
 import { BroadcastQueue, type ListenerPacing, type Send } from '../pump/broadcast-queue.js';
 import { type EmitWait, EmitWaits } from '../pump/emit-waits.js';
 import { Channels } from '../events/channel.js';
@@ -50,7 +50,7 @@ export class NodeParts {
     host: PartsHost,
   ) {
     const { network, logger } = settings;
-    this.id = randomNodeId(network.random, settings.observer);
+    this.id = markInterest(randomNodeId(network.random, settings.observer));
     this.instance = describeInstance(settings);
     this.meters = new Meters(network);
     this.labels = new MemberLabels(settings, host);
