@@ -275,7 +275,7 @@ export class Listener {
 
   private get flagsAtCursor(): number {
     const { isAtStart, next } = this.backlog;
-    return (isAtStart ? Flag.first : 0) | (next ? Flag.more : 0) | (this.load.isBehind ? Flag.behind : 0);
+    return (isAtStart ? Flag.first : 0) | (next ? Flag.more : 0) | (this.load.leftBehind === 'slow' ? Flag.behind : 0);
   }
 
   private asked(now: number): void {
