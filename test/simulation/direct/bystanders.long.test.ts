@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
 import { Hosts } from './hosts.js';
 
+const received = hosts => hosts.map(({ node }) => node.metrics().bytesReceived);
+const sum = list => list.reduce((a, b) => a + b);
+
 /** Three services of two replicas exchange 1,000 events a second. All other members handle something else. */
 async function measure(members: number) {
   const hosts = new Hosts();
@@ -10,10 +13,9 @@ async function measure(members: number) {
   await hosts.pass(20_000, 500);
   const [busy, bystanders] = [all.slice(0, 6), all.slice(6)];
   async function during(run) {
-    const read = () => all.map(({ node }) => node.metrics().bytesReceived);
-    const before = read();
+    const before = received(all);
     await run();
-    return read().map((bytes, i) => bytes - before[i]);
+    return received(all).map((bytes, i) => bytes - before[i]);
   }
   // Idle traffic varies, because members measure other paths now and then.
   const idle = (await during(() => hosts.pass(90_000, 500))).map(bytes => bytes / 3);
@@ -24,18 +26,16 @@ async function measure(members: number) {
     }
   });
   await hosts.pass(100);
-  expect(busy.reduce((sum, { got }) => sum + got.length, 0)).toBe(60_000);
+  expect(sum(busy.map(({ got }) => got.length))).toBe(60_000);
   const worstRatio = Math.max(...bystanders.map((_, i) => loaded[6 + i] / idle[6 + i]));
-  const sum = list => list.reduce((a, b) => a + b);
   return { worstRatio, bytesPerEvent: (sum(loaded) - sum(idle)) / 30_000 };
 }
 
-async function check(members: number) {
-  const { worstRatio, bytesPerEvent } = await measure(members);
-  expect(worstRatio).toBeLessThan(2);
-  expect(bytesPerEvent).toBeLessThan(900);
+for (const members of [12, 60, 300]) {
+  const tags = members > 100 ? ['release'] : [];
+  it(`with ${members} members, those that handle nothing receive little more than when idle`, { tags }, async () => {
+    const { worstRatio, bytesPerEvent } = await measure(members);
+    expect(worstRatio).toBeLessThan(2);
+    expect(bytesPerEvent).toBeLessThan(900);
+  });
 }
-
-it.each([12, 60])('with %i members, those that handle nothing receive little more than when idle', check);
-
-it('the same holds with 300 members', { tags: ['release'] }, () => check(300));

@@ -9,5 +9,6 @@ it.each([
   await measure(2_000, 10);
   const spent = await measure(10_000, 10);
   expect(spent.handled).toBe(spent.events * (isGrouped ? 1 : 2));
-  for (const [name, limit] of Object.entries(limits)) expect(spent[name] / spent.events, name).toBeLessThan(limit);
+  for (const [name, limit] of Object.entries(limits))
+    expect(spent[name] / spent.events, `${name} per event`).toBeLessThan(limit);
 });

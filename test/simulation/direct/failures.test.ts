@@ -37,17 +37,17 @@ it('a killed listener costs the others little gossip, and raises missed nowhere'
   expect(bystander.node.metrics().bytesReceived - bytesReceived).toBeLessThan(200_000);
 });
 
-describe('when the emitter crashes after reaching one listener', () => {
-  async function crash(second) {
-    const started = await start(second);
-    const { hosts, emitter, other } = started;
-    hosts.cut(emitter, other);
-    await Promise.all([emitter.emit('a', 1), hosts.pass(50)]);
-    emitter.instance.crash();
-    await hosts.pass(15_000, 50);
-    return started;
-  }
+async function crash(second) {
+  const started = await start(second);
+  const { hosts, emitter, other } = started;
+  hosts.cut(emitter, other);
+  await Promise.all([emitter.emit('a', 1), hosts.pass(50)]);
+  emitter.instance.crash();
+  await hosts.pass(15_000, 50);
+  return started;
+}
 
+describe('when the emitter crashes after reaching one listener', () => {
   it('a replica gets the event from that listener', async () => {
     const { hosts, other } = await crash({ a: null });
     expect([other.ids(), hosts.deployment.missed]).toEqual([[0, 1], []]);

@@ -44,13 +44,13 @@ export function testIsolation(seeds: number[]) {
     await emitFor(FAULT_MS, FAULTS[fault](bad, hosts));
     await hosts.pass(2_000, 50);
     for (const { ids, got, missed } of healthy) {
-      expect([ids(), missed], fault).toEqual([upTo(id), []]);
+      expect([ids(), missed], `${fault}`).toEqual([upTo(id), []]);
       const delays = got.slice(before).map(({ delayMs }) => delayMs);
-      expect(delays.toSorted((a, b) => a - b)[Math.floor(0.99 * delays.length)], fault).toBeLessThan(
+      expect(delays.toSorted((a, b) => a - b)[Math.floor(0.99 * delays.length)], `${fault}`).toBeLessThan(
         3 * latencyMs + 10,
       );
     }
-    expect(emitter.longestEmitMs, fault).toBeLessThan(1_500);
+    expect(emitter.longestEmitMs, `${fault}`).toBeLessThan(1_500);
   });
 
   it.each(seeds)('nothing hangs when handlers await emits to each other, seed %i', async seed => {

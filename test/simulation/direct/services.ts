@@ -22,15 +22,16 @@ export async function startServices(services: number, replicas: number, isGroupe
   await cluster.converge();
   await network.run(10_000);
   const total = name => instances.reduce((sum, { node }) => sum + node.metrics()[name], 0);
+  const read = () => ({ ...counts, datagrams: total('datagramsSent'), bytes: total('bytesSent') });
 
   /** What the whole cluster spends while each instance emits at this rate, with Poisson arrivals, to the next service. */
   async function measure(ms: number, perSecond: number) {
     const random = new SeededRandom(1);
-    const read = () => ({ ...counts, datagrams: total('datagramsSent'), bytes: total('bytesSent') });
     const before = read();
     const end = network.now() + ms;
     let events = 0;
-    while (perSecond > 0 && network.now() < end) {
+    const emitUntil = perSecond > 0 ? end : -Infinity;
+    while (network.now() < emitUntil) {
       const { service, client } = instances[random.below(instances.length)];
       client.emit(`to.${(service + 1) % services}`, 'x'.repeat(500));
       events++;
