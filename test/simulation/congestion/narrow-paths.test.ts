@@ -62,6 +62,7 @@ it('the warning names the peer and the size', async () => {
   const nodes = [7001, 7002].map(
     port => new GwyhNode({ network, logger, bind: `127.0.0.1:${port}`, peers: ['127.0.0.1:7001'] }),
   );
+  nodes[1].onBroadcast(() => {});
   for (const node of nodes) await node.start();
   await network.run(2_000);
   await nodes[0].broadcast(new Uint8Array(1_050));
