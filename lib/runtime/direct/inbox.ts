@@ -149,6 +149,7 @@ export class Inbox {
   }
 
   report(reason: MissedReason, count?: number): void {
+    if (reason === 'lost') this.parts.engine.context.counters.drop('segment_lost', count ?? 1);
     this.parts.missed.add({ reason, origin: this.origin, count }, this.lane === APPLICATION_LANE ? null : this.lane);
   }
 
