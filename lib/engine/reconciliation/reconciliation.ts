@@ -94,10 +94,12 @@ export class Reconciliation implements PositionSource {
 
   /** Asks the links that have not confirmed all own messages to do so. Returns whether there are none. */
   requestConfirmations(now: number): boolean {
-    const { streams, handover } = this.dissemination;
+    const { streams, handover, markers } = this.dissemination;
     const { own } = streams;
     if (handover.unconfirmed === 0 && now - own.position.highestAt > RECENT_MS) return true;
     this.closingSince = Math.min(this.closingSince, now);
+    // Other zones cannot confirm restricted messages before their marker, which may be 10 s away.
+    markers.flush(now);
     if (handover.unconfirmed > 0 && now - this.closingSince >= ENTRUST_MS) this.entrustWithheld(now);
     const behind = this.peers.broadcastLinks.filter(peer => this.confirmedBy(peer) < own.newest);
     for (const peer of behind) this.senders.get(peer)?.poll(own.position, now);
