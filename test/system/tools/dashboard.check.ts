@@ -12,7 +12,8 @@ const zoom = () => page.evaluate(`document.getElementById('map')._cyreg.cy.zoom(
 
 it('shows six processes, their events, a probe and a crash, and keeps remote text as text', async () => {
   const html = '<img src=x onerror=alert(1)>';
-  const instances = await site.start(...['eu', 'eu', 'eu', 'us', 'us', html].map(GWYH_ZONE => ({ GWYH_ZONE })));
+  const zones = ['eu', 'eu', 'eu', 'us', 'us', html];
+  const instances = await site.start(...zones.map(GWYH_ZONE => ({ GWYH_ZONE, LISTENS: '1' })));
   const dashboard = site.cli(['dashboard', '--port', '0']);
   await open(dashboard.prints(/http:\S+/));
   await expect.poll(() => column(5)).toEqual(Array(6).fill('0'));

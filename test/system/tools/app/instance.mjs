@@ -16,6 +16,7 @@ const { GwyhNode } = await import('nestjs-gwyh/node');
 const node = new GwyhNode();
 for (const alarm of ['suspect', 'down', 'missed']) node.on(alarm, about => say({ alarm, about }));
 node.on('ready', () => say('became ready'));
+if (process.env.LISTENS) node.onBroadcast(() => {});
 if (process.env.WITH_NEST) {
   const { GwyhServer } = await import('nestjs-gwyh');
   const { of, throwError } = await import('rxjs');
