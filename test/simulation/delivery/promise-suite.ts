@@ -8,7 +8,10 @@ export function testDeliveryPromise(seeds: number[]) {
   describe.each([
     ['in one zone', () => ({})],
     ['in zones', () => ({ isZoned: true })],
-    ['with changing patterns', seed => ({ hasPatterns: true, isZoned: seed % 3 === 0, OldNode: seed % 4 === 0 ? OldNode : undefined })],
+    [
+      'with changing patterns',
+      seed => ({ hasPatterns: true, isZoned: seed % 3 === 0, OldNode: seed % 4 === 0 ? OldNode : undefined }),
+    ],
   ])('%s', (_, optionsOf) => {
     it.each(seeds)('every event is handled once and in order, or reported within 15 s, seed %i', async seed => {
       const { deployment, log, violations } = await runRandomFaults(seed, optionsOf(seed));
