@@ -24,8 +24,6 @@ interface HeldBatch {
   readonly message: EventsMessage;
   readonly arrival: Arrival;
   readonly emittedAt: number;
-  /** How many events before it are lost, at most. */
-  readonly lost: number;
 }
 
 /** A gossiped event, with what the last fence before it said. */
@@ -92,12 +90,11 @@ export class Inbox {
 
   /** Requires that the message continues what has arrived, or starts over. */
   addBatch(message: EventsMessage, arrival: Arrival, now: number): void {
-    const batch = {
-      message,
-      arrival,
-      emittedAt: now - message.ageMs,
-      lost: message.previous - Math.max(this.received, this.excused),
-    };
+    const batch = { message, arrival, emittedAt: now - message.ageMs };
+    const lost = message.previous - Math.max(this.received, this.excused);
+    // Held events may follow the lost ones, so the report cannot wait for the batch's turn.
+    if (lost > 0) this.report('lost', lost);
+    this.isReportDue ||= lost > 0;
     if (message.last > this.received && !(message.flags & (Flag.farewell | Flag.tooLarge))) this.keep(batch);
     this.received = Math.max(this.received, message.last);
     if (this.bytes === 0 && this.isDue(message)) return this.deliverBatch(batch);
@@ -193,15 +190,14 @@ export class Inbox {
     if (this.parts.isOrdered(this.lane)) this.parts.missed.raise();
   }
 
-  private deliverBatch({ message, arrival, emittedAt, lost }: HeldBatch): void {
+  private deliverBatch({ message, arrival, emittedAt }: HeldBatch): void {
     const { parts, lane } = this;
     const { flags, topic, last, after, count, payloads } = message;
     const { counters } = parts.engine.context;
     const isOrdered = parts.isOrdered(lane);
     if (last > this.delivered) this.steps++;
     this.delivered = Math.max(this.delivered, last);
-    if (lost > 0) this.report('lost', lost);
-    this.isReportDue ||= lost > 0 || after > Math.max(this.gossiped, this.overtaken);
+    this.isReportDue ||= after > Math.max(this.gossiped, this.overtaken);
     if (isOrdered) this.overtaken = Math.max(this.overtaken, after);
     if (count === 0) return;
     this.positions.record(topic, last, emittedAt);
