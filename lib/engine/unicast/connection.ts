@@ -220,7 +220,7 @@ export class Connection {
     const stream = this.outgoing;
     if (stream === undefined) return;
     peer.unicastAt = now;
-    if (stream.onAck(ack, now)) {
+    if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       this.path.acknowledged(now);
       this.retryAt = Infinity;
     }

@@ -5,6 +5,12 @@ import { HEADER_BYTES, writeHeader } from './message-framing.js';
 export const UNICAST_WINDOW_BYTES = 1_048_576;
 export const UNICAST_WINDOW_CHUNKS = 1_024;
 
+/**
+ * A sample counts as at most twice the expected round trip plus this many ms. A longer one mostly measures a stall of
+ * either process, and would put off retransmissions for long after it.
+ */
+const MAX_JUMP_MS = 250;
+
 const NO_BYTES = new Uint8Array(0);
 
 /** A transmitted range of the stream. */
@@ -83,8 +89,11 @@ export class SendStream {
     return { number: chunk.number, base: this.base, offset: chunk.start, bytes, isPatient };
   }
 
-  /** Returns whether the ack covers anything new. */
-  onAck({ number, offset, ranges }: UnicastAck, now: number): boolean {
+  /**
+   * Returns whether the ack covers anything new.
+   * @param linkMs the shortest round trip of the link.
+   */
+  onAck({ number, offset, ranges }: UnicastAck, now: number, linkMs = 0): boolean {
     if (offset < this.acked || offset > this.sent || number > this.lastNumber) return false;
     const { chunks } = this;
     const reportedEnd = ranges.at(-1) ?? offset;
@@ -94,7 +103,7 @@ export class SendStream {
       if (chunk.end > reportedEnd) break;
       while (range < ranges.length && ranges[range + 1]! < chunk.end) range += 2;
       if (chunk.state === 'received' || (chunk.end > offset && chunk.start < ranges[range]!)) continue;
-      if (chunk.number === number && !chunk.isPatient) this.sample(now - chunk.sentAt);
+      if (chunk.number === number && !chunk.isPatient) this.sample(now - chunk.sentAt, linkMs);
       this.setState(chunk, 'received');
       isProgress = true;
     }
@@ -160,7 +169,8 @@ export class SendStream {
     chunk.state = state;
   }
 
-  private sample(ms: number): void {
+  private sample(elapsedMs: number, linkMs: number): void {
+    const ms = Math.min(elapsedMs, 2 * Math.max(linkMs, this.roundTripMs ?? 0) + MAX_JUMP_MS);
     const smoothed = this.roundTripMs ?? ms;
     this.deviationMs += (Math.abs(ms - smoothed) - this.deviationMs) / 4;
     this.roundTripMs = smoothed + (ms - smoothed) / 8;

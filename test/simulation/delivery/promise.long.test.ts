@@ -1,4 +1,5 @@
 import { testDeliveryPromise } from './promise-suite.js';
 import { seedsBetween } from '../../support/seeds.js';
 
-testDeliveryPromise(seedsBetween(2, 12));
+// In 173, a gossiped event waits for a lost direct one. In 287, an emitter stalls with data in flight.
+testDeliveryPromise(seedsBetween(2, 12), [173, 287]);

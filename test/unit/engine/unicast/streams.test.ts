@@ -70,3 +70,16 @@ it('refuses an abandoned stream, and data beyond the window', () => {
   expect(receiver.receive({ ...chunk, offset: next.end + UNICAST_WINDOW_BYTES })).toBe('refused');
   expect(received.map(([, id]) => id)).toEqual([2]);
 });
+
+it('does not take a stall of the process for the round trip', () => {
+  const { sender, receiver } = streams();
+  for (const [sentAt, ackedAt] of [
+    [0, 2],
+    [10, 20_000],
+  ]) {
+    sender.write(1, 0, new Uint8Array(1));
+    receiver.receive(sender.next(50, sentAt));
+    sender.onAck(receiver.takeAck(), ackedAt, 2);
+  }
+  expect(sender.roundTripMs + 4 * sender.deviationMs).toBeLessThan(300);
+});
