@@ -12,7 +12,8 @@ it.each([
   await site.isolate();
   await site.run(['ip', 'link', 'set', 'lo', 'mtu', String(mtu)]).ended;
   const { code, values, stderr } = await site.run([process.execPath, 'burst.mjs']).ended;
-  expect({ code, values, stderr }).toEqual({
+  // Whether the burst waits long enough for a warning depends on the machine.
+  expect({ code, values, stderr: stderr.replace(/^Backpressure delays .*\n/, '') }).toEqual({
     code: 0,
     values: [{ socketOffload: 1, sendErrors: 0, ...expected }],
     stderr: '',
