@@ -175,9 +175,10 @@ export class PathMeasurement {
     const { reported, history, delay } = this;
     const { counter, arrivedAt } = report;
     if (session !== this.session || counter <= reported.counter) return false;
-    if (report.received + this.lostProbes < reported.received || report.received > history.next) return false;
+    if (report.received > history.next) return false;
     if (!history.find(counter, found)) return false;
-    const received = this.receivedWithProbes(report);
+    // A request that overtook the one before it has counted fewer datagrams.
+    const received = Math.max(reported.received, this.receivedWithProbes(report));
     const roundTripMs = now - found.sentAt;
     this.smoothedMs = roundTripMs + (1 - SMOOTHING) * ((this.smoothedMs ?? roundTripMs) - roundTripMs);
     this.minRoundTrip.sample(roundTripMs, now);
