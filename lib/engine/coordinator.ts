@@ -86,7 +86,7 @@ export class Coordinator
     const { streams } = this.dissemination;
     this.reconciliation = new Reconciliation(context, peers, members, streams.positions, this.dissemination);
     this.flow = new FlowControl(context, peers, members, this.dissemination, clock.now);
-    this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes);
+    this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes, this.transmits);
     this.frames = new FrameDispatch(context, this);
   }
 

@@ -23,6 +23,9 @@ export class GwyhEngine {
   private readonly coordinator: Coordinator;
   /** When the last input came, monotonic ms. */
   now: number;
+  /** True after a datagram that has left nothing to send, so that the caller may skip `nextTransmit`. */
+  needsNoAnswer = false;
+  private setupDeadline = Infinity;
   private hasLeft = false;
 
   constructor(options: EngineOptions, now: number) {
@@ -33,7 +36,8 @@ export class GwyhEngine {
 
   /** Processes a datagram and takes ownership of it: the engine decrypts it in place and keeps views of it. */
   receive(now: number, from: Endpoint, datagram: Uint8Array): void {
-    const { sessions, connectionSetup, peers, liveness, offPath, frames } = this.coordinator;
+    const { sessions, connectionSetup, peers, liveness, offPath, frames, unicast } = this.coordinator;
+    this.needsNoAnswer = false;
     // A reply after leaving would make peers add this node again.
     if (this.hasLeft) return;
     this.now = now;
@@ -50,11 +54,12 @@ export class GwyhEngine {
     const peer = peers.ofSession(session);
     if (peer === undefined) return;
     peers.received(peer, session, now);
-    if (peer.isProbed) liveness.probes.reached(peer.id);
-    if (!peer.address.receivedFrom(from) && counter === session.highestReceived) {
-      offPath.push(peer, from, challengePath(peer, from, this.context, now), now);
-    }
-    frames.read(peer, from, plaintext, session, counter, now);
+    const { isProbed } = peer;
+    if (isProbed) liveness.probes.reached(peer.id);
+    const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
+    if (hasMoved) offPath.push(peer, from, challengePath(peer, from, this.context, now), now);
+    const isUnicast = frames.read(peer, from, plaintext, session, counter, now);
+    this.needsNoAnswer = isUnicast && unicast.isIdle && wasConfirmed && !isProbed && !hasMoved;
   }
 
   /**
@@ -197,12 +202,13 @@ export class GwyhEngine {
    */
   nextTransmit(haveLeft = false, takesRuns = false): Transmit | undefined {
     const { membership, dissemination, flow, unicast, transmits } = this.coordinator;
+    this.needsNoAnswer = false;
+    if (haveLeft) transmits.reuse();
     flow.window.flush(this.now);
     membership.updates.flush(this.now);
     dissemination.sendEarly(this.now);
     dissemination.flush(this.now);
     unicast.flush(this.now);
-    if (haveLeft) transmits.reuse();
     return transmits.next(this.now, takesRuns);
   }
 
@@ -217,7 +223,8 @@ export class GwyhEngine {
   /** When to call `timeout`, monotonic ms. */
   deadline(): number {
     if (this.hasLeft) return Infinity;
-    return Math.min(this.context.timers.deadline(), this.coordinator.connectionSetup.deadline());
+    if (!this.needsNoAnswer) this.setupDeadline = this.coordinator.connectionSetup.deadline();
+    return Math.min(this.context.timers.deadline(), this.setupDeadline);
   }
 
   /** The other live members, sorted by id. Do not modify or retain. */

@@ -36,13 +36,17 @@ export class FrameDispatch {
     private readonly handlers: FrameHandlers,
   ) {}
 
-  /** @param counter the packet's number in its session. */
-  read(peer: Peer, from: Endpoint, plaintext: Uint8Array, session: Session, counter: number, now: number): void {
+  /**
+   * Returns whether all frames were unicast data or acks.
+   * @param counter the packet's number in its session.
+   */
+  read(peer: Peer, from: Endpoint, plaintext: Uint8Array, session: Session, counter: number, now: number): boolean {
     const { reader } = this;
     const { heartbeats, membership, liveness, dissemination, reconciliation, flow, unicast, offPath, reports } =
       this.handlers;
     // Answer one challenge per datagram, to prevent amplification toward a spoofed source.
     let isChallenged = false;
+    let isUnicast = true;
     reader.reset(plaintext);
     while (!reader.isAtEnd && !reader.failed) {
       const start = reader.position;
@@ -53,6 +57,7 @@ export class FrameDispatch {
       const elements = FIXED_ELEMENTS[type] ?? Math.min(1, length);
       if (length < elements) reader.fail();
       if (reader.failed) break;
+      isUnicast &&= type === Frame.unicastData || type === Frame.unicastAck;
       switch (type) {
         case Frame.segment:
           dissemination.onSegment(peer, plaintext, start, reader, length, now);
@@ -147,9 +152,10 @@ export class FrameDispatch {
       // Skip unknown frames and trailing elements, for forward compatibility.
       if (type in FIXED_ELEMENTS || !KNOWN_FRAMES.has(type)) for (let i = elements; i < length; i++) reader.skip();
     }
-    dissemination.datagramRead(peer, now);
+    if (!isUnicast) dissemination.datagramRead(peer, now);
     // The sender left in this datagram. Remove any stream state that its later frames recreated.
     if (session.isClosed) dissemination.linkChanged(peer, now);
     if (reader.failed) this.context.counters.drop('malformed');
+    return isUnicast;
   }
 }

@@ -157,6 +157,11 @@ export class Flow {
     return this.isPaced && this.control.rate >= MIN_RUN_RATE;
   }
 
+  /** Whether sending has paused, and nothing waits for a report. The next data then starts with new measurements. */
+  isQuiet(now: number): boolean {
+    return now - Math.max(this.sentAt, this.dueAt) > this.pauseMs && this.unansweredSince <= this.path.reportedAt;
+  }
+
   /** Earliest time to send data, ms. Call only while data is queued. @param continuesRun whether a run has begun. */
   readyAt(now: number, continuesRun = false): number {
     if (now - this.sentAt >= MIN_ROUND_MS) this.awake(now);
@@ -238,6 +243,10 @@ export class Flow {
     return true;
   }
 
+  private get pauseMs(): number {
+    return PAUSE_ROUNDS * Math.max(MIN_ROUND_MS, this.path.smoothedMs ?? 0);
+  }
+
   private get mayBurst(): boolean {
     return this.burst.isOpen && this.control.hasHeadroom && this.path.shortestRoundTripMs < BURST_WINDOW_MS;
   }
@@ -287,14 +296,14 @@ export class Flow {
   private awake(now: number): void {
     const { path, control } = this;
     const idleMs = now - Math.max(this.sentAt, this.dueAt);
-    const hasPaused = idleMs > PAUSE_ROUNDS * Math.max(MIN_ROUND_MS, path.smoothedMs ?? 0);
+    const hasPaused = idleMs > this.pauseMs;
     // A quiet link requests no reports, so its heartbeats would accumulate as in flight.
     if (hasPaused && this.unansweredSince <= path.reportedAt) {
       path.takeAsArrived();
       this.costSinceRequest = 0;
     }
     if (hasPaused) {
-      path.wasQuiet(this.sentAt + PAUSE_ROUNDS * Math.max(MIN_ROUND_MS, path.smoothedMs ?? 0));
+      path.wasQuiet(this.sentAt + this.pauseMs);
       path.restart(now);
     }
     if (!this.isPaced) return;

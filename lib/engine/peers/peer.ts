@@ -111,6 +111,11 @@ export class Peer {
     return this.isSilent && this.heartbeat.pings > 3;
   }
 
+  /** Whether nothing waits for the peer, and congestion control is at rest. */
+  isQuiet(now: number): boolean {
+    return this.outbox.frames === 0 && this.flow.isQuiet(now);
+  }
+
   supports(capability: number): boolean {
     return (this.capabilities & capability) !== 0;
   }

@@ -26,7 +26,7 @@ export interface Transmit {
 
 /** Orders outgoing datagrams: path validation, handshakes, then peers in round robin. */
 export class Transmits {
-  /** Runs that were packed together, and are not taken yet. */
+  /** Datagrams and runs that are sealed, and not taken yet. */
   private readonly runs = new Fifo<Transmit>();
 
   constructor(
@@ -50,6 +50,14 @@ export class Transmits {
       if (transmit !== undefined) return transmit;
     }
     return undefined;
+  }
+
+  /** Seals a frame as a datagram, past the outbox and the pacer. Requires that the peer `isQuiet`. */
+  sendAlone(peer: Peer, frame: Uint8Array, now: number): void {
+    const datagram = this.packer.seal(peer, frame, now);
+    if (datagram === undefined) return;
+    peer.datagramSize.sent(datagram.length, 'data', now);
+    this.runs.push({ to: peer.endpoint, datagram: this.counted(datagram, peer), segmentBytes: undefined });
   }
 
   /** Releases all datagrams returned so far. Their slab is recycled unless others still use it. */
@@ -96,16 +104,14 @@ export class Transmits {
   }
 
   private pack(peer: Peer, run: 'first' | 'next' | undefined, now: number): Uint8Array | undefined {
-    const { counters } = this.context;
     const datagram = this.packer.pack(peer, now, run);
-    if (datagram === undefined) return undefined;
-    if (!peer.isRemote) counters.bytesSentWithinZone += datagram.length;
-    else if (!peer.isObserver) counters.bytesSentAcrossZones += datagram.length;
-    return this.counted(datagram);
+    return datagram && this.counted(datagram, peer);
   }
 
-  private counted(datagram: Uint8Array): Uint8Array {
+  private counted(datagram: Uint8Array, peer?: Peer): Uint8Array {
     const { counters } = this.context;
+    if (peer?.isRemote === false) counters.bytesSentWithinZone += datagram.length;
+    else if (peer?.isObserver === false) counters.bytesSentAcrossZones += datagram.length;
     counters.datagramsSent++;
     counters.bytesSent += datagram.length;
     return datagram;

@@ -4,6 +4,7 @@ import type { EngineContext } from '../context/engine-context.js';
 import { Priority } from '../peers/outbox.js';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
+import type { Transmits } from '../peers/transmits.js';
 import { Capability } from '../wire/hello-payload.js';
 import {
   UNICAST_OVERHEAD,
@@ -36,6 +37,10 @@ const PATIENT_ACK_DELAY_MS = 200;
 const PATIENT_BYTES = 16_384;
 const LOSS_MEMORY_MS = 60_000;
 
+/**
+ * A message is sparse if it comes this long after the last and finds nothing in flight, or if it is patient. That keeps
+ * the stream within TCP's initial window, so one that fits a datagram needs no pacing.
+ */
 const SPARSE_MS = 5;
 
 /**
@@ -85,6 +90,7 @@ export interface UnicastMessage {
 export interface ConnectionHost {
   /** The sum over all connections. */
   queuedBytes: number;
+  readonly transmits: Pick<Transmits, 'sendAlone'>;
   /** Has `transmit()` called before the next datagram is packed. */
   activate(connection: Connection): void;
   dial(id: NodeId, now: number): void;
@@ -109,7 +115,6 @@ export class Connection {
   /** Whether everything that is queued was sent with `isPatient`. */
   private isPatient = false;
   private aheadBytes = MIN_AHEAD_BYTES;
-  private lostAt = -Infinity;
   /** Whether the last message came long after the one before. */
   private isSparse = true;
 
@@ -207,7 +212,7 @@ export class Connection {
     const result = this.incoming.receive(data);
     if (result === 'refused') return this.context.counters.drop('unicast_window');
     peer.unicastAt = now;
-    if (result === 'out_of_order' || this.incoming.unackedBytes >= ACK_BYTES) {
+    if (result === 'out_of_order' || this.incoming.unackedBytes >= (data.isPatient ? PATIENT_BYTES / 2 : ACK_BYTES)) {
       this.ackAt = now;
       this.host.activate(this);
     } else {
@@ -248,7 +253,8 @@ export class Connection {
       const { writer } = this.context;
       writer.reset();
       this.writeAck();
-      if (peer !== undefined) this.peers.send(peer, Priority.control, writer.take());
+      if (peer?.isQuiet(now)) this.host.transmits.sendAlone(peer, writer.take(), now);
+      else if (peer !== undefined) this.peers.send(peer, Priority.control, writer.take());
     }
     this.wakeAt(this.ackAt);
     this.postponeTimer();
@@ -258,7 +264,8 @@ export class Connection {
   /** Prepares for another message. */
   private openStream(now: number, isPatient: boolean): SendStream {
     const wasPatient = this.isPatient;
-    this.isPatient = isPatient && (wasPatient || this.queuedBytes === 0) && now - this.lostAt >= LOSS_MEMORY_MS;
+    const isLossy = now - (this.outgoing?.lostAt ?? -Infinity) < LOSS_MEMORY_MS;
+    this.isPatient = isPatient && (wasPatient || this.queuedBytes === 0) && !isLossy;
     if (wasPatient && !this.isPatient) this.retryAt = Infinity;
     this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.isPatient;
     if (this.queuedBytes === 0) {
@@ -271,21 +278,30 @@ export class Connection {
   }
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
-    const { writer, counters } = this.context;
+    const maxBytes = peer.datagramSize.frameBytes - UNICAST_OVERHEAD;
+    const isLone = this.isSparse && stream.end - stream.sent <= maxBytes && !stream.hasLost;
+    if (isLone && stream.canSend && peer.isQuiet(now)) {
+      this.host.transmits.sendAlone(peer, this.nextFrame(stream, maxBytes, now), now);
+      if (this.queue?.isEmpty !== false && !stream.canSend) return true;
+    }
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
       if (peer.outbox.unicastBytes >= this.aheadBytes) return false;
-      writer.reset();
-      if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
-      if (stream.hasLost) {
-        counters.unicastRetransmissions++;
-        this.lostAt = now;
-        this.isPatient = false;
-      }
-      writeUnicastData(writer, stream.next(peer.datagramSize.frameBytes - UNICAST_OVERHEAD, now, this.isPatient));
-      if (!this.peers.send(peer, Priority.unicast, writer.take())) break;
+      if (!this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now))) break;
     }
     return true;
+  }
+
+  private nextFrame(stream: SendStream, maxBytes: number, now: number): Uint8Array {
+    const { writer, counters } = this.context;
+    writer.reset();
+    if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
+    if (stream.hasLost) {
+      counters.unicastRetransmissions++;
+      this.isPatient = false;
+    }
+    writeUnicastData(writer, stream.next(maxBytes, now, this.isPatient));
+    return writer.take();
   }
 
   /** Moves queued messages into the stream. */
@@ -318,6 +334,8 @@ export class Connection {
     this.wakeAt(outgoing.detectLoss(now));
     if (now < this.retryAt) return;
     this.retryAt = Infinity;
+    // The short timeout of urgent data mostly means that the member was busy.
+    if (this.isPatient) outgoing.lostAt = now;
     const peer = this.peers.get(id);
     // What congestion control still holds back is not lost.
     if (peer?.outbox.unicastBytes === 0) outgoing.probe();

@@ -33,6 +33,8 @@ export class SendStream {
   /** Smoothed time from transmission to ack, and its mean deviation, in ms (RFC 6298). */
   roundTripMs: number | undefined;
   deviationMs = 0;
+  /** When the path last lost data, as far as is known. */
+  lostAt = -Infinity;
   private buffer = NO_BYTES;
   /** Stream offset of the buffer's first byte. */
   private bufferOffset: number;
@@ -122,8 +124,11 @@ export class SendStream {
     for (const chunk of this.chunks) {
       if (chunk.start >= this.reportedUntil) break;
       if (chunk.state !== 'in_flight' || chunk.number >= this.ackedNumber) continue;
-      if (chunk.sentAt + delayMs <= now) this.setState(chunk, 'lost');
-      else next = Math.min(next, chunk.sentAt + delayMs);
+      if (chunk.sentAt + delayMs > now) next = Math.min(next, chunk.sentAt + delayMs);
+      else {
+        this.setState(chunk, 'lost');
+        this.lostAt = now;
+      }
     }
     return next;
   }

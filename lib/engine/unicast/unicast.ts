@@ -6,6 +6,7 @@ import type { IndirectProbes } from '../membership/indirect-probes.js';
 import type { MemberTable } from '../membership/member-table.js';
 import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
+import type { Transmits } from '../peers/transmits.js';
 import { Capability } from '../wire/hello-payload.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { readUnicastAck, readUnicastData } from '../wire/unicast-frames.js';
@@ -34,7 +35,13 @@ export class Unicast implements ConnectionHost {
     private readonly members: MemberTable,
     private readonly handshakes: Handshakes,
     private readonly probes: IndirectProbes,
+    readonly transmits: Transmits,
   ) {}
+
+  /** Whether `flush` has nothing to do. */
+  get isIdle(): boolean {
+    return this.active.size === 0;
+  }
 
   /** Returns the message if it has to wait. The caller limits `queuedBytes`. */
   send(to: NodeId, message: UnicastMessage, now: number): QueuedMessage | undefined {

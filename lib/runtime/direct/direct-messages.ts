@@ -53,55 +53,74 @@ export function encodeEvents(message: EventsMessage): Buffer {
 }
 
 /** All that goes before the payloads. */
-export function encodeEventsHeader(message: EventsMessage): Buffer {
-  const { topic } = message;
-  const body = Buffer.allocUnsafe(HEADER_BYTES + topic.bytes.length);
-  body[0] = message.flags;
-  body.writeUInt32BE(message.epoch, 1);
-  body.writeUIntBE(message.previous, 5, 6);
-  body.writeUIntBE(message.after, 11, 6);
-  body.writeUInt32BE(Math.min(MAX_UINT32, Math.max(0, Math.floor(message.ageMs))), 17);
-  body[21] = message.count;
-  body.writeUInt16BE(topic.bytes.length, 22);
-  body.set(topic.bytes, HEADER_BYTES);
-  return body;
+export function encodeEventsHeader(message: EventsMessage): Uint8Array {
+  const { bytes } = message.topic;
+  const length = HEADER_BYTES + bytes.length;
+  // Up to 64 bytes, a typed array needs no memory outside the heap.
+  const header = length <= 64 ? new Uint8Array(length) : Buffer.allocUnsafe(length);
+  header[0] = message.flags;
+  writeUint(header, 1, 4, message.epoch);
+  writeUint(header, 5, 6, message.previous);
+  writeUint(header, 11, 6, message.after);
+  writeUint(header, 17, 4, Math.min(MAX_UINT32, Math.max(0, Math.floor(message.ageMs))));
+  header[21] = message.count;
+  writeUint(header, 22, 2, bytes.length);
+  header.set(bytes, HEADER_BYTES);
+  return header;
+}
+
+/** Big-endian. In code that runs only now and then, the checks in the methods of `Buffer` cost several times as much. */
+export function writeUint(bytes: Uint8Array, at: number, length: number, value: number): void {
+  for (let i = at + length - 1, rest = value; i >= at; i--, rest = Math.floor(rest / 256)) bytes[i] = rest;
+}
+
+export function readUint(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let i = at; i < at + length; i++) value = value * 256 + bytes[i]!;
+  return value;
 }
 
 export class EventsDecoder {
-  private readonly topics = new Map<string, Topic>();
+  /** By a hash of their bytes, so that a known topic is found without making a string. */
+  private readonly topics = new Map<number, Topic>();
 
   /** Undefined if malformed. The payloads are a view of the body. */
   decode(last: number, body: Uint8Array): EventsMessage | undefined {
-    if (body.length < HEADER_BYTES) return undefined;
-    const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
-    const flags = bytes[0]!;
-    const count = bytes[21]!;
-    const start = HEADER_BYTES + bytes.readUInt16BE(22);
+    const { length } = body;
+    if (length < HEADER_BYTES) return undefined;
+    const flags = body[0]!;
+    const count = body[21]!;
+    const start = HEADER_BYTES + readUint(body, 22, 2);
     let end = start;
     let found = 0;
-    for (; end + LENGTH_BYTES <= bytes.length; found++) end += LENGTH_BYTES + bytes.readUInt32BE(end);
-    const topic = this.topicOf(bytes.toString('utf8', HEADER_BYTES, start));
-    const isWhole = end === bytes.length && found === (flags & Flag.tooLarge ? 0 : count) && count <= last;
-    if (topic === undefined || !isWhole) return undefined;
+    for (; end + LENGTH_BYTES <= length; found++) end += LENGTH_BYTES + readUint(body, end, LENGTH_BYTES);
+    const isWhole = end === length && found === (flags & Flag.tooLarge ? 0 : count) && count <= last;
+    const topic = isWhole ? this.topicOf(body, start) : undefined;
+    if (topic === undefined) return undefined;
     return {
       flags,
-      epoch: bytes.readUInt32BE(1),
-      previous: bytes.readUIntBE(5, 6),
+      epoch: readUint(body, 1, 4),
+      previous: readUint(body, 5, 6),
       last,
-      after: bytes.readUIntBE(11, 6),
-      ageMs: bytes.readUInt32BE(17),
+      after: readUint(body, 11, 6),
+      ageMs: readUint(body, 17, 4),
       count,
       topic,
       payloads: body.subarray(start),
     };
   }
 
-  private topicOf(key: string): Topic | undefined {
-    let topic = this.topics.get(key);
-    if (topic !== undefined) return topic;
+  private topicOf(body: Uint8Array, end: number): Topic | undefined {
+    let hash = 0;
+    for (let i = HEADER_BYTES; i < end; i++) hash = (Math.imul(hash, 31) + body[i]!) & 0x3fff_ffff;
+    const known = this.topics.get(hash);
+    const bytes = known?.bytes;
+    let isSame = bytes?.length === end - HEADER_BYTES;
+    for (let i = HEADER_BYTES; isSame && i < end; i++) isSame = bytes![i - HEADER_BYTES] === body[i];
+    if (isSame) return known;
     if (this.topics.size >= MAX_CACHED_TOPICS) this.topics.clear();
-    topic = Topic.parse(key);
-    if (topic !== undefined) this.topics.set(key, topic);
+    const topic = Topic.parse(Buffer.from(body.subarray(HEADER_BYTES, end)).toString());
+    if (topic !== undefined) this.topics.set(hash, topic);
     return topic;
   }
 }

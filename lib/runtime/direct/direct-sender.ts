@@ -17,7 +17,7 @@ import { Kind } from '../messaging/messages.js';
 import { ENTRY_BYTES } from '../pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
 import { Backpressure } from './backpressure.js';
-import { encodePositions, HEADER_BYTES, LENGTH_BYTES, type Progress } from './direct-messages.js';
+import { encodePositions, HEADER_BYTES, LENGTH_BYTES, type Progress, writeUint } from './direct-messages.js';
 import type { DirectParts } from './direct-parts.js';
 import { type Batch, EventLog, Lane } from './event-log.js';
 import { gossipFarewell } from './farewell.js';
@@ -118,7 +118,7 @@ export class DirectSender {
       open.at = now;
     } else open.last++;
     const bytes = isAlone ? Buffer.allocUnsafe(size) : open.bytes;
-    bytes.writeUInt32BE(payload.length, open.length);
+    writeUint(bytes, open.length, LENGTH_BYTES, payload.length);
     bytes.set(payload, open.length + LENGTH_BYTES);
     open.length += size;
     if (isAlone) this.close(bytes);

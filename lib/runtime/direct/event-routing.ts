@@ -74,7 +74,9 @@ export class EventRouting {
     engine.now = now;
     engine.context.counters.broadcastsSent++;
     this.deliverToSelf(payload, zones, sequence);
-    pump.drainAfterMessage(payload.length);
+    // With nothing to send, the node stays quiet for the copy that a queue group gets next.
+    if (!this.hadListeners && pump.isQuiet(payload.length, now)) sender.flush();
+    else pump.drainAfterMessage(payload.length);
     const accepted = queue.accepted(payload.length);
     return sender.pressureOf(audience, now) ?? accepted;
   }

@@ -7,7 +7,7 @@ import {
   type NodeId,
 } from '../../engine/index.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
-import { type EventsMessage, Flag, LENGTH_BYTES } from './direct-messages.js';
+import { type EventsMessage, Flag, LENGTH_BYTES, readUint } from './direct-messages.js';
 import type { DirectParts } from './direct-parts.js';
 import { Positions } from './topic.js';
 
@@ -24,6 +24,8 @@ interface HeldBatch {
   readonly message: EventsMessage;
   readonly arrival: Arrival;
   readonly emittedAt: number;
+  /** What it counts towards `KEPT_BYTES`. */
+  readonly bytes: number;
 }
 
 /** A gossiped event, with what the last fence before it said. */
@@ -47,7 +49,7 @@ export class Inbox {
   bytes = 0;
   /** What this node has got, for the other listeners if the emitter fails. */
   positions = new Positions();
-  readonly kept = new Fifo<Pick<HeldBatch, 'message' | 'emittedAt'>>();
+  readonly kept = new Fifo<HeldBatch>();
   private keptBytes = 0;
   /** Rises whenever something is delivered. */
   steps = 0;
@@ -90,7 +92,10 @@ export class Inbox {
 
   /** Requires that the message continues what has arrived, or starts over. */
   addBatch(message: EventsMessage, arrival: Arrival, now: number): void {
-    const batch = { message, arrival, emittedAt: now - message.ageMs };
+    const { payloads } = message;
+    // A small view keeps a whole slab of datagrams in memory.
+    const bytes = HELD_BYTES + Math.max(payloads.length, payloads.buffer.byteLength / 4);
+    const batch = { message, arrival, emittedAt: now - message.ageMs, bytes };
     const lost = message.previous - Math.max(this.received, this.excused);
     // Held events may follow the lost ones, so the report cannot wait for the batch's turn.
     if (lost > 0) this.report('lost', lost);
@@ -98,8 +103,8 @@ export class Inbox {
     if (message.last > this.received && !(message.flags & (Flag.farewell | Flag.tooLarge))) this.keep(batch);
     this.received = Math.max(this.received, message.last);
     if (this.bytes === 0 && this.isDue(message)) return this.deliverBatch(batch);
-    this.batches.push({ ...batch, message: { ...message, payloads: new Uint8Array(message.payloads) } });
-    this.bytes += message.payloads.length + HELD_BYTES;
+    this.batches.push({ ...batch, message: { ...message, payloads: new Uint8Array(payloads) } });
+    this.bytes += payloads.length + HELD_BYTES;
     this.release();
   }
 
@@ -157,14 +162,12 @@ export class Inbox {
     this.keptBytes = 0;
   }
 
-  private keep({ message, emittedAt }: HeldBatch): void {
+  private keep(batch: HeldBatch): void {
     const { kept } = this;
-    if (message.payloads.length > KEPT_BYTES) return;
-    // A small view would keep a whole datagram in memory.
-    const isCopied = 4 * message.payloads.length < message.payloads.buffer.byteLength;
-    kept.push({ message: isCopied ? { ...message, payloads: Buffer.from(message.payloads) } : message, emittedAt });
-    this.keptBytes += message.payloads.length + HELD_BYTES;
-    while (this.keptBytes > KEPT_BYTES) this.keptBytes -= kept.shift()!.message.payloads.length + HELD_BYTES;
+    if (batch.bytes > KEPT_BYTES) return;
+    kept.push(batch);
+    this.keptBytes += batch.bytes;
+    while (this.keptBytes > KEPT_BYTES) this.keptBytes -= kept.shift()!.bytes;
   }
 
   private get origin(): BroadcastOrigin {
@@ -217,7 +220,7 @@ export class Inbox {
     this.lastSequence = last;
     for (let sequence = last - count + 1, at = 0; sequence <= last; sequence++) {
       const start = at + LENGTH_BYTES;
-      at = start + ((payloads[at]! << 24) | (payloads[at + 1]! << 16) | (payloads[at + 2]! << 8) | payloads[at + 3]!);
+      at = start + readUint(payloads, at, LENGTH_BYTES);
       parts.deliver(lane, new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, at));
     }
   }

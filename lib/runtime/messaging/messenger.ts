@@ -116,7 +116,8 @@ export class Messenger {
       isPatient,
       behind,
     });
-    this.pump.drainAfterReactions();
+    if (kind === Kind.groupEvent) this.pump.drainPromptly(body.length);
+    else this.pump.drainAfterReactions();
     return queued;
   }
 

@@ -28,7 +28,7 @@ export const EVENTS_AT_ONCE = 64;
  * Min interval for timing the handlers of a lone event, ms. A shorter one wastes CPU on a lightly loaded node; a longer
  * one delays overload detection.
  */
-const FOLLOW_UP_MS = 10;
+const FOLLOW_UP_MS = 250;
 
 /** Work budget per event loop turn, ms. A larger one delays the rest of the process; a smaller one adds overhead. */
 export const TURN_MS = 5;
@@ -95,6 +95,7 @@ export class EnginePump {
   private burstAt = -Infinity;
   private isDispatching = false;
   private dispatchUntil = 0;
+  private isSocketFull = false;
   private isStopped = false;
   /** Datagrams deferred while busy, and their sources. */
   private readonly backlog = new Fifo<Uint8Array>();
@@ -127,8 +128,13 @@ export class EnginePump {
     const isHeld = isBusy || this.backlog.length > 0;
     if (isHeld) this.hold(from, datagram);
     else this.engine.receive(now, from, datagram);
-    if (!isHeld && this.isQuiet(datagram.length, now)) this.turn();
-    else this.drainLater(this.turn);
+    if (isHeld || !this.isQuiet(datagram.length, now)) return this.drainLater(this.turn);
+    if (!this.engine.needsNoAnswer) return this.turn();
+    this.drainedAt = now;
+    this.dispatchAndResume();
+    // The handlers go first. If one answers, that carries the ack, whose timer is then not needed.
+    if (this.engine.deadline() < this.timerAt) this.network.afterReactions!(this.setTimerUnlessDue);
+    else this.setTimer();
   }
 
   portClosed(endpoint: Endpoint): void {
@@ -156,7 +162,7 @@ export class EnginePump {
     this.gatherUntil = this.engine.now + GATHER_MS;
     const isSoon = isQuiet || (this.hasSentAtOnce && bytes <= SMALL_BYTES);
     this.hasSentAtOnce = isQuiet && this.send() && this.engine.waitingEvents === 0;
-    if (this.hasSentAtOnce) return this.wakeAt(this.engine.deadline());
+    if (this.hasSentAtOnce) return this.setTimer();
     if (!isSoon) return this.drainLater(bytes > SMALL_BYTES ? this.turn : this.gather);
     this.isTurnDue = true;
     this.network.afterReactions!(this.turn);
@@ -170,6 +176,19 @@ export class EnginePump {
     this.network.afterReactions(this.turn);
   }
 
+  /** The same, but a quiet node sends at once. */
+  drainPromptly(bytes: number): void {
+    const isDone = this.isQuiet(bytes, this.engine.now) && this.send() && this.engine.waitingEvents === 0;
+    if (isDone) this.setTimer();
+    else this.drainAfterReactions();
+  }
+
+  /** Whether an input should skip batching. */
+  isQuiet(bytes: number, now: number): boolean {
+    if (this.isTurnDue || bytes > SMALL_BYTES || this.network.afterReactions === undefined) return false;
+    return now - this.drainedAt > QUIET_MS;
+  }
+
   /** Timestamp for the next local message, monotonic ms. */
   timeOfMessage(): number {
     if (this.isTurnDue && ++this.messagesAtOneTime < MESSAGES_AT_ONE_TIME) return this.engine.now;
@@ -180,14 +199,9 @@ export class EnginePump {
   /** Sends pending datagrams, dispatches pending events and sets the timer. */
   readonly drain = (): void => {
     if (this.isStopped) return;
-    const isBlocked = !this.send();
-    // Handlers that emit also drain, and must not extend the running dispatch's time budget.
-    if (!this.isDispatching) {
-      this.dispatchUntil = this.drainedAt + TURN_MS;
-      this.dispatch();
-    }
-    this.onTurn();
-    this.wakeAt(isBlocked ? this.network.now() + SOCKET_RETRY_MS : this.engine.deadline());
+    this.send();
+    this.dispatchAndResume();
+    this.setTimer();
   };
 
   stop(): void {
@@ -202,15 +216,26 @@ export class EnginePump {
   /** Sends pending datagrams. Returns false if the socket is full. */
   private send(): boolean {
     this.beforeSend();
-    const isAll = this.sender.send();
+    this.isSocketFull = !this.sender.send();
     this.drainedAt = this.network.now();
-    return isAll;
+    return !this.isSocketFull;
   }
 
-  /** Whether an input should skip batching. */
-  private isQuiet(bytes: number, now: number): boolean {
-    if (this.isTurnDue || bytes > SMALL_BYTES || this.network.afterReactions === undefined) return false;
-    return now - this.drainedAt > QUIET_MS;
+  private dispatchAndResume(): void {
+    // Handlers that emit also drain, and must not extend the running dispatch's time budget.
+    if (!this.isDispatching) {
+      this.dispatchUntil = this.drainedAt + TURN_MS;
+      this.dispatch();
+    }
+    this.onTurn();
+  }
+
+  private readonly setTimerUnlessDue = (): void => {
+    if (!this.isTurnDue) this.setTimer();
+  };
+
+  private setTimer(): void {
+    this.wakeAt(this.isSocketFull ? this.network.now() + SOCKET_RETRY_MS : this.engine.deadline());
   }
 
   /** @param turn called at the end of this turn, unless another one is due. */

@@ -118,7 +118,8 @@ export class GroupHandlers {
 
   private hold(queue: HandlerQueue, routes: EventRoute[], message: GroupMessage, event: IncomingGroupEvent): boolean {
     const bytes = message.payload.length + message.pattern.length;
-    return this.backlog.offer(queue, event, bytes, () => this.start(queue, routes, message, event));
+    const start = (): void => this.start(queue, routes, message, event);
+    return this.backlog.offer(queue, event, bytes, () => runInCleanContext(start));
   }
 
   private queueOf(route: EventRoute, group: string): HandlerQueue {
@@ -131,6 +132,7 @@ export class GroupHandlers {
     return queue;
   }
 
+  /** Requires a clean async context, such as the one in which the node calls its listener. */
   private start(queue: HandlerQueue, routes: EventRoute[], message: GroupMessage, event: IncomingGroupEvent): void {
     const { from } = event;
     const meta = {
@@ -142,7 +144,7 @@ export class GroupHandlers {
     queue.begin();
     event.begin();
     this.running.begin();
-    void runInCleanContext(() => runGroupEvent(this.host, routes, message, meta)).then(outcome => {
+    void runGroupEvent(this.host, routes, message, meta).then(outcome => {
       if (outcome === 'dropped') event.drop();
       else event.end(outcome === 'failed');
       queue.end();

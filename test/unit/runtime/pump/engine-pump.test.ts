@@ -642,7 +642,7 @@ describe('input delay is reported to the engine', () => {
       },
     };
     pump = new EnginePump(engine as unknown as GwyhEngine, clock, socket, () => undefined);
-    for (; now < 100; now++) {
+    for (; now < 2_500; now++) {
       engine.events.push(READY);
       pump.receive(SOMEWHERE, new Uint8Array(10));
     }
