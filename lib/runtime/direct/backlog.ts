@@ -75,6 +75,7 @@ export class Backlog {
 
   /** Has the batches in flight after that sequence retransmitted. */
   rewind(after = 0): void {
+    for (const batch of this.inFlight) batch.page = undefined;
     this.cursor = this.inFlight.findLastIndex(({ last }) => last <= after) + 1;
   }
 
@@ -113,13 +114,14 @@ export class Backlog {
 
   /** Adds batches that belong between those that it holds, and starts over. */
   merge(batches: readonly Batch[]): void {
+    this.rewind();
     const held = new Set(this.inFlight);
     for (const batch of held) this.log.countUnsent(batch, 1);
     this.waiting.forEach(batch => void held.add(batch));
     for (const batch of batches) if (!held.has(batch)) this.push(batch);
     const all = [...new Set([...held, ...batches])].sort((a, b) => a.last - b.last);
     this.inFlight = [];
-    this.cursor = this.eventsInFlight = this.bytesInFlight = 0;
+    this.eventsInFlight = this.bytesInFlight = 0;
     this.waiting.clear();
     for (const batch of all) this.waiting.push(batch);
   }

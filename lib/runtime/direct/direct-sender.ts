@@ -57,7 +57,7 @@ export class DirectSender {
   private readonly reviewTimer = new Timer(now => this.review(now));
   private readonly expiryTimer = new Timer(now => this.expire(now));
   /** The batch that the events of this turn are gathered in. */
-  private readonly open = { bytes: Buffer.allocUnsafeSlow(BATCH_BYTES), length: 0, count: 0, last: 0, at: 0 };
+  private readonly open = { page: newPage(), length: 0, count: 0, last: 0, at: 0 };
   private openFor: Audience | undefined;
   private isFlushing = false;
 
@@ -117,7 +117,7 @@ export class DirectSender {
       open.last = engine.lastSequence + lane.offset;
       open.at = now;
     } else open.last++;
-    const bytes = isAlone ? Buffer.allocUnsafe(size) : open.bytes;
+    const bytes = isAlone ? Buffer.allocUnsafe(size) : open.page;
     writeUint(bytes, open.length, LENGTH_BYTES, payload.length);
     bytes.set(payload, open.length + LENGTH_BYTES);
     open.length += size;
@@ -135,7 +135,11 @@ export class DirectSender {
 
   /** Passes the open batch to its listeners. */
   flush(): void {
-    if (this.openFor !== undefined) this.close(Buffer.from(this.open.bytes.subarray(0, this.open.length)));
+    if (this.openFor === undefined) return;
+    const { page, length } = this.open;
+    if (2 * length < BATCH_BYTES) return this.close(Buffer.from(page.subarray(0, length)));
+    this.open.page = this.log.takePage() ?? newPage();
+    this.close(page.subarray(0, length), page);
   }
 
   /** Call before an event is gossiped. Tells its listeners which direct events precede it. */
@@ -304,7 +308,7 @@ export class DirectSender {
     return this.engine.links.every(({ isObserver }) => isObserver);
   }
 
-  private close(payloads: Uint8Array): void {
+  private close(payloads: Uint8Array, page?: Uint8Array): void {
     const { open, log, settings } = this;
     const { topic, lane, listeners } = this.openFor!;
     const { last, count, at } = open;
@@ -320,17 +324,19 @@ export class DirectSender {
       holders: 0,
       unsent: 0,
       isSettled: false,
+      page,
     };
     lane.last = last;
     lane.positions.record(topic, last, at);
-    log.add(batch);
-    this.parts.scheduler.after(this.expiryTimer, settings.repairCache.maxAgeMs);
     this.isFlushing = true;
     for (const listener of listeners) {
       listener.push(batch, at);
       this.activate(listener);
     }
     this.isFlushing = false;
+    // Only now, because a small log frees the page of a batch that no backlog holds.
+    log.add(batch);
+    this.parts.scheduler.after(this.expiryTimer, settings.repairCache.maxAgeMs);
     if (!this.isAlone) return;
     this.engine.context.counters.broadcastsUnheard += count;
     // An event with a pattern counts as unhandled instead, or waits for a queue group.
@@ -394,4 +400,8 @@ export class DirectSender {
     this.engine.context.counters.broadcastsUndelivered += count;
     this.parts.undelivered.add(count);
   }
+}
+
+function newPage(): Uint8Array {
+  return new Uint8Array(BATCH_BYTES);
 }

@@ -6,6 +6,8 @@ import { Positions, Topic } from './topic.js';
 /** Estimated memory of a batch besides its payloads. */
 const BATCH_BYTES = 256;
 
+const MAX_FREE_PAGES = 16;
+
 /** The last gossiped event of a lane for each zone, by the sequence of its last segment. */
 export interface Gossiped {
   readonly everywhere: number;
@@ -26,6 +28,8 @@ export interface Batch {
   unsent: number;
   /** Whether a listener has confirmed it, or it was counted as undelivered. */
   isSettled: boolean;
+  /** The memory of its payloads, if a later batch may reuse that. Unset when a unicast queue might outlast the backlogs. */
+  page: Uint8Array | undefined;
 }
 
 /** This node's own events of one lane. */
@@ -69,6 +73,7 @@ export class EventLog {
   unconfirmed = 0;
   private bytes = 0;
   private readonly batches = new Fifo<Batch>();
+  private readonly freePages: Uint8Array[] = [];
 
   constructor(
     private readonly limits: NodeSettings['repairCache'],
@@ -89,6 +94,11 @@ export class EventLog {
     this.batches.push(batch);
     this.bytes += batch.payloads.length + BATCH_BYTES;
     while (this.bytes > this.limits.maxBytes) this.evict();
+  }
+
+  /** Memory that a batch has left. Without reuse, a flood spends a fifth of its time on garbage collection. */
+  takePage(): Uint8Array | undefined {
+    return this.freePages.pop();
   }
 
   expire(now: number): void {
@@ -118,6 +128,7 @@ export class EventLog {
   /** A backlog has let go of the batch. `unwanted`: its listener has left, or stopped listening. */
   release(batch: Batch, outcome: 'confirmed' | 'unwanted' | 'dropped'): void {
     batch.holders--;
+    if (outcome !== 'confirmed') batch.page = undefined;
     if (batch.isSettled || (outcome !== 'confirmed' && batch.holders > 0)) return;
     this.settle(batch);
     if (outcome === 'dropped') this.onUndelivered(batch.count);
@@ -130,7 +141,8 @@ export class EventLog {
   }
 
   private evict(): void {
-    const { topic, last, at, payloads } = this.batches.shift()!;
+    const { topic, last, at, payloads, holders, page } = this.batches.shift()!;
+    if (page !== undefined && holders === 0 && this.freePages.length < MAX_FREE_PAGES) this.freePages.push(page);
     this.bytes -= payloads.length + BATCH_BYTES;
     this.laneOf(topic.lane).expired.record(topic, last, at);
   }
