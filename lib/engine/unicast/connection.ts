@@ -1,3 +1,4 @@
+import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
@@ -6,6 +7,7 @@ import type { Peer } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Transmits } from '../peers/transmits.js';
 import { Capability } from '../wire/hello-payload.js';
+import { MessagePackWriter } from '../wire/message-pack-writer.js';
 import {
   UNICAST_OVERHEAD,
   type UnicastAck,
@@ -109,6 +111,8 @@ export class Connection {
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */
   private queue: MessageQueue | undefined;
+  /** Writes the frames of a large transfer. */
+  private bulkWriter: MessagePackWriter | undefined;
   private readonly timer = new Timer(now => this.timeout(now));
   private ackAt = Infinity;
   private retryAt = Infinity;
@@ -190,7 +194,7 @@ export class Connection {
   /** Discards what is queued. A later message starts a new stream. */
   abandon(): void {
     this.bases.next = Math.max(this.bases.next, this.outgoing?.end ?? 0);
-    this.outgoing = this.queue = undefined;
+    this.outgoing = this.queue = this.bulkWriter = undefined;
     this.recount();
   }
 
@@ -252,7 +256,7 @@ export class Connection {
     if (this.ackAt <= now) {
       const { writer } = this.context;
       writer.reset();
-      this.writeAck();
+      this.writeAck(writer);
       if (peer?.isQuiet(now)) this.host.transmits.sendAlone(peer, writer.take(), now);
       else if (peer !== undefined) this.peers.send(peer, Priority.control, writer.take());
     }
@@ -293,11 +297,12 @@ export class Connection {
   }
 
   private nextFrame(stream: SendStream, maxBytes: number, now: number): Uint8Array {
-    const { writer, counters } = this.context;
+    if (this.queuedBytes > MAX_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
+    const writer = this.bulkWriter ?? this.context.writer;
     writer.reset();
-    if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck();
+    if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck(writer);
     if (stream.hasLost) {
-      counters.unicastRetransmissions++;
+      this.context.counters.unicastRetransmissions++;
       this.isPatient = false;
     }
     writeUnicastData(writer, stream.next(maxBytes, now, this.isPatient));
@@ -321,8 +326,8 @@ export class Connection {
     this.recount();
   }
 
-  private writeAck(): void {
-    writeUnicastAck(this.context.writer, this.incoming.takeAck());
+  private writeAck(writer: MessagePackWriter): void {
+    writeUnicastAck(writer, this.incoming.takeAck());
     this.ackAt = Infinity;
   }
 
@@ -330,7 +335,10 @@ export class Connection {
     const { id, outgoing, path, host } = this;
     host.activate(this);
     if (outgoing === undefined) return;
-    if (this.queuedBytes === 0) return outgoing.release();
+    if (this.queuedBytes === 0) {
+      this.bulkWriter = undefined;
+      return outgoing.release();
+    }
     this.wakeAt(outgoing.detectLoss(now));
     if (now < this.retryAt) return;
     this.retryAt = Infinity;
@@ -383,4 +391,13 @@ export class Connection {
   private wakeAt(at: number): void {
     if (at < this.timer.at) this.context.timers.set(this.timer, at);
   }
+}
+
+/**
+ * Alternates between two slabs, since a new one for every few frames causes full garbage collections. An outbox holds
+ * only the latest frames, and fewer than fill a slab, so none of them is overwritten.
+ */
+function createBulkWriter(): MessagePackWriter {
+  const slabs = [0, 1].map(() => new ArrayBuffer(MAX_AHEAD_BYTES + 3 * MAX_FRAME_BYTES));
+  return new MessagePackWriter(MAX_FRAME_BYTES, () => slabs.reverse()[0]!);
 }
