@@ -399,5 +399,6 @@ export class Connection {
  */
 function createBulkWriter(): MessagePackWriter {
   const slabs = [0, 1].map(() => new ArrayBuffer(MAX_AHEAD_BYTES + 3 * MAX_FRAME_BYTES));
-  return new MessagePackWriter(MAX_FRAME_BYTES, () => slabs.reverse()[0]!);
+  let turn = 0;
+  return new MessagePackWriter(MAX_FRAME_BYTES, () => slabs[turn++ % 2]!);
 }

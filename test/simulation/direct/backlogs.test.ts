@@ -75,3 +75,24 @@ it('a full backlog refuses the events of its listener, and not those of other se
   expect([listeners[0].ids(), other.ids()]).toEqual([accepted, [0]]);
   expect(emitter.node.metrics().broadcastsRefused).toBe(1_500 - accepted.length);
 });
+
+const textOf = id => String(id).repeat(40);
+
+it('events stay intact while a small log reuses the memory of batches, and a listener is cut off for a while', async () => {
+  const { hosts, emitter, listeners } = await start([{}, { mbit: 20 }], {
+    maxMessageBytes: 16_384,
+    repairCache: { maxBytes: 65_536 },
+  });
+  for (let id = 0; id < 12_000; id++) {
+    emitter.client.emit('row', { id, text: textOf(id) });
+    if (id === 3_000) hosts.cut(emitter, listeners[1]);
+    if (id === 9_000) hosts.network.heal();
+    if (id % 100 === 99) await hosts.pass(50);
+  }
+  await hosts.pass(10_000, 50);
+  for (const { got, ids, node } of listeners) {
+    expect(ids()).toEqual(upTo(12_000));
+    expect(got.filter(({ id, text }) => text !== textOf(id))).toEqual([]);
+    expect(node.metrics()['drop.malformed'] ?? 0).toBe(0);
+  }
+});

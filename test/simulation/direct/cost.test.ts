@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { Packer } from '../../../lib/engine/peers/packer.js';
 import { startServices } from './services.js';
 
 it.each([
@@ -12,3 +13,17 @@ it.each([
   for (const [name, limit] of Object.entries(limits))
     expect(spent[name] / spent.events, `${name} per event`).toBeLessThan(limit);
 });
+
+it.each([false, true])(
+  'a lone event and its ack bypass the outbox and the pacer (queue group: %s)',
+  async isGrouped => {
+    const { measure } = await startServices(3, 2, isGrouped);
+    await measure(2_000, 10);
+    const packs = vi.spyOn(Packer.prototype, 'pack');
+    const { datagrams } = await measure(10_000, 10);
+    const packed = packs.mock.calls.length;
+    packs.mockRestore();
+    // Heartbeats remain.
+    expect(packed / datagrams).toBeLessThan(0.15);
+  },
+);
