@@ -291,7 +291,9 @@ export class Connection {
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
       if (peer.outbox.unicastBytes >= this.aheadBytes) return false;
-      if (!this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now))) break;
+      // A refused frame would still use up the slabs of the bulk writer.
+      if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
+      this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now));
     }
     return true;
   }

@@ -13,6 +13,7 @@ import type { NodeSettings } from '../config/node-settings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { channelOf, zoneOfChannel } from '../events/channel.js';
 import { Kind } from '../messaging/messages.js';
+import { QUIET_MS } from '../pump/engine-pump.js';
 import { decodePositions, decodeProgress, EventsDecoder, Flag } from './direct-messages.js';
 import type { DirectParts } from './direct-parts.js';
 import { DirectReceiver } from './direct-receiver.js';
@@ -35,6 +36,7 @@ export class EventRouting {
   private readonly decoder = new EventsDecoder();
   /** Until the first member list is complete, it may lack members that only gossip reaches. */
   private knowsCluster = false;
+  private sentAt = -Infinity;
 
   constructor(
     private readonly settings: NodeSettings,
@@ -75,8 +77,9 @@ export class EventRouting {
     engine.context.counters.broadcastsSent++;
     this.deliverToSelf(payload, zones, sequence);
     // With nothing to send, the node stays quiet for the copy that a queue group gets next.
-    if (!this.hadListeners && pump.isQuiet(payload.length, now)) sender.flush();
+    if (!this.hadListeners && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) sender.flush();
     else pump.drainAfterMessage(payload.length);
+    this.sentAt = now;
     const accepted = queue.accepted(payload.length);
     return sender.pressureOf(audience, now) ?? accepted;
   }

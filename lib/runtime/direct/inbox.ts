@@ -16,6 +16,7 @@ const HELD_BYTES = 256;
 
 /** The latest batches that are kept for other listeners, bytes. */
 const KEPT_BYTES = 65_536;
+const SMALL_BUFFER_BYTES = 2_048;
 
 /** How a message came. */
 export type Arrival = Pick<BroadcastMeta, 'hops' | 'receivedFrom'>;
@@ -25,7 +26,7 @@ interface HeldBatch {
   readonly arrival: Arrival;
   readonly emittedAt: number;
   /** What it counts towards `KEPT_BYTES`. */
-  readonly bytes: number;
+  bytes: number;
 }
 
 /** A gossiped event, with what the last fence before it said. */
@@ -93,9 +94,7 @@ export class Inbox {
   /** Requires that the message continues what has arrived, or starts over. */
   addBatch(message: EventsMessage, arrival: Arrival, now: number): void {
     const { payloads } = message;
-    // A small view keeps a whole slab of datagrams in memory.
-    const bytes = HELD_BYTES + Math.max(payloads.length, payloads.buffer.byteLength / 4);
-    const batch = { message, arrival, emittedAt: now - message.ageMs, bytes };
+    const batch = { message, arrival, emittedAt: now - message.ageMs, bytes: payloads.length + HELD_BYTES };
     const lost = message.previous - Math.max(this.received, this.excused);
     // Held events may follow the lost ones, so the report cannot wait for the batch's turn.
     if (lost > 0) this.report('lost', lost);
@@ -164,8 +163,13 @@ export class Inbox {
 
   private keep(batch: HeldBatch): void {
     const { kept } = this;
+    const { payloads } = batch.message;
     if (batch.bytes > KEPT_BYTES) return;
-    kept.push(batch);
+    // A view keeps its whole buffer in memory. A small buffer is counted, which is cheaper than a copy.
+    const { byteLength } = payloads.buffer;
+    if (byteLength <= SMALL_BUFFER_BYTES) batch.bytes = Math.max(batch.bytes, byteLength / 4);
+    const isCopied = byteLength > 4 * batch.bytes;
+    kept.push(isCopied ? { ...batch, message: { ...batch.message, payloads: Buffer.from(payloads) } } : batch);
     this.keptBytes += batch.bytes;
     while (this.keptBytes > KEPT_BYTES) this.keptBytes -= kept.shift()!.bytes;
   }

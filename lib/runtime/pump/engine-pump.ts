@@ -129,7 +129,7 @@ export class EnginePump {
     if (isHeld) this.hold(from, datagram);
     else this.engine.receive(now, from, datagram);
     if (isHeld || !this.isQuiet(datagram.length, now)) return this.drainLater(this.turn);
-    if (!this.engine.needsNoAnswer) return this.turn();
+    if (!this.engine.needsNoAnswer || this.isSocketFull) return this.turn();
     this.drainedAt = now;
     this.dispatchAndResume();
     // The handlers go first. If one answers, that carries the ack, whose timer is then not needed.

@@ -434,6 +434,25 @@ describe('a full socket', () => {
   });
 });
 
+describe('a datagram that needs no answer', () => {
+  it('skips sending, unless a full socket waits for its retry', () => {
+    let now = 0;
+    const clock = { now: () => now, endOfTurn() {}, schedule: () => () => undefined, afterReactions() {} };
+    pump = new EnginePump(Object.assign(engine, { needsNoAnswer: true }), clock, socket, () => undefined);
+    const receive = () => {
+      now += 2 * QUIET_MS;
+      pump.receive(SOMEWHERE, new Uint8Array(10));
+      return socket.sent;
+    };
+    engine.transmits.push(new Uint8Array(10));
+    expect(receive()).toBe(0);
+    socket.queuedBytes = Infinity;
+    pump.drain();
+    socket.queuedBytes = 0;
+    expect(receive()).toBe(1);
+  });
+});
+
 describe('an event', () => {
   it('whose listener feeds the engine is followed by another drain', () => {
     engine.events.push(READY);
