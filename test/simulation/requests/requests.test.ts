@@ -129,8 +129,8 @@ describe('a reply stream', () => {
     const log = record(caller, 'job');
     await network.runUntil(() => log.ends.length > 0, 60_000);
     expect(log.replies.map(Number)).toEqual(Array.from({ length: 6_000 }, (_, i) => i));
-    // The high-water mark, and the window of unacknowledged data.
-    expect(maxQueued).toBeLessThan(270_000 + 2 ** 20);
+    // The high-water mark, the window of unacknowledged data, and what is written ahead of it.
+    expect(maxQueued).toBeLessThan(270_000 + 2 ** 20 + 56_000);
   });
 
   it('outlives its timeout and its session, until it is cancelled', async () => {
