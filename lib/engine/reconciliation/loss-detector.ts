@@ -57,9 +57,12 @@ export class LossDetector {
   }
 
   /** A link has everything up to a sequence that this node has not reached. */
-  sourceFound(position: StreamPosition, peer: Peer, settled: number): void {
+  sourceFound(position: StreamPosition, peer: Peer, settled: number, now: number): void {
     this.watch(position);
     const watch = this.watches.get(position)!;
+    const stream = this.dissemination.streams.ofPosition(position);
+    const isNew = (watch.sources?.get(peer) ?? 0) <= this.settledOf(position);
+    if (stream !== undefined && isNew) this.dissemination.retransmission.holderFound(stream, now);
     (watch.sources ??= new WeakMap()).set(peer, settled);
   }
 

@@ -196,7 +196,7 @@ export class Reconciliation implements PositionSource {
 
     const settled = this.detector.settledOf(position);
     if (record.settled > settled) {
-      this.detector.sourceFound(position, peer, record.settled);
+      this.detector.sourceFound(position, peer, record.settled, now);
       if (peer.isLink) stream?.link(peer).provedToHold(record.settled);
     }
     if (settled < position.highest) {

@@ -112,6 +112,16 @@ export class Retransmission {
     if (stream.window.hasGap) this.watch(stream, now);
   }
 
+  /** Another link has what is missing. A NACK that has backed off in full would reach it only after several seconds. */
+  holderFound({ gap }: OriginStream, now: number): void {
+    for (const request of gap?.requests ?? []) {
+      if (REPAIR_RETRY_MS * REPAIR_BACKOFF ** request.attempts < MAX_REPAIR_RETRY_MS) continue;
+      request.attempts = 0;
+      request.retryAt = now;
+      this.context.timers.setEarlier(gap!.timer, now);
+    }
+  }
+
   /** Cancels the stream's NACKs. */
   forget(stream: OriginStream): void {
     if (stream.gap === undefined) return;
