@@ -344,8 +344,6 @@ export class Connection {
     this.wakeAt(outgoing.detectLoss(now));
     if (now < this.retryAt) return;
     this.retryAt = Infinity;
-    // The short timeout of urgent data mostly means that the member was busy.
-    if (this.isPatient) outgoing.lostAt = now;
     const peer = this.peers.get(id);
     // What congestion control still holds back is not lost.
     if (peer?.outbox.unicastBytes === 0) outgoing.probe();

@@ -33,7 +33,7 @@ export class SendStream {
   /** Smoothed time from transmission to ack, and its mean deviation, in ms (RFC 6298). */
   roundTripMs: number | undefined;
   deviationMs = 0;
-  /** When the path last lost data, as far as is known. */
+  /** When an ack last showed a loss. A timeout proves none, since it mostly means that a process was busy. */
   lostAt = -Infinity;
   private buffer = NO_BYTES;
   /** Stream offset of the buffer's first byte. */
