@@ -265,7 +265,14 @@ export class GwyhEngine {
 
   /** Whether the member list has been compared with that of each link. A node can be ready before that. */
   get areMembersInSync(): boolean {
-    return this.coordinator.membership.isInSync;
+    return this.coordinator.membership.linksOutOfSync.length === 0;
+  }
+
+  /** Repeats that comparison where it has failed. A link's next regular heartbeat may be many seconds away. */
+  compareMembers(now: number): void {
+    const { membership, heartbeats } = this.coordinator;
+    this.now = now;
+    for (const peer of membership.linksOutOfSync) if (peer.heartbeat.isAnswered) heartbeats.ping(peer, now);
   }
 
   /** Sequence number of this node's last segment. */

@@ -96,8 +96,9 @@ export class Membership {
     return (this.table.digest ^ this.self.hash) >>> 0;
   }
 
-  get isInSync(): boolean {
-    return this.peers.links.every(peer => this.antiEntropy.isInSync(peer));
+  /** The links that have not reported a member table that this node knows. */
+  get linksOutOfSync(): Peer[] {
+    return this.peers.links.filter(peer => !this.antiEntropy.isInSync(peer));
   }
 
   get suspects(): number {

@@ -59,6 +59,7 @@ export class EventRouting {
     this.hadListeners = true;
     const now = pump.timeOfMessage();
     this.knowsCluster ||= interest.isAnnounced && !join.isJoining(now) && join.knowsAllMembers(now);
+    if (!this.knowsCluster) join.compareMembers(now);
     if (!this.knowsCluster || channel === PROBE_LANE) return queue.broadcast(payload, zones);
     const audience = sender.audiences.find(channel ?? APPLICATION_LANE, pattern, channel ? undefined : zones, now);
     // Behind a gossiped event that still waits, it would have no place in the order.

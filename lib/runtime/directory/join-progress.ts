@@ -12,6 +12,7 @@ export class JoinProgress {
   private readyAt = Infinity;
   private joinedAt = Infinity;
   private syncUntil = -Infinity;
+  private comparedAt = -Infinity;
 
   constructor(
     private readonly engine: GwyhEngine,
@@ -37,6 +38,13 @@ export class JoinProgress {
   /** Whether a joining node had been without any member for too long at that time. */
   hasFailed(at: number): boolean {
     return at - this.startedAt >= SILENCE_MS && this.engine.members.length === 0;
+  }
+
+  /** Speeds up `knowsAllMembers`. The caller drains the engine. */
+  compareMembers(now: number): void {
+    if (now >= this.syncUntil || this.isJoining(now) || now - this.comparedAt < PROPAGATION_MS) return;
+    this.comparedAt = now;
+    this.engine.compareMembers(now);
   }
 
   /** A cluster's first node never joins, and must not wait forever. */

@@ -132,3 +132,20 @@ it.each([
   expect(counts).toEqual([1, 2, 3, 4, 5]);
   expect(segmentsOf(hosts) > 0).toBe(isGossiped);
 });
+
+it.each([1, 2, 3, 4, 5])('members that start together send directly within 1.5 s of meeting, seed %i', async seed => {
+  const hosts = new Hosts(seed);
+  const all = [];
+  for (let i = 0; i < 12; i++) all.push(await hosts.add({ [`to.${i % 6}`]: null }));
+  await hosts.deployment.until(() => hosts.deployment.isWhole);
+  const gossipedIn = async ms => {
+    const before = all.map(({ node }) => node.metrics().segmentsReceived);
+    for (let at = 0; at < ms; at += 50) {
+      for (const [i, host] of all.entries()) void host.emit(`to.${(i + 1) % 6}`);
+      await hosts.pass(50);
+    }
+    return all.reduce((sum, { node }, i) => sum + node.metrics().segmentsReceived - before[i], 0);
+  };
+  await gossipedIn(1_500);
+  expect(await gossipedIn(500)).toBe(0);
+});
