@@ -10,6 +10,7 @@ import {
   Timer,
 } from '../../engine/index.js';
 import { GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
+import { hasRoom } from '../base/memory-share.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { EVENT_LANE } from '../messaging/group-messages.js';
@@ -32,9 +33,6 @@ const BATCH_EVENTS = 64;
 const CHECKED_EVENTS = 16;
 
 const REVIEW_MS = 1_000;
-
-/** The part of the send queue that an audience may use even when others have filled it. */
-const RESERVED_SHARE = 1 / 16;
 
 /** A member is normally heard of within this many ms of its start, and before it is ready. */
 const NOTICED_MS = 2_000;
@@ -353,7 +351,8 @@ export class DirectSender {
         each => each.backlog.waitingMemory > 0 && this.backpressure.isUnpaced(each, now),
       );
       if (unpaced.length === 0) {
-        if (listeners.every(({ backlog }) => backlog.waitingMemory <= RESERVED_SHARE * limit)) return;
+        const held = Math.max(0, ...listeners.map(({ backlog }) => backlog.waitingMemory));
+        if (held === 0 || hasRoom(limit, this.log.waitingMemory, held, bytes)) return;
         this.parts.queue.refused++;
         throw new GwyhQueueFullError();
       }

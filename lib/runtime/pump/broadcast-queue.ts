@@ -1,6 +1,7 @@
 import { type BroadcastResult, Fifo, type NodeId } from '../../engine/index.js';
 import { channelOf } from '../events/channel.js';
 import { GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
+import { hasRoom } from '../base/memory-share.js';
 import type { EmitWait } from './emit-waits.js';
 
 /** Memory of a queued message besides its payload: the entry, its byte array, promises and the Observable of an emit. */
@@ -24,9 +25,6 @@ const MAX_OWED_BYTES = 262_144;
 
 /** What a message costs on the wire besides its payload, about. */
 const HEADER_BYTES = 32;
-
-/** The part of the memory limit that each lane may use even when other lanes have filled the queue. */
-const RESERVED_SHARE = 1 / 16;
 
 const NOTHING = new Uint8Array(0);
 
@@ -230,9 +228,8 @@ export class BroadcastQueue {
   }
 
   private isFullFor(lane: Lane, { length }: Uint8Array): boolean {
-    const memory = this.bytes + length + (this.length + 1) * ENTRY_BYTES;
-    if (lane.waiting.length === 0 || memory <= this.maxBytes) return false;
-    return lane.memory + length + ENTRY_BYTES > RESERVED_SHARE * this.maxBytes;
+    const total = this.bytes + this.length * ENTRY_BYTES;
+    return lane.waiting.length > 0 && !hasRoom(this.maxBytes, total, lane.memory, length + ENTRY_BYTES);
   }
 
   private copy(payload: Uint8Array): Uint8Array {

@@ -1,6 +1,6 @@
 import type { HandlerLoad, NodeId } from '../../../engine/index.js';
 import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
-import { hasRoom } from '../../../runtime/messaging/memory-budget.js';
+import { hasRoom } from '../../../runtime/base/memory-share.js';
 import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
 import type { GwyhLogger } from '../../../runtime/logging/logger.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
@@ -68,7 +68,7 @@ export class HandlerBacklog {
   offer(queue: HandlerQueue, group: IncomingGroupEvent, payloadBytes: number, run: () => void): boolean {
     const now = this.node.clock.now();
     const bytes = payloadBytes + ENTRY_BYTES;
-    if (!hasRoom(this.maxBytes, this.bytes, queue, bytes)) return false;
+    if (!hasRoom(this.maxBytes, this.bytes, queue.bytes, bytes)) return false;
     this.push(queue, { origin: group.from, bytes, since: now, run, group }, now);
     return true;
   }
