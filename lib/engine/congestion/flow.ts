@@ -213,7 +213,7 @@ export class Flow {
     const isStalled = this.stalledAt === now;
     if (this.dueAt > now && this.dueAt - now < MIN_ROUND_MS && !isStalled) return false;
     if (this.bytesSinceRequest > 0) {
-      const roundMs = (this.path.smoothedMs ?? 0) / (this.control.mode === 'start' ? START_UP_REQUESTS : 1);
+      const roundMs = (this.path.roundTrip.smoothedMs ?? 0) / (this.control.mode === 'start' ? START_UP_REQUESTS : 1);
       const isRound = now - this.requestedAt >= Math.max(MIN_ROUND_MS, roundMs);
       const min = this.limitedAt > this.requestedAt ? MIN_REPORT_BYTES : REPORT_BYTES;
       const ratio = isLast && !this.isPaced ? LAST_REPORT_RATIO : REPORT_RATIO;
@@ -244,7 +244,7 @@ export class Flow {
   }
 
   private get pauseMs(): number {
-    return PAUSE_ROUNDS * Math.max(MIN_ROUND_MS, this.path.smoothedMs ?? 0);
+    return PAUSE_ROUNDS * Math.max(MIN_ROUND_MS, this.path.roundTrip.smoothedMs ?? 0);
   }
 
   private get mayBurst(): boolean {
@@ -327,7 +327,7 @@ export class Flow {
   }
 
   private get retryRequestAt(): number {
-    const timeoutMs = Math.max(MIN_ROUND_MS, REPEAT_ROUND_TRIPS * (this.path.smoothedMs ?? 0));
+    const timeoutMs = Math.max(MIN_ROUND_MS, REPEAT_ROUND_TRIPS * (this.path.roundTrip.smoothedMs ?? 0));
     return this.requestedAt + timeoutMs * 2 ** Math.max(0, this.unansweredRequests - REQUESTS_BEFORE_BACKOFF);
   }
 

@@ -1,13 +1,13 @@
 import { MIN_ROUND_MS } from './congestion-controller.js';
 import { OneWayDelay } from './one-way-delay.js';
-import { ROUND_TRIP_WINDOW_MS, type RoundTrip } from './round-trip.js';
+import { ROUND_TRIP_WINDOW_MS, type RoundTrip, RoundTripEstimator } from './round-trip.js';
 import { SendHistory } from './send-history.js';
 import { WindowedMinimum } from './windowed-minimum.js';
 
 /** Round trip of a link before it was measured, ms. */
 const UNKNOWN_ROUND_TRIP_MS = 100;
 
-/** Smoothing gain of the round trip and the loss ratio. */
+/** Smoothing gain of the loss ratio. */
 const SMOOTHING = 1 / 8;
 
 /** Initial and max delay noise, as fractions of the min round trip. */
@@ -63,8 +63,8 @@ interface Mark {
  * report until a datagram sent after it is reported.
  */
 export class PathMeasurement {
-  /** From sending to report, ms; undefined before the first report. */
-  smoothedMs: number | undefined;
+  /** From sending to report. */
+  readonly roundTrip = new RoundTripEstimator();
   /** Arrival rate (bytes per ms) and queueing delay (ms) of the last round. */
   arrivalRate = 0;
   queueMs = 0;
@@ -128,7 +128,7 @@ export class PathMeasurement {
 
   /** Best available estimate, ms. */
   get roundTripMs(): number {
-    return this.smoothedMs ?? this.heartbeats.smoothedMs ?? UNKNOWN_ROUND_TRIP_MS;
+    return this.roundTrip.smoothedMs ?? this.heartbeats.smoothedMs ?? UNKNOWN_ROUND_TRIP_MS;
   }
 
   get shortestRoundTripMs(): number {
@@ -180,7 +180,7 @@ export class PathMeasurement {
     // A request that overtook the one before it has counted fewer datagrams.
     const received = Math.max(reported.received, this.receivedWithProbes(report));
     const roundTripMs = now - found.sentAt;
-    this.smoothedMs = roundTripMs + (1 - SMOOTHING) * ((this.smoothedMs ?? roundTripMs) - roundTripMs);
+    this.roundTrip.add(roundTripMs);
     this.minRoundTrip.sample(roundTripMs, now);
     const excessMs = roundTripMs - this.shortestRoundTripMs;
     // Cap by the round trip's excess, because a clock step or a suspended host shifts all one-way delays.

@@ -1,8 +1,5 @@
 import { WindowedMinimum } from './windowed-minimum.js';
 
-/** Gain of the smoothed round trip: each sample counts for one eighth (RFC 6298, section 2). */
-const SMOOTHING = 1 / 8;
-
 /** Window of the min round trip, ms. A longer one adapts slowly to a longer route; a shorter one is noisy. */
 export const ROUND_TRIP_WINDOW_MS = 60_000;
 
@@ -12,10 +9,24 @@ export const ROUND_TRIP_WINDOW_MS = 60_000;
  */
 export const NEARNESS_WINDOW_MS = 180_000;
 
-/** Measures the round trip of one link from heartbeats and their replies. */
-export class RoundTrip {
-  /** Smoothed, ms; undefined before the first sample. */
+/**
+ * A smoothed round trip and its mean deviation, as in RFC 6298. Heartbeats, receiver reports and unicast acks each keep
+ * one, because their samples include different waits: none, the path's queue, and the ack delay.
+ */
+export class RoundTripEstimator {
+  /** Undefined before the first sample. */
   smoothedMs: number | undefined;
+  deviationMs = 0;
+
+  add(ms: number): void {
+    const before = this.smoothedMs ?? ms;
+    this.deviationMs += (Math.abs(ms - before) - this.deviationMs) / 4;
+    this.smoothedMs = before + (ms - before) / 8;
+  }
+}
+
+/** Measures the round trip of one link from heartbeats and their replies. */
+export class RoundTrip extends RoundTripEstimator {
   /** The last sample, ms, and when it came. */
   lastMs = Infinity;
   lastAt = -Infinity;
@@ -35,7 +46,7 @@ export class RoundTrip {
   sample(ms: number, now: number): void {
     this.lastMs = ms;
     this.lastAt = now;
-    this.smoothedMs = this.smoothedMs === undefined ? ms : this.smoothedMs + SMOOTHING * (ms - this.smoothedMs);
+    this.add(ms);
     this.min.sample(ms, now);
     this.minOfPath.sample(ms, now);
   }

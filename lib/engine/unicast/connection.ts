@@ -363,11 +363,11 @@ export class Connection {
   }
 
   /** The retransmission timeout, with exponential backoff. */
-  private retryMs({ roundTripMs, deviationMs }: SendStream, peer: Peer, now: number): number {
+  private retryMs({ roundTrip }: SendStream, peer: Peer, now: number): number {
     const { progressAt, retries } = this.path;
-    const expectedMs = roundTripMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
+    const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
     const timeoutMs =
-      expectedMs + 4 * deviationMs + 2 * ACK_DELAY_MS + (this.isPatient ? 1.25 * PATIENT_ACK_DELAY_MS : 0);
+      expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + (this.isPatient ? 1.25 * PATIENT_ACK_DELAY_MS : 0);
     const maxMs = now - progressAt < EARLY_SILENCE_MS ? EARLY_BACKOFF_MS : MAX_BACKOFF_MS;
     return Math.max(timeoutMs, Math.min(maxMs, timeoutMs * 2 ** retries));
   }

@@ -1,3 +1,4 @@
+import { RoundTripEstimator } from '../congestion/round-trip.js';
 import { MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
 import { HEADER_BYTES, writeHeader } from './message-framing.js';
 
@@ -30,9 +31,8 @@ export class SendStream {
   acked: number;
   sent: number;
   end: number;
-  /** Smoothed time from transmission to ack, and its mean deviation, in ms (RFC 6298). */
-  roundTripMs: number | undefined;
-  deviationMs = 0;
+  /** From transmission to ack. */
+  readonly roundTrip = new RoundTripEstimator();
   /** When an ack last showed a loss. A timeout proves none, since it mostly means that a process was busy. */
   lostAt = -Infinity;
   private buffer = NO_BYTES;
@@ -119,7 +119,7 @@ export class SendStream {
 
   /** Marks overdue chunks that a later transmission has overtaken. Returns when to look again. */
   detectLoss(now: number): number {
-    const delayMs = (this.roundTripMs ?? 0) + Math.max(1, 2 * this.deviationMs);
+    const delayMs = (this.roundTrip.smoothedMs ?? 0) + Math.max(1, 2 * this.roundTrip.deviationMs);
     let next = Infinity;
     for (const chunk of this.chunks) {
       if (chunk.start >= this.reportedUntil) break;
@@ -175,10 +175,7 @@ export class SendStream {
   }
 
   private sample(elapsedMs: number, linkMs: number): void {
-    const ms = Math.min(elapsedMs, 2 * Math.max(linkMs, this.roundTripMs ?? 0) + MAX_JUMP_MS);
-    const smoothed = this.roundTripMs ?? ms;
-    this.deviationMs += (Math.abs(ms - smoothed) - this.deviationMs) / 4;
-    this.roundTripMs = smoothed + (ms - smoothed) / 8;
+    this.roundTrip.add(Math.min(elapsedMs, 2 * Math.max(linkMs, this.roundTrip.smoothedMs ?? 0) + MAX_JUMP_MS));
   }
 
   private reserve(bytes: number): void {

@@ -252,7 +252,7 @@ function rounds(count: number, lost: number, arrivesAfter: (round: number) => nu
 describe('what is measured of the path', () => {
   it('is the round trip, and how fast what was sent arrives', () => {
     rounds(20, 0, () => 20);
-    expect(flow.path.smoothedMs).toBeCloseTo(40, 6);
+    expect(flow.path.roundTrip.smoothedMs).toBeCloseTo(40, 6);
     expect(flow.path.arrivalRate).toBeCloseTo(120, 6);
     expect([flow.path.queueMs, flow.path.lossRatio]).toEqual([0, 0]);
   });

@@ -81,5 +81,5 @@ it('does not take a stall of the process for the round trip', () => {
     receiver.receive(sender.next(50, sentAt));
     sender.onAck(receiver.takeAck(), ackedAt, 2);
   }
-  expect(sender.roundTripMs + 4 * sender.deviationMs).toBeLessThan(300);
+  expect(sender.roundTrip.smoothedMs + 4 * sender.roundTrip.deviationMs).toBeLessThan(300);
 });
