@@ -39,6 +39,7 @@ const ENGINE_LAYERS = [
   'broadcast/message',
   'broadcast/repair',
   'broadcast/routing',
+  'broadcast/zones',
   'broadcast',
   'reconciliation',
   'flow',

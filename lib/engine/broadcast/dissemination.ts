@@ -32,14 +32,12 @@ import { Backfill } from './repair/backfill.js';
 import { CacheServer } from './repair/cache-server.js';
 import { isUpstream } from './repair/holder-selection.js';
 import { Retransmission } from './repair/retransmission.js';
-import { BridgeFailover } from './routing/bridge-failover.js';
 import { BroadcastTree } from './routing/broadcast-tree.js';
 import { isFlooded } from './routing/flooding.js';
 import { Forwarder } from './routing/forwarder.js';
 import { ForwardingRequests } from './routing/forwarding-requests.js';
 import { IhaveSender } from './routing/ihave-sender.js';
 import { LargeMessages } from './routing/large-messages.js';
-import { Markers } from './routing/markers.js';
 import { StreamStarts } from './routing/stream-starts.js';
 import { FLOOD_SEGMENTS } from './stream/large-message.js';
 import { OriginStream, type StreamLink } from './stream/origin-stream.js';
@@ -47,6 +45,8 @@ import { isQueuedForUs, sendDelayMs } from './stream/queued-segments.js';
 import { SegmentCache } from './stream/segment-cache.js';
 import { sendModeOf } from './stream/send-mode.js';
 import { Streams } from './stream/streams.js';
+import { BridgeFailover } from './zones/bridge-failover.js';
+import { Markers } from './zones/markers.js';
 
 /** How often caches and idle streams are swept, ms. */
 const SWEEP_MS = 10_000;
@@ -109,6 +109,7 @@ export class Dissemination {
       peers,
       this.streams,
       this.cache,
+      this.cacheServer,
       this.retransmission,
       this.delivery.ordering,
       this.ihaves,

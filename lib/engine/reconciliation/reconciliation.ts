@@ -1,7 +1,7 @@
 import { Timer } from '../base/timer-heap.js';
 import type { Dissemination } from '../broadcast/dissemination.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
-import { commonZones, isWithheld, RELAY_LEASE_MS } from '../broadcast/stream/send-mode.js';
+import { commonZones, isWithheld } from '../broadcast/stream/send-mode.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
@@ -100,7 +100,10 @@ export class Reconciliation implements PositionSource {
     this.closingSince = Math.min(this.closingSince, now);
     // Other zones cannot confirm restricted messages before their marker, which may be 10 s away.
     markers.flush(now);
-    if (handover.unconfirmed > 0 && now - this.closingSince >= ENTRUST_MS) this.entrustWithheld(now);
+    if (handover.unconfirmed > 0 && now - this.closingSince >= ENTRUST_MS) {
+      for (const peer of this.peers.broadcastLinks)
+        if (markers.entrust(peer, handover.settled + 1, now)) this.confirmations.delete(peer);
+    }
     const behind = this.peers.broadcastLinks.filter(peer => this.confirmedBy(peer) < own.newest);
     for (const peer of behind) this.senders.get(peer)?.poll(own.position, now);
     // Before the join, the only links may be other jobs that are about to close.
@@ -151,19 +154,6 @@ export class Reconciliation implements PositionSource {
     return { id, boot, highest, ageMs, settled, expired, baseline, isExact, isTracked };
   }
 
-  /** Leaves unconfirmed restricted messages with the links that got only markers, which can then relay them. */
-  private entrustWithheld(now: number): void {
-    const { streams, handover, markers, cacheServer } = this.dissemination;
-    const { own } = streams;
-    for (const peer of this.peers.broadcastLinks) {
-      const first = markers.firstWithheld(peer, handover.settled + 1, own.newest, now);
-      if (first === Infinity) continue;
-      own.link(peer).relay(now + RELAY_LEASE_MS);
-      cacheServer.sendFrom(own, peer, first, now);
-      this.confirmations.delete(peer);
-    }
-  }
-
   /** Refines the position's answer by bisecting the cache. A hole there can only make the result lower. */
   private emittedBy(stream: OriginStream, time: number): number {
     const { position, window } = stream;
@@ -211,7 +201,7 @@ export class Reconciliation implements PositionSource {
       if (link === peer) continue;
       if (isUrgent) sender.sendBy(position, now + BATCH_MS);
       else if (position.isTracked !== isTracked) sender.queue(position, false, now);
-      else if (record.highest > highest && (zones === undefined || !isWithheld(stream!, link, zones, now)))
+      else if (record.highest > highest && !isWithheld(stream!, link, zones, now))
         sender.queue(position, true, now);
     }
   }
@@ -248,7 +238,7 @@ export class Reconciliation implements PositionSource {
       // Other zones have no use for a position that only restricted messages have moved.
       const zones = stream && commonZones(stream, Math.min(reported + 1, highest), highest);
       for (const [peer, sender] of this.senders) {
-        if (zones === undefined || !isWithheld(stream!, peer, zones, now)) sender.queue(position, isRoutine, now);
+        if (!isWithheld(stream!, peer, zones, now)) sender.queue(position, isRoutine, now);
       }
     }
     this.detector.tick(now, position => {

@@ -15,15 +15,16 @@ import {
   type Segment,
 } from '../../wire/segment-frame.js';
 import type { Ordering } from '../message/ordering.js';
+import type { CacheServer } from '../repair/cache-server.js';
 import { isUpstream } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
+import { isFlooded } from '../routing/flooding.js';
+import type { IhaveSender } from '../routing/ihave-sender.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import { ScopeBudget, ScopeLog } from '../stream/scope-log.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import { isWithheld, RELAY_LEASE_MS, sendModeOf } from '../stream/send-mode.js';
 import type { Streams } from '../stream/streams.js';
-import { isFlooded } from './flooding.js';
-import type { IhaveSender } from './ihave-sender.js';
 
 /**
  * Other zones need a marker only ahead of their next message. It is also sent after a delay, ms, for the addressed nodes
@@ -49,6 +50,7 @@ export class Markers {
     private readonly peers: PeerTable,
     private readonly streams: Streams,
     private readonly cache: SegmentCache,
+    private readonly cacheServer: CacheServer,
     private readonly retransmission: Retransmission,
     private readonly ordering: Ordering,
     private readonly ihaves: IhaveSender,
@@ -102,6 +104,16 @@ export class Markers {
       each => isWithheld(own, peer, each.zones, now) && this.hasAudience(each),
     );
     return Math.max(first, scope?.first ?? Infinity);
+  }
+
+  /** Sends the own restricted messages from `first` on to a link that got only markers. Returns whether there were any. */
+  entrust(peer: Peer, first: number, now: number): boolean {
+    const { own } = this.streams;
+    const withheld = this.firstWithheld(peer, first, own.newest, now);
+    if (withheld === Infinity) return false;
+    own.link(peer).relay(now + RELAY_LEASE_MS);
+    this.cacheServer.sendFrom(own, peer, withheld, now);
+    return true;
   }
 
   private originated(scope: Scope, now: number): void {
