@@ -1,5 +1,6 @@
 /** The engine's interface. The rest of the library imports no other engine file. */
 export { isWrittenAs } from './base/ascii.js';
+export { readUint, writeUint } from './base/byte-order.js';
 export { type Endpoint, formatEndpoint, isLoopback, sameEndpoint } from './base/endpoint.js';
 export { Fifo } from './base/fifo.js';
 export { JUMBO_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';

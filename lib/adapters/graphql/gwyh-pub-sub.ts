@@ -109,12 +109,12 @@ export class GwyhPubSub<Events extends object = Record<string, any>> extends Pub
   /** Subscribes to the triggers, with these options, at the first call of `next()`. */
   override asyncIterableIterator<T>(triggers: string | readonly string[], options?: object): GwyhPubSubIterator<T> {
     // Version 2 has the other name. Neither version passes options on.
-    const base = PubSubEngine.prototype as any;
+    const base = PubSubEngine.prototype as unknown as Record<string, (triggers: unknown) => GwyhPubSubIterator<T>>;
     const engine = {
       subscribe: (trigger: never, onMessage: never) => this.subscribe(trigger, onMessage, options ?? {}),
       unsubscribe: (id: number) => this.unsubscribe(id),
     };
-    return (base.asyncIterableIterator ?? base.asyncIterator).call(engine, triggers);
+    return (base.asyncIterableIterator ?? base.asyncIterator)!.call(engine, triggers);
   }
 
   /** The name of `asyncIterableIterator()` in version 2 of `graphql-subscriptions`. */

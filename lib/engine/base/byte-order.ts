@@ -1,4 +1,4 @@
-/** Integers on the wire are little-endian, except in addresses and MessagePack. */
+/** Integers on the wire are little-endian, except in addresses, MessagePack and unicast messages. */
 
 export function readUint32(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
@@ -21,4 +21,15 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
   const whole = value >= 0 && value <= Number.MAX_SAFE_INTEGER ? Math.floor(value) : 0;
   writeUint32(bytes, at, whole % 0x1_0000_0000);
   writeUint32(bytes, at + 4, Math.floor(whole / 0x1_0000_0000));
+}
+
+/** Big-endian. In code that runs only now and then, the checks in the methods of `Buffer` cost several times as much. */
+export function writeUint(bytes: Uint8Array, at: number, length: number, value: number): void {
+  for (let i = at + length - 1, rest = value; i >= at; i--, rest = Math.floor(rest / 256)) bytes[i] = rest;
+}
+
+export function readUint(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let i = at; i < at + length; i++) value = value * 256 + bytes[i]!;
+  return value;
 }

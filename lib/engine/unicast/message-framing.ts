@@ -1,3 +1,5 @@
+import { writeUint } from '../base/byte-order.js';
+
 /** Body length (4 bytes), kind (1) and id (6), big-endian. */
 export const HEADER_BYTES = 11;
 
@@ -22,9 +24,9 @@ export function sizeClassOf(bodyBytes: number): number {
 type MessageListener = (kind: number, id: number, body: Uint8Array | undefined, length: number) => void;
 
 export function writeHeader(target: Uint8Array, at: number, kind: number, id: number, length: number): void {
-  for (let i = 3, rest = length; i >= 0; i--, rest >>>= 8) target[at + i] = rest;
+  writeUint(target, at, 4, length);
   target[at + 4] = kind;
-  for (let i = 10, rest = id; i >= 5; i--, rest = Math.floor(rest / 256)) target[at + i] = rest;
+  writeUint(target, at + 5, 6, id);
 }
 
 /** Splits a byte stream into messages. A body that arrives in one piece is not copied. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../engine/index.js';
+import { type NodeId, readUint, writeUint } from '../../engine/index.js';
 import { isStrings } from '../directory/interest.js';
 import { type Position, Topic } from './topic.js';
 
@@ -67,17 +67,6 @@ export function encodeEventsHeader(message: EventsMessage): Uint8Array {
   writeUint(header, 22, 2, bytes.length);
   header.set(bytes, HEADER_BYTES);
   return header;
-}
-
-/** Big-endian. In code that runs only now and then, the checks in the methods of `Buffer` cost several times as much. */
-export function writeUint(bytes: Uint8Array, at: number, length: number, value: number): void {
-  for (let i = at + length - 1, rest = value; i >= at; i--, rest = Math.floor(rest / 256)) bytes[i] = rest;
-}
-
-export function readUint(bytes: Uint8Array, at: number, length: number): number {
-  let value = 0;
-  for (let i = at; i < at + length; i++) value = value * 256 + bytes[i]!;
-  return value;
 }
 
 export class EventsDecoder {

@@ -8,6 +8,7 @@ import {
   type NodeId,
   RESPONSIVE_MS,
   Timer,
+  writeUint,
 } from '../../engine/index.js';
 import { GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
 import { hasRoom } from '../base/memory-share.js';
@@ -18,7 +19,7 @@ import { Kind } from '../messaging/messages.js';
 import { ENTRY_BYTES } from '../pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
 import { Backpressure } from './backpressure.js';
-import { encodePositions, HEADER_BYTES, LENGTH_BYTES, type Progress, writeUint } from './direct-messages.js';
+import { encodePositions, HEADER_BYTES, LENGTH_BYTES, type Progress } from './direct-messages.js';
 import type { DirectParts } from './direct-parts.js';
 import { type Batch, EventLog, Lane } from './event-log.js';
 import { gossipFarewell } from './farewell.js';

@@ -5,9 +5,10 @@ import {
   Fifo,
   type MissedReason,
   type NodeId,
+  readUint,
 } from '../../engine/index.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
-import { type EventsMessage, Flag, LENGTH_BYTES, readUint } from './direct-messages.js';
+import { type EventsMessage, Flag, LENGTH_BYTES } from './direct-messages.js';
 import type { DirectParts } from './direct-parts.js';
 import { Positions } from './topic.js';
 
