@@ -115,18 +115,18 @@ export class GwyhNode {
   constructor(options: GwyhNodeOptionsInput = {}) {
     this.settings = resolveSettings(options, process.env);
     this.parts = new NodeParts(this.settings, {
-      nameOf: id => this.requests?.directory.nameOf(id),
+      nameOf: id => this.running?.messaging.directory.nameOf(id),
       addressOf: id => {
         const member = this.engine?.member(id);
         return member && formatEndpoint(member.endpoint);
       },
-      fetchName: id => this.isRunning && this.requests!.directory.fetch(id),
+      fetchName: id => this.isRunning && this.running!.messaging.directory.fetch(id),
       // Before the start, a broadcast stays in the queue.
       send: (payload, zones, isEvent, isForced) =>
         this.running?.send(payload, zones, isEvent, isForced) ?? 'queue_full',
       findDelayingListener: isEvent => this.engine?.findDelayingListener(isEvent),
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
-      servicesChanged: () => this.requests?.servicesChanged(),
+      servicesChanged: () => this.running?.messaging.servicesChanged(),
     });
     this.id = this.parts.id;
     this.zone = this.settings.zone;
@@ -249,7 +249,7 @@ export class GwyhNode {
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
     const rejected = this.rejectIfUnsendable(payload, this.state === 'running');
     if (rejected !== undefined) return rejected;
-    if (options?.zones === undefined) return this.requests!.events.broadcast(payload, undefined, this.pattern);
+    if (options?.zones === undefined) return this.running!.messaging.events.broadcast(payload, undefined, this.pattern);
     let zones: readonly string[];
     try {
       zones = parseZones(options.zones);
@@ -257,7 +257,7 @@ export class GwyhNode {
       return Promise.reject(error as Error);
     }
     for (const zone of zones) this.parts.zoneSpellings.note(zone);
-    return this.requests!.events.broadcast(payload, zones, this.pattern);
+    return this.running!.messaging.events.broadcast(payload, zones, this.pattern);
   }
 
   /**
@@ -274,7 +274,7 @@ export class GwyhNode {
     isRouted = true,
     encodedPattern = pattern,
   ): Promise<void> {
-    const refusal = isRouted ? undefined : this.requests?.groups.emitter.refuseUnrouted(pattern, payload);
+    const refusal = isRouted ? undefined : this.running?.messaging.groups.emitter.refuseUnrouted(pattern, payload);
     if (refusal !== undefined) return Promise.reject(refusal);
     const taken = this.parts.queue.taken;
     this.parts.lastPattern = pattern;
@@ -289,7 +289,7 @@ export class GwyhNode {
     this.meters.emitted(pattern).count++;
     if (!isRouted) return sending;
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
-    const { events, groups, directory } = this.requests!;
+    const { events, groups, directory } = this.running!.messaging;
     const isHandled = events.hadListeners || groups.emitter.hasGroups(pattern, zones);
     if (!isHandled && !this.parts.services.interest.of(APPLICATION_LANE)?.matches(encodedPattern))
       this.parts.unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
@@ -394,7 +394,7 @@ export class GwyhNode {
    */
   async drain(): Promise<void> {
     this.parts.services.drain();
-    await this.requests?.drain();
+    await this.running?.messaging.drain();
   }
 
   /** This node's current tags. */
@@ -439,7 +439,7 @@ export class GwyhNode {
   handlersBehind(origin: NodeId): void {
     if (this.state !== 'running' || origin === this.id) return;
     this.engine!.handlersBehind(this.clock.now(), origin);
-    this.requests!.events.receiver.handlersBehind(origin);
+    this.running!.messaging.events.receiver.handlersBehind(origin);
     this.running!.pump.drainAfterReactions();
   }
 
@@ -492,7 +492,7 @@ export class GwyhNode {
     return {
       ...ZERO_METRICS,
       ...this.running?.metrics(),
-      ...this.parts.metrics(this.requests?.events.sender.longestQueue),
+      ...this.parts.metrics(this.running?.messaging.events.sender.longestQueue),
     };
   }
 
@@ -508,7 +508,7 @@ export class GwyhNode {
    * @internal
    */
   advertisedBy(id: NodeId): PatternInfo[] {
-    const keys = this.requests?.directory.profileOf(id).catalog.keysIn('') ?? [];
+    const keys = this.running?.messaging.directory.profileOf(id).catalog.keysIn('') ?? [];
     return keys.flatMap(({ key, isPattern }) => patternOfKey(key, isPattern) ?? []);
   }
 
@@ -558,7 +558,7 @@ export class GwyhNode {
   }
 
   private get requests(): Requests | undefined {
-    return this.running?.requests;
+    return this.running?.messaging.requests;
   }
 
   private startedRequests(): Requests {
@@ -638,7 +638,9 @@ export class GwyhNode {
     if (rejected !== undefined) return rejected;
     // A failure rejects the queued broadcasts.
     if (this.state === 'new') this.start().catch(() => undefined);
-    return this.requests?.events.broadcast(payload, zones, undefined) ?? this.parts.queue.broadcast(payload, zones);
+    return (
+      this.running?.messaging.events.broadcast(payload, zones, undefined) ?? this.parts.queue.broadcast(payload, zones)
+    );
   }
 
   private rejectIfUnsendable(payload: Uint8Array, isOpen: boolean): Promise<never> | undefined {

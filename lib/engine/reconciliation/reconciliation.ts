@@ -201,8 +201,7 @@ export class Reconciliation implements PositionSource {
       if (link === peer) continue;
       if (isUrgent) sender.sendBy(position, now + BATCH_MS);
       else if (position.isTracked !== isTracked) sender.queue(position, false, now);
-      else if (record.highest > highest && !isWithheld(stream!, link, zones, now))
-        sender.queue(position, true, now);
+      else if (record.highest > highest && !isWithheld(stream!, link, zones, now)) sender.queue(position, true, now);
     }
   }
 

@@ -19,7 +19,7 @@ import type { MemberInfo } from '../events/node-listeners.js';
 import { SeedResolver } from '../discovery/seed-resolver.js';
 import { ConnectionWarnings } from '../warnings/connection-warnings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
-import { Requests } from '../requests/requests.js';
+import { Messaging } from './messaging.js';
 import type { StatusService } from '../status/status-service.js';
 import type { NodeParts } from './node-parts.js';
 
@@ -27,7 +27,7 @@ import type { NodeParts } from './node-parts.js';
 export class RunningNode {
   readonly engine: GwyhEngine;
   readonly pump: EnginePump;
-  readonly requests: Requests;
+  readonly messaging: Messaging;
   private readonly seeds: SeedResolver;
   private readonly connectionWarnings: ConnectionWarnings;
   private readonly leftBehind: LeftBehindWarnings;
@@ -56,32 +56,28 @@ export class RunningNode {
       event => this.dispatch(event),
       () => {
         parts.queue.retry();
-        this.requests.resumeWriters();
+        this.messaging.resumeWriters();
       },
-      () => this.requests.events.sender.flush(),
+      () => this.messaging.events.sender.flush(),
     );
     const self = Object.freeze({ id, zone: settings.zone });
     this.leftBehind = new LeftBehindWarnings(network, labels);
-    this.requests = new Requests(self, settings, engine, this.pump, parts.services, {
+    this.messaging = new Messaging(self, settings, engine, this.pump, parts.services, {
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       labels,
       waits: parts.waits,
       tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
-      events: {
-        interest: parts.services.interest,
-        queue: parts.queue,
-        waits: parts.waits,
-        missed: parts.missed,
-        labels,
-        leftBehind: this.leftBehind,
-        undelivered: parts.undelivered,
-        handlerLoad: origin => parts.handlerLoad?.(origin),
-        isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
-        deliver: (lane, event) =>
-          lane === APPLICATION_LANE ? listeners.emitBroadcast(event) : listeners.emitChannel(lane, event),
-      },
+      interest: parts.services.interest,
+      queue: parts.queue,
+      missed: parts.missed,
+      leftBehind: this.leftBehind,
+      undelivered: parts.undelivered,
+      handlerLoad: origin => parts.handlerLoad?.(origin),
+      isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
+      deliver: (lane, event) =>
+        lane === APPLICATION_LANE ? listeners.emitBroadcast(event) : listeners.emitChannel(lane, event),
     });
     this.connectionWarnings = new ConnectionWarnings(
       settings,
@@ -127,25 +123,26 @@ export class RunningNode {
   }
 
   metrics(): Record<string, number> {
-    const { socket, requests } = this;
+    const { socket, messaging } = this;
     const engine = this.engine.metrics();
     return {
       ...engine,
-      broadcastsUnconfirmed: engine.broadcastsUnconfirmed! + requests.events.sender.log.unconfirmed,
-      eventsHeldBytes: engine.eventsHeldBytes! + requests.events.receiver.heldBytes,
+      broadcastsUnconfirmed: engine.broadcastsUnconfirmed! + messaging.events.sender.log.unconfirmed,
+      eventsHeldBytes: engine.eventsHeldBytes! + messaging.events.receiver.heldBytes,
       sendErrors: socket.sendErrors,
       socketQueueBytes: socket.queuedBytes,
       socketOffload: socket.offload?.isActive ? 1 : 0,
       keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
       ...this.pump.metrics,
-      ...requests.metrics,
-      ...requests.groups.metrics,
+      ...messaging.requests.metrics,
+      ...messaging.groups.metrics,
     };
   }
 
   describe(member: Parameters<typeof describeMember>[0]): MemberInfo {
     const { id } = member;
-    return describeMember(member, this.engine.peer(id), this.requests.tagsOf(id), this.requests.directory.nameOf(id));
+    const { directory } = this.messaging;
+    return describeMember(member, this.engine.peer(id), directory.profileOf(id).tags, directory.nameOf(id));
   }
 
   setKeyring(keyring: Keyring): void {
@@ -167,7 +164,7 @@ export class RunningNode {
     const sequence = engine.lastSequence + 1;
     const result = engine.broadcast(pump.timeOfMessage(), payload, zones, isEvent, isForced);
     if (result !== 'accepted') return result;
-    this.requests.events.gossiped(payload, zones, sequence);
+    this.messaging.events.gossiped(payload, zones, sequence);
     pump.drainAfterMessage(payload.length);
     return result;
   }
@@ -182,28 +179,28 @@ export class RunningNode {
 
   /** Waits for requests and the last broadcasts, and leaves the cluster. Returns how many no peer has confirmed. */
   async leave(): Promise<number> {
-    const { engine, requests, parts } = this;
+    const { engine, messaging, parts } = this;
     engine.ignoreHandlers();
     parts.services.drain();
-    await requests.close();
+    await messaging.close();
     await leaveGracefully(
       parts.settings,
       engine,
       parts.queue,
       this.pump,
       this.socket,
-      requests.groups,
-      requests.events,
+      messaging.groups,
+      messaging.events,
     );
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
-    return engine.discardUnconfirmed() + requests.events.sender.discardUnconfirmed();
+    return engine.discardUnconfirmed() + messaging.events.sender.discardUnconfirmed();
   }
 
   /** Stops the timers and erases the keys. */
   stop(): void {
     this.leftBehind.flush();
-    this.requests.stop();
+    this.messaging.stop();
     this.pump.stop();
     this.engine.wipe();
   }
@@ -212,15 +209,15 @@ export class RunningNode {
     const { parts } = this;
     switch (event.type) {
       case 'broadcast':
-        return this.requests.events.receiveGossiped(APPLICATION_LANE, event);
+        return this.messaging.events.receiveGossiped(APPLICATION_LANE, event);
       case 'unicast':
-        return this.requests.receive(event);
+        return this.messaging.receive(event);
       case 'unicast_path':
-        return this.requests.pathChanged(event.id, event.state);
+        return this.messaging.pathChanged(event.id, event.state);
       case 'unicast_failed':
-        return this.requests.abandon(event.id, event.reason === 'unsupported');
+        return this.messaging.abandon(event.id, event.reason === 'unsupported');
       case 'channel':
-        return this.requests.events.receiveGossiped(event.zone, event.broadcast);
+        return this.messaging.events.receiveGossiped(event.zone, event.broadcast);
       case 'message_lost':
         return parts.listeners.emitMessageLost(event.message);
       case 'missed':
@@ -256,11 +253,11 @@ export class RunningNode {
         this.seeds.start();
         return parts.listeners.emitReadiness(false);
       case 'ready':
-        this.requests.ready();
+        this.messaging.ready();
         parts.undelivered.flush();
         return parts.listeners.emitReadiness(true);
       default:
-        this.requests.memberChanged(event);
+        this.messaging.memberChanged(event);
         parts.zoneSpellings.note(event.member.zone);
         if (!parts.listeners.hasMemberListeners(event.type)) return;
         parts.listeners.emitMember(event.type, this.describe(event.member));

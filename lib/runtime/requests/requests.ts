@@ -1,135 +1,75 @@
-import type { GwyhEngine, MemberEvent, NodeId, PathState, UnicastEvent } from '../../engine/index.js';
-import type { NodeSettings } from '../config/node-settings.js';
-import type { Tags } from '../config/tags.js';
-import type { EnginePump } from '../pump/engine-pump.js';
-import type { EmitWaits } from '../pump/emit-waits.js';
+import type { GwyhEngine, NodeId, PathState, UnicastEvent } from '../../engine/index.js';
 import { GwyhClosedError } from '../base/errors.js';
-import type { MemberLabels } from '../warnings/member-labels.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import type { Directory } from '../directory/directory.js';
+import type { JoinProgress } from '../directory/join-progress.js';
+import type { Services } from '../directory/services.js';
+import { Router } from '../load-balancing/router.js';
 import type { MemberInfo } from '../members/member-info.js';
+import { Kind, NO_BYTES } from '../messaging/messages.js';
+import type { FindMembersOptions, MemberResult, ReplyObserver, RequestAllOptions } from '../messaging/request-types.js';
 import type { AvoidedMember } from '../statistics/statistics-types.js';
+import type { MemberLabels } from '../warnings/member-labels.js';
 import { AllCaller } from './call-all.js';
 import { CallStatistics } from './call-statistics.js';
 import type { CallMode } from './call.js';
-import { Directory } from '../directory/directory.js';
-import type { DirectParts } from '../direct/direct-parts.js';
-import { EventRouting } from '../direct/event-routing.js';
-import { QueueGroups } from '../queue-groups/queue-groups.js';
-import { JoinProgress } from '../directory/join-progress.js';
-import { Kind, NO_BYTES } from '../messaging/messages.js';
-import { Messenger } from '../messaging/messenger.js';
 import { OneWaySender } from './one-way-sender.js';
 import type { Query } from './query.js';
-import { Reachability } from '../load-balancing/reachability.js';
 import { type ClientParts, RequestClient } from './request-client.js';
 import { GwyhTimeoutError } from './request-errors.js';
 import { RequestServer } from './request-server.js';
-import type {
-  FindMembersOptions,
-  MemberIdentity,
-  MemberResult,
-  ReplyObserver,
-  RequestAllOptions,
-} from '../messaging/request-types.js';
-import { Router } from '../load-balancing/router.js';
-import { Scheduler } from '../messaging/scheduler.js';
-import type { Services } from '../directory/services.js';
 import { WaitList } from './wait-list.js';
 
-const DRAIN_POLL_MS = 5;
-
 /** What requests need from their node. */
-interface RequestsHost {
+export interface RequestsHost {
   /** Describes a live member, or the node itself. */
   describe(id: NodeId): MemberInfo;
   readonly labels: MemberLabels;
-  readonly waits: EmitWaits;
-  tagsChanged(id: NodeId): void;
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
   readonly onListenerError: (error: unknown) => void;
-  readonly events: Omit<DirectParts, 'engine' | 'pump' | 'messenger' | 'scheduler' | 'directory' | 'join'>;
 }
 
-/** Connects the parts that implement requests, queue groups and tags on a running node. */
-export class Requests {
-  readonly events: EventRouting;
-  readonly groups: QueueGroups;
+/** What they share with events. */
+interface SharedParts extends Pick<ClientParts, 'messenger' | 'scheduler' | 'reachability'> {
+  readonly engine: GwyhEngine;
   readonly directory: Directory;
-  private readonly scheduler: Scheduler;
-  private readonly messenger: Messenger;
-  private readonly reachability: Reachability;
-  private readonly join: JoinProgress;
-  private readonly router: Router;
-  private readonly waitList: WaitList;
+  readonly join: JoinProgress;
+}
+
+/** Makes and serves the requests of a running node. */
+export class Requests {
+  readonly parts: ClientParts;
+  readonly client: RequestClient;
+  readonly server: RequestServer;
   private readonly allCaller: AllCaller;
-  private readonly client: RequestClient;
-  private readonly server: RequestServer;
   private readonly oneWay: OneWaySender;
-  private draining: Promise<void> | undefined;
   private isClosed = false;
 
-  constructor(
-    self: MemberIdentity,
-    private readonly settings: NodeSettings,
-    private readonly engine: GwyhEngine,
-    pump: EnginePump,
-    services: Services,
-    host: RequestsHost,
-  ) {
-    const scheduler = (this.scheduler = new Scheduler(settings.network));
-    const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
-    this.directory = new Directory(engine, messenger, scheduler, services, (id, haveTagsChanged) => {
-      this.routesChanged();
-      this.events.profileChanged(id);
-      this.groups.profileChanged(id);
-      if (haveTagsChanged) host.tagsChanged(id);
-    });
-    const reachability = (this.reachability = new Reachability(settings, host.labels, engine, scheduler, id =>
-      this.abandon(id, false),
-    ));
-    const join = (this.join = new JoinProgress(engine, scheduler.now()));
-    this.router = new Router(self, engine, this.directory, reachability, join, query =>
-      this.server.servesOwnCall(query.service),
-    );
-    this.waitList = new WaitList(scheduler, now => Number(join.isJoining(now)) + 2 * Number(join.knowsAllMembers(now)));
-    const parts: ClientParts = {
+  constructor(settings: NodeSettings, shared: SharedParts, services: Services, host: RequestsHost) {
+    const { engine, messenger, scheduler, directory, reachability, join } = shared;
+    const { onListenerError } = host;
+    const parts: ClientParts = (this.parts = {
       messenger,
       scheduler,
       reachability,
-      router: this.router,
-      waitList: this.waitList,
-      statistics: new CallStatistics(services.meters, this.directory),
+      router: new Router(messenger.self, engine, directory, reachability, join, query =>
+        this.server.servesOwnCall(query.service),
+      ),
+      waitList: new WaitList(scheduler, now => Number(join.isJoining(now)) + 2 * Number(join.knowsAllMembers(now))),
+      statistics: new CallStatistics(services.meters, directory),
       describe: id => host.labels.labelOf(id),
       joinError: ({ service }) =>
         new GwyhTimeoutError(service.name, undefined, `this node has not joined a cluster. ${host.explainIsolation()}`),
-      onListenerError: host.onListenerError,
-    };
+      onListenerError,
+    });
     this.client = new RequestClient(settings, parts);
-    this.allCaller = new AllCaller(engine, this.client, parts, join, this.directory, {
+    this.allCaller = new AllCaller(engine, this.client, parts, join, directory, {
       describe: id => host.describe(id),
-      tagsOf: id => this.tagsOf(id),
+      tagsOf: id => directory.profileOf(id).tags,
     });
-    this.server = new RequestServer(
-      settings.maxMessageBytes,
-      engine,
-      messenger,
-      scheduler,
-      services,
-      host.onListenerError,
-    );
-    this.oneWay = new OneWaySender(engine, messenger, this.directory, parts);
-    this.events = new EventRouting(settings, {
-      ...host.events,
-      engine,
-      pump,
-      messenger,
-      scheduler,
-      join,
-      directory: this.directory,
-    });
-    const { labels, waits } = host;
-    const { directory } = this;
-    this.groups = new QueueGroups(settings, { ...parts, engine, join, directory, labels, waits }, services);
+    this.server = new RequestServer(settings.maxMessageBytes, engine, messenger, scheduler, services, onListenerError);
+    this.oneWay = new OneWaySender(engine, messenger, directory, parts);
   }
 
   get metrics(): Record<string, number> {
@@ -138,11 +78,12 @@ export class Requests {
   }
 
   get avoided(): AvoidedMember[] {
-    return this.router.avoided(this.scheduler.now());
+    return this.parts.router.avoided(this.parts.scheduler.now());
   }
 
-  tagsOf(id: NodeId): Tags {
-    return this.directory.profileOf(id).tags;
+  /** Whether a reply or an acknowledgement is still to come. */
+  get hasUnfinishedCalls(): boolean {
+    return this.client.isAwaitingReply || this.server.hasUnackedReplies || this.oneWay.hasUnacked;
   }
 
   /** Asks one member. Returns a function that cancels. Throws a GwyhClosedError or a GwyhQueueFullError. */
@@ -168,78 +109,27 @@ export class Requests {
     this.oneWay.send(member, query);
   }
 
-  receive(message: UnicastEvent): void {
-    const { from, kind, body } = message;
-    switch (kind) {
-      case Kind.request:
-      case Kind.cancel:
-      case Kind.keepAlive:
-      case Kind.drainingAck:
-        if (this.events.receiver.holdRequest(message, this.serve)) return;
-        return this.server.receive(message);
-      case Kind.oneWay:
-        return this.server.receive(message);
-      case Kind.draining:
-        this.reachability.markDraining(from);
-        this.routesChanged();
-        this.client.avoid(from);
-        return this.messenger.send(from, Kind.drainingAck, 0, NO_BYTES, this.client.lastLaneTo(from));
-      case Kind.have:
-      case Kind.want:
-      case Kind.profiles:
-        if (!this.directory.receive(from, kind, body ?? NO_BYTES)) this.engine.context.counters.drop('malformed');
-        return;
-      default:
-        if (!this.events.receive(message) && !this.groups.receive(message)) this.client.receive(message);
-    }
+  readonly serve = (message: UnicastEvent): void => this.server.receive(message);
+
+  routesChanged(): void {
+    this.parts.router.invalidate();
+    this.parts.waitList.wake();
   }
 
-  beforeRequest(to: NodeId): void {
-    this.events.sender.precede(to);
-    this.groups.precede(to);
-  }
-
-  resumeWriters(): void {
-    this.server.replies.resume();
-  }
-
-  servicesChanged(): void {
+  memberDraining(id: NodeId): void {
     this.routesChanged();
-    this.directory.announceSoon();
-  }
-
-  ready(): void {
-    this.join.ready(this.scheduler.now());
-    this.events.ready(this.scheduler.now());
-    this.groups.emitter.ready(this.scheduler.now());
-  }
-
-  memberChanged(event: MemberEvent): void {
-    this.join.memberChanged(this.scheduler.now());
-    this.routesChanged();
-    this.directory.memberChanged(event.member.id);
-    this.reachability.memberChanged(event);
-    this.events.memberChanged(event);
-    this.groups.memberChanged(event);
+    this.client.avoid(id);
+    this.parts.messenger.send(id, Kind.drainingAck, 0, NO_BYTES, this.client.lastLaneTo(id));
   }
 
   pathChanged(id: NodeId, state: PathState): void {
-    this.reachability.pathChanged(id, state);
-    this.events.pathChanged(id, state);
-    this.groups.pathChanged(id, state);
-    if (state === 'responsive') this.waitList.wake();
+    if (state === 'responsive') this.parts.waitList.wake();
     else if (state === 'silent') this.client.avoid(id);
     else this.client.cut(id);
   }
 
-  /** Discards the stream to a member, together with all requests that depend on it. */
-  abandon(id: NodeId, isUnsupported: boolean): void {
-    this.messenger.abandon(id);
-    this.reachability.abandoned(id, isUnsupported);
-    this.routesChanged();
-    this.directory.abandoned(id, isUnsupported);
-    this.events.pathChanged(id, undefined);
-    this.groups.abandoned(id);
+  /** The stream to the member was discarded. */
+  abandoned(id: NodeId, isUnsupported: boolean): void {
     this.oneWay.abandoned(id);
     // Before any listener runs: it could complete a reply stream that now has a hole.
     const served = this.server.detach(id);
@@ -247,59 +137,15 @@ export class Requests {
     for (const request of served) request.cancel();
   }
 
-  /** Waits for running handlers, after `Services.drain()`. */
-  drain(): Promise<void> {
-    return (this.draining ??= this.awaitHandlers());
-  }
-
-  /** Lets open requests finish within `closeTimeoutMs`, then fails the rest. */
-  async close(): Promise<void> {
-    const deadline = this.scheduler.now() + this.settings.closeTimeoutMs;
-    await this.drain();
-    await this.waitWhile(
-      () => this.client.isAwaitingReply || this.server.hasUnackedReplies || this.oneWay.hasUnacked,
-      deadline,
-    );
+  /** Fails the open requests. */
+  close(): void {
     this.isClosed = true;
     this.allCaller.close();
     this.client.close();
     this.server.close();
-    this.groups.beginHandover();
-  }
-
-  stop(): void {
-    this.groups.stop();
-    this.scheduler.stop();
-  }
-
-  private async awaitHandlers(): Promise<void> {
-    const { server, scheduler } = this;
-    server.notifyCallers();
-    this.groups.beginDrain();
-    server.refuseWaiting();
-    await this.waitWhile(
-      () => server.size > 0 || server.isAwaitingCallers || this.groups.isDraining,
-      scheduler.now() + this.settings.closeTimeoutMs,
-    );
-  }
-
-  private readonly serve = (message: UnicastEvent): void => this.server.receive(message);
-
-  private routesChanged(): void {
-    this.router.invalidate();
-    this.waitList.wake();
   }
 
   private assertOpen(): void {
     if (this.isClosed) throw new GwyhClosedError('The node was closed.');
-  }
-
-  private async waitWhile(condition: () => boolean, deadline: number): Promise<void> {
-    while (condition() && this.scheduler.now() < deadline) await this.pause(DRAIN_POLL_MS);
-  }
-
-  private pause(ms: number): Promise<void> {
-    const { network } = this.settings;
-    return new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
   }
 }

@@ -31,7 +31,7 @@ class FaultyMember {
   }
 
   send(to: Instance, kind: number, id: number, body: Uint8Array): void {
-    this.instance.node.requests.messenger.send(to.node.id, kind, id, body, 0);
+    this.instance.node.running.messaging.messenger.send(to.node.id, kind, id, body, 0);
   }
 
   sendAnything(to: Instance): void {
@@ -167,7 +167,7 @@ async function expectHealthy(deployment: Deployment, healthy: Instance[]): Promi
       expected.sort((a, b) => a - b),
     );
     expect(node.metrics().eventsHeldBytes).toBe(0);
-    expect(node.requests.events.receiver.watched.size).toBe(0);
+    expect(node.running.messaging.events.receiver.watched.size).toBe(0);
   }
 }
 
@@ -186,7 +186,7 @@ describe('a member that sends malformed messages about direct events', () => {
     }
     for (const { node } of healthy) {
       expect(node.metrics()['drop.malformed']).toBeGreaterThan(0);
-      expect(node.requests.events.notices.incomplete.size).toBeLessThanOrEqual(64);
+      expect(node.running.messaging.events.notices.incomplete.size).toBeLessThanOrEqual(64);
     }
     await expectHealthy(deployment, healthy);
   });
@@ -200,7 +200,7 @@ describe('a member that sends malformed messages about direct events', () => {
         deployment.emit(instance, 1, 40, undefined, 'p1');
       }
       await deployment.pass(50);
-      interests.add(healthy[0].node.requests.directory.profileOf(faulty.id).catalog.interest);
+      interests.add(healthy[0].node.running.messaging.directory.profileOf(faulty.id).catalog.interest);
     }
     // Some were refused, and some taken.
     expect(interests).toContain(undefined);
