@@ -43,3 +43,19 @@ it('a slow first taker does not stall a large message', () => {
   slowDown();
   expect(upload(1)).toBeLessThan(2.5);
 });
+
+it.each([1, 2, 3])('large messages leave one of the eager peers that small ones chose, seed %i', seed => {
+  const cluster = startCluster(12, { seed, checkEvery: 0, conditions: { latencyMs: 5, jitterMs: 2, loss: 0.05 } });
+  const total = name => cluster.nodes.reduce((sum, { engine }) => sum + engine.metrics()[name], 0);
+  const send = (count, bytes, pauseMs) => {
+    for (let i = 0; i < count; i++) {
+      cluster.nodes[0].broadcast(new Uint8Array(bytes));
+      cluster.advance(pauseMs);
+    }
+  };
+  cluster.advance(12_000);
+  send(100, 100, 20);
+  const [duplicates, received] = [total('segmentsDuplicate'), total('segmentsReceived')];
+  send(40, 20_000, 100);
+  expect((total('segmentsDuplicate') - duplicates) / (total('segmentsReceived') - received)).toBeLessThan(0.04);
+});

@@ -51,12 +51,6 @@ export const GRAFT_LEAD_MS = 2.5;
  */
 export const SWAP_LEAD_MS = 0.4;
 
-/**
- * Excess duplicates at which an overloaded node prunes an eager peer, if an independent one remains. A lower value
- * prunes by chance; a higher one prolongs the overload.
- */
-const OVERLOAD_EXCESS_DUPLICATES = 16;
-
 /** A stream is bursting while its messages are less than this far apart on average, ms. */
 const BURST_INTERVAL_MS = 1;
 
@@ -165,24 +159,17 @@ export class BroadcastTree {
     if (stream.routing.arrivalTimes !== undefined) {
       const slot = stream.routing.arrivalTimes.slotOf(sequence);
       if (slot >= 0) link.time(slot, now);
-      if (link.isEager) this.pruneIfOverloaded(stream, link, span, now);
       if (link.receiveMode === ForwardingMode.unset) this.pruneIfBursting(stream, link, sequence, span, now);
     }
     if (!link.isEager && sequence > (stream.gap?.requestedUpTo ?? 0)) this.repeatMode(link, now);
   }
 
-  /** The stream fills the way to this node, so each further copy delays it. Keeps only the link that is furthest ahead. */
+  /** The stream fills the way to this node, so each further copy delays it. The next choices keep one eager peer. */
   saturated(stream: OriginStream, now: number): void {
     // One large message that is slow to arrive may only have met loss. A backlog spans several.
     if ((stream.large?.first ?? 0) > stream.newest + 1) stream.routing.backloggedUntil = now + SATURATED_MS;
-    const source = stream.upstream && stream.links.get(stream.upstream);
-    if (source === undefined || !source.peer.isLink || isLargeInFlight(stream)) return;
-    stream.routing.saturatedUntil = now + SATURATED_MS;
-    if (!source.isEager) return;
-    for (const peer of this.peers.broadcastLinks) {
-      const link = stream.link(peer);
-      if (link !== source && link.isEager) this.prune(link, now);
-    }
+    if (stream.upstream?.isLink === true && !isLargeInFlight(stream))
+      stream.routing.saturatedUntil = now + SATURATED_MS;
   }
 
   /** Whether a sequence that another link has announced can be left to a burst on the origin's own link. */
@@ -262,17 +249,6 @@ export class BroadcastTree {
     }
   }
 
-  /** Counts a duplicate during overload, and prunes its sender at the limit. */
-  private pruneIfOverloaded(stream: OriginStream, link: StreamLink, span: number, now: number): void {
-    if (link.peer.id === stream.id || !this.context.overload.isBehind(now)) return;
-    link.countDuplicates(span);
-    if (link.excessDuplicates < OVERLOAD_EXCESS_DUPLICATES) return;
-    link.resetDuplicates();
-    for (const other of stream.links.values()) {
-      if (other !== link && other.isEager && other.isIndependent && other.peer.isLink) return this.prune(link, now);
-    }
-  }
-
   /**
    * A burst is over before arrival times can be compared, so it is pruned by hop count. Each node keeps a link that is
    * nearest to the origin, so that neighbors that prune at the same time do not cut each other off.
@@ -297,12 +273,8 @@ export class BroadcastTree {
     for (const link of this.treeLinks(stream)) (link.isEager ? eager : pruned).push(link);
     // An overloaded node causes its own delay, and duplicates add to it: keep one eager peer and do not graft.
     const isBehind = this.context.overload.isBehind(now) || now < stream.routing.saturatedUntil;
-    if (now < stream.routing.directUntil) {
-      for (const link of eager) if (!link.isOrigin) this.prune(link, now);
-    } else {
-      this.pruneSome(stream, eager, slots, isBehind ? 1 : MAX_EAGER_PEERS, now);
-      if (!isBehind) this.graftLeader(pruned, now);
-    }
+    this.pruneSome(stream, eager, slots, isBehind ? 1 : MAX_EAGER_PEERS, now);
+    if (!isBehind) this.graftLeader(pruned, now);
     this.ensureEagerPeer(stream, now);
     this.updateLazyPeers(stream, now);
   }
