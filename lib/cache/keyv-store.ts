@@ -57,7 +57,7 @@ export class GwyhKeyvStore extends EventEmitter {
     });
     return new Proxy(this, {
       // CacheModule tests for a Keyv with `in`, and wraps what fails the test.
-      has: (store, key) => (key === 'stats' ? store.adopt() : key in store),
+      has: (store, key) => (key === 'stats' ? store.beginActingAsKeyv() : key in store),
       // A trap, because a subclass that declares the field would replace a setter.
       defineProperty(store, key, descriptor) {
         if (key === 'namespace') store.keyv.namespace = descriptor.value as string | undefined;
@@ -166,7 +166,7 @@ export class GwyhKeyvStore extends EventEmitter {
   }
 
   /** Starts to act as a Keyv, if the store can. Returns whether it does. */
-  private adopt(): boolean {
+  private beginActingAsKeyv(): boolean {
     // A subclass with `get(key)` drops the `raw` option of cache-manager, and expects serialized values.
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';

@@ -109,7 +109,7 @@ export class GwyhNode {
   private rotations = 0;
   private rotationInUse = 0;
   /** Of the event being emitted. It is no argument of `broadcast()`, which a subclass may override. */
-  private pattern: string | undefined;
+  private patternBeingEmitted: string | undefined;
 
   /** Throws a GwyhOptionsError that names the option, its value and the fix. */
   constructor(options: GwyhNodeOptionsInput = {}) {
@@ -249,7 +249,8 @@ export class GwyhNode {
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
     const rejected = this.rejectIfUnsendable(payload, this.state === 'running');
     if (rejected !== undefined) return rejected;
-    if (options?.zones === undefined) return this.running!.messaging.events.broadcast(payload, undefined, this.pattern);
+    if (options?.zones === undefined)
+      return this.running!.messaging.events.broadcast(payload, undefined, this.patternBeingEmitted);
     let zones: readonly string[];
     try {
       zones = parseZones(options.zones);
@@ -257,7 +258,7 @@ export class GwyhNode {
       return Promise.reject(error as Error);
     }
     for (const zone of zones) this.parts.zoneSpellings.note(zone);
-    return this.running!.messaging.events.broadcast(payload, zones, this.pattern);
+    return this.running!.messaging.events.broadcast(payload, zones, this.patternBeingEmitted);
   }
 
   /**
@@ -280,10 +281,10 @@ export class GwyhNode {
     this.parts.lastPattern = pattern;
     let sending: Promise<void>;
     try {
-      this.pattern = isRouted ? encodedPattern : undefined;
+      this.patternBeingEmitted = isRouted ? encodedPattern : undefined;
       sending = this.broadcast(payload, options);
     } finally {
-      this.pattern = undefined;
+      this.patternBeingEmitted = undefined;
     }
     if (this.parts.queue.taken === taken) return sending;
     this.meters.emitted(pattern).count++;

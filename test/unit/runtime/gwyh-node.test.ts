@@ -358,3 +358,14 @@ describe('listeners', () => {
     expect(told.toSorted()).toEqual(['left z', 'ready', 'unready', 'up z']);
   });
 });
+
+it('leaves a "pattern" field of a subclass alone', async () => {
+  class PatternNode extends GwyhNode {
+    pattern = 'own';
+  }
+  const network = new VirtualNetwork();
+  const node = new PatternNode({ network, logger: new MemoryLogger(), keys: KEY });
+  await node.start();
+  await node.emitEvent('order.paid', new Uint8Array(1), undefined);
+  expect(node.pattern).toBe('own');
+});
