@@ -268,6 +268,11 @@ export class GwyhEngine {
     return this.coordinator.membership.linksOutOfSync.length === 0;
   }
 
+  /** Whether it agrees with that of one link that is ready. While many nodes join, that is true much sooner. */
+  get hasMemberList(): boolean {
+    return this.coordinator.membership.hasTableOfLink;
+  }
+
   /** Repeats that comparison where it has failed. A link's next regular heartbeat may be many seconds away. */
   compareMembers(now: number): void {
     const { membership, heartbeats } = this.coordinator;

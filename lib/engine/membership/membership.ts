@@ -101,6 +101,10 @@ export class Membership {
     return this.peers.links.filter(peer => !this.antiEntropy.isInSync(peer));
   }
 
+  get hasTableOfLink(): boolean {
+    return this.peers.links.some(peer => peer.roles.isReady && this.antiEntropy.isInSync(peer));
+  }
+
   get suspects(): number {
     return this.suspicions.size;
   }

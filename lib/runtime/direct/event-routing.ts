@@ -34,8 +34,6 @@ export class EventRouting {
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
   private readonly decoder = new EventsDecoder();
-  /** Until the first member list is complete, it may lack members that only gossip reaches. */
-  private knowsCluster = false;
   private sentAt = -Infinity;
 
   constructor(
@@ -54,13 +52,12 @@ export class EventRouting {
   /** Resolves when the listeners have room for more. The caller may reuse the payload as soon as this returns. */
   broadcast(payload: Uint8Array, zones: readonly string[] | undefined, pattern: string | undefined): Promise<void> {
     const { sender } = this;
-    const { engine, pump, queue, join, interest } = this.parts;
+    const { engine, pump, queue, join } = this.parts;
     const channel = channelOf(zones);
     this.hadListeners = true;
     const now = pump.timeOfMessage();
-    this.knowsCluster ||= interest.isAnnounced && !join.isJoining(now) && join.knowsAllMembers(now);
-    if (!this.knowsCluster) join.compareMembers(now);
-    if (!this.knowsCluster || channel === PROBE_LANE) return queue.broadcast(payload, zones);
+    // An incomplete list may lack members that only gossip reaches.
+    if (!join.hasMemberList(now) || channel === PROBE_LANE) return queue.broadcast(payload, zones);
     const audience = sender.audiences.find(channel ?? APPLICATION_LANE, pattern, channel ? undefined : zones, now);
     // Behind a gossiped event that still waits, it would have no place in the order.
     if (payload.length >= audience.gossipFromBytes || queue.isWaiting(channel)) {

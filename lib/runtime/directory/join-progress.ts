@@ -1,4 +1,5 @@
-import type { GwyhEngine } from '../../engine/index.js';
+import { type GwyhEngine, Timer } from '../../engine/index.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 import { SILENCE_MS } from '../warnings/connection-warnings.js';
 
 /** How long a request waits for a member or a name that may just have been announced. */
@@ -7,22 +8,31 @@ export const PROPAGATION_MS = 250;
 /** After this time a node takes its member list for complete, even if it is empty or still growing. */
 const JOIN_MS = 5_000;
 
-/** Tells requests whether the member list is still incomplete. Times are monotonic ms. */
+/** The first pause between two comparisons of member lists. It doubles up to `PROPAGATION_MS`. */
+const COMPARE_MS = 8;
+
+/** Tells events and requests whether the member list is still incomplete. Times are monotonic ms. */
 export class JoinProgress {
+  private wasListed = false;
   private readyAt = Infinity;
   private joinedAt = Infinity;
   private syncUntil = -Infinity;
-  private comparedAt = -Infinity;
+  private readonly startedAt: number;
+  private readonly timer = new Timer(now => this.compareMembers(now));
 
   constructor(
     private readonly engine: GwyhEngine,
-    private readonly startedAt: number,
-  ) {}
+    private readonly scheduler: Scheduler,
+    private readonly drain: () => void,
+  ) {
+    this.startedAt = scheduler.now();
+  }
 
   ready(now: number): void {
     this.readyAt = now;
     this.syncUntil = now + JOIN_MS;
     this.joinedAt = now + PROPAGATION_MS;
+    this.compareMembers(now);
   }
 
   memberChanged(now: number): void {
@@ -40,11 +50,12 @@ export class JoinProgress {
     return at - this.startedAt >= SILENCE_MS && this.engine.members.length === 0;
   }
 
-  /** Speeds up `knowsAllMembers`. The caller drains the engine. */
-  compareMembers(now: number): void {
-    if (now >= this.syncUntil || this.isJoining(now) || now - this.comparedAt < PROPAGATION_MS) return;
-    this.comparedAt = now;
-    this.engine.compareMembers(now);
+  /** Whether the node has had the whole member list of a ready link, or has given up on that. */
+  hasMemberList(now: number): boolean {
+    if (this.wasListed || now < this.readyAt) return this.wasListed;
+    // The runtime knows a member only once the engine's event about it has been dispatched.
+    const hasList = this.engine.hasMemberList && this.engine.waitingEvents === 0;
+    return (this.wasListed = hasList || now - this.readyAt >= JOIN_MS);
   }
 
   /** A cluster's first node never joins, and must not wait forever. */
@@ -53,5 +64,13 @@ export class JoinProgress {
     // If a datagram of the first sync is lost, the member list arrives up to half a second later.
     if (now < this.syncUntil && this.engine.areMembersInSync) this.syncUntil = -Infinity;
     return now >= this.syncUntil;
+  }
+
+  /** Events are gossiped until the lists agree, and a link's next regular heartbeat may be seconds away. */
+  private compareMembers(now: number): void {
+    if (this.hasMemberList(now)) return;
+    this.engine.compareMembers(now);
+    this.drain();
+    this.scheduler.after(this.timer, Math.min(PROPAGATION_MS, COMPARE_MS + now - this.readyAt));
   }
 }

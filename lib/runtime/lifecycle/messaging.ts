@@ -53,7 +53,7 @@ export class Messaging {
     }));
     const reachability = new Reachability(settings, labels, engine, scheduler, id => this.abandon(id, false));
     this.reachability = reachability;
-    this.join = new JoinProgress(engine, scheduler.now());
+    this.join = new JoinProgress(engine, scheduler, () => pump.drainSoon());
     const shared = { engine, messenger, scheduler, directory, join: this.join };
     this.requests = new Requests(settings, { ...shared, reachability }, services, host);
     this.events = new EventRouting(settings, { ...host, ...shared, pump });

@@ -133,7 +133,7 @@ it.each([
   expect(segmentsOf(hosts) > 0).toBe(isGossiped);
 });
 
-it.each([1, 2, 3, 4, 5])('members that start together send directly within 1.5 s of meeting, seed %i', async seed => {
+it.each([1, 2, 3, 4, 5])('members that start together send directly within 50 ms of meeting, seed %i', async seed => {
   const hosts = new Hosts(seed);
   const all = [];
   for (let i = 0; i < 12; i++) all.push(await hosts.add({ [`to.${i % 6}`]: null }));
@@ -146,6 +146,6 @@ it.each([1, 2, 3, 4, 5])('members that start together send directly within 1.5 s
     }
     return all.reduce((sum, { node }, i) => sum + node.metrics().segmentsReceived - before[i], 0);
   };
-  await gossipedIn(1_500);
+  await hosts.pass(50);
   expect(await gossipedIn(500)).toBe(0);
 });
