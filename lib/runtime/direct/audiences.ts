@@ -52,8 +52,9 @@ interface AudiencesHost extends ListenerHost {
 export class Audiences {
   private readonly members = new Map<NodeId, Member>();
   private readonly down = new Set<Member>();
-  /** The members whose interest is not known. Only gossip is sure to reach them. */
+  /** The members that only gossip is sure to reach: those of earlier releases, and the first ones until their profiles come. */
   private readonly unknown = new Set<Member>();
+  private hasMatched = false;
   private readonly cached = new Map<string, Audience>();
 
   constructor(
@@ -144,7 +145,8 @@ export class Audiences {
     const state = { maxBytes: 0, isDown: false, silentSince: Infinity, downSince: 0, interest: undefined };
     const member: Member = { id, zone, ...state, listeners: new Map() };
     this.members.set(id, member);
-    this.unknown.add(member);
+    // A newcomer catches up once it is ready. Until then, however long that takes, it costs the others nothing.
+    if (!this.hasMatched || !announcesInterest(id)) this.unknown.add(member);
     return member;
   }
 
@@ -192,8 +194,9 @@ export class Audiences {
     const lane = this.host.laneOf(topic.lane);
     const gossip = { topic, lane, listeners: [], gossipFromBytes: 0 };
     if (this.unknown.size > 0) return gossip;
+    this.hasMatched = true;
     const all = [...this.members.values()];
-    const wanting = all.filter(({ interest, zone }) => topic.isFor(interest!.lanes.get(topic.lane), zone));
+    const wanting = all.filter(({ interest, zone }) => topic.isFor(interest?.lanes.get(topic.lane), zone));
     const live = wanting.filter(({ isDown }) => !isDown);
     const size = all.length - this.down.size;
     if (wanting.length > MAX_AUDIENCE || live.length > Math.max(SMALL_AUDIENCE, size / 2)) return gossip;

@@ -149,3 +149,24 @@ it.each([1, 2, 3, 4, 5])('members that start together send directly within 50 ms
   await hosts.pass(50);
   expect(await gossipedIn(500)).toBe(0);
 });
+
+it('a newcomer that stalls before it is ready makes nobody gossip, and gets its events afterwards', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  const listener = await hosts.add({ event: null });
+  await hosts.join();
+  await emitter.emit('event', 0);
+  const newcomer = await hosts.add({ event: null });
+  while (emitter.node.members().length < 2) await hosts.pass(0.1, 0.1);
+  expect(newcomer.node.isReady).toBe(false);
+  newcomer.instance.stall();
+  await emitter.emit('event', 1);
+  await hosts.pass(1_000);
+  expect(listener.ids()).toEqual([0, 1]);
+  newcomer.instance.resume();
+  while (!newcomer.node.isReady) await hosts.pass(0.1, 0.1);
+  await emitter.emit('event', 2);
+  await hosts.pass(1_000);
+  expect(newcomer.ids()).toEqual([2]);
+  expect(segmentsOf(hosts)).toBe(0);
+});
