@@ -205,10 +205,11 @@ export class DirectSender {
   countAwaited(now: number): number {
     this.flush();
     // A node that is cut off has nobody to leave its events with yet.
-    let count = this.hasHeardLink ? 0 : this.log.unconfirmed;
+    const { hasHeardLink } = this;
+    let count = hasHeardLink ? 0 : this.log.unconfirmed;
     for (const listener of this.active) {
       if (listener.isSettled || listener.load.isBehind || listener.isUnreachable(DETOUR_MS, now)) continue;
-      count = Math.max(count, 1, listener.backlog.events);
+      count = Math.max(count, 1, hasHeardLink ? listener.backlog.events : 0);
       listener.pollUnlessAsked(now);
     }
     return count;

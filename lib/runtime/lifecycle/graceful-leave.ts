@@ -41,6 +41,8 @@ export async function leaveGracefully(
     if (!hasSaidFarewell && (awaited === 0 || now >= deadline)) {
       hasSaidFarewell = true;
       if (sender.sayFarewell(now)) deadline = Math.max(deadline, now + FLUSH_MS);
+      // Giving up on the listeners is no progress.
+      else if (now >= deadline) remaining = 0;
     }
     const hasSpread = engine.requestConfirmations(now);
     pump.drain();
