@@ -32,7 +32,7 @@ In a checkout of the repository:
 \`\`\`sh
 npm run simulate -- --scenario detection --nodes 100 --loss 0.1  # one run; --help lists the scenarios
 rm ${RESULTS}/simulation.jsonl
-npm run report -- simulate                                       # all runs of this page, about half an hour
+npm run report -- simulate                                       # all runs of this page, about ten minutes
 \`\`\``;
 
 type Result = SimulationResult | MembershipResult;

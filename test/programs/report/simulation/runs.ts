@@ -27,9 +27,9 @@ function runsOf(nodes: number, seeds: number[], losses: Partial<Record<Run['scen
 
 const SMALL_CLUSTER = { growth: [0, 0.1, 0.3], quiet: [0, 0.1], idle: [0], detection: [0, 0.1], join: [0] };
 
-/** About half an hour on one core. The largest run is first, because it is the one that may run out of memory. */
+/** About ten minutes on one core. The largest run is first, because it is the one that may run out of memory. */
 export const RUNS: readonly Run[] = [
-  ...runsOf(5_000, [1], { growth: [0] }),
+  ...runsOf(1_000, [1], { growth: [0] }),
   ...runsOf(10, [1, 2, 3], SMALL_CLUSTER),
   ...runsOf(100, [1, 2, 3], SMALL_CLUSTER),
 ];
