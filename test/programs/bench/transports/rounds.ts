@@ -21,6 +21,8 @@ const UNLOADED_PER_SECOND = 500;
 export interface TransportFigures extends RunFigures {
   readonly halfLoadLatencyMs: Latency;
   readonly residentMib: { readonly emitter: number; readonly listener: number; readonly broker: number };
+  /** gwyh only, beside NATS: at the rate of NATS's `halfLoadLatencyMs`. */
+  readonly natsLoadLatencyMs?: Latency;
   /** gwyh only: copies of each event that reach a listener, including the first. */
   readonly copies?: number;
   /** Time until every listener has a burst that follows an idle period. Absent from quick runs. */
@@ -60,7 +62,12 @@ export async function measureInRounds(
   }
   for (let round = 0; round < roundsOf(options); round++) {
     for (const entry of entries) {
-      const figures = await measureOnce(entry.cluster, entry.rate);
+      const nats = entries.find(({ cluster }) => cluster.transport === 'nats');
+      const figures = await measureOnce(
+        entry.cluster,
+        entry.rate,
+        entry.cluster.transport === 'gwyh' ? nats?.rate : undefined,
+      );
       entry.rate = figures.receivedPerSecond;
       entry.idleSince = performance.now();
       entry.rounds.push(figures);
@@ -86,18 +93,25 @@ async function burstAfterIdle(cluster: Cluster, idleSince: number): Promise<RunF
   return cluster.emit(BURST_EVENTS);
 }
 
-/** @param rateBefore events per second in the previous run, which sizes this one. */
-async function measureOnce(cluster: Cluster, rateBefore: number): Promise<TransportFigures> {
+/**
+ * @param rateBefore events per second in the previous run, which sizes this one.
+ * @param natsRate the same of NATS, to compare the latency at one rate.
+ */
+async function measureOnce(cluster: Cluster, rateBefore: number, natsRate?: number): Promise<TransportFigures> {
   await cluster.emit(Math.ceil(rateBefore * WARM_UP_SECONDS));
   const [copiesBefore, eventsBefore] = await copiesOf(cluster);
   const flatOut = await cluster.emit(Math.ceil(rateBefore * FLAT_OUT_SECONDS));
   const [copies, events] = await copiesOf(cluster);
   const rate = flatOut.receivedPerSecond / 2;
   const halfLoad = await cluster.emit(Math.ceil(rate * HALF_LOAD_SECONDS), rate);
+  const natsLoad = natsRate
+    ? await cluster.emit(Math.ceil((natsRate / 2) * HALF_LOAD_SECONDS), natsRate / 2)
+    : undefined;
   const unloaded = await cluster.emit(UNLOADED_EVENTS, UNLOADED_PER_SECOND);
   return {
     ...flatOut,
-    ...faultsOf([flatOut, halfLoad, unloaded]),
+    ...faultsOf([flatOut, halfLoad, unloaded, ...(natsLoad ? [natsLoad] : [])]),
+    ...(natsLoad && { natsLoadLatencyMs: natsLoad.latencyMs }),
     latencyMs: unloaded.latencyMs,
     halfLoadLatencyMs: halfLoad.latencyMs,
     residentMib: cluster.residentMib(),
