@@ -59,6 +59,8 @@ function tables(samples: readonly EventSample[]): string[] {
         'Unloaded p99, ms': sample => sample.latencyMs?.p99 || undefined,
         'Half load p50, ms': sample => sample.halfLoadLatencyMs?.p50 || undefined,
         'Half load p99, ms': sample => sample.halfLoadLatencyMs?.p99 || undefined,
+        "p99 at half of NATS's rate, ms": sample =>
+          (sample.transport === 'nats' ? sample.halfLoadLatencyMs : sample.natsLoadLatencyMs)?.p99,
         'Burst, ms': sample => sample.burstMs,
       },
     }),
