@@ -147,6 +147,7 @@ describe('an invalidation', () => {
     const logger = { warn: vi.fn<(line: string) => void>() };
     const { a, b, network, instances } = await start({ logger }, { maxSendQueueBytes: 65_536 });
     await fill(b);
+    network.advance(1_000);
     vi.useFakeTimers({ toFake: ['setTimeout'] });
     const { node } = instances[0];
     const channel = node.channel('gwyh.cache', { ordered: false });

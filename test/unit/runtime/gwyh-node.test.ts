@@ -364,7 +364,11 @@ it('leaves a "pattern" field of a subclass alone', async () => {
     pattern = 'own';
   }
   const network = new VirtualNetwork();
-  const node = new PatternNode({ network, logger: new MemoryLogger(), keys: KEY });
+  const node = new PatternNode({
+    network,
+    keys: 'hex:' + 'c7'.repeat(32),
+    logger: { log() {}, warn() {}, error() {} },
+  });
   await node.start();
   await node.emitEvent('order.paid', new Uint8Array(1), undefined);
   expect(node.pattern).toBe('own');
