@@ -48,6 +48,7 @@ export class DirectSender {
   readonly audiences: Audiences;
   readonly lanes = new Map<string, Lane>();
   private closingSince = Infinity;
+  private wasHeardWhileClosing = false;
   private toldAt = -Infinity;
   private readonly engine: GwyhEngine;
   private readonly backpressure: Backpressure;
@@ -206,10 +207,11 @@ export class DirectSender {
     this.flush();
     // A node that is cut off has nobody to leave its events with yet.
     const { hasHeardLink } = this;
+    this.wasHeardWhileClosing ||= hasHeardLink;
     let count = hasHeardLink ? 0 : this.log.unconfirmed;
     for (const listener of this.active) {
       if (listener.isSettled || listener.load.isBehind || listener.isUnreachable(DETOUR_MS, now)) continue;
-      count = Math.max(count, 1, hasHeardLink ? listener.backlog.events : 0);
+      count = Math.max(count, 1, this.wasHeardWhileClosing ? listener.backlog.events : 0);
       listener.pollUnlessAsked(now);
     }
     return count;
@@ -292,7 +294,9 @@ export class DirectSender {
   private tellEarlierRelease({ id, incarnation }: MemberEvent['member'], now: number): void {
     // An incarnation begins as the time of the start.
     const uptimeMs = this.settings.network.wallClock() - incarnation;
-    if (announcesInterest(id) || isObserverId(id) || uptimeMs < NOTICED_MS) return;
+    // A node that has just joined may have got its list from a link that had not heard of the member yet.
+    const isInTime = uptimeMs < NOTICED_MS && !this.parts.join.isJoining(now);
+    if (announcesInterest(id) || isObserverId(id) || isInTime) return;
     const since = Math.max(now - uptimeMs, this.toldAt);
     if (![...this.lanes.values()].some(({ positions }) => positions.all.some(({ at }) => at > since))) return;
     this.toldAt = now;

@@ -29,7 +29,7 @@ export async function leaveGracefully(
 ): Promise<void> {
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
-  const limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
+  let limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
   let deadline = limit;
   let remaining = Infinity;
   let hasSaidFarewell = false;
@@ -37,12 +37,16 @@ export async function leaveGracefully(
   for (;;) {
     const now = network.now();
     receiver.confirmAll();
-    const awaited = hasSaidFarewell ? 0 : sender.countAwaited(now);
+    let awaited = hasSaidFarewell ? 0 : sender.countAwaited(now);
     if (!hasSaidFarewell && (awaited === 0 || now >= deadline)) {
       hasSaidFarewell = true;
-      if (sender.sayFarewell(now)) deadline = Math.max(deadline, now + FLUSH_MS);
       // Giving up on the listeners is no progress.
-      else if (now >= deadline) remaining = 0;
+      remaining -= awaited;
+      awaited = 0;
+      if (sender.sayFarewell(now)) {
+        deadline = Math.max(deadline, now + FLUSH_MS);
+        limit = Math.max(limit, now + Math.min(FLUSH_MS, closeTimeoutMs));
+      }
     }
     const hasSpread = engine.requestConfirmations(now);
     pump.drain();
