@@ -48,6 +48,8 @@ class Source extends Inbox {
   /** Whether the emitter's last message came by gossip, so that reports must take that way too. */
   isDetoured = false;
   reported = 0;
+  /** What had arrived when the emitter last asked for a report. It may be waiting for that to be delivered. */
+  askedAbout = 0;
   /** What another listener has last said is owed, having taken the emitter for failed. */
   owedByReport = -1;
   /** The last sequence that is owed to this node, and that the emitter's farewell does not repeat. */
@@ -127,7 +129,10 @@ export class DirectReceiver {
     } else {
       if (last > source.received || count === 0) source.addBatch(message, arrival, now);
       if (count === 0) source.busyTicks = BUSY_TICKS;
-      if (flags & Flag.report) this.report(source);
+      if (flags & Flag.report) {
+        source.askedAbout = source.received;
+        this.report(source);
+      }
     }
     this.changed(source);
   }
@@ -220,6 +225,7 @@ export class DirectReceiver {
   }
 
   private changed(source: Source): void {
+    if (source.reported < source.askedAbout && source.delivered >= source.askedAbout) this.report(source);
     if (source.requests.length > 0 && (!source.isBehind || source.requestTicks >= REQUEST_TICKS))
       for (const run of source.requests.splice(0)) run();
     if (!source.isWaiting && !source.isLimiting && source.busyTicks === 0) {

@@ -170,3 +170,19 @@ it('a newcomer that stalls before it is ready makes nobody gossip, and gets its 
   expect(newcomer.ids()).toEqual([2]);
   expect(segmentsOf(hosts)).toBe(0);
 });
+
+it('an emit that waits for direct events held behind a gossiped one resumes when they are delivered', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  const listeners = [];
+  for (let i = 0; i < 5; i++) listeners.push(await hosts.add({ event: null }, { mbit: 100 }));
+  await hosts.join();
+  await emitter.emit('event', 0, 900_000);
+  void (async () => {
+    for (let id = 1; id < 200; id++) await emitter.emit('event', id, 500);
+  })();
+  await hosts.pass(3_000, 1);
+  for (const listener of listeners) expect(listener.ids()).toEqual(upTo(200));
+  const heldMs = Math.max(...listeners.map(({ got }) => got[0].delayMs));
+  expect(emitter.longestEmitMs).toBeLessThan(heldMs + 50);
+});
