@@ -67,19 +67,23 @@ it.each([1_050, 1_500, 20_000])('reports an event of %i bytes above the limit, i
   expect(strict.missed).toMatchObject([{ reason: 'too_large', origin: { id: origin.node.id }, count: 1 }]);
 });
 
-it('reports an event that cannot pass a link which is otherwise up', async () => {
-  const deployment = new Deployment(1);
+it.each([
+  ['reports a gossiped', true, 0, [{ reason: 'delayed', count: 1 }]],
+  ['splits a direct', false, 1, []],
+])('%s event that cannot pass a link which is otherwise up', async (_, isGossipOnly, handled, missed) => {
+  const deployment = new Deployment(1, {}, { isGossipOnly });
   const [origin, receiver] = await deployment.start(2);
   const { network } = deployment;
   const send = network.send.bind(network);
   network.send = (from, to, datagram) => void (datagram.length < 900 && send(from, to, datagram));
   deployment.emit(origin, 1, 1_000);
   await deployment.pass(15_000);
-  expect(receiver.missed).toMatchObject([{ reason: 'delayed', count: 1 }]);
+  expect(receiver.missed).toMatchObject(missed);
+  expect(receiver.handled).toHaveLength(handled);
 });
 
 it('sends no positions while the cluster is idle', async () => {
-  const deployment = new Deployment(1);
+  const deployment = new Deployment(1, {}, { isGossipOnly: true });
   const all = await deployment.start(6);
   for (const origin of all) deployment.emit(origin);
   await deployment.pass(40_000);
