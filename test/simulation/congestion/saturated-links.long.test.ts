@@ -63,6 +63,8 @@ describe('no event is lost', () => {
       const [origin, ...others] = cluster.nodes;
       const events = 120_000;
       for (let sent = 0; sent < events; cluster.advance(1)) {
+        // Like a caller that awaits its emits.
+        if (origin!.engine.findDelayingListener(true) !== undefined) continue;
         for (let i = 0; i < 40 && sent < events && origin!.broadcast(new Uint8Array(200)) === 'accepted'; i++) sent++;
       }
       cluster.advance(30_000);
