@@ -18,7 +18,8 @@ async function measure(members: number) {
     return received(all).map((bytes, i) => bytes - before[i]);
   }
   // Idle traffic varies, because members measure other paths now and then.
-  const idle = (await during(() => hosts.pass(90_000, 500))).map(bytes => bytes / 3);
+  const idle = [];
+  for (let i = 0; i < 3; i++) idle.push(await during(() => hosts.pass(30_000, 500)));
   const loaded = await during(async () => {
     for (let id = 0; id < 30_000; id++) {
       void busy[id % 6].emit(`to.${(id + 1) % 3}`, id, 300);
@@ -27,8 +28,9 @@ async function measure(members: number) {
   });
   await hosts.pass(100);
   expect(sum(busy.map(({ got }) => got.length))).toBe(60_000);
-  const worstRatio = Math.max(...bystanders.map((_, i) => loaded[6 + i] / idle[6 + i]));
-  return { worstRatio, bytesPerEvent: (sum(loaded) - sum(idle)) / 30_000 };
+  expect(sum(bystanders.map(({ node }) => node.metrics().segmentsReceived))).toBe(0);
+  const worstRatio = Math.max(...bystanders.map((_, i) => loaded[6 + i] / Math.max(...idle.map(each => each[6 + i]))));
+  return { worstRatio, bytesPerEvent: (sum(loaded) - sum(idle.flat()) / idle.length) / 30_000 };
 }
 
 for (const members of [12, 60, 300]) {
