@@ -268,12 +268,12 @@ export class GwyhEngine {
     return this.coordinator.membership.linksOutOfSync.length === 0;
   }
 
-  /** Whether it agrees with that of one link that is ready. While many nodes join, that is true much sooner. */
+  /** Whether one ready link has the same member list. While many nodes join, this holds long before `areMembersInSync`. */
   get hasMemberList(): boolean {
     return this.coordinator.membership.hasTableOfLink;
   }
 
-  /** Repeats that comparison where it has failed. A link's next regular heartbeat may be many seconds away. */
+  /** Pings the links whose member lists differ, because their next regular heartbeat may be many seconds away. */
   compareMembers(now: number): void {
     const { membership, heartbeats } = this.coordinator;
     this.now = now;

@@ -52,8 +52,9 @@ interface AudiencesHost extends ListenerHost {
 export class Audiences {
   private readonly members = new Map<NodeId, Member>();
   private readonly down = new Set<Member>();
-  /** The members that only gossip is sure to reach: those of earlier releases, and the first ones until their profiles come. */
+  /** The members that only gossip is sure to reach: those of earlier releases, and those whose interest a new emitter awaits. */
   private readonly unknown = new Set<Member>();
+  /** Whether the interest of all members was known once. Members that come up later are newcomers. */
   private hasMatched = false;
   private readonly cached = new Map<string, Audience>();
 
