@@ -60,6 +60,12 @@ const FLOODED_SAMPLE = 100;
 const FLOODED_RATIO = 0.5;
 
 /**
+ * Loss without a queue lowers the rate to this fraction at most, and start-up then repeats (compare RFC 9002, section
+ * 7.6). Such a round mostly measures an outage, and steady growth from its arrival rate would take many seconds.
+ */
+export const OUTAGE_RATIO = 1 / 8;
+
+/**
  * A queue that outlasts this multiple of its estimated drain time, plus `DRAIN_ROUNDS`, is attributed to a loss-based
  * competitor and starts CUBIC mode.
  */
@@ -253,7 +259,13 @@ export class CongestionController {
     if (halvings < 1) return;
     this.halvedAt = now;
     if (this.rate > this.initialRate) this.rate = Math.max(this.initialRate, this.rate / 2 ** halvings);
-    // The capacity estimate is stale, so repeat start-up.
+    this.restart(this.rate);
+  }
+
+  /** Repeats start-up, because the capacity estimate is stale. */
+  private restart(rate: number): void {
+    this.rate = rate;
+    this.startUpEnd = undefined;
     this.cutTo = 0;
     this.enter('start');
   }
@@ -290,11 +302,8 @@ export class CongestionController {
   }
 
   private resumeStartUp(): void {
-    this.rate = Math.max(this.rate, this.startUpEnd!.rate / START_UP_GAIN);
-    this.startUpEnd = undefined;
     this.hasHeadroom = true;
-    this.cutTo = 0;
-    this.enter('start');
+    this.restart(Math.max(this.rate, this.startUpEnd!.rate / START_UP_GAIN));
   }
 
   private steady(round: Round, isExcess: boolean, now: number): void {
@@ -316,6 +325,8 @@ export class CongestionController {
 
   /** Sends less than arrives until the queue is gone. */
   private cut(round: Round, now: number): void {
+    this.hasHeadroom = false;
+    if (this.isOutage(round)) return this.restart(OUTAGE_RATIO * this.rate);
     const min = this.hasLost(round) ? 0 : (MIN_ARRIVAL_RATIO * this.lastArrival) / (1 - this.pathLoss);
     this.isDropUnconfirmed = this.bottleneck(round) < min;
     const believed = Math.max(this.bottleneck(round), min);
@@ -323,7 +334,6 @@ export class CongestionController {
     this.cutTo = believed;
     this.rate = Math.min(this.rate, believed) * DRAIN_RATIO;
     const reckoned = round.queueMs / (1 - DRAIN_RATIO);
-    this.hasHeadroom = false;
     this.enter('drain');
     this.until = now + DRAIN_TIMEOUT_FACTOR * reckoned + DRAIN_ROUNDS * Math.max(MIN_ROUND_MS, round.roundTripMs);
   }
@@ -346,13 +356,19 @@ export class CongestionController {
     return sent >= FLOODED_SAMPLE && missing <= sent && sent - missing < FLOODED_RATIO * sent * (1 - this.pathLoss);
   }
 
+  private isOutage(round: Round): boolean {
+    return isEmpty(round) && this.hasLost(round) && this.bottleneck(round) < OUTAGE_RATIO * this.rate;
+  }
+
   /** Whether loss exceeds the background level. A process stall only causes delay. */
   private hasLost({ sent, missing }: Round): boolean {
     return lossesExceed({ settled: sent, lost: missing }, this.pathLoss, EXCESS_LOSS);
   }
 
   private drain(round: Round, now: number): void {
-    if (this.isFlooded(round)) {
+    if (this.isOutage(round)) {
+      this.restart(OUTAGE_RATIO * this.rate);
+    } else if (this.isFlooded(round)) {
       this.rate = Math.min(this.rate, DRAIN_RATIO * this.bottleneck(round));
     } else if (isEmpty(round)) {
       if (!this.isShrinking) this.rate *= AFTER_DRAIN_RATIO / DRAIN_RATIO;

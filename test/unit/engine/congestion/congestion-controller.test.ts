@@ -9,6 +9,7 @@ import {
   MIN_ARRIVAL_RATIO,
   MIN_RATE,
   NO_REPORT_MS,
+  OUTAGE_RATIO,
   QUEUE_MS,
   type Round,
 } from '../../../../lib/engine/congestion/congestion-controller.js';
@@ -260,6 +261,23 @@ describe('a queue that does not drain', () => {
     rounds(6, { queueMs: 30, arrivalRate: 500 });
     expect(control.mode).toBe('cubic');
     expect(control.rate).toBeGreaterThan(2 * looking);
+  });
+});
+
+describe('a round that loses nearly everything', () => {
+  const lost = { sent: 200, missing: 198, arrivalRate: 10 };
+
+  it('repeats start-up if there is no queue', () => {
+    steady();
+    rounds(1, lost);
+    expect(control).toMatchObject({ mode: 'start', rate: OUTAGE_RATIO * 1_000 });
+  });
+
+  it('drops to the arrival rate if there is a queue', () => {
+    steady();
+    rounds(1, { ...lost, queueMs: 50 });
+    expect(control.mode).toBe('drain');
+    expect(control.rate).toBeLessThan(10);
   });
 });
 
