@@ -83,3 +83,14 @@ it('does not take a stall of the process for the round trip', () => {
   }
   expect(sender.roundTrip.smoothedMs + 4 * sender.roundTrip.deviationMs).toBeLessThan(300);
 });
+
+it('forgets the round trip of a queue that has drained', () => {
+  const { sender, receiver } = streams();
+  let now = 0;
+  for (const roundTripMs of [...Array(50).fill(4_000), 5]) {
+    sender.write(1, 0, new Uint8Array(1));
+    receiver.receive(sender.next(50, now));
+    sender.onAck(receiver.takeAck(), (now += roundTripMs), 2);
+  }
+  expect(sender.roundTrip.smoothedMs + 4 * sender.roundTrip.deviationMs).toBe(5);
+});
