@@ -81,16 +81,20 @@ it('after an emitter was cut off for a minute, only its listeners raise missed',
   expect([first, other, bystander, emitter].map(({ missed }) => missed.length)).toEqual([1, 1, 0, 0]);
 });
 
-it('a listener that is too slow for a closing emitter gets every event, or raises missed', async () => {
+it.each([
+  ['gets the rest from the farewell', 900, true],
+  ['raises missed for what the farewell cannot hold', 3_000, false],
+])('a listener that is too slow for a closing emitter %s', async (_, events, isComplete) => {
   const hosts = new Hosts();
   const emitter = await hosts.add({}, { closeTimeoutMs: 500 });
   const slow = await hosts.add({ a: null }, { mbit: 2 });
   await hosts.add();
   await hosts.join();
-  for (let id = 0; id < 900; id++) void emitter.emit('a', id, 900);
+  for (let id = 0; id < events; id++) void emitter.emit('a', id, 900);
   emitter.instance.close();
   await hosts.pass(4_000, 10);
   expect(emitter.instance.isClosed).toBe(true);
   await hosts.pass(20_000, 50);
-  expect(slow.got.length === 900 || slow.missed.length > 0).toBe(true);
+  expect(slow.got.length === events).toBe(isComplete);
+  expect(slow.missed.length === 0).toBe(isComplete);
 });
