@@ -1,4 +1,4 @@
-import { type ChildProcess, fork, type ForkOptions, spawn } from 'node:child_process';
+import { type ChildProcess, fork, type ForkOptions, spawn, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { runProgram } from '../../support/processes/program.js';
@@ -21,7 +21,9 @@ export class Worker {
     { env, execArgv = process.execArgv, prefix = [] }: WorkerOptions = {},
   ): Promise<[worker: Worker, hello: Hello]> {
     const [execPath, ...before] = [...prefix, process.execPath, ...execArgv];
-    const child = track(fork(module, args, { env, execPath, execArgv: before, serialization: 'advanced' }));
+    // Standard output is for the result, so what a worker logs goes to standard error.
+    const stdio = ['ignore', 2, 2, 'ipc'] satisfies StdioOptions;
+    const child = track(fork(module, args, { env, execPath, execArgv: before, serialization: 'advanced', stdio }));
     return [new Worker(child), await answerOf<Hello>(child)];
   }
 
