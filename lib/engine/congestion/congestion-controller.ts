@@ -357,6 +357,8 @@ export class CongestionController {
   }
 
   private isOutage(round: Round): boolean {
+    // Start-up overshoots a policer as far, but it has then measured the same arrival rate before.
+    if (this.flatRounds > 1) return false;
     return isEmpty(round) && this.hasLost(round) && this.bottleneck(round) < OUTAGE_RATIO * this.rate;
   }
 

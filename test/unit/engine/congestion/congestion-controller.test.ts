@@ -273,6 +273,16 @@ describe('a round that loses nearly everything', () => {
     expect(control).toMatchObject({ mode: 'start', rate: OUTAGE_RATIO * 1_000 });
   });
 
+  it('ends start-up at the rate of a policer', () => {
+    control.start(75);
+    for (let i = 0; i < 20 && control.mode === 'start'; i++) {
+      const arrivalRate = Math.min(control.rate, 100);
+      rounds(1, { arrivalRate, sent: 24, missing: Math.round(24 * (1 - arrivalRate / control.rate)) });
+    }
+    expect(control.mode).toBe('drain');
+    expect(control.rate).toBeLessThan(100);
+  });
+
   it('drops to the arrival rate if there is a queue', () => {
     steady();
     rounds(1, { ...lost, queueMs: 50 });
