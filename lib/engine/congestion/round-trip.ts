@@ -23,6 +23,11 @@ export class RoundTripEstimator {
     this.deviationMs += (Math.abs(ms - before) - this.deviationMs) / 4;
     this.smoothedMs = before + (ms - before) / 8;
   }
+
+  limit(maxMs: number): void {
+    this.smoothedMs &&= Math.min(this.smoothedMs, maxMs);
+    this.deviationMs = Math.min(this.deviationMs, maxMs);
+  }
 }
 
 /** Measures the round trip of one link from heartbeats and their replies. */

@@ -8,8 +8,8 @@ export const UNICAST_WINDOW_CHUNKS = 1_024;
 
 /**
  * A sample counts as at most twice the expected round trip plus this many ms. A longer one mostly measures a stall of
- * either process, and would put off retransmissions for long after it. For the same reason, an estimate that exceeds a
- * sample by as much is discarded.
+ * either process, and would put off retransmissions for long after it. Likewise, the estimate is at most twice the
+ * latest sample plus this, or it would outlast a queue that has drained.
  */
 const MAX_JUMP_MS = 250;
 
@@ -33,7 +33,7 @@ export class SendStream {
   sent: number;
   end: number;
   /** From transmission to ack. */
-  roundTrip = new RoundTripEstimator();
+  readonly roundTrip = new RoundTripEstimator();
   /** When an ack last showed a loss. A timeout proves none, since it mostly means that a process was busy. */
   lostAt = -Infinity;
   private buffer = NO_BYTES;
@@ -176,8 +176,8 @@ export class SendStream {
   }
 
   private sample(elapsedMs: number, linkMs: number): void {
-    if ((this.roundTrip.smoothedMs ?? 0) > 2 * elapsedMs + MAX_JUMP_MS) this.roundTrip = new RoundTripEstimator();
     this.roundTrip.add(Math.min(elapsedMs, 2 * Math.max(linkMs, this.roundTrip.smoothedMs ?? 0) + MAX_JUMP_MS));
+    this.roundTrip.limit(2 * elapsedMs + MAX_JUMP_MS);
   }
 
   private reserve(bytes: number): void {

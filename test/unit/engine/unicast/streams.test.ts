@@ -84,13 +84,22 @@ it('does not take a stall of the process for the round trip', () => {
   expect(sender.roundTrip.smoothedMs + 4 * sender.roundTrip.deviationMs).toBeLessThan(300);
 });
 
-it('forgets the round trip of a queue that has drained', () => {
+/** The retransmission timeout after these round trips, ms. */
+function timeoutAfter(roundTripsMs: number[]) {
   const { sender, receiver } = streams();
   let now = 0;
-  for (const roundTripMs of [...Array(50).fill(4_000), 5]) {
+  for (const ms of roundTripsMs) {
     sender.write(1, 0, new Uint8Array(1));
     receiver.receive(sender.next(50, now));
-    sender.onAck(receiver.takeAck(), (now += roundTripMs), 2);
+    sender.onAck(receiver.takeAck(), (now += ms), 2);
   }
-  expect(sender.roundTrip.smoothedMs + 4 * sender.roundTrip.deviationMs).toBe(5);
+  return sender.roundTrip.smoothedMs + 4 * sender.roundTrip.deviationMs;
+}
+
+it('forgets the round trip of a long queue that has drained', () => {
+  expect(timeoutAfter([...Array(50).fill(4_000), 5])).toBeLessThan(1_500);
+});
+
+it('keeps its timeout above the usual round trip after one fast sample', () => {
+  expect(timeoutAfter([...Array(50).fill(440), 40])).toBeGreaterThan(440);
 });
