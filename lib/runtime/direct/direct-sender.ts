@@ -165,7 +165,8 @@ export class DirectSender {
 
   receive(from: NodeId, progress: Progress, now: number): void {
     this.flush();
-    const listener = this.audiences.listenerOf(from, progress.lane);
+    // Lanes are never deleted, so only this node's own events may create one.
+    const listener = this.lanes.has(progress.lane) ? this.audiences.listenerOf(from, progress.lane) : undefined;
     if (listener === undefined) return;
     listener.receive(progress, now);
     if (listener.isAtRest) this.active.delete(listener);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { NOTICE_ZONE } from '../../../lib/engine/index.js';
-import { encodeEvents } from '../../../lib/runtime/direct/direct-messages.js';
+import { encodeEvents, encodeProgress } from '../../../lib/runtime/direct/direct-messages.js';
 import { Topic } from '../../../lib/runtime/direct/topic.js';
 import { Kind } from '../../../lib/runtime/messaging/messages.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
@@ -189,6 +189,16 @@ describe('a member that sends malformed messages about direct events', () => {
       expect(node.running.messaging.events.notices.incomplete.size).toBeLessThanOrEqual(64);
     }
     await expectHealthy(deployment, healthy);
+  });
+
+  it('creates no state with progress in lanes that the emitter has never used', async () => {
+    const { deployment, healthy, faulty } = await startCluster();
+    const { lanes } = healthy[0].node.running.messaging.events.sender;
+    faulty.instance.node.channel('invented').onBroadcast(() => {});
+    await deployment.pass(1_000);
+    faulty.send(healthy[0], Kind.eventProgress, 0, encodeProgress({ lane: '\0gwyh:invented', last: 1 }));
+    await deployment.pass(100);
+    expect([...lanes.keys()]).not.toContain('\0gwyh:invented');
   });
 
   it('does not disturb other members with its catalogs', async () => {
