@@ -5,12 +5,15 @@ import type { Directory } from '../directory/directory.js';
 import { PROPAGATION_MS } from '../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../directory/profile.js';
 import type { GroupSender, SenderParts } from './group-sender.js';
-import { KnownGroups, type Subscription } from './known-groups.js';
+import { groupsOf, KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import { RecentEvents } from './recent-events.js';
 
 /** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */
 const CATCH_UP_MS = 2_000;
+
+/** After one member of a new group has told its age, the others get this many ms, which covers a lost Hello. */
+const ANSWERS_MS = 2_000;
 
 /** What is kept of the latest events, once the node has joined. */
 const CATCH_UP_BYTES = 1_048_576;
@@ -29,6 +32,19 @@ const MAX_MEMBERS_ASKED = 32;
 /** In a larger cluster it waits this long for gossip instead, ms. */
 const GOSSIP_MS = 2_000;
 
+/** A member with unknown subscriptions that was asked for its age. */
+interface AskedMember {
+  readonly id: NodeId;
+  readonly zone: string;
+  readonly catalog: Catalog;
+  /** Equal for members of the same groups. */
+  readonly groups: string;
+  readonly askedAt: number;
+  /** When it joined its groups. An estimate until it has answered. */
+  since: number;
+  hasAnswered: boolean;
+}
+
 export interface EmitterParts extends SenderParts {
   readonly engine: GwyhEngine;
   readonly directory: Directory;
@@ -41,12 +57,12 @@ export interface EmitterParts extends SenderParts {
 export class GroupEmitter {
   private readonly known = new KnownGroups();
   private readonly recent: RecentEvents;
-  /** The members with unknown subscriptions that were asked for their age. */
-  private readonly asked = new Map<NodeId, { zone: string; catalog: Catalog; seenAt: number; askedAt: number }>();
+  private readonly asked = new Map<NodeId, AskedMember>();
   private readyAt = Infinity;
   /** From when on the node knows the groups that were there at its join. */
   private surveyedAt = Infinity;
   private readonly surveyTimer = new Timer(now => this.survey(now));
+  private readonly answersTimer = new Timer(now => this.stopAwaitingAnswers(now));
   private readonly expiryTimer = new Timer(now => this.expire(now));
   private readonly forgetTimer = new Timer(now => this.forget(now));
 
@@ -104,7 +120,8 @@ export class GroupEmitter {
     const now = scheduler.now();
     if (this.asked.has(id)) return;
     if (member !== undefined && this.recent.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
-      this.asked.set(id, { zone, catalog, seenAt: member.changedAt, askedAt: now });
+      const since = member.changedAt - CATCH_UP_MS;
+      this.asked.set(id, { id, zone, catalog, groups: groupsOf(catalog), askedAt: now, since, hasAnswered: false });
       return this.sender.registrations.requestFrom(id, now);
     }
     const since = this.isNew(now) ? -Infinity : now - this.settings.repairCache.maxAgeMs;
@@ -116,13 +133,13 @@ export class GroupEmitter {
   learnAge(id: NodeId, ageMs?: number): void {
     const asked = this.asked.get(id);
     if (asked === undefined) return;
-    this.asked.delete(id);
-    const { zone, catalog, seenAt, askedAt } = asked;
-    const now = this.parts.scheduler.now();
-    const since = ageMs === undefined ? seenAt - CATCH_UP_MS : Math.max(askedAt, now - PROPAGATION_MS) - ageMs;
-    // A member from the time of the survey may have replaced one that this node never saw.
-    this.catchUp(this.known.update(id, zone, catalog, now), this.isNew(since) ? -Infinity : since, now);
-    this.memberChanged(id);
+    const { scheduler } = this.parts;
+    const now = scheduler.now();
+    if (ageMs !== undefined) asked.since = Math.max(asked.askedAt, now - PROPAGATION_MS) - ageMs;
+    asked.hasAnswered = true;
+    const members = this.askedIn(asked.groups);
+    if (members.every(({ hasAnswered }) => hasAnswered)) this.addMembers(members, now);
+    else scheduler.after(this.answersTimer, ANSWERS_MS);
   }
 
   /** Passes on the events that wait for an answer, so that they are counted. */
@@ -139,6 +156,25 @@ export class GroupEmitter {
     const { members } = engine;
     if (members.length > MAX_MEMBERS_ASKED) return now < this.readyAt + GOSSIP_MS;
     return members.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
+  }
+
+  private askedIn(groups: string): AskedMember[] {
+    return [...this.asked.values()].filter(each => each.groups === groups);
+  }
+
+  private stopAwaitingAnswers(now: number): void {
+    for (const { groups, hasAnswered } of this.asked.values())
+      if (hasAnswered) this.addMembers(this.askedIn(groups), now);
+  }
+
+  /** The oldest goes first, because a subscription catches up only once. */
+  private addMembers(members: AskedMember[], now: number): void {
+    for (const { id, zone, catalog, since } of members.sort((a, b) => a.since - b.since)) {
+      this.asked.delete(id);
+      // A member from the time of the survey may have replaced one that this node never saw.
+      this.catchUp(this.known.update(id, zone, catalog, now), this.isNew(since) ? -Infinity : since, now);
+    }
+    for (const { id } of members) this.memberChanged(id);
   }
 
   private isNew(now: number): boolean {

@@ -127,15 +127,23 @@ export class KnownGroups {
     const key = keyOf(serviceKey, isPattern, zone);
     const known = this.subscriptions.get(key);
     if (known !== undefined) return known;
-    const split = serviceKey.indexOf('\0');
-    const group = serviceKey.slice(GROUP_NAMESPACE.length, split);
-    const pattern = serviceKey.slice(split + 1);
+    const group = groupOf(serviceKey);
+    const pattern = serviceKey.slice(GROUP_NAMESPACE.length + group.length + 1);
     const matches = isPattern ? compilePattern(pattern) : (name: string) => name === pattern;
     const subscription = { key, group, pattern, zone, matches, members: 0 };
     this.subscriptions.set(key, subscription);
     added.push(subscription);
     return subscription;
   }
+}
+
+/** The names of a catalog's groups, as one key. */
+export function groupsOf(catalog: Catalog): string {
+  return [...new Set(catalog.keysIn(GROUP_NAMESPACE).map(({ key }) => groupOf(key)))].sort().join('\0');
+}
+
+function groupOf(serviceKey: string): string {
+  return serviceKey.slice(GROUP_NAMESPACE.length, serviceKey.indexOf('\0'));
 }
 
 function keyOf(serviceKey: string, isPattern: boolean, zone: string): string {
