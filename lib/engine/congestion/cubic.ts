@@ -18,9 +18,9 @@ const FRIENDLY_GROWTH = 1.6;
 
 /**
  * The growth is this much faster after each of the first few losses. A flow enters with the small rate that it kept while
- * TCP filled the buffer, and would need ten seconds to reach its share of 100 Mbit/s.
+ * TCP filled the buffer, and would need ten seconds to reach its share of 100 Mbit/s. 3 overshoots that share.
  */
-const CATCH_UP_GAIN = 3;
+const CATCH_UP_GAIN = 2;
 const CATCH_UP_LOSSES = 3;
 
 /** Time for the window to regain its size before the loss (K). */
