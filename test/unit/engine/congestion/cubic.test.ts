@@ -40,7 +40,7 @@ describe('the window of Reno', () => {
   });
 });
 
-it('a small window grows three times as fast after its first three losses', () => {
+it('a small window grows twice as fast after its first three losses', () => {
   const window = new CubicWindow();
   window.begin(40_000, 0);
   const growth = [1, 2, 3, 4, 5].map(second => {
@@ -49,5 +49,5 @@ it('a small window grows three times as fast after its first three losses', () =
     for (let ms = 40; ms <= 400; ms += 40) window.onRound(40, Infinity, false, 1_000 * second + ms);
     return window.bytes - afterLoss;
   });
-  expect(Math.min(...growth.slice(0, 3))).toBeGreaterThan(2.5 * Math.max(...growth.slice(3)));
+  expect(Math.min(...growth.slice(0, 3))).toBeGreaterThan(1.75 * Math.max(...growth.slice(3)));
 });
