@@ -60,8 +60,8 @@ const FLOODED_SAMPLE = 100;
 const FLOODED_RATIO = 0.5;
 
 /**
- * Loss without a queue lowers the rate to this fraction at most, and start-up then repeats (compare RFC 9002, section
- * 7.6). Such a round mostly measures an outage, and steady growth from its arrival rate would take many seconds.
+ * A round with loss but no queue, which delivers less than this fraction of the rate, is an outage. Start-up then repeats
+ * from this fraction (compare RFC 9002, section 7.6), because steady growth from the arrival rate would take many seconds.
  */
 export const OUTAGE_RATIO = 1 / 8;
 
@@ -357,7 +357,7 @@ export class CongestionController {
   }
 
   private isOutage(round: Round): boolean {
-    // Start-up overshoots a policer as far, but it has then measured the same arrival rate before.
+    // An arrival rate that stayed flat while start-up doubled the rate shows a policer, not an outage.
     if (this.flatRounds > 1) return false;
     return isEmpty(round) && this.hasLost(round) && this.bottleneck(round) < OUTAGE_RATIO * this.rate;
   }

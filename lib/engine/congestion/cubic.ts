@@ -18,7 +18,7 @@ const FRIENDLY_GROWTH = 1.6;
 
 /**
  * The growth is this much faster after each of the first few losses. A flow enters with the small rate that it kept while
- * TCP filled the buffer, and would need ten seconds to reach its share of 100 Mbit/s. 3 overshoots that share.
+ * TCP filled the buffer, and would need ten seconds to reach its share of 100 Mbit/s. A gain of 3 takes too much.
  */
 const CATCH_UP_GAIN = 2;
 const CATCH_UP_LOSSES = 3;
