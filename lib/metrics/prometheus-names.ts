@@ -47,7 +47,7 @@ export const NODE: Record<Exclude<AnyNodeMetricName, `drop.${string}`> | 'ready'
   requestsServed: ['gwyh_requests_served_total', 'Incoming requests that ran a handler.'],
   requestsRefused: ['gwyh_requests_refused_total', 'Incoming requests that ran no handler.'],
   groupEventsSent: ['gwyh_group_events_sent_total', 'Own events for queue groups, once per group.'],
-  groupEventsRerouted: ['gwyh_group_events_rerouted_total', 'Own group events taken back from a member.'],
+  groupEventsRerouted: ['gwyh_group_events_rerouted_total', 'Own group events taken back from a member, or sent late.'],
   groupEventsLost: ['gwyh_group_events_lost_total', 'Own group events that did not run, or may not have.'],
   groupEventsReceived: ['gwyh_group_events_received_total', 'Group events that this node took.'],
   groupEventsPending: ['gwyh_group_events_pending', 'Own group events whose handlers have not ended.'],

@@ -5,15 +5,18 @@ import type { Directory } from '../directory/directory.js';
 import { PROPAGATION_MS } from '../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../directory/profile.js';
 import type { GroupSender, SenderParts } from './group-sender.js';
-import { groupsOf, KnownGroups, type Subscription } from './known-groups.js';
+import { type Gap, groupsOf, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import { RecentEvents } from './recent-events.js';
 
 /** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */
 const CATCH_UP_MS = 2_000;
 
-/** After one member of a new group has told its age, the others get this many ms, which covers a lost Hello. */
+/** After one member of a new group has told its age, the others get this many ms, so that events stay in order. */
 const ANSWERS_MS = 2_000;
+
+/** A group's further members are asked for their age until it is this many ms old. Each costs a handshake. */
+const OLDER_MEMBERS_MS = 600_000;
 
 /** What is kept of the latest events, once the node has joined. */
 const CATCH_UP_BYTES = 1_048_576;
@@ -40,8 +43,10 @@ interface AskedMember {
   /** Equal for members of the same groups. */
   readonly groups: string;
   readonly askedAt: number;
-  /** When it joined its groups. An estimate until it has answered. */
+  /** When it joined its groups, erring early. A guess until it has answered. */
   since: number;
+  /** It had certainly joined them by this time. Infinity until it has told its age. */
+  joinedBy: number;
   hasAnswered: boolean;
 }
 
@@ -113,6 +118,7 @@ export class GroupEmitter {
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
     const { engine, directory, messenger, scheduler } = this.parts;
+    const { registrations } = this.sender;
     const isSelf = id === messenger.self.id;
     const member = isSelf ? undefined : engine.member(id);
     const { zone } = member ?? messenger.self;
@@ -121,21 +127,31 @@ export class GroupEmitter {
     if (this.asked.has(id)) return;
     if (member !== undefined && this.recent.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
       const since = member.changedAt - CATCH_UP_MS;
-      this.asked.set(id, { id, zone, catalog, groups: groupsOf(catalog), askedAt: now, since, hasAnswered: false });
-      return this.sender.registrations.requestFrom(id, now);
+      const groups = groupsOf(catalog);
+      this.asked.set(id, { id, zone, catalog, groups, askedAt: now, since, joinedBy: Infinity, hasAnswered: false });
+      return registrations.requestFrom(id, now);
     }
-    const since = this.isNew(now) ? -Infinity : now - this.settings.repairCache.maxAgeMs;
-    this.catchUp(this.known.update(id, zone, catalog, now), since, now);
+    const hasChanged = this.known.update(id, zone, catalog, now);
+    this.catchUp(id, this.isNew(now) ? -Infinity : engine.now - this.settings.repairCache.maxAgeMs, Infinity);
+    // The member may be older than those that its groups have caught up from.
+    const hasGap = this.known.subscriptionsOf(id).some(({ since }) => since > now - OLDER_MEMBERS_MS);
+    if (hasGap && !isSelf && (hasChanged || !registrations.has(id))) registrations.requestFrom(id, now);
     this.forget(now);
   }
 
   /** @param ageMs how long the member has been in its groups. Undefined if it did not tell, or will not answer. */
   learnAge(id: NodeId, ageMs?: number): void {
-    const asked = this.asked.get(id);
-    if (asked === undefined) return;
     const { scheduler } = this.parts;
     const now = scheduler.now();
-    if (ageMs !== undefined) asked.since = Math.max(asked.askedAt, now - PROPAGATION_MS) - ageMs;
+    const asked = this.asked.get(id);
+    if (asked === undefined) {
+      if (ageMs !== undefined) this.catchUp(id, this.owedSince(now - PROPAGATION_MS - ageMs), now - ageMs);
+      return;
+    }
+    if (ageMs !== undefined) {
+      asked.since = Math.max(asked.askedAt, now - PROPAGATION_MS) - ageMs;
+      asked.joinedBy = now - ageMs;
+    }
     asked.hasAnswered = true;
     const members = this.askedIn(asked.groups);
     if (members.every(({ hasAnswered }) => hasAnswered)) this.addMembers(members, now);
@@ -167,12 +183,12 @@ export class GroupEmitter {
       if (hasAnswered) this.addMembers(this.askedIn(groups), now);
   }
 
-  /** The oldest goes first, because a subscription catches up only once. */
+  /** The oldest goes first, so that the events are sent in order. */
   private addMembers(members: AskedMember[], now: number): void {
-    for (const { id, zone, catalog, since } of members.sort((a, b) => a.since - b.since)) {
+    for (const { id, zone, catalog, since, joinedBy } of members.sort((a, b) => a.since - b.since)) {
       this.asked.delete(id);
-      // A member from the time of the survey may have replaced one that this node never saw.
-      this.catchUp(this.known.update(id, zone, catalog, now), this.isNew(since) ? -Infinity : since, now);
+      this.known.update(id, zone, catalog, now);
+      this.catchUp(id, this.owedSince(since), joinedBy);
     }
     for (const { id } of members) this.memberChanged(id);
   }
@@ -187,16 +203,34 @@ export class GroupEmitter {
     else this.parts.scheduler.after(this.surveyTimer, SURVEY_POLL_MS);
   }
 
-  private catchUp(added: readonly Subscription[], since: number, now: number): void {
+  /** A member from the time of the survey may have replaced one that this node never saw. */
+  private owedSince(joinedAt: number): number {
+    return this.isNew(joinedAt) ? -Infinity : joinedAt;
+  }
+
+  /**
+   * Passes a member's groups the events since a time that they have not got yet.
+   * @param joinedBy a group that has the events since an earlier time gets nothing, since `since` is only an estimate.
+   */
+  private catchUp(id: NodeId, since: number, joinedBy: number): void {
     const { known, recent, sender } = this;
-    if (added.length === 0) return;
-    recent.forEach(since, ({ sequence, pattern, zones, payload }) => {
-      for (const each of known.findAdded(pattern, zones, added)) sender.sendLate(each, sequence, payload, now);
+    const behind = known.subscriptionsOf(id).filter(each => each.since >= joinedBy);
+    if (behind.length === 0) return;
+    const now = this.parts.scheduler.now();
+    const gapsOf = (pattern: string, zones?: readonly string[]): Gap[] =>
+      known.findGaps(behind, pattern, zones).filter(({ until }) => until >= joinedBy);
+    recent.forEach(since, ({ sequence, at, pattern, zones, payload }) => {
+      for (const { destination, until } of gapsOf(pattern, zones))
+        if (at < until) sender.sendLate(destination, sequence, payload, until < Infinity, now);
     });
-    for (const [pattern, count] of recent.discardedSince(since)) {
-      for (const { group } of known.findAdded(pattern, undefined, added))
-        this.lost.add(group, pattern, 'unknown', count);
+    for (const pattern of recent.discarded.patterns) {
+      for (const { destination, until } of gapsOf(pattern)) {
+        const count = recent.discarded.count(pattern, since, until);
+        if (count > 0) this.lost.add(destination.group, pattern, 'unknown', count);
+      }
     }
+    const skipped = recent.patternsBefore(since);
+    for (const each of behind) each.since = skipped.some(each.matches) ? since : -Infinity;
     sender.wake();
   }
 

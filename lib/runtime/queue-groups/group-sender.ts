@@ -86,10 +86,15 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     return this.delay(event, target?.member.id, now);
   }
 
-  /** The same for an earlier event, which takes its place among the waiting ones. */
-  sendLate(destination: Destination, sequence: number, payload: Uint8Array, now: number): void {
+  /**
+   * The same for an earlier event, which takes its place among the waiting ones.
+   * @param isOvertaken whether the group may already have later events of the pattern.
+   */
+  sendLate(destination: Destination, sequence: number, payload: Uint8Array, isOvertaken: boolean, now: number): void {
     const event = this.admit(destination, sequence, payload, now);
-    if (event !== undefined) this.enqueue(event);
+    if (event === undefined) return;
+    if (isOvertaken) this.counters.groupEventsRerouted++;
+    this.enqueue(event);
   }
 
   receive({ from, kind, id, length }: UnicastEvent): void {

@@ -20,6 +20,8 @@ export interface Subscription {
   readonly zone: string;
   readonly matches: (pattern: string) => boolean;
   members: number;
+  /** The group has the matching events from this time on. -Infinity if it has all, Infinity until it has caught up. */
+  since: number;
 }
 
 /** A group that must get an event. */
@@ -29,6 +31,13 @@ export interface Destination {
   readonly group: string;
   readonly pattern: string;
   readonly zones: readonly string[] | undefined;
+}
+
+/** The earlier events that a group has not got. */
+export interface Gap {
+  readonly destination: Destination;
+  /** It has those from this time on, through any of its subscriptions. */
+  readonly until: number;
 }
 
 /** The queue groups in the members' catalogs, and those that have lost their last member. */
@@ -49,13 +58,16 @@ export class KnownGroups {
     return catalog.keysIn(GROUP_NAMESPACE).some(each => !this.subscriptions.has(keyOf(each.key, each.isPattern, zone)));
   }
 
-  /** Records a member's catalog, which is empty if it has departed. Returns the subscriptions that were unknown. */
-  update(id: NodeId, zone: string, catalog: Catalog, now: number): readonly Subscription[] {
+  subscriptionsOf(id: NodeId): readonly Subscription[] {
+    return this.byMember.get(id)?.subscriptions ?? NONE;
+  }
+
+  /** Records a member's catalog, which is empty if it has departed. Returns false if it was recorded before. */
+  update(id: NodeId, zone: string, catalog: Catalog, now: number): boolean {
     const before = this.byMember.get(id);
-    if (before?.catalog === catalog) return NONE;
-    const added: Subscription[] = [];
+    if (before?.catalog === catalog) return false;
     const subscriptions = catalog.keysIn(GROUP_NAMESPACE).map(({ key, isPattern }) => {
-      const subscription = this.subscriptionOf(key, isPattern, zone, added);
+      const subscription = this.subscriptionOf(key, isPattern, zone);
       subscription.members++;
       this.vacant.delete(subscription);
       return subscription;
@@ -63,8 +75,7 @@ export class KnownGroups {
     for (const each of before?.subscriptions ?? NONE) if (--each.members === 0) this.vacant.set(each, now);
     if (subscriptions.length > 0) this.byMember.set(id, { catalog, subscriptions });
     else this.byMember.delete(id);
-    if (added.length > 0) this.cached.clear();
-    return added;
+    return true;
   }
 
   /** Removes and returns the subscriptions that have been vacant since that time, or exceed the limit. */
@@ -83,36 +94,34 @@ export class KnownGroups {
   /** One destination per group that handles the pattern in one of the zones. */
   find(pattern: string, zones: readonly string[] | undefined): readonly Destination[] {
     if (this.subscriptions.size === 0) return NONE;
-    if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones, NONE);
+    if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones);
     // A plain pattern that looks like the key of another lookup gets a key of that form too.
     const key = zones === undefined && pattern[0] !== '[' ? pattern : JSON.stringify([pattern, zones]);
     let destinations = this.cached.get(key);
     if (destinations === undefined) {
       if (this.cached.size >= MAX_CACHED) this.cached.clear();
-      this.cached.set(key, (destinations = this.match(pattern, zones, NONE)));
+      this.cached.set(key, (destinations = this.match(pattern, zones)));
     }
     return destinations;
   }
 
-  /** Like `find()`, but only the groups that would not get the event without the `added` subscriptions. */
-  findAdded(
-    pattern: string,
-    zones: readonly string[] | undefined,
-    added: readonly Subscription[],
-  ): readonly Destination[] {
-    if (!added.some(subscription => subscription.matches(pattern))) return NONE;
-    const before = this.match(pattern, zones, added);
-    return this.find(pattern, zones).filter(({ group }) => !before.some(other => other.group === group));
+  /** Like `find()`, but only the groups that take the event through one of the `chosen` subscriptions. */
+  findGaps(chosen: readonly Subscription[], pattern: string, zones: readonly string[] | undefined): readonly Gap[] {
+    const groups = new Set(chosen.filter(each => takes(each, pattern, zones)).map(each => each.group));
+    if (groups.size === 0) return NONE;
+    const taking = [...this.subscriptions.values()].filter(each => takes(each, pattern, zones));
+    return this.find(pattern, zones)
+      .filter(({ group }) => groups.has(group))
+      .map(destination => ({
+        destination,
+        until: Math.min(...taking.filter(({ group }) => group === destination.group).map(({ since }) => since)),
+      }));
   }
 
-  private match(
-    pattern: string,
-    zones: readonly string[] | undefined,
-    ignored: readonly Subscription[],
-  ): Destination[] {
+  private match(pattern: string, zones: readonly string[] | undefined): Destination[] {
     const patternsByGroup = new Map<string, Set<string>>();
     for (const each of this.subscriptions.values()) {
-      if (!each.matches(pattern) || zones?.includes(each.zone) === false || ignored.includes(each)) continue;
+      if (!takes(each, pattern, zones)) continue;
       patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
     }
     return [...patternsByGroup].map(([group, patterns]) => ({
@@ -123,16 +132,16 @@ export class KnownGroups {
     }));
   }
 
-  private subscriptionOf(serviceKey: string, isPattern: boolean, zone: string, added: Subscription[]): Subscription {
+  private subscriptionOf(serviceKey: string, isPattern: boolean, zone: string): Subscription {
     const key = keyOf(serviceKey, isPattern, zone);
     const known = this.subscriptions.get(key);
     if (known !== undefined) return known;
     const group = groupOf(serviceKey);
     const pattern = serviceKey.slice(GROUP_NAMESPACE.length + group.length + 1);
     const matches = isPattern ? compilePattern(pattern) : (name: string) => name === pattern;
-    const subscription = { key, group, pattern, zone, matches, members: 0 };
+    const subscription = { key, group, pattern, zone, matches, members: 0, since: Infinity };
     this.subscriptions.set(key, subscription);
-    added.push(subscription);
+    this.cached.clear();
     return subscription;
   }
 }
@@ -140,6 +149,10 @@ export class KnownGroups {
 /** The names of a catalog's groups, as one key. */
 export function groupsOf(catalog: Catalog): string {
   return [...new Set(catalog.keysIn(GROUP_NAMESPACE).map(({ key }) => groupOf(key)))].sort().join('\0');
+}
+
+function takes({ matches, zone }: Subscription, pattern: string, zones: readonly string[] | undefined): boolean {
+  return matches(pattern) && zones?.includes(zone) !== false;
 }
 
 function groupOf(serviceKey: string): string {

@@ -87,7 +87,7 @@ export class QueueGroups {
   }
 
   pathChanged(id: NodeId, state: PathState): void {
-    if (state === 'responsive') this.sender.wake();
+    if (state === 'responsive') this.profileChanged(id);
     if (state !== 'cut') return;
     this.emitter.learnAge(id);
     this.sender.withdrawFrom(id);

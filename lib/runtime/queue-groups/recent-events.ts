@@ -1,11 +1,12 @@
 import { Fifo } from '../../engine/index.js';
+import { DiscardedEvents } from './discarded-events.js';
 
 const PAGE_BYTES = 65_536;
 const PAGE_EVENTS = 1_024;
-const MAX_DISCARDED_PATTERNS = 1_024;
 
 interface RecentEvent {
   readonly sequence: number;
+  readonly at: number;
   readonly pattern: string;
   readonly zones: readonly string[] | undefined;
   readonly payload: Uint8Array;
@@ -24,13 +25,13 @@ interface Page {
 
 /** Numbers this node's events and keeps the latest, for groups that it does not know of yet. */
 export class RecentEvents {
+  /** The events that were discarded for their age or the limit. */
+  readonly discarded = new DiscardedEvents();
   private lastSequence = 0;
   private bytes = 0;
   private readonly pages = new Fifo<Page>();
   private current: Page | undefined;
   private spare: Page | undefined;
-  /** The events that were discarded for their age or the limit, by pattern. */
-  private readonly discarded = new Map<string, { count: number; readonly firstAt: number; lastAt: number }>();
 
   /** @param maxBytes how much to keep now. Asked once per page. */
   constructor(private readonly maxBytes: () => number) {}
@@ -72,17 +73,20 @@ export class RecentEvents {
       for (let i = 0; i < count; i++) {
         if (times[i]! < since) continue;
         const payload = bytes.subarray(ends[i - 1] ?? 0, ends[i]);
-        visit({ sequence: firstSequence + i, pattern: patterns[i]!, zones: zones[i], payload });
+        visit({ sequence: firstSequence + i, at: times[i]!, pattern: patterns[i]!, zones: zones[i], payload });
       }
     });
   }
 
-  /** The number of discarded events since a time, by pattern. Assumes a steady rate if some are older. */
-  *discardedSince(since: number): Iterable<[pattern: string, count: number]> {
-    for (const [pattern, { count, firstAt, lastAt }] of this.discarded) {
-      if (since <= firstAt) yield [pattern, count];
-      else if (since < lastAt) yield [pattern, Math.ceil((count * (lastAt - since)) / (lastAt - firstAt))];
-    }
+  /** The patterns of the events before a time, discarded ones included. */
+  patternsBefore(time: number): string[] {
+    const found = new Set(
+      this.discarded.patterns.filter(pattern => this.discarded.count(pattern, -Infinity, time) > 0),
+    );
+    this.pages.forEach(({ times, patterns, count }) => {
+      for (let i = 0; i < count && times[i]! < time; i++) found.add(patterns[i]!);
+    });
+    return [...found];
   }
 
   /** Discards the pages whose events were all emitted up to that time. */
@@ -118,16 +122,6 @@ export class RecentEvents {
   private discardPage(): void {
     const page = (this.spare = this.pages.shift()!);
     this.bytes -= page.bytes.length;
-    const { discarded } = this;
-    for (let i = 0; i < page.count; i++) {
-      const at = page.times[i]!;
-      let entry = discarded.get(page.patterns[i]!);
-      if (entry === undefined) {
-        if (discarded.size >= MAX_DISCARDED_PATTERNS) discarded.delete(discarded.keys().next().value!);
-        discarded.set(page.patterns[i]!, (entry = { count: 0, firstAt: at, lastAt: at }));
-      }
-      entry.count++;
-      entry.lastAt = at;
-    }
+    for (let i = 0; i < page.count; i++) this.discarded.add(page.patterns[i]!, page.times[i]!);
   }
 }

@@ -1,5 +1,6 @@
+import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { GwyhRecord } from '../../../lib/index.js';
+import { GwyhClientProxy, GwyhRecord, GwyhServer } from '../../../lib/index.js';
 import { GroupCluster, numbers, sorted } from './group-cluster.js';
 
 const NEVER = new Promise(() => {});
@@ -207,6 +208,48 @@ describe('a group that the emitter does not know yet', () => {
     network.heal();
     await network.run(15_000);
     expect([runs, emitter.node.metrics().groupEventsLost]).toEqual([[[1]], 0]);
+  });
+
+  it.each([
+    { seconds: 5, ids: [0, 1, 2, 3], lost: 0, rerouted: 2 },
+    { seconds: 45, ids: [2, 3], lost: 2, rerouted: 0 },
+  ])('gets or counts the events in between if an older member appears after $seconds s', async expected => {
+    const { cluster, network, emitter, runs, addMember, emitAll } = await setUp(0);
+    const [peer] = await cluster.add(1);
+    await network.run(6_000);
+    await emitAll([-1]);
+    await network.run(1_000);
+    // The older member starts on an island, with the address of a peer that it finds later.
+    const old = await addMember({ peers: [`${peer.address.address}:6969`] });
+    cluster.isolate(old.node);
+    await emitAll([0, 1]);
+    await network.run(4_000);
+    await addMember({ peers: [`${peer.address.address}:6969`] });
+    await emitAll([2, 3]);
+    await network.run(1_000);
+    expect(runs).toEqual([[], [2, 3]]);
+
+    network.advance(1_000 * expected.seconds);
+    network.heal();
+    await network.run(15_000);
+    const { groupEventsLost: lost, groupEventsRerouted: rerouted } = emitter.node.metrics();
+    expect({ seconds: expected.seconds, ids: sorted(...runs), lost, rerouted }).toEqual(expected);
+  });
+
+  it('does not get old events when the emitter joins it with an overlapping pattern', async () => {
+    const { cluster, network, runs, addMember } = await setUp(0);
+    const node = cluster.create();
+    await node.start();
+    await network.run(6_000);
+    await lastValueFrom(new GwyhClientProxy(node).emit('job', 0));
+    await network.run(1_000);
+    await addMember();
+    await network.run(5_000);
+    const server = new GwyhServer(node, { wildcards: true });
+    server.addHandler('>', async id => runs[0].push(id), true, { queue: 'g' });
+    await new Promise(resolve => server.listen(resolve));
+    await network.run(1_000);
+    expect([runs, node.metrics().groupEventsLost]).toEqual([[[]], 0]);
   });
 
   it('gets the events for a new zone before later ones that were waiting', async () => {
