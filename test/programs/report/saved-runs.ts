@@ -50,7 +50,9 @@ export function mergeRows<Row extends RowOfRuns>(rows: readonly Row[]): Row[] {
 
 /** Names every commit and runtime that the runs were made on, and the processor unless time is virtual. */
 export function provenance(runs: readonly SavedRun[], { hasProcessor = true } = {}): string {
-  const all = (field: keyof Environment) => distinct(runs.map(({ environment }) => environment[field])).join(' and ');
+  const valuesOf = (field: keyof Environment) => distinct(runs.map(({ environment }) => String(environment[field])));
+  const all = (field: keyof Environment) => new Intl.ListFormat('en-GB').format(valuesOf(field));
+  const commits = `${valuesOf('commit').length > 1 ? 'commits' : 'commit'} ${all('commit')}`;
   const warning = runs.some(({ isQuick }) => isQuick) ? ' **These are quick runs, too noisy to cite.**' : '';
-  return `Measured on commit ${all('commit')} with ${all('node')}${hasProcessor ? `, on ${all('processor')}` : ''}.${warning}`;
+  return `Measured on ${commits} with ${all('node')}${hasProcessor ? `, on ${all('processor')}` : ''}.${warning}`;
 }

@@ -86,7 +86,7 @@ describe('the performance pages', () => {
 
   it('name every commit, and warn of quick runs', () => {
     const { page } = renderBare(bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { commit: 'def5678', isQuick: true }));
-    expect(page).toMatch(/commit abc1234 and def5678 .* too noisy to cite/);
+    expect(page).toMatch(/commits abc1234 and def5678 .* too noisy to cite/);
   });
 
   it('reject a file with other output than runs', () => {
