@@ -42,7 +42,6 @@ interface AskedMember {
   readonly catalog: Catalog;
   /** Equal for members of the same groups. */
   readonly groups: string;
-  readonly askedAt: number;
   /** When it joined its groups, erring early. A guess until it has answered. */
   since: number;
   /** It had certainly joined them by this time. Infinity until it has told its age. */
@@ -128,7 +127,7 @@ export class GroupEmitter {
     if (member !== undefined && this.recent.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
       const since = member.changedAt - CATCH_UP_MS;
       const groups = groupsOf(catalog);
-      this.asked.set(id, { id, zone, catalog, groups, askedAt: now, since, joinedBy: Infinity, hasAnswered: false });
+      this.asked.set(id, { id, zone, catalog, groups, since, joinedBy: Infinity, hasAnswered: false });
       return registrations.requestFrom(id, now);
     }
     const hasChanged = this.known.update(id, zone, catalog, now);
@@ -139,19 +138,22 @@ export class GroupEmitter {
     this.forget(now);
   }
 
-  /** @param ageMs how long the member has been in its groups. Undefined if it did not tell, or will not answer. */
-  learnAge(id: NodeId, ageMs?: number): void {
+  /**
+   * @param ageMs how long the member has been in its groups. Undefined if it did not tell, or will not answer.
+   * @param askedAt when the question was sent. The member read its age between then and now.
+   */
+  learnAge(id: NodeId, ageMs?: number, askedAt = -Infinity): void {
     const { scheduler } = this.parts;
     const now = scheduler.now();
     const asked = this.asked.get(id);
-    if (asked === undefined) {
-      if (ageMs !== undefined) this.catchUp(id, this.owedSince(now - PROPAGATION_MS - ageMs), now - ageMs);
-      return;
-    }
     if (ageMs !== undefined) {
-      asked.since = Math.max(asked.askedAt, now - PROPAGATION_MS) - ageMs;
-      asked.joinedBy = now - ageMs;
+      const since = Math.min(now, Math.max(askedAt, now - PROPAGATION_MS)) - ageMs;
+      // The age was rounded up to a whole millisecond.
+      const joinedBy = now - ageMs + 1;
+      if (asked === undefined) this.catchUp(id, this.owedSince(since), joinedBy);
+      else [asked.since, asked.joinedBy] = [since, joinedBy];
     }
+    if (asked === undefined) return;
     asked.hasAnswered = true;
     const members = this.askedIn(asked.groups);
     if (members.every(({ hasAnswered }) => hasAnswered)) this.addMembers(members, now);

@@ -3,6 +3,7 @@ import { runInCleanContext } from '../base/async-context.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
+import type { Scheduler } from '../messaging/scheduler.js';
 import { ANSWER_LANE, decodeGroupMessage, encodeAge, FAILED } from '../messaging/group-messages.js';
 import type { IncomingGroupEvent, OwnGroups } from '../directory/own-groups.js';
 
@@ -34,6 +35,7 @@ export class GroupReceiver {
   constructor(
     private readonly engine: GwyhEngine,
     private readonly messenger: Messenger,
+    private readonly scheduler: Scheduler,
     private readonly groups: OwnGroups,
     private readonly maxMessageBytes: number,
   ) {}
@@ -59,7 +61,8 @@ export class GroupReceiver {
     const emitter = this.emitterOf(from);
     this.notify(from);
     if (kind === Kind.groupRegister) {
-      return this.answer(emitter, Kind.groupRegistered, id, encodeAge(Math.max(0, this.engine.now - this.joinedAt)));
+      // The engine's clock may be from before the question was sent.
+      return this.answer(emitter, Kind.groupRegistered, id, encodeAge(this.scheduler.now() - this.joinedAt));
     }
     if (kind === Kind.groupEvent) return this.accept(emitter, id, body);
     if (!emitter.events.has(id)) this.answer(emitter, Kind.groupUnknown, id);

@@ -26,7 +26,7 @@ export class QueueGroups {
       this.receiver.countRunning(group),
     );
     this.emitter = new GroupEmitter(settings, parts, this.sender, this.lost);
-    this.receiver = new GroupReceiver(engine, messenger, own, settings.maxMessageBytes);
+    this.receiver = new GroupReceiver(engine, messenger, scheduler, own, settings.maxMessageBytes);
     own.onChange = () => {
       this.receiver.joinedAt = scheduler.now();
       this.profileChanged(messenger.self.id);
@@ -56,7 +56,7 @@ export class QueueGroups {
         return true;
       case Kind.groupRegistered:
         this.sender.registrations.confirm(message.from);
-        this.emitter.learnAge(message.from, decodeAge(message.body));
+        this.emitter.learnAge(message.from, decodeAge(message.body), message.id);
         this.sender.wake();
         return true;
       case Kind.groupDone:

@@ -74,7 +74,8 @@ export class Registrations {
     if (this.pending.size > 0) this.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
   }
 
+  /** The answer repeats the message's id, which therefore tells when it was asked for. */
   private ask(id: NodeId): void {
-    this.messenger.send(id, Kind.groupRegister, 0, NO_BYTES, EVENT_LANE);
+    this.messenger.send(id, Kind.groupRegister, Math.floor(this.scheduler.now()), NO_BYTES, EVENT_LANE);
   }
 }

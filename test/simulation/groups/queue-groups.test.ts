@@ -178,6 +178,27 @@ describe('a group that the emitter does not know yet', () => {
     expect(runs).toEqual([numbers(5, 5)]);
   });
 
+  it.each([0.02, 0.1, 0.3])('gets no old events when its member tells its age again, at %f ms', async latencyMs => {
+    const { cluster, network, emitter } = await setUp(0);
+    network.conditions = () => ({ latencyMs });
+    const old = await cluster.start([['job', 'old', () => undefined]]);
+    await cluster.converge();
+    await network.run(6_000);
+    await emitter.emit('job', 0);
+    await network.run(10);
+    await cluster.outcome(old.stop());
+    const runs = [];
+    const { node } = await cluster.start([['job', 'g', id => runs.push(id)]]);
+    for (const i of numbers(10)) {
+      await network.run(300.37);
+      // A changed catalog makes the emitter ask again.
+      node.serve(`name${i}`, () => undefined);
+    }
+    await emitter.emit('job', 1);
+    await network.run(1_000);
+    expect(runs).toEqual([1]);
+  });
+
   it.each([
     [12, 0],
     [45, 10],
@@ -211,14 +232,15 @@ describe('a group that the emitter does not know yet', () => {
   });
 
   it.each([
-    { seconds: 5, ids: [0, 1, 2, 3], lost: 0, rerouted: 2 },
-    { seconds: 45, ids: [2, 3], lost: 2, rerouted: 0 },
-  ])('gets or counts the events in between if an older member appears after $seconds s', async expected => {
+    { seconds: 5, quietMs: 10, expected: { ids: [0, 1, 2, 3], lost: 0, rerouted: 2 } },
+    // Discarded events are counted in periods of 250 ms, so the earlier event needs a period of its own.
+    { seconds: 45, quietMs: 1_000, expected: { ids: [2, 3], lost: 2, rerouted: 0 } },
+  ])('gets or counts the events in between if an older member appears after $seconds s', async row => {
     const { cluster, network, emitter, runs, addMember, emitAll } = await setUp(0);
     const [peer] = await cluster.add(1);
     await network.run(6_000);
     await emitAll([-1]);
-    await network.run(1_000);
+    await network.run(row.quietMs);
     // The older member starts on an island, with the address of a peer that it finds later.
     const old = await addMember({ peers: [`${peer.address.address}:6969`] });
     cluster.isolate(old.node);
@@ -229,11 +251,11 @@ describe('a group that the emitter does not know yet', () => {
     await network.run(1_000);
     expect(runs).toEqual([[], [2, 3]]);
 
-    network.advance(1_000 * expected.seconds);
+    network.advance(1_000 * row.seconds);
     network.heal();
     await network.run(15_000);
     const { groupEventsLost: lost, groupEventsRerouted: rerouted } = emitter.node.metrics();
-    expect({ seconds: expected.seconds, ids: sorted(...runs), lost, rerouted }).toEqual(expected);
+    expect({ ids: sorted(...runs), lost, rerouted }).toEqual(row.expected);
   });
 
   it('does not get old events when the emitter joins it with an overlapping pattern', async () => {
