@@ -68,6 +68,8 @@ describe.each(NAMES)('queue groups on %s', name => {
     keepEmitting(client);
     await expect.poll(() => before.length, PATIENT).toBeGreaterThan(100);
     await old.close();
+    // A stalled process can make a new member look up to 250 ms older.
+    await pause(300);
     await start('new', id => after.push(id));
     await expect.poll(() => after.length, PATIENT).toBeGreaterThan(20);
     expect(after.filter(id => before.includes(id))).toEqual([]);
