@@ -65,8 +65,8 @@ export function repeatsText(rows: readonly RowResult[]): string {
   const lines = CONTENDERS.map(contender => {
     const repeats = rows
       .filter(row => figuresOf(row, contender, 'ranTwice').some(count => count > 0))
-      .map(row => `${row.name} ${spreadText(figuresOf(row, contender, 'ranTwice'))}`);
-    return `- ${CONTENDER_TITLES[contender]}: ${repeats.join(', ') || 'none'}`;
+      .map(row => `\n  - ${row.title}: ${spreadText(figuresOf(row, contender, 'ranTwice'))}`);
+    return `- ${CONTENDER_TITLES[contender]}:${repeats.join('') || ' none'}`;
   });
   return `Requests that ran twice:\n\n${lines.join('\n')}`;
 }
