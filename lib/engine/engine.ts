@@ -152,7 +152,10 @@ export class GwyhEngine {
   }
 
   get unicast(): Readonly<
-    Pick<Unicast, 'queuedBytes' | 'queuedFor' | 'queuedInLane' | 'busySince' | 'withdraw' | 'withdrawLane'>
+    Pick<
+      Unicast,
+      'queuedBytes' | 'queuedFor' | 'queuedInLane' | 'busySince' | 'withdraw' | 'withdrawLane' | 'incompleteFrom'
+    >
   > {
     return this.coordinator.unicast;
   }

@@ -292,6 +292,7 @@ export class GwyhNode {
     const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
     const { events, groups, directory } = this.running!.messaging;
     const isHandled = events.hadListeners || groups.emitter.hasGroups(pattern, zones);
+    if (!isHandled && events.sender.isAlone) events.sender.countUndelivered(1);
     if (!isHandled && !this.parts.services.interest.of(APPLICATION_LANE)?.matches(encodedPattern))
       this.parts.unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
     const pressure = groups.emitter.emit(pattern, payload, zones);

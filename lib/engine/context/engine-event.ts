@@ -130,7 +130,7 @@ export interface LostMessage {
   /** How many of them never arrived. */
   readonly missingSegments: number;
   /**
-   * - `stalled`: no segment arrived for 30 s.
+   * - `stalled`: nothing more arrived for 30 s, or its sender has departed.
    * - `crowded_out`: it was the oldest of too many incomplete messages.
    */
   readonly reason: 'stalled' | 'crowded_out';

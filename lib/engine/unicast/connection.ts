@@ -107,6 +107,7 @@ export class Connection {
   /** When `queuedBytes` was last 0. */
   busySince = 0;
   readonly path: PathMonitor;
+  readonly parser: InterleavedParser;
   private readonly incoming: ReceiveStream;
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */
@@ -131,10 +132,10 @@ export class Connection {
     private readonly bases: { next: number },
   ) {
     const { events, options } = context;
-    const parser = new InterleavedParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
+    this.parser = new InterleavedParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
       events.push({ type: 'unicast', from: id, kind, id: message, body, length }),
     );
-    this.incoming = new ReceiveStream(parser);
+    this.incoming = new ReceiveStream(this.parser);
     this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
   }
 
@@ -213,8 +214,11 @@ export class Connection {
   }
 
   receiveData(peer: Peer, data: UnicastData, now: number): void {
+    const expected = this.incoming.number + 1;
     const result = this.incoming.receive(data);
     if (result === 'refused') return this.context.counters.drop('unicast_window');
+    // The acks of a stream do the job of a broadcast's NACK.
+    if (data.number > expected) this.context.counters.repairsRequested++;
     peer.unicastAt = now;
     if (result === 'out_of_order' || this.incoming.unackedBytes >= (data.isPatient ? PATIENT_BYTES / 2 : ACK_BYTES)) {
       this.ackAt = now;

@@ -23,6 +23,14 @@ export function sizeClassOf(bodyBytes: number): number {
 /** Called for each message. `body` is undefined if its `length` exceeds the limit. */
 type MessageListener = (kind: number, id: number, body: Uint8Array | undefined, length: number) => void;
 
+/** A message of which only the start has arrived. */
+export interface IncompleteUnicast {
+  readonly kind: number;
+  readonly id: number;
+  readonly length: number;
+  readonly start: Uint8Array;
+}
+
 export function writeHeader(target: Uint8Array, at: number, kind: number, id: number, length: number): void {
   writeUint(target, at, 4, length);
   target[at + 4] = kind;
@@ -60,6 +68,11 @@ export class MessageParser {
       this.append(bytes.subarray(at, at + count));
       at += count;
     }
+  }
+
+  get incomplete(): IncompleteUnicast | undefined {
+    const { kind, id, length, body } = this;
+    return body && { kind, id, length, start: body.subarray(0, this.received) };
   }
 
   /** Frees a large incomplete body. The rest of its message will be skipped. */
@@ -106,6 +119,10 @@ export class InterleavedParser {
 
   push(bytes: Uint8Array, start: number): void {
     this.outer.push(bytes, start);
+  }
+
+  get incomplete(): IncompleteUnicast[] {
+    return [this.outer, ...this.nested].flatMap(parser => parser?.incomplete ?? []);
   }
 
   discardBody(): void {

@@ -11,7 +11,8 @@ export class ReceiveStream {
   unackedBytes = 0;
   private base = 0;
   private offset = 0;
-  private number = 0;
+  /** The highest frame number so far. */
+  number = 0;
   /** Chunks behind a gap, by offset. */
   private readonly held: Pick<UnicastData, 'offset' | 'bytes'>[] = [];
 

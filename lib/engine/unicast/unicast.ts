@@ -11,6 +11,7 @@ import { Capability } from '../wire/hello-payload.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { readUnicastAck, readUnicastData } from '../wire/unicast-frames.js';
 import { Connection, type ConnectionHost, type UnicastMessage } from './connection.js';
+import type { IncompleteUnicast } from './message-framing.js';
 import type { QueuedMessage } from './message-queue.js';
 
 /** Links that are asked to probe a silent member. */
@@ -75,6 +76,10 @@ export class Unicast implements ConnectionHost {
   /** Bytes of one lane that have not entered the stream. */
   queuedInLane(id: NodeId, lane: number): number {
     return this.connections.get(id)?.queuedInLane(lane) ?? 0;
+  }
+
+  incompleteFrom(id: NodeId): IncompleteUnicast[] {
+    return this.connections.get(id)?.parser.incomplete ?? [];
   }
 
   /** Discards what is queued for a member. If it is live and has unicast, it is silent until it acknowledges a probe. */

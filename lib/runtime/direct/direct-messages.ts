@@ -69,6 +69,12 @@ export function encodeEventsHeader(message: EventsMessage): Uint8Array {
   return header;
 }
 
+/** Reads the start of an `events` message. Undefined if the topic has not arrived whole. */
+export function peekTopic(start: Uint8Array): Topic | undefined {
+  const end = start.length < HEADER_BYTES ? 0 : HEADER_BYTES + readUint(start, 22, 2);
+  return Topic.parse(Buffer.from(start.subarray(HEADER_BYTES, end)).toString());
+}
+
 export class EventsDecoder {
   /** By a hash of their bytes, so that a known topic is found without making a string. */
   private readonly topics = new Map<number, Topic>();

@@ -1,4 +1,4 @@
-import type { BroadcastEvent, GwyhEngine, HandlerLoad, NodeId } from '../../engine/index.js';
+import type { BroadcastEvent, GwyhEngine, HandlerLoad, LostMessage, NodeId } from '../../engine/index.js';
 import type { Directory } from '../directory/directory.js';
 import type { OwnInterest } from '../directory/interest.js';
 import type { JoinProgress } from '../directory/join-progress.js';
@@ -28,6 +28,7 @@ export interface DirectParts {
   readonly leftBehind: LeftBehindWarnings;
   readonly undelivered: UndeliveredWarnings;
   handlerLoad(origin: NodeId): HandlerLoad | undefined;
+  messageLost(message: LostMessage): void;
   isOrdered(lane: string): boolean;
   deliver(lane: string, event: BroadcastEvent): void;
 }

@@ -8,6 +8,7 @@ import {
   type EventsMessage,
   Flag,
   markOf,
+  peekTopic,
   type PositionsMessage,
   type Progress,
 } from './direct-messages.js';
@@ -39,6 +40,9 @@ const REPORT_TICKS = 100 / TICK_MS;
 
 /** After a poll, the end of the handlers' work is reported if it comes within this time. */
 const BUSY_TICKS = 2_000 / TICK_MS;
+
+/** `messageLost` gives sizes in segments, which hold about this much. */
+const SEGMENT_BYTES = 1_100;
 
 /** Departed emitters whose sequences are kept, so that nothing is delivered twice if one returns. */
 const MAX_DEPARTED = 4_096;
@@ -191,6 +195,26 @@ export class DirectReceiver {
   handlersBehind(origin: NodeId): void {
     const source = this.sources.get(origin)?.get(APPLICATION_LANE);
     if (source !== undefined && source.received > 0) this.report(source);
+  }
+
+  /** Call before a member's stream is discarded. If the member has departed, its partly received events are lost. */
+  reportIncomplete(origin: NodeId): void {
+    if (this.isLive(origin)) return;
+    for (const { kind, id, length, start } of this.parts.engine.unicast.incompleteFrom(origin)) {
+      if (kind !== Kind.events) continue;
+      const source = this.sourceOf(origin, peekTopic(start)?.lane ?? APPLICATION_LANE);
+      if (id <= source.received) continue;
+      this.parts.messageLost({
+        origin: source.origin,
+        sequence: id,
+        receivedBytes: start.length,
+        segments: Math.ceil(length / SEGMENT_BYTES),
+        missingSegments: Math.ceil((length - start.length) / SEGMENT_BYTES),
+        reason: 'stalled',
+      });
+      source.owed = Math.max(source.owed, id);
+      this.changed(source);
+    }
   }
 
   /** Confirms everything, so that no emitter takes it for undelivered when this node leaves. */

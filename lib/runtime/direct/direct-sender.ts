@@ -309,7 +309,7 @@ export class DirectSender {
     return this.canGossip(this.self, this.closingSince);
   }
 
-  private get isAlone(): boolean {
+  get isAlone(): boolean {
     return this.engine.links.every(({ isObserver }) => isObserver);
   }
 
@@ -344,7 +344,7 @@ export class DirectSender {
     this.parts.scheduler.after(this.expiryTimer, settings.repairCache.maxAgeMs);
     if (!this.isAlone) return;
     this.engine.context.counters.broadcastsUnheard += count;
-    // An event with a pattern counts as unhandled instead, or waits for a queue group.
+    // An event with a pattern may still wait for a queue group.
     if (listeners.length > 0 || topic.pattern !== undefined) return;
     batch.isSettled = true;
     this.countUndelivered(count);
@@ -402,7 +402,7 @@ export class DirectSender {
     if (!this.log.isEmpty) this.parts.scheduler.after(this.expiryTimer, this.settings.repairCache.maxAgeMs / 4);
   }
 
-  private countUndelivered(count: number): void {
+  countUndelivered(count: number): void {
     this.engine.context.counters.broadcastsUndelivered += count;
     this.parts.undelivered.add(count);
   }

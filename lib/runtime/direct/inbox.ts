@@ -175,7 +175,7 @@ export class Inbox {
     while (this.keptBytes > KEPT_BYTES) this.keptBytes -= kept.shift()!.bytes;
   }
 
-  private get origin(): BroadcastOrigin {
+  get origin(): BroadcastOrigin {
     const zone = this.identity.zone ?? (this.parts.engine.member(this.id) ?? this.parts.engine.peer(this.id))?.zone;
     if (zone !== this.identity.zone) this.identity = Object.freeze({ id: this.id, zone });
     return this.identity;

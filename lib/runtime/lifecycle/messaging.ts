@@ -123,6 +123,7 @@ export class Messaging {
 
   /** Discards the stream to a member, together with all requests that depend on it. */
   abandon(id: NodeId, isUnsupported: boolean): void {
+    this.events.receiver.reportIncomplete(id);
     this.messenger.abandon(id);
     this.reachability.abandoned(id, isUnsupported);
     this.requests.routesChanged();

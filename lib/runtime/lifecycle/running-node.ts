@@ -72,6 +72,7 @@ export class RunningNode {
       interest: parts.services.interest,
       queue: parts.queue,
       missed: parts.missed,
+      messageLost: message => listeners.emitMessageLost(message),
       leftBehind: this.leftBehind,
       undelivered: parts.undelivered,
       handlerLoad: origin => parts.handlerLoad?.(origin),
