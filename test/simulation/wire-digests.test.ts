@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../lib/engine/crypto/keyring.js';
 import { REJECT_AFTER_MS } from '../../lib/engine/crypto/session-limits.js';
 import { VirtualCluster } from '../support/engine/virtual-cluster.js';
+import { Hosts, upTo } from './direct/hosts.js';
 
 /** Broadcasts from the first node, and waits until all others have received everything. */
 function deliver(cluster: VirtualCluster, count: number, bytes = 100): void {
@@ -63,19 +64,44 @@ const SCENARIOS: Record<string, (cluster: VirtualCluster) => void> = {
   },
 };
 
+function hashDatagrams(network) {
+  const hash = createHash('sha256');
+  network.onDatagram = (from, to, datagram) => {
+    hash.update(`${network.now().toFixed(3)} ${from.address} ${to.address} `).update(datagram);
+  };
+  return () => `${network.counts.sent} datagrams, ${hash.digest('hex').slice(0, 32)}`;
+}
+
 // A refactoring keeps these digests. After a deliberate change of behaviour, run `npm test -- wire-digests --update`.
 describe('the time, addresses and bytes of every datagram', () => {
   it.each(Object.keys(SCENARIOS))('%s', name => {
     const cluster = new VirtualCluster({ seed: 1, conditions: { latencyMs: 5, jitterMs: 1 }, checkEvery: 50 });
-    const { network } = cluster;
-    const hash = createHash('sha256');
-    network.onDatagram = (from, to, datagram) => {
-      hash.update(`${network.now().toFixed(3)} ${from.address} ${to.address} `).update(datagram);
-    };
+    const digest = hashDatagrams(cluster.network);
     for (let i = 0; i < 5; i++) cluster.add();
     cluster.join();
     SCENARIOS[name](cluster);
     deliver(cluster, 1);
-    expect(`${network.counts.sent} datagrams, ${hash.digest('hex').slice(0, 32)}`).toMatchSnapshot();
+    expect(digest()).toMatchSnapshot();
+  });
+
+  it.each([
+    ['direct events', undefined, false],
+    ['a queue group', 'workers', false],
+    ['closing after direct events', undefined, true],
+    ['closing after group events', 'workers', true],
+  ])('%s', async (_name, queue, closes) => {
+    const hosts = new Hosts(1, 2);
+    const digest = hashDatagrams(hosts.network);
+    const add = handlers => hosts.add(handlers, { service: 'app', server: { queue }, mbit: 20 });
+    const [emitter, ...listeners] = [await add({}), await add({ 'job.*': null }), await add({ 'job.*': null })];
+    await hosts.join();
+    for (const id of upTo(60)) {
+      void emitter.emit(`job.${id % 2}`, id, [10, 10, 10, 2_000, 30_000][id % 5]);
+      if (id % 20 === 0) await hosts.pass(300);
+    }
+    if (closes) emitter.instance.close();
+    await hosts.pass(4_000, 10);
+    expect(listeners.flatMap(({ got }) => got)).toHaveLength(queue ? 60 : 120);
+    expect(digest()).toMatchSnapshot();
   });
 });
