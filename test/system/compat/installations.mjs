@@ -10,6 +10,7 @@ export const RELEASES = {
   '0.1.0': 'f4497850ab79caf45bbdd8ac83b551b155c0e0ed',
   '0.2.0': '9846bd2824fd750b3d53fdc6004e83db2d68caac',
   '0.3.0': 'beb77035abc5382c046e93deee8e93162c884715',
+  '0.4.0': '08ade15b38fffc71ffd535551b270054f278d6f4',
 };
 
 /** The version name of the working tree. */

@@ -28,7 +28,8 @@ const since = release => ALL.slice(ALL.indexOf(release));
  * clusters, whose steps it would delay. The longest scenarios come first.
  */
 const SCENARIOS = [
-  { name: 'released sample apps', releases: ALL, run: sampleApp },
+  // 0.3.0 and 0.4.0 have the same sample app.
+  { name: 'released sample apps', releases: ALL.filter(release => release !== '0.3.0'), run: sampleApp },
   ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes, blocks: true })),
   { name: 'known changes to types', releases: [], run: knownChanges, blocks: true },
   {
@@ -38,12 +39,12 @@ const SCENARIOS = [
     options: { keys: [`base64:${randomBytes(32).toString('base64')}`] },
     blocks: true,
   },
-  {
+  ...since('0.3.0').map(release => ({
     name: 'rolling upgrade under events, groups, requests, invalidations and socket.io',
-    releases: ['0.3.0'],
+    releases: [release],
     run: rollingUpgrade,
     options: { requests: true },
-  },
+  })),
   {
     name: 'rolling upgrade under events, requests and invalidations',
     releases: ['0.2.0'],
@@ -66,12 +67,12 @@ const SCENARIOS = [
     options: { subscriptions: 1 },
     isIsolated: true,
   },
-  {
+  ...since('0.3.0').map(release => ({
     name: 'services with different patterns, groups, requests, caches and gateways',
-    releases: ['0.3.0'],
+    releases: [release],
     run: services,
     options: { subscriptions: 1, requests: true },
-  },
+  })),
   {
     name: 'requests, tags and channels across old nodes',
     releases: ALL,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { PAYLOADS, replyBody } from '../app/payloads.mjs';
 import { eventually } from '../cluster.mjs';
-import { CURRENT } from '../installations.mjs';
+import { CURRENT, isAtLeast } from '../installations.mjs';
 
 /** Requests that succeed, each with the `data` of its replies. */
 export const echo = payload => {
@@ -71,8 +71,9 @@ export async function requests(cluster, releases) {
     await Promise.all([...mixture, ...Array(100).fill(echo('objects'))].map(exchange => check(exchange)));
     for (const exchange of mixture) await checkSendAll(caller, nodes, exchange);
 
-    // Release 0.3.0 does not send an Error's name and message, and no release reads them from the current version.
-    const texts = server.version === '0.2.0' ? ['RangeError', 'too far'] : [undefined, undefined];
+    // Release 0.3.0 does not send an Error's name and message, and only 0.4.0 and later read them from the current version.
+    const hasTexts = server.version === '0.2.0' || [caller, server].every(({ version }) => isAtLeast(version, '0.4.0'));
+    const texts = hasTexts ? ['RangeError', 'too far'] : [undefined, undefined];
     assert.deepEqual(Object.values(await caller.call('readError', nextId(caller), { member })), [7, ...texts]);
 
     const error = { code: 7, message: 'out of stock' };

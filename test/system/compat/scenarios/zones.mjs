@@ -7,7 +7,7 @@ const ZONES = ['east', 'west', 'north'];
 export async function zones(cluster, releases) {
   const nodes = await cluster.add(
     ...ZONES.flatMap(zone => Array.from({ length: 3 }, () => ({ version: CURRENT, zone }))),
-    ...releases.map((version, i) => ({ version, zone: ZONES[i] })),
+    ...releases.map((version, i) => ({ version, zone: ZONES[i % ZONES.length] })),
   );
   const expected = new Map(nodes.map(node => [node, []]));
   for (const sender of nodes) {
