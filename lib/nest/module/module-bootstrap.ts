@@ -30,7 +30,7 @@ export class ModuleBootstrap {
   ) {}
 
   /**
-   * `startAllMicroservices()` usually precedes the lifecycle hooks. The handlers then wait for `start()`, unless no hook
+   * `startAllMicroservices()` usually precedes the lifecycle hooks. Event handlers then wait for `start()`, unless no hook
    * could matter to them.
    *
    * @param isOwn whether an instance belongs to this library.

@@ -170,10 +170,11 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     // Let a pending close finish first, or it would undo this call.
     if (this.closing !== undefined) return void this.closing.then(() => this.listen(callback));
     this.isSealed = true;
-    this.registration.isDeferred = this.registration.defersStart?.() ?? false;
-    if (this.registration.isDeferred) return void this.node.start().then(() => callback(), callback);
+    const isDeferred = (this.registration.isDeferred = this.registration.defersStart?.() ?? false);
     try {
-      if (this.servesRequests) this.requestHandlers.serve();
+      // Requests cannot wait for the lifecycle hooks, which may await a reply.
+      if (this.servesRequests) this.requestHandlers.serve(isDeferred);
+      if (isDeferred) return void this.node.start().then(() => callback(), callback);
       this.events.groups.serve();
     } catch (error) {
       return void callback(error);

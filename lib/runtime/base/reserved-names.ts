@@ -20,3 +20,6 @@ export const UNKNOWN_SERVICE = '(unknown)';
 export function isReservedNamespace(namespace: unknown): boolean {
   return namespace === NEST_NAMESPACE || (typeof namespace === 'string' && /^gwyh(?!:)/.test(namespace));
 }
+
+/** A member advertises this name in `STATUS_NAMESPACE` until its application is initialised. Callers prefer the others. */
+export const STARTING_NAME = 'starting';

@@ -4,7 +4,8 @@ import { Balancer } from './load-balancer.js';
 import type { Candidate } from './candidate.js';
 import type { Directory } from '../directory/directory.js';
 import { type JoinProgress, PROPAGATION_MS } from '../directory/join-progress.js';
-import type { ServiceName } from '../messaging/messages.js';
+import { STARTING_NAME, STATUS_NAMESPACE } from '../base/reserved-names.js';
+import { type ServiceName, serviceName } from '../messaging/messages.js';
 import type { Reachability } from './reachability.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 
@@ -13,6 +14,15 @@ const MAX_FETCHES = 16;
 
 const MAX_ROUTES = 1_024;
 const MAX_AVOIDED = 32;
+
+const STARTING = serviceName(STATUS_NAMESPACE, STARTING_NAME);
+
+interface Route {
+  readonly balancer: Balancer;
+  version: number;
+  /** The candidates whose applications are not initialised yet. */
+  starting: NodeId[];
+}
 
 /** What decides the members that may be chosen. */
 export interface RouteQuery {
@@ -46,7 +56,7 @@ type NoTarget = 'none' | 'absent' | 'unreachable' | 'unjoined';
 
 /** Finds the members that may get a request. */
 export class Router {
-  private readonly routes = new Map<string, { readonly balancer: Balancer; version: number }>();
+  private readonly routes = new Map<string, Route>();
   private version = 0;
   private rotation: number;
 
@@ -70,8 +80,9 @@ export class Router {
   /** Chooses one member, other than the excluded ones. */
   choose(query: RouteQuery, excluded: readonly NodeId[] | undefined, now: number): Target | Delay | NoTarget {
     if (query.member !== undefined) return this.chooseNamed(query, query.member, now);
-    const balancer = this.balancerOf(query);
-    const candidate = balancer.choose(excluded, now);
+    const { balancer, starting } = this.routeOf(query);
+    const initialised = starting.length > 0 ? balancer.choose(starting.concat(excluded ?? []), now) : undefined;
+    const candidate = initialised ?? balancer.choose(excluded, now);
     if (candidate?.isLocal) return { member: candidate.member, balancer, candidate };
     const isRecent = now - query.startedAt < PROPAGATION_MS;
     const isJoining = this.join.isJoining(now);
@@ -91,7 +102,7 @@ export class Router {
 
   /** The live members that match, whether or not they answer. */
   candidatesOf(query: RouteQuery): readonly Candidate[] {
-    return this.balancerOf(query).candidates;
+    return this.routeOf(query).balancer.candidates;
   }
 
   /** Decides whether the query applies to one member. */
@@ -124,20 +135,21 @@ export class Router {
     return path === 'cut' || path === 'lost' ? 'unreachable' : { member };
   }
 
-  private balancerOf(query: RouteQuery): Balancer {
+  private routeOf(query: RouteQuery): Route {
     const { routes, self } = this;
     let route = routes.get(query.routeKey);
     if (route === undefined) {
       if (routes.size >= MAX_ROUTES) routes.delete(routes.keys().next().value!);
-      route = { balancer: new Balancer(self.zone, this.rotation++), version: -1 };
+      route = { balancer: new Balancer(self.zone, this.rotation++), version: -1, starting: [] };
       routes.set(query.routeKey, route);
     }
     if (route.version !== this.version) {
       route.version = this.version;
       const members = [self, ...this.engine.members].filter(member => this.matches(query, member));
       route.balancer.setMembers(members, id => this.reachability.healthOf(id));
+      route.starting = members.map(({ id }) => id).filter(id => this.directory.profileOf(id).catalog.serves(STARTING));
     }
-    return route.balancer;
+    return route;
   }
 
   private hasLingering(query: RouteQuery, excluded: readonly NodeId[] | undefined): boolean {

@@ -8,6 +8,7 @@ import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-c
 import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
 import { internalsOf } from '../../../runtime/node-internals.js';
+import { STARTING_NAME, STATUS_NAMESPACE } from '../../../runtime/base/reserved-names.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
 import { NAMESPACE } from '../../codec/request-codec.js';
@@ -55,6 +56,7 @@ export class RequestHandlers {
   private endlessAfterMs: number | undefined;
   private hasWildcards = false;
   private isServing = false;
+  private withdrawStarting: (() => void) | undefined;
   private draining: Promise<void> | undefined;
 
   constructor(
@@ -94,8 +96,12 @@ export class RequestHandlers {
     this.handlers.clear();
   }
 
-  /** Advertises the patterns. Throws a GwyhOptionsError if the node refuses one. */
-  serve(): void {
+  /**
+   * Advertises the patterns. Throws a GwyhOptionsError if the node refuses one.
+   *
+   * @param isStarting whether callers should prefer other members until the next call.
+   */
+  serve(isStarting: boolean): void {
     installHandlerObservers();
     if (this.draining !== undefined) {
       this.host.logger.warn('This server was closed, so its node no longer takes requests. Create a new node.');
@@ -106,6 +112,11 @@ export class RequestHandlers {
       entry.stop ??= internals.serveReserved(pattern, request => this.receive(entry.handler, request), options);
       this.isServing = true;
     }
+    this.withdrawStarting?.();
+    if (!isStarting || !this.isServing) return;
+    this.withdrawStarting = internals.serveReserved(STARTING_NAME, request => request.end(), {
+      namespace: STATUS_NAMESPACE,
+    });
   }
 
   /** Directs callers to other members, and waits up to `timeoutMs` for running handlers. */

@@ -1,8 +1,9 @@
 import { NestFactory } from '@nestjs/core';
-import { EventPattern } from '@nestjs/microservices';
-import { lastValueFrom } from 'rxjs';
+import { EventPattern, MessagePattern } from '@nestjs/microservices';
+import { lastValueFrom, retry } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { gwyh, GwyhClientProxy, GwyhModule, GwyhServer } from '../../../../lib/index.js';
+import { VirtualNetwork } from '../../../../lib/testing/index.js';
 import { handler, moduleOf } from '../applications.js';
 import { MemoryLogger } from '../memory-logger.js';
 
@@ -63,5 +64,73 @@ describe('startAllMicroservices() before init()', () => {
     await server.close();
     await app.init();
     expect(server.isListening).toBe(false);
+  });
+});
+
+/** Hybrid applications on one network. Each answers its pattern with its host number. */
+function createServices() {
+  const network = new VirtualNetwork();
+  let hosts = 0;
+  async function add(pattern: string, hooks: object) {
+    const host = ++hosts;
+    const options = { network, keys: [`hex:${'5e0c91d7'.repeat(8)}`], logger: new MemoryLogger(), requests: true };
+    const imports = [GwyhModule.forRoot({ ...options, bind: `10.0.0.${host}:6969`, peers: ['10.0.0.1:6969'] })];
+    const events = [];
+    const controllers = [
+      handler(MessagePattern(pattern), () => host),
+      handler(EventPattern('news'), data => events.push(data)),
+    ];
+    const providers = [{ provide: 'hooks', useValue: hooks }];
+    const app = await NestFactory.create(moduleOf({ imports, controllers, providers }), { logger: false });
+    onTestFinished(() => network.until(app.close()));
+    app.connectMicroservice(gwyh);
+    await app.startAllMicroservices();
+    const client = app.get(GwyhClientProxy);
+    return { app, client, events, ask: name => lastValueFrom(client.send(name, {}).pipe(retry(3))) };
+  }
+  return { network, add };
+}
+
+describe.each(['onModuleInit', 'onApplicationBootstrap'])('requests during %s', hook => {
+  it('are answered by the same instance', async () => {
+    const { network, add } = createServices();
+    let reply;
+    const users = await add('users', { [hook]: async () => (reply = await users.ask('users')) });
+    await network.until(users.app.init());
+    expect(reply).toBe(1);
+  });
+
+  it('are answered by another starting service, while an earlier event waits', async () => {
+    const { network, add } = createServices();
+    const seen = [];
+    const asking = (own, pattern) => ({
+      async [hook]() {
+        await lastValueFrom(services[own].client.emit('news', own));
+        seen[own] = [await services[own].ask(pattern), services[own].events.length];
+      },
+    });
+    const services = [await add('users', asking(0, 'orders')), await add('orders', asking(1, 'users'))];
+    await network.run(3_000);
+    await network.until(Promise.all(services.map(({ app }) => app.init())));
+    await network.run(3_000);
+    expect(seen).toEqual([
+      [2, 0],
+      [1, 0],
+    ]);
+    expect(services.map(({ events }) => events)).toEqual([[1], [0]]);
+  });
+
+  it('go to an initialised replica if there is one', async () => {
+    const { network, add } = createServices();
+    const caller = await add('web', {});
+    await add('users', {});
+    const starting = await add('users', { [hook]() {} });
+    async function answeringHosts() {
+      await network.run(3_000);
+      return new Set(await network.until(Promise.all(Array.from({ length: 20 }, () => caller.ask('users')))));
+    }
+    expect(await answeringHosts()).toEqual(new Set([2]));
+    await starting.app.init();
+    expect(await answeringHosts()).toEqual(new Set([2, 3]));
   });
 });
