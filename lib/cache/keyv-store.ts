@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
+import { applicationProviders } from '../runtime/base/application-providers.js';
 import { type GwyhNode, parseOptions } from '../runtime/index.js';
 import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from './cache-options.js';
 import { KeyvEntries } from './keyv-entries.js';
@@ -57,7 +58,7 @@ export class GwyhKeyvStore extends EventEmitter {
     });
     return new Proxy(this, {
       // CacheModule tests for a Keyv with `in`, and wraps what fails the test.
-      has: (store, key) => (key === 'stats' ? store.beginActingAsKeyv() : key in store),
+      has: (store, key) => (key === 'stats' ? store.beginActingAsKeyv(node) : key in store),
       // A trap, because a subclass that declares the field would replace a setter.
       defineProperty(store, key, descriptor) {
         if (key === 'namespace') store.keyv.namespace = descriptor.value as string | undefined;
@@ -166,10 +167,11 @@ export class GwyhKeyvStore extends EventEmitter {
   }
 
   /** Starts to act as a Keyv, if the store can. Returns whether it does. */
-  private beginActingAsKeyv(): boolean {
+  private beginActingAsKeyv(node: GwyhNode): boolean {
     // A subclass with `get(key)` drops the `raw` option of cache-manager, and expects serialized values.
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
+      this.keyv.ttl = findModuleTtl(node, this);
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }
     return this.isInCacheModule;
@@ -182,6 +184,19 @@ export class GwyhKeyvStore extends EventEmitter {
   private get target(): Pick<KeyvEntries, 'has' | 'set' | 'delete' | 'clear'> {
     return this.isInCacheModule ? this.keyv : this.entries;
   }
+}
+
+/** CacheModule gives its `ttl` only to a Keyv that it creates, so this looks for the options that list the store. */
+function findModuleTtl(node: GwyhNode, { opts }: GwyhKeyvStore): number | undefined {
+  for (const provider of applicationProviders.get(node)?.() ?? []) {
+    // Runs no getter of an unrelated provider.
+    const stores: unknown = Object.getOwnPropertyDescriptor(provider ?? {}, 'stores')?.value;
+    // The listed store is a proxy of this one.
+    if (![stores].flat().some(store => store instanceof GwyhKeyvStore && store.opts === opts)) continue;
+    const { ttl } = provider as { ttl?: unknown };
+    if (typeof ttl === 'number') return ttl;
+  }
+  return undefined;
 }
 
 /** `length` alone would also be 1 for `(key, options = {})`. */

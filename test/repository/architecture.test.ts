@@ -225,11 +225,13 @@ it('the command line and the dashboard import only entry points and the spelling
   );
 });
 
-it('the cache imports only the entry point and the log throttle', () => {
+it('the cache imports only the entry point, the log throttle and the list of providers', () => {
   const targets = importsOf(library)
     .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
     .map(({ target }) => target);
-  expect(new Set(targets)).toEqual(new Set(['runtime/index.ts', 'runtime/logging/log-throttle.ts']));
+  expect(new Set(targets)).toEqual(
+    new Set(['runtime/index.ts', 'runtime/logging/log-throttle.ts', 'runtime/base/application-providers.ts']),
+  );
 });
 
 describe.each([

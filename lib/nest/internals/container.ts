@@ -22,6 +22,10 @@ export function setHookOrder(moduleRef: ModuleRef, order: 'stop-first' | 'stop-l
   own.distance = order === 'stop-first' ? -1 : Infinity;
 }
 
+export function providerInstances(modules: ModulesContainer): unknown[] {
+  return [...modules.values()].flatMap(({ providers }) => [...providers.values()].map(({ instance }) => instance));
+}
+
 /** The instances that have an `onModuleInit` or `onApplicationBootstrap` hook. */
 export function instancesWithStartupHooks(moduleRef: ModuleRef): unknown[] {
   return [...containerOf(moduleRef).getModules().values()]

@@ -1,6 +1,7 @@
 import type { DynamicModule, InjectionToken, Provider, Type } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { GwyhNode } from '../../runtime/gwyh-node.js';
+import { applicationProviders } from '../../runtime/base/application-providers.js';
 import { createNode } from '../../runtime/node-scope.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 import { GwyhHealthIndicator } from './gwyh.health.js';
@@ -12,7 +13,7 @@ import {
   resolveModuleSettings,
 } from '../options/gwyh.module-options.js';
 import { GwyhServer } from '../server/gwyh.server.js';
-import { boundHandlers } from '../internals/container.js';
+import { boundHandlers, providerInstances } from '../internals/container.js';
 import { MissedHooks } from './missed-hooks.js';
 import { getGwyhToken, gwyhTransport } from './named-clusters.js';
 
@@ -30,8 +31,12 @@ export function withProviders(module: DynamicModule, name: string | undefined): 
     },
     {
       provide: tokenOf(GwyhNode),
-      inject: [MODULE_SETTINGS_TOKEN],
-      useFactory: (settings: ModuleSettings) => createNode(settings.node),
+      inject: [MODULE_SETTINGS_TOKEN, ModulesContainer],
+      useFactory(settings: ModuleSettings, modules: ModulesContainer) {
+        const node = createNode(settings.node);
+        applicationProviders.set(node, () => providerInstances(modules));
+        return node;
+      },
     },
     {
       provide: tokenOf(GwyhServer),

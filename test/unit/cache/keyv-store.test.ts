@@ -2,8 +2,10 @@ import { CACHE_MANAGER, CacheModule } from '@nestjs/cache-manager';
 import { Test } from '@nestjs/testing';
 import { createCache } from 'cache-manager';
 import { Keyv } from 'keyv';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
 
 async function start() {
@@ -178,6 +180,32 @@ it('holds values as they are if nothing wraps it', async () => {
 });
 
 describe('in CacheModule', () => {
+  it("applies each module's ttl to direct writes that have none", async () => {
+    const ttls = [500, 60_000, undefined];
+    const stores = [];
+    const caches = ttls.map((ttl, i) =>
+      CacheModule.registerAsync({
+        inject: [GwyhNode],
+        useFactory(node) {
+          stores[i] = new GwyhKeyvStore(node);
+          return { stores: i === 0 ? stores[i] : [stores[i]], ttl, namespace: `n${i}` };
+        },
+      }),
+    );
+    const imports = [GwyhModule.forRoot({ network: new VirtualNetwork() }), ...caches];
+    const app = await (await Test.createTestingModule({ imports }).compile()).init();
+    onTestFinished(() => app.close());
+    vi.useFakeTimers({ toFake: ['Date'] });
+    for (const [i, ttl] of ttls.entries()) {
+      await stores[i].set('a', 1);
+      await stores[i].setMany([{ key: 'b', value: 1 }]);
+      await stores[i].set('c', 1, 70);
+      await stores[i].set('d', 1, 0);
+      const entries = await stores[i].getManyRaw(['a', 'b', 'c', 'd']);
+      expect(entries.map(({ expires }) => expires && expires - Date.now())).toEqual([ttl, ttl, 70, undefined]);
+    }
+  });
+
   it("answers as the default store does, without the application's Keyv", async () => {
     const [store] = (await startCaches(2, node => new GwyhKeyvStore(node))).caches;
     vi.useFakeTimers({ toFake: ['Date'] });
