@@ -57,7 +57,7 @@ export class NodeParts {
     this.listeners = new NodeListeners(logger);
     this.missed = new MissedNotifier(network, this.labels, info => this.listeners.emitMissed(info));
     this.undelivered = new UndeliveredWarnings(logger);
-    this.unhandled = new UnhandledEvents(logger);
+    this.unhandled = new UnhandledEvents(network, logger);
     this.waits = new EmitWaits(network, logger);
     this.queue = new BroadcastQueue(
       host.send,

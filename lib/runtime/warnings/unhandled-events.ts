@@ -1,22 +1,40 @@
 import { describeValue } from '../base/errors.js';
+import { LogThrottle } from '../logging/log-throttle.js';
 import type { GwyhLogger } from '../logging/logger.js';
 
-const MAX_LOGGED_PATTERNS = 100;
+const MAX_REMEMBERED_PATTERNS = 1_000;
+const MAX_COMPARED_LENGTH = 200;
 
-/** Counts the events that no member handles, and logs each pattern once. */
+/** Limits for ids that have no digits, such as user names. */
+const INTERVAL_MS = 600_000;
+const MAX_LINES = 50;
+const MAX_LINES_PER_FIRST_WORD = 5;
+
+/** A UUID, or a word with a digit other than a version such as `v2`. */
+const ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![a-z\d])(?!v\d\d?(?![a-z\d]))[a-z]*\d[a-z\d]*/gi;
+
+/** Counts the events that no member handles, and logs each pattern once. Patterns that differ only in ids count as one. */
 export class UnhandledEvents {
   count = 0;
+  /** Oldest first. */
   private readonly logged = new Set<string>();
+  private readonly throttle: LogThrottle;
 
-  constructor(private readonly logger: GwyhLogger) {}
+  constructor(
+    clock: { now(): number },
+    private readonly logger: GwyhLogger,
+  ) {
+    this.throttle = new LogThrottle(clock, INTERVAL_MS, MAX_LINES);
+  }
 
   /** @param isRequest tells whether a member serves the pattern as a request. */
   add(pattern: string, isRequest: () => boolean): void {
     this.count++;
-    if (this.logged.size >= MAX_LOGGED_PATTERNS) return;
+    const shape = pattern.slice(0, MAX_COMPARED_LENGTH).replace(ID, '*');
+    if (this.logged.has(shape) || !this.admitLine(shape)) return;
+    if (this.logged.size >= MAX_REMEMBERED_PATTERNS) this.logged.delete(this.logged.values().next().value!);
+    this.logged.add(shape);
     const quoted = describeValue(pattern);
-    if (this.logged.has(quoted)) return;
-    this.logged.add(quoted);
     if (!isRequest()) {
       return this.logger.log(
         `No member handles the event ${quoted}. Check its spelling and zones, and that its service is running. Logged once per pattern.`,
@@ -26,5 +44,11 @@ export class UnhandledEvents {
       `The event ${quoted} reached nobody: its only handler is a @MessagePattern(), which emit() does not reach. ` +
         'Use send(), or declare the handler with @EventPattern(). Logged once per pattern.',
     );
+  }
+
+  private admitLine(shape: string): boolean {
+    const word = /\p{L}+/u.exec(shape)?.[0];
+    for (let line = 0; line < MAX_LINES_PER_FIRST_WORD; line++) if (this.throttle.admit(`${line}${word}`)) return true;
+    return false;
   }
 }
