@@ -19,6 +19,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} could not send events.'
+      - alert: GwyhEventsUnhandled
+        expr: increase(gwyh_events_unhandled_total[10m]) > 0
+        # Longer than the range, so that one restart of a listener does not fire it.
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} emits events that no instance handles.'
       - alert: GwyhHandlersFailing
         expr: rate(gwyh_handler_errors_total[5m]) > 0.01 * rate(gwyh_events_handled_total[5m])
         for: 5m

@@ -36,3 +36,13 @@ tests:
           - { labels: '{alertname="GwyhServiceFailing"}', value: 1 }
           - { labels: '{alertname="GwyhRequestsUnserved"}', value: 1 }
           - { labels: '{alertname="GwyhMemberAvoided"}', value: 1 }
+  # The listener of "a" is gone for good. That of "b" restarts within two minutes.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_events_unhandled_total{instance="a"}', values: '0+1x20' }
+      - { series: 'gwyh_events_unhandled_total{instance="b"}', values: '0 50 100+0x18' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GwyhEventsUnhandled",instance="a"}', value: 1 }
