@@ -38,6 +38,7 @@ const SCRIPTS = {
   },
   simulate: {
     default: simulator('main.js'),
+    compare: simulator('compare/main.js'),
     load: simulator('load/main.js'),
   },
 };

@@ -1,0 +1,92 @@
+/** Compares whole nodes of two commits, or guards the saved figures: see `--help`. */
+import { parseArgs } from 'node:util';
+import { runProgram, UsageError } from '../../../support/processes/program.js';
+import { teller } from '../program.js';
+import { compareRow, comparisonText, isWorse, type Row, type Source } from './comparison.js';
+import { typicalOf, worstOf } from './figures.js';
+import { Runner } from './runner.js';
+import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
+import { SCENARIOS } from './scenarios/index.js';
+
+const HELP = `Runs a table of scenarios on whole nodes in virtual time, and exits with 1 if a row got worse.
+
+  npm run simulate -- compare                the working tree against the saved figures, as in CI
+  npm run simulate -- compare <commit>       the working tree against a commit
+  npm run simulate -- compare <old> <new>    two commits
+
+Options:
+  --only <text>   only the rows whose name contains this text; can be repeated
+  --list          print the names of the rows
+  --update        save the worst figures of all seeds, for the working tree or one commit
+  --seed <n>      the first seed (1)
+  --seeds <n>     how many seeds a row gets if it looks worse on the first (3)
+  --warnings      print what the newer side logged on the first seed
+  --help
+
+Builds and results are kept in dist/compare, so a repeated run takes no time.
+`;
+
+const OPTIONS = {
+  only: { type: 'string', multiple: true },
+  list: { type: 'boolean' },
+  update: { type: 'boolean' },
+  seed: { type: 'string', default: '1' },
+  seeds: { type: 'string', default: '3' },
+  warnings: { type: 'boolean' },
+  help: { type: 'boolean' },
+} as const;
+
+function selectRows(texts = ['']): string[] {
+  const names = SCENARIOS.map(({ name }) => name);
+  const unknown = texts.find(text => !names.some(name => name.includes(text)));
+  if (unknown !== undefined) throw new UsageError(`No row has "${unknown}" in its name. --list prints the names.`);
+  return names.filter(name => texts.some(text => name.includes(text)));
+}
+
+function positive(option: string, text: string): number {
+  if (!/^[1-9]\d{0,5}$/.test(text)) throw new UsageError(`--${option} takes a whole number from 1 to 999999.`);
+  return Number(text);
+}
+
+const saved: Source = async name => {
+  const figures = readSavedFigures().get(name);
+  if (figures === undefined) throw new UsageError(`"${name}" has no saved figures. Save them with --update.`);
+  return figures;
+};
+
+function measuredBy(runner: Runner): Source {
+  return async (name, seeds) => typicalOf(await runner.figures(name, seeds));
+}
+
+await runProgram(async () => {
+  const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS });
+  const names = selectRows(values.only);
+  if (values.help || values.list) {
+    process.stdout.write(values.help ? HELP : `${names.join('\n')}\n`);
+    return 0;
+  }
+  const [oldCommit, newCommit, ...rest] = values.update ? [undefined, ...positionals] : positionals;
+  if (rest.length > 0) throw new UsageError('Name at most two commits, or one with --update.');
+  const seeds = Array.from({ length: positive('seeds', values.seeds) }, (_, i) => positive('seed', values.seed) + i);
+
+  const older = oldCommit === undefined ? undefined : new Runner(oldCommit);
+  const newer = new Runner(newCommit);
+  const tell = teller();
+  const rows: Row[] = [];
+  try {
+    for (const [index, name] of names.entries()) {
+      tell(`row ${index + 1} of ${names.length}, ${name}`);
+      if (values.update) saveFigures(name, worstOf(await newer.figures(name, seeds)));
+      else rows.push(await compareRow(name, older ? measuredBy(older) : saved, measuredBy(newer), seeds));
+      if (!values.warnings) continue;
+      for (const warning of (await newer.run(name, seeds[0]!)).warnings) process.stdout.write(`${name}: ${warning}\n`);
+    }
+  } finally {
+    older?.close();
+    newer.close();
+  }
+  process.stdout.write(
+    values.update ? `Updated ${SAVED_FIGURES}.\n` : comparisonText(rows, oldCommit ?? 'saved', newCommit ?? 'checkout'),
+  );
+  return rows.some(isWorse) ? 1 : 0;
+});

@@ -1,0 +1,64 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildOf } from './builds.js';
+import type { Figures } from './figures.js';
+
+/** The library's memory budgets follow the heap limit, so it is the same on every machine. */
+const NODE_FLAGS = ['--max-old-space-size=4096', '--max-semi-space-size=64'];
+
+interface Run {
+  readonly figures: Figures;
+  readonly warnings: readonly string[];
+}
+
+/** Runs rows on one commit, or on the working tree, and keeps the results on disk. */
+export class Runner {
+  private readonly build: string;
+  private readonly results: string;
+  private worker: ChildProcess | undefined;
+
+  constructor(commit: string | undefined) {
+    this.build = buildOf(commit);
+    this.results = join(this.build, `figures-${scenarioDigest()}`);
+    mkdirSync(this.results, { recursive: true });
+  }
+
+  async figures(name: string, seeds: readonly number[]): Promise<Figures[]> {
+    const figures: Figures[] = [];
+    for (const seed of seeds) figures.push((await this.run(name, seed)).figures);
+    return figures;
+  }
+
+  async run(name: string, seed: number): Promise<Run> {
+    const file = join(this.results, `${encodeURIComponent(name)}-${seed}.json`);
+    if (!existsSync(file)) writeFileSync(file, JSON.stringify(await this.runInWorker(name, seed)));
+    return JSON.parse(readFileSync(file, 'utf8')) as Run;
+  }
+
+  close(): void {
+    if (this.worker?.connected) this.worker.disconnect();
+  }
+
+  private runInWorker(name: string, seed: number): Promise<unknown> {
+    const program = join(import.meta.dirname, 'scenarios/worker.js');
+    const worker = (this.worker ??= fork(program, [join(this.build, 'lib')], { execArgv: NODE_FLAGS }));
+    return new Promise((resolve, reject) => {
+      const fail = (): void => reject(new Error(`The row "${name}" failed on seed ${seed}, with the error above.`));
+      worker.once('exit', fail).once('message', run => {
+        worker.off('exit', fail);
+        resolve(run);
+      });
+      worker.send({ name, seed });
+    });
+  }
+}
+
+function scenarioDigest(): string {
+  const hash = createHash('sha256');
+  for (const folder of ['scenarios', '../nodes'].map(each => join(import.meta.dirname, each))) {
+    for (const file of readdirSync(folder).toSorted()) hash.update(readFileSync(join(folder, file)));
+  }
+  return hash.digest('hex').slice(0, 12);
+}
