@@ -39,6 +39,7 @@ const SCRIPTS = {
   simulate: {
     default: simulator('main.js'),
     compare: simulator('compare/main.js'),
+    system: simulator('system/main.js'),
     load: simulator('load/main.js'),
   },
 };

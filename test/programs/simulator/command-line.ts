@@ -28,7 +28,8 @@ export type CommandLine = { readonly isJson: boolean; readonly isHelp: boolean }
   | { readonly subject: 'members'; readonly options: MembershipOptions }
 );
 
-export const HELP = `Runs a whole cluster of real engines in virtual time, on a model of the world.
+export const HELP = `Runs bare engines, which only gossip, in virtual time on a model of the world.
+For whole nodes, see "npm run simulate -- system --help" and "npm run simulate -- compare --help".
 
   npm run simulate -- --scenario dissemination --nodes 1000 --loss 0.1 --seed 1
   npm run --silent simulate -- --scenario kill --kill 0.8 --json > kill.json

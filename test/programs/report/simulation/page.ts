@@ -1,20 +1,23 @@
 import { JITTER_SIGMA } from '../../simulator/jitter.js';
-import type { MembershipResult } from '../../simulator/membership/result.js';
 import { CLUSTER_DEFAULTS } from '../../simulator/options.js';
 import { GREAT_CIRCLE_KM_PER_MS, LOCAL_LATENCY_MS, REGIONS } from '../../simulator/regions.js';
 import type { SimulationResult } from '../../simulator/result.js';
+import type { KindFigures, SystemResult } from '../../simulator/system/result.js';
+import { CRASHES, MESSAGES, PATTERNS, REPLICAS } from '../../simulator/system/system.js';
 import { RECEIVING_MICROSECONDS, SENDING_MICROSECONDS } from '../../simulator/world.js';
 import { provenance, RESULTS, type SavedRuns } from '../saved-runs.js';
 import { numberText, paragraphs, spreadTable } from '../text.js';
 import type { SavedSimulation } from './runner.js';
-import { BUSY_EVENTS, CRASHES, QUIET_EVENTS, type Run } from './runs.js';
+import { BUSY_EVENTS } from './runs.js';
 
 const INTRODUCTION = `# Simulation
 
-The simulator runs whole clusters of the real engine, with encryption and default options, on a
-[model of a worldwide network](#network-model). All times are virtual, and the same code and seed give the same run.
-A cell such as "12 (9 to 30)" gives the median and the range over the random seeds. Each seed picks other senders, so
-latencies in milliseconds vary with the region that the sender is in.`;
+The simulator runs whole nodes, each with its Nest client, server and cache, on a
+[model of a worldwide network](#network-model). They form services of up to ${REPLICAS} replicas with ${PATTERNS} patterns each, and use
+encryption and default limits. Only the [largest clusters](#bare-engines) consist of bare engines.
+
+All times are virtual, and bytes are UDP payload. A cell such as "12 (9 to 30)" gives the median and the range over the
+random seeds.`;
 
 const NETWORK_MODEL = `## Network model
 
@@ -30,144 +33,161 @@ const REPRODUCING = `## Running the simulations
 In a checkout of the repository:
 
 \`\`\`sh
-npm run simulate -- --scenario detection --nodes 100 --loss 0.1  # one run; --help lists the scenarios
+npm run simulate -- system --nodes 100 --loss 0.02  # one run of whole nodes
+npm run simulate -- --help                          # the scenarios for bare engines
 rm ${RESULTS}/simulation.jsonl
-npm run report -- simulate                                       # all runs of this page, about ten minutes
+npm run report -- simulate --max-nodes 100          # the small clusters, about two minutes
+npm run report -- simulate                          # also 300 and 1,000 whole nodes, and 5,000 engines
 \`\`\``;
 
-type Result = SimulationResult | MembershipResult;
+type Result = SimulationResult | SystemResult;
 
-const SIZE = { Nodes: ({ nodes }: Result) => nodes };
-const SIZE_AND_LOSS = { ...SIZE, Loss: ({ loss }: Result) => `${numberText(100 * loss)} %` };
+const SIZE_AND_LOSS = {
+  Nodes: ({ nodes }: Result) => nodes,
+  Loss: ({ loss }: Result) => `${numberText(100 * loss)} %`,
+};
 const SEEDS = { Seeds: () => 1 };
-const seconds = (ms: number | null | undefined) => (ms ?? NaN) / 1_000;
 
-function eventsTable(results: readonly SimulationResult[]): string {
-  return spreadTable(results, {
-    labels: SIZE_AND_LOSS,
-    figures: {
-      'p50, ms': result => result.latencyMs.p50,
-      'p50 / direct': result => result.stretch.p50,
-      'p99, ms': result => result.latencyMs.p99,
-      'p99 / direct': result => result.stretch.p99,
-      'Slowest, ms': result => result.latencyMs.max,
-      Copies: result => result.copiesPerNode,
-      Bytes: result => result.bytesPerNodePerMessage,
-    },
-    totals: {
-      Lost: ({ delivered, nodes, messages }) => Math.round((1 - delivered) * (nodes - 1) * messages),
-      Duplicates: result => result.duplicatesToHandlers,
-      ...SEEDS,
-    },
-  });
+const KIND_TITLES = { plain: 'Event', group: 'Group event', request: 'Request', cache: 'Invalidation' };
+const LABELS = { Message: ({ kind }: KindFigures) => KIND_TITLES[kind], ...SIZE_AND_LOSS };
+const LATENCY = { 'p50, ms': (row: KindFigures) => row.p50Ms, 'p99, ms': (row: KindFigures) => row.p99Ms };
+const LOSSES = {
+  Delivered: (row: KindFigures) => row.delivered,
+  Lost: (row: KindFigures) => row.lost,
+  Silently: (row: KindFigures) => row.lostSilently,
+};
+
+function byKind<Row extends KindFigures>(
+  results: readonly SystemResult[],
+  rowsOf: (result: SystemResult) => readonly Row[],
+): (SystemResult & Row)[] {
+  const rows = results.flatMap(result => rowsOf(result).map(row => ({ ...result, ...row })));
+  return Object.keys(KIND_TITLES).flatMap(kind => rows.filter(row => row.kind === kind));
 }
 
-const busySender = (results: readonly SimulationResult[]) => [
-  '## Events from a busy sender',
-  `One node emits 20 events of 200 bytes a second. ${BUSY_EVENTS} events are measured, after as many that let the broadcast tree form.`,
-  `- **Direct** is the same percentile for sending each event straight to each node, without loss or queueing. The ratio can
-  be below 1, because the fastest of several paths with jitter beats a single path.
-- **Copies** is how often a node receives each event, at least 1. Handlers see only the first copy.
-- **Bytes** is the UDP payload that a node sends per event, including heartbeats and repairs.
-- **Lost** counts the deliveries that did not happen, and **duplicates** those that reached a handler twice, over all seeds.`,
-  eventsTable(results),
+const messages = (results: readonly SystemResult[]) => [
+  '## Messages',
+  `The replicas of one service take turns to send ${MESSAGES} messages of each kind, 20 a second. An event of 200 bytes goes to all
+replicas of another service, a group event or a request to one of them, and an invalidation to every node. There is no
+warm-up, so the figures include the handshakes between nodes that have not talked before.`,
+  `- **Latency** runs until the handler starts, the reply arrives or the cache drops the entry.
+- **kB** is what the whole cluster sends for one message, beyond its idle traffic.
+- **Lost** counts the deliveries that did not happen, over all seeds. They are lost **silently** if there was no error, no
+  count at the emitter and no \`missed\`.`,
+  spreadTable(
+    byKind(results, result => result.messages),
+    {
+      labels: LABELS,
+      figures: { ...LATENCY, kB: row => row.bytesPerMessage / 1_000 },
+      totals: { ...LOSSES, ...SEEDS },
+    },
+  ),
 ];
 
-const quietSenders = (results: readonly SimulationResult[]) => [
-  '## Occasional events',
-  `A random node emits one event every 10 s, ${QUIET_EVENTS} in all. No tree forms, so each node receives more copies, and the bytes
-include 10 s of idle traffic.`,
-  eventsTable(results),
+const deploy = (results: readonly SystemResult[]) => [
+  '## Rolling deploy',
+  `All kinds of message flow at once, with two invalidations a second, while the listening service is deployed. Each replica
+closes when its successor is ready. An event is due at every replica that was ready at the emit and ran for two more seconds.`,
+  spreadTable(
+    byKind(results, result => result.deploy),
+    { labels: LABELS, figures: LATENCY, totals: { ...LOSSES, ...SEEDS } },
+  ),
 ];
 
-const memory = (results: readonly SimulationResult[]) => [
-  '## Memory',
-  `The heap and buffers of the simulation at the end of a run with a busy sender, divided by the number of nodes. This is the
-engine alone, without Node.js and Nest. The figure includes a share of the compiled code and the simulator, which is
-larger in a small cluster. Every node keeps the whole member table, so memory grows in large ones.`,
+const cost = (results: readonly SystemResult[]) => [
+  '## Idle traffic and memory',
+  `What one node sends and holds when there are no messages, measured for 30 s, a minute after the start. Memory is heap and
+buffers, without Node.js and Nest. It includes a share of the compiled code, which is larger in a small cluster.`,
   spreadTable(results, {
-    labels: SIZE,
-    figures: { 'KiB per node': result => result.stateBytesPerNode! / 1_024 },
-    totals: SEEDS,
-  }),
-];
-
-const idleTraffic = (results: readonly MembershipResult[]) => [
-  '## Idle traffic',
-  `What a node sends when there are no events, measured for a minute, more than two minutes after the start. The mean
-includes IP and UDP headers; the figure of the busiest node is UDP payload.`,
-  spreadTable(results, {
-    labels: SIZE,
+    labels: SIZE_AND_LOSS,
     figures: {
-      'Bytes/s, mean': ({ idle }) => idle!.bytesPerSecondWithHeaders,
-      'Bytes/s, busiest node': ({ idle }) => idle!.bytesPerSecond.max,
-      'Datagrams/s, mean': result => result.idlePacketsPerSecondPerNode,
-      'Links, mean': ({ idle }) => idle!.links.mean,
-      'Links, most': ({ idle }) => idle!.links.max,
+      'Bytes/s': ({ idle }) => idle.bytesPerSecond,
+      'Datagrams/s': ({ idle }) => idle.datagramsPerSecond,
+      'Memory, KiB': ({ idle }) => idle.memoryBytes / 1_024,
     },
     totals: SEEDS,
   }),
 ];
 
-const detection = (results: readonly MembershipResult[]) => [
-  '## Failure detection',
-  `${CRASHES} nodes crash, one at a time; in the smallest cluster each restarts before the next crashes. **Suspected** is the time
-until no other node lists the crashed one as up, and **down** the time until the last has reported it down. The delay
-between the two is deliberate: a process that stalls for a few seconds must not be reported down. **False downs** counts
-reports about nodes that were running.`,
+const joining = (results: readonly SystemResult[]) => [
+  '## Joining',
+  `All nodes start at the same moment and know only the addresses of three of them. A node is **ready** when it has the
+links to send and receive events. The cluster has **converged** when every node lists every other. **Replacement** is what
+the whole cluster sends, beyond its idle traffic, when one instance later joins and another leaves.`,
   spreadTable(results, {
     labels: SIZE_AND_LOSS,
     figures: {
-      'Suspected p50, s': ({ detection }) => seconds(detection!.inDoubtMs.p50),
-      'Down p50, s': ({ detectionMs }) => seconds(detectionMs!.p50),
-      'Down, slowest, s': ({ detectionMs }) => seconds(detectionMs!.max),
+      'Ready p50, s': ({ join }) => join.readyMs.p50 / 1_000,
+      'Ready, last node, s': ({ join }) => join.readyMs.max / 1_000,
+      'Converged, s': ({ join }) => join.convergedMs / 1_000,
+      'Replacement, kB': result => result.replacementBytes / 1_000,
+    },
+    totals: SEEDS,
+  }),
+];
+
+const detection = (results: readonly SystemResult[]) => [
+  '## Failure detection',
+  `${CRASHES} nodes crash, one at a time. **Down** is the time until the last node has reported the crash. Part of it is deliberate: a
+process that stalls for a few seconds must not be reported down. **False downs** counts reports about running nodes.`,
+  spreadTable(results, {
+    labels: SIZE_AND_LOSS,
+    figures: {
+      'Down p50, s': ({ downMs }) => downMs.p50 / 1_000,
+      'Down, slowest, s': ({ downMs }) => downMs.max / 1_000,
     },
     totals: { 'False downs': result => result.falseDowns, ...SEEDS },
   }),
 ];
 
-const joining = (results: readonly MembershipResult[]) => [
-  '## Joining',
-  `All nodes start at the same moment and know only the addresses of three of them. A node is **ready** when it has the
-links to send and receive events. The cluster has **converged** when every node lists every other.`,
+const engines = (results: readonly SimulationResult[]) => [
+  `An engine has membership, encryption and gossip, but no patterns, direct events, groups or cache. These rows therefore
+describe an event that every node handles. One engine emits 20 events of 200 bytes a second. ${BUSY_EVENTS} events are measured, after as
+many that let the broadcast tree form.`,
+  `- **Direct** is the same percentile for sending each event straight to each node, without loss or queueing. The ratio can
+  be below 1, because the fastest of several paths with jitter beats a single path.
+- **Copies** is how often an engine receives each event, at least 1. **Duplicates** are the copies that reached a handler again.
+- **Bytes** is what an engine sends per event, including heartbeats and repairs. **Memory** is per engine too.`,
   spreadTable(results, {
-    labels: SIZE,
+    labels: { Engines: SIZE_AND_LOSS.Nodes, Loss: SIZE_AND_LOSS.Loss },
     figures: {
-      'Ready p50, s': ({ join }) => seconds(join!.readyMs.p50),
-      'Ready, last node, s': ({ join }) => seconds(join!.readyMs.max),
-      'Converged, s': result => seconds(result.convergenceMs),
+      'p50, ms': result => result.latencyMs.p50,
+      'p50 / direct': result => result.stretch.p50,
+      'p99, ms': result => result.latencyMs.p99,
+      'p99 / direct': result => result.stretch.p99,
+      Copies: result => result.copiesPerNode,
+      Bytes: result => result.bytesPerNodePerMessage,
+      'Memory, KiB': result => result.stateBytesPerNode! / 1_024,
     },
-    totals: SEEDS,
+    totals: {
+      Lost: result => Math.round((1 - result.delivered) * (result.nodes - 1) * result.messages),
+      Duplicates: result => result.duplicatesToHandlers,
+      ...SEEDS,
+    },
   }),
 ];
 
 export function simulationPage(saved: SavedRuns): string {
-  const runs = saved.read<SavedSimulation>('simulation');
-  const results = runs.map(({ result }) => result).toSorted((a, b) => a.nodes - b.nodes || a.loss - b.loss);
+  const all = saved.read<SavedSimulation>('simulation');
 
-  function section<R extends Result>(
-    scenario: Run['scenario'],
-    body: (results: readonly R[]) => string[],
-    isShown = (_result: Result) => true,
+  function sections<R extends Result>(
+    scenario: R['scenario'],
+    bodies: ((results: readonly R[]) => string[])[],
   ): string[] {
-    const shown = results.filter(result => result.scenario === scenario && isShown(result));
-    return shown.length === 0 ? [] : body(shown as R[]);
+    const runs = all.filter(({ result }) => result.scenario === scenario);
+    if (runs.length === 0) return ['There are no saved runs.'];
+    const results = runs.map(({ result }) => result as R).toSorted((a, b) => a.nodes - b.nodes || a.loss - b.loss);
+    const failures = runs.flatMap(({ args, result }) =>
+      'failures' in result ? result.failures.map(failure => `The run \`${args}\` failed: ${failure}.`) : [],
+    );
+    return [provenance(runs, { hasProcessor: false }), ...failures, ...bodies.flatMap(body => body(results))];
   }
 
-  const failures = runs.flatMap(({ args, result }) =>
-    'failures' in result ? result.failures.map(failure => `The run \`${args}\` failed: ${failure}.`) : [],
-  );
   return paragraphs([
     INTRODUCTION,
-    ...(runs.length === 0 ? [] : [provenance(runs, { hasProcessor: false })]),
-    ...failures,
-    ...section('growth', busySender),
-    ...section('quiet', quietSenders),
-    ...section('idle', idleTraffic),
-    // Among ten nodes, the simulator's own memory outweighs theirs.
-    ...section('growth', memory, ({ nodes, loss }) => nodes >= 100 && loss === 0),
-    ...section('detection', detection),
-    ...section('join', joining),
+    ...sections<SystemResult>('system', [messages, deploy, cost, joining, detection]),
+    '## Bare engines',
+    ...sections<SimulationResult>('growth', [engines]),
     NETWORK_MODEL,
     REPRODUCING,
   ]);

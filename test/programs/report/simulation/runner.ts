@@ -1,17 +1,18 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { environment } from '../../bench/environment.js';
-import type { MembershipResult } from '../../simulator/membership/result.js';
 import type { SimulationResult } from '../../simulator/result.js';
+import type { SystemResult } from '../../simulator/system/result.js';
 import type { SavedRun, SavedRuns } from '../saved-runs.js';
 import { argumentsOf, RUNS } from './runs.js';
 
 export interface SavedSimulation extends SavedRun {
   readonly args: string;
-  readonly result: SimulationResult | MembershipResult;
+  readonly result: SimulationResult | SystemResult;
 }
 
-const SIMULATOR = fileURLToPath(new URL('../../simulator/main.js', import.meta.url));
+const SYSTEM = fileURLToPath(new URL('../../simulator/system/main.js', import.meta.url));
+const ENGINES = fileURLToPath(new URL('../../simulator/main.js', import.meta.url));
 const NODE_FLAGS = ['--expose-gc', '--max-old-space-size=16000', '--max-semi-space-size=64'];
 
 /** Does the runs that are not saved yet, each in a new process so that its memory can be measured. Returns how many failed. */
@@ -24,7 +25,9 @@ export function runSimulations(saved: SavedRuns, maxNodes: number): number {
   let failures = 0;
   for (const [index, args] of todo.entries()) {
     process.stderr.write(`${index + 1} of ${todo.length}: ${args}\n`);
-    const { status, stdout } = spawnSync(process.execPath, [...NODE_FLAGS, SIMULATOR, ...args.split(' '), '--json'], {
+    const words = args.split(' ');
+    const command = words[0] === 'system' ? [SYSTEM, ...words.slice(1)] : [ENGINES, ...words];
+    const { status, stdout } = spawnSync(process.execPath, [...NODE_FLAGS, ...command, '--json'], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'inherit'],
     });

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parseCommandLine } from '../../simulator/command-line.js';
+import { parseSystemCommandLine } from '../../simulator/system/command-line.js';
 import { render } from '../render.js';
 import { RESULTS, SavedRuns } from '../saved-runs.js';
 import { argumentsOf, RUNS } from '../simulation/runs.js';
@@ -94,7 +95,11 @@ describe('the performance pages', () => {
   });
 
   it('list simulations that the simulator accepts', () => {
-    for (const run of RUNS) expect(parseCommandLine(argumentsOf(run).split(' ')).options).toMatchObject(run);
+    for (const run of RUNS) {
+      const words = argumentsOf(run).split(' ');
+      const { options } = words[0] === 'system' ? parseSystemCommandLine(words.slice(1)) : parseCommandLine(words);
+      expect({ scenario: words[0], ...options }).toMatchObject(run);
+    }
   });
 });
 

@@ -1,0 +1,22 @@
+/** Runs a system of services on whole nodes: see `--help`. */
+import { pathToFileURL } from 'node:url';
+import { runProgram } from '../../../support/processes/program.js';
+import { buildOf } from '../compare/builds.js';
+import { loadLibrary } from '../nodes/library.js';
+import { print } from '../program.js';
+import { HELP, parseSystemCommandLine } from './command-line.js';
+import { System } from './system.js';
+
+await runProgram(async () => {
+  const { options, commit, json = false, help } = parseSystemCommandLine(process.argv.slice(2));
+  if (help) {
+    process.stdout.write(HELP);
+    return 0;
+  }
+  const library = await loadLibrary(pathToFileURL(`${buildOf(commit)}/lib/`));
+  const result = await new System(library, options).run(phase => {
+    process.stderr.write(`${process.uptime().toFixed(0)} s: ${phase}\n`);
+  });
+  print(result, json);
+  return result.failures.length === 0 ? 0 : 1;
+});

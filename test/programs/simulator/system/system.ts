@@ -1,0 +1,210 @@
+import { heldBytes } from '../held-bytes.js';
+import { runInVirtualTime } from '../nodes/clock.js';
+import { Cluster, type Instance, type Service } from '../nodes/cluster.js';
+import type { Library } from '../nodes/library.js';
+import { type Kind, Workload } from '../nodes/workload.js';
+import { CLUSTER_DEFAULTS } from '../options.js';
+import { type Percentiles, percentilesOf, rounded, roundedPercentiles } from '../percentiles.js';
+import { REGIONS } from '../regions.js';
+import { World } from '../world.js';
+import type { SystemOptions } from './command-line.js';
+import type { KindFigures, SystemResult } from './result.js';
+
+export const REPLICAS = 10;
+export const PATTERNS = 65;
+export const MESSAGES = 100;
+export const CRASHES = 3;
+
+const KINDS: readonly Kind[] = ['plain', 'group', 'request', 'cache'];
+const TEXT = 'x'.repeat(200);
+const TIMEOUT_MS = 120_000;
+
+/** The messages of one kind in one phase. */
+interface Stream {
+  readonly kind: Kind;
+  readonly topic: string;
+  readonly workload: Workload;
+  sent: number;
+}
+
+/** Services with replicas. The first service sends, and the last one listens and is deployed. */
+export class System {
+  private readonly cluster: Cluster;
+  private readonly steady: Stream[];
+  private readonly deploying: Stream[];
+  private readonly services: Service[];
+  private readonly failures: string[] = [];
+  private idleBytesPerMs = 0;
+  private falseDowns = 0;
+
+  constructor(
+    library: Library,
+    private readonly options: SystemOptions,
+  ) {
+    const { nodes, zones, loss, seed } = options;
+    const { uplinkMbits } = CLUSTER_DEFAULTS;
+    const world = new World({ regions: REGIONS.slice(0, zones), nodes: nodes + REPLICAS + 1, loss, uplinkMbits, seed });
+    this.cluster = new Cluster(library, world, seed);
+    const streamsOf = (phase: string): Stream[] =>
+      KINDS.map(kind => ({ kind, topic: `${phase}.${kind}`, workload: new Workload(this.cluster, kind), sent: 0 }));
+    this.steady = streamsOf('steady');
+    this.deploying = streamsOf('deploy');
+    this.services = Array.from({ length: Math.max(2, Math.ceil(nodes / REPLICAS)) }, (_, i) => this.defineService(i));
+  }
+
+  run(onPhase: (name: string) => void): Promise<SystemResult> {
+    const phase = <T>(name: string, run: () => T): T => (onPhase(name), run());
+    const bytesBefore = heldBytes();
+    return runInVirtualTime(this.cluster.network, async () => ({
+      scenario: 'system',
+      ...this.options,
+      join: await phase('joining', () => this.join()),
+      idle: await phase('idle', () => this.stayIdle(bytesBefore)),
+      messages: await phase('messages', () => this.sendEachKind()),
+      replacementBytes: await phase('replacing one instance', () => this.replaceOne()),
+      deploy: await phase('rolling deploy', () => this.deploy()),
+      downMs: await phase('crashes', () => this.crashSome()),
+      falseDowns: this.falseDowns,
+      cpuSeconds: Math.round(process.cpuUsage().user / 1e6),
+      failures: this.failures,
+    }));
+  }
+
+  private get listeners(): Instance[] {
+    return this.cluster.running(this.services.at(-1));
+  }
+
+  private defineService(index: number): Service {
+    const name = `service-${index}`;
+    const handlers = [...this.steady, ...this.deploying]
+      .filter(({ kind }) => kind !== 'cache')
+      .map(({ topic, workload }) => workload.handler(`${name}.${topic}`, name));
+    while (handlers.length < PATTERNS)
+      handlers.push({ pattern: `${name}.entity-${handlers.length}.updated`, handle() {} });
+    return { name, handlers, hasCache: true };
+  }
+
+  private async join(): Promise<SystemResult['join']> {
+    const { cluster, services } = this;
+    const { nodes } = this.options;
+    const readyAt = new Float64Array(nodes);
+    const starts = Array.from({ length: nodes }, async (_, i) => {
+      const { node } = await cluster.start(services[Math.floor((i * services.length) / nodes)]!);
+      node.on('down', ({ id }) => this.recordDown(cluster.instances[i]!, id));
+      await node.ready({ timeoutMs: TIMEOUT_MS });
+      readyAt[i] = cluster.now;
+    });
+    await Promise.all(starts);
+    const knowsAll = ({ node }: Instance): boolean =>
+      node.members().filter(({ id }) => id !== node.id).length === nodes - 1;
+    await this.waitForAll(knowsAll, 'a node does not list all members');
+    return { readyMs: roundedPercentiles(percentilesOf(readyAt)), convergedMs: rounded(cluster.now) };
+  }
+
+  private async stayIdle(bytesBefore: number): Promise<SystemResult['idle']> {
+    const { cluster } = this;
+    const { nodes } = this.options;
+    const seconds = 30;
+    await cluster.sleep(60_000);
+    const meter = cluster.meterTraffic();
+    await cluster.sleep(1_000 * seconds);
+    const { bytes, datagrams } = meter();
+    this.idleBytesPerMs = bytes / seconds / 1_000;
+    return {
+      bytesPerSecond: rounded(bytes / seconds / nodes),
+      datagramsPerSecond: rounded(datagrams / seconds / nodes),
+      memoryBytes: Math.round((heldBytes() - bytesBefore) / nodes),
+    };
+  }
+
+  private async sendEachKind(): Promise<SystemResult['messages']> {
+    const rows: SystemResult['messages'][number][] = [];
+    for (const stream of this.steady) {
+      const bytes = await this.bytesOf(() => this.sendWhile(stream, 50, () => stream.sent < MESSAGES));
+      rows.push({ ...this.figuresOf(stream), bytesPerMessage: Math.round(bytes / MESSAGES) });
+    }
+    return rows;
+  }
+
+  private async replaceOne(): Promise<number> {
+    await this.cluster.sleep(5_000);
+    return this.bytesOf(async () => {
+      await this.cluster.replace(this.listeners[0]!);
+      await this.cluster.sleep(10_000);
+    });
+  }
+
+  private async deploy(): Promise<KindFigures[]> {
+    let isDeploying = true;
+    const loads = this.deploying.map(each => this.sendWhile(each, each.kind === 'cache' ? 500 : 50, () => isDeploying));
+    for (const instance of this.listeners) {
+      await this.cluster.sleep(1_000);
+      await this.cluster.replace(instance);
+    }
+    isDeploying = false;
+    await Promise.all(loads);
+    return this.deploying.map(stream => this.figuresOf(stream));
+  }
+
+  private async crashSome(): Promise<Percentiles> {
+    const { cluster } = this;
+    const times: number[] = [];
+    await cluster.sleep(3_000);
+    for (const victim of this.listeners.slice(0, CRASHES)) {
+      const aware = new Set<Instance>();
+      for (const each of cluster.running()) each.node.on('down', ({ id }) => id === victim.node.id && aware.add(each));
+      cluster.crash(victim);
+      await this.waitForAll(each => aware.has(each), 'a node did not report a crash');
+      times.push(cluster.now - victim.stoppedAt);
+    }
+    return roundedPercentiles(percentilesOf(Float64Array.from(times)));
+  }
+
+  private async sendWhile(stream: Stream, intervalMs: number, condition: () => boolean): Promise<void> {
+    const { cluster, services } = this;
+    const senders = cluster.running(services[0]);
+    const pattern = `${services.at(-1)!.name}.${stream.topic}`;
+    while (condition()) {
+      const listeners = stream.kind === 'cache' ? cluster.running() : this.listeners;
+      void stream.workload.send(senders[stream.sent++ % senders.length]!, listeners, pattern, TEXT);
+      await cluster.sleep(intervalMs);
+    }
+    await stream.workload.drain();
+  }
+
+  private figuresOf({ kind, topic, workload }: Stream): KindFigures {
+    const { lost, lostSilently, p50Ms, p99Ms } = workload.figures();
+    if (lostSilently > 0) this.failures.push(`${lostSilently} deliveries of ${topic} were lost silently`);
+    return {
+      kind,
+      delivered: workload.deliveries.count,
+      lost,
+      lostSilently,
+      p50Ms: rounded(p50Ms),
+      p99Ms: rounded(p99Ms),
+    };
+  }
+
+  /** What the cluster sends during `action`, beyond its idle traffic. */
+  private async bytesOf(action: () => Promise<void>): Promise<number> {
+    const startedAt = this.cluster.now;
+    const meter = this.cluster.meterTraffic();
+    await action();
+    return Math.round(meter().bytes - this.idleBytesPerMs * (this.cluster.now - startedAt));
+  }
+
+  private async waitForAll(condition: (instance: Instance) => boolean, failure: string): Promise<void> {
+    const deadline = this.cluster.now + TIMEOUT_MS;
+    for (const instance of this.cluster.running()) {
+      while (!condition(instance)) {
+        if (this.cluster.now > deadline) return void this.failures.push(failure);
+        await this.cluster.sleep(10);
+      }
+    }
+  }
+
+  private recordDown(observer: Instance, id: string): void {
+    if (observer.stoppedAt < Infinity || !this.cluster.running().some(({ node }) => node.id === id)) return;
+    if (this.falseDowns++ === 0) this.failures.push('a running node was reported down');
+  }
+}
