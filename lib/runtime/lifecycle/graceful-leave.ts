@@ -3,8 +3,8 @@ import type { BroadcastQueue } from '../pump/broadcast-queue.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { EnginePump } from '../pump/engine-pump.js';
-import type { EventRouting } from '../direct/event-routing.js';
-import type { QueueGroups } from '../queue-groups/queue-groups.js';
+import type { Delivery } from '../delivery/delivery.js';
+import type { QueueGroups } from '../delivery/groups/queue-groups.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
 const MAX_TIMEOUTS = 5;
@@ -25,7 +25,7 @@ export async function leaveGracefully(
   pump: EnginePump,
   socket: DatagramSocket,
   groups: QueueGroups,
-  { sender, receiver }: EventRouting,
+  { sender, receiver }: Delivery,
 ): Promise<void> {
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));

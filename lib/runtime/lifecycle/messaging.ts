@@ -1,7 +1,7 @@
 import type { GwyhEngine, MemberEvent, NodeId, PathState, UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import type { DirectParts } from '../direct/direct-parts.js';
-import { EventRouting } from '../direct/event-routing.js';
+import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
+import { Delivery } from '../delivery/delivery.js';
 import { Directory } from '../directory/directory.js';
 import { JoinProgress } from '../directory/join-progress.js';
 import type { Services } from '../directory/services.js';
@@ -11,21 +11,21 @@ import { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { Scheduler } from '../messaging/scheduler.js';
 import type { EnginePump } from '../pump/engine-pump.js';
-import { QueueGroups } from '../queue-groups/queue-groups.js';
+import { QueueGroups } from '../delivery/groups/queue-groups.js';
 import { Requests, type RequestsHost } from '../requests/requests.js';
 
 const DRAIN_POLL_MS = 5;
 
 /** What messaging needs from its node. */
 interface MessagingHost
-  extends RequestsHost, Omit<DirectParts, 'engine' | 'pump' | 'messenger' | 'scheduler' | 'directory' | 'join'> {
+  extends RequestsHost, Omit<DeliveryParts, 'engine' | 'pump' | 'messenger' | 'scheduler' | 'directory' | 'join'> {
   tagsChanged(id: NodeId): void;
 }
 
 /** Connects the users of unicast on a running node: the directory, direct events, queue groups and requests. */
 export class Messaging {
   readonly directory: Directory;
-  readonly events: EventRouting;
+  readonly events: Delivery;
   readonly groups: QueueGroups;
   readonly requests: Requests;
   private readonly scheduler: Scheduler;
@@ -56,7 +56,7 @@ export class Messaging {
     this.join = new JoinProgress(engine, scheduler, () => pump.drainSoon());
     const shared = { engine, messenger, scheduler, directory, join: this.join };
     this.requests = new Requests(settings, { ...shared, reachability }, services, host);
-    this.events = new EventRouting(settings, { ...host, ...shared, pump });
+    this.events = new Delivery(settings, { ...host, ...shared, pump });
     this.groups = new QueueGroups(settings, { ...this.requests.parts, ...shared, labels, waits }, services);
   }
 

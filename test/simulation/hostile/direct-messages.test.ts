@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NOTICE_ZONE } from '../../../lib/engine/index.js';
-import { encodeEvents, encodeProgress } from '../../../lib/runtime/direct/direct-messages.js';
-import { Topic } from '../../../lib/runtime/direct/topic.js';
+import { encodeEvents, encodeProgress } from '../../../lib/runtime/delivery/messages/direct-messages.js';
+import { Topic } from '../../../lib/runtime/delivery/log/topic.js';
 import { Kind } from '../../../lib/runtime/messaging/messages.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Deployment } from '../../support/nodes/deployment.js';

@@ -1,0 +1,164 @@
+import type { GwyhEngine, NodeId, UnicastEvent } from '../../../engine/index.js';
+import { runInCleanContext } from '../../base/async-context.js';
+import { Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { Messenger } from '../../messaging/messenger.js';
+import type { MemberIdentity } from '../../messaging/request-types.js';
+import type { Scheduler } from '../../messaging/scheduler.js';
+import { ANSWER_LANE, decodeGroupMessage, encodeAge, FAILED } from '../../messaging/group-messages.js';
+import type { IncomingGroupEvent, OwnGroups } from '../../directory/own-groups.js';
+
+/** A member that has registered or sent events. */
+interface Emitter {
+  readonly identity: MemberIdentity;
+  /** The open events, and whether the emitter still follows each. */
+  readonly events: Map<number, boolean>;
+  /** When the last answer was queued, on the engine's clock. */
+  answeredAt: number;
+  /** Set from the loss of its stream until its next message. */
+  isGone: boolean;
+}
+
+/** Takes the events that emitters have chosen this node for, and tells them the outcome. */
+export class GroupReceiver {
+  readonly counters = { groupEventsReceived: 0 };
+  /** Number of open events. */
+  size = 0;
+  /** When this node joined its groups. */
+  joinedAt = 0;
+  /** The number of events whose handlers are running, by group. */
+  private readonly running = new Map<string, number>();
+  private readonly emitters = new Map<NodeId, Emitter>();
+  /** Set during a drain: whether each notified emitter has confirmed it. */
+  private notices: Map<NodeId, boolean> | undefined;
+  private isClosed = false;
+
+  constructor(
+    private readonly engine: GwyhEngine,
+    private readonly messenger: Messenger,
+    private readonly scheduler: Scheduler,
+    private readonly groups: OwnGroups,
+    private readonly maxMessageBytes: number,
+  ) {}
+
+  /** Whether events may be in flight from a member that does not know of the drain. */
+  get isAwaitingEmitters(): boolean {
+    return [...(this.notices?.values() ?? [])].includes(false);
+  }
+
+  /** The number of emitters that may not have all answers. */
+  get unackedEmitters(): number {
+    const { unicast } = this.engine;
+    return [...this.emitters].filter(([id, { isGone, answeredAt }]) => !isGone && unicast.busySince(id) <= answeredAt)
+      .length;
+  }
+
+  countRunning(group?: string): number {
+    return group === undefined ? [...this.running.values()].reduce((a, b) => a + b, 0) : (this.running.get(group) ?? 0);
+  }
+
+  receive({ from, kind, id, body }: UnicastEvent): void {
+    if (kind === Kind.groupLeavingAck) return void this.notices?.set(from, true);
+    const emitter = this.emitterOf(from);
+    this.notify(from);
+    if (kind === Kind.groupRegister) {
+      // The engine's clock may be from before the question was sent.
+      return this.answer(emitter, Kind.groupRegistered, id, encodeAge(this.scheduler.now() - this.joinedAt));
+    }
+    if (kind === Kind.groupEvent) return this.accept(emitter, id, body);
+    if (!emitter.events.has(id)) this.answer(emitter, Kind.groupUnknown, id);
+    else if (kind === Kind.groupRelease) {
+      emitter.events.set(id, false);
+      this.answer(emitter, Kind.groupDone, id);
+    }
+  }
+
+  /** Tells emitters to choose other members. Their events are still taken, so that none is moved and loses its order. */
+  beginDrain(): void {
+    this.notices = new Map();
+    if (this.groups.isEmpty) return;
+    this.notify(this.messenger.self.id);
+    for (const [id, { isGone }] of this.emitters) if (!isGone) this.notify(id);
+  }
+
+  /** The stream to the member was discarded. Its events still run. */
+  abandoned(id: NodeId): void {
+    this.notices?.delete(id);
+    const emitter = this.emitters.get(id);
+    if (emitter === undefined) return;
+    emitter.isGone = true;
+    if (emitter.events.size === 0) this.emitters.delete(id);
+  }
+
+  /** Refuses all further events. */
+  close(): void {
+    this.isClosed = true;
+  }
+
+  private emitterOf(id: NodeId): Emitter {
+    let emitter = this.emitters.get(id);
+    if (emitter === undefined) {
+      const identity = Object.freeze(this.messenger.identify(id));
+      this.emitters.set(id, (emitter = { identity, events: new Map(), answeredAt: -Infinity, isGone: false }));
+    }
+    emitter.isGone = false;
+    return emitter;
+  }
+
+  private accept(emitter: Emitter, id: number, body: Uint8Array | undefined): void {
+    if (emitter.events.has(id)) return;
+    const message = body && decodeGroupMessage(body);
+    if (message === undefined || message.payload.length > this.maxMessageBytes) {
+      this.engine.context.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
+      return this.answer(emitter, Kind.groupDropped, id);
+    }
+    const { group } = message;
+    let hasBegun = false;
+    const end = (kind: number, outcome?: Uint8Array): void => {
+      if (hasBegun) this.running.set(group, this.countRunning(group) - 1);
+      this.end(emitter, id, kind, outcome);
+    };
+    const event: IncomingGroupEvent = {
+      from: emitter.identity,
+      begin: () => {
+        hasBegun = true;
+        this.running.set(group, this.countRunning(group) + 1);
+      },
+      end: hasFailed => end(Kind.groupDone, hasFailed ? FAILED : NO_BYTES),
+      drop: () => end(Kind.groupDropped),
+      handBack: () => this.handBack(emitter, id),
+    };
+    emitter.events.set(id, true);
+    this.size++;
+    const listener = this.isClosed ? undefined : this.groups.listenerOf(group);
+    if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
+    else this.end(emitter, id, Kind.groupRefused);
+  }
+
+  private handBack(emitter: Emitter, id: number): boolean {
+    const from = emitter.identity.id;
+    const isUp = from === this.messenger.self.id || this.engine.member(from)?.state === 'up';
+    if (!isUp || emitter.isGone || emitter.events.get(id) !== true) return false;
+    this.end(emitter, id, Kind.groupRefused);
+    return true;
+  }
+
+  private end(emitter: Emitter, id: number, kind: number, body = NO_BYTES): void {
+    const isFollowed = emitter.events.get(id);
+    if (!emitter.events.delete(id)) return;
+    this.size--;
+    if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id, body);
+    if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(emitter.identity.id);
+  }
+
+  private answer(emitter: Emitter, kind: number, id: number, body = NO_BYTES): void {
+    this.messenger.send(emitter.identity.id, kind, id, body, ANSWER_LANE);
+    emitter.answeredAt = this.engine.now;
+  }
+
+  /** During a drain, tells the member of it once. */
+  private notify(id: NodeId): void {
+    if (this.notices?.has(id) !== false) return;
+    this.notices.set(id, false);
+    this.messenger.send(id, Kind.groupLeaving, 0, NO_BYTES, ANSWER_LANE);
+  }
+}

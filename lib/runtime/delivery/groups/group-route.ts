@@ -1,0 +1,140 @@
+import type { NodeId } from '../../../engine/index.js';
+import type { Account } from '../../messaging/memory-budget.js';
+import type { RouteQuery } from '../../load-balancing/router.js';
+import { groupService } from '../../messaging/group-messages.js';
+import type { EmitWaits } from '../../pump/emit-waits.js';
+import { GroupBackpressure } from './group-backpressure.js';
+import type { Destination } from './known-groups.js';
+
+/** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
+const WINDOW_EVENTS = 1_024;
+const WINDOW_BYTES = 4_194_304;
+
+/** After a refusal, the number of events that a member gets at a time grows by this much with each finished one. */
+const LIMIT_GAIN = 1 / 8;
+
+/** An event on its way to a group. */
+export interface OutgoingEvent {
+  readonly route: GroupRoute;
+  readonly sequence: number;
+  readonly pattern: string;
+  readonly body: Uint8Array;
+  /** When it began to wait for a member. */
+  since: number;
+}
+
+/** A route's unfinished events at one member. */
+interface Load {
+  events: number;
+  bytes: number;
+  /** Finite once the member has refused an event. */
+  limit: number;
+}
+
+/** The unfinished events of one destination. Times are monotonic ms. */
+export class GroupRoute implements Account {
+  bytes = 0;
+  readonly group: string;
+  readonly query: RouteQuery & { startedAt: number };
+  /** Events that were sent and have not ended. */
+  open = 0;
+  /** When an event last ended, or the first one after a pause was emitted. */
+  progressAt = 0;
+  /** Whether a member has refused events of late. */
+  hasLimits = false;
+  readonly backpressure: GroupBackpressure;
+  /** The events that have no member, from index `head` on. */
+  private queue: OutgoingEvent[] = [];
+  private head = 0;
+  private isSorted = true;
+  private readonly loads = new Map<NodeId, Load>();
+
+  constructor({ key, group, pattern, zones }: Destination, waits: EmitWaits, countRunning: (group?: string) => number) {
+    this.group = group;
+    this.backpressure = new GroupBackpressure(this, waits, countRunning);
+    const service = groupService(group, pattern);
+    this.query = {
+      service,
+      zones,
+      routeKey: key,
+      startedAt: 0,
+      tags: undefined,
+      member: undefined,
+      mustAdvertise: true,
+    };
+  }
+
+  get waiting(): number {
+    return this.queue.length - this.head;
+  }
+
+  /** The members that have as many events as they take. */
+  get fullMembers(): NodeId[] | undefined {
+    if (!this.hasLimits) return undefined;
+    return [...this.loads].filter(([, { events, limit }]) => events >= limit).map(([id]) => id);
+  }
+
+  enqueue(event: OutgoingEvent): void {
+    if (this.waiting > 0 && event.sequence < this.queue.at(-1)!.sequence) this.isSorted = false;
+    this.queue.push(event);
+  }
+
+  /** The waiting event that was emitted first. */
+  peek(): OutgoingEvent | undefined {
+    if (!this.isSorted) {
+      this.compact();
+      this.queue.sort((a, b) => a.sequence - b.sequence);
+      this.isSorted = true;
+    }
+    return this.queue[this.head];
+  }
+
+  shift(): OutgoingEvent {
+    const event = this.peek()!;
+    if (++this.head >= this.waiting) this.compact();
+    return event;
+  }
+
+  sent(event: OutgoingEvent, to: NodeId): void {
+    let load = this.loads.get(to);
+    if (load === undefined) this.loads.set(to, (load = { events: 0, bytes: 0, limit: Infinity }));
+    load.events++;
+    load.bytes += event.body.length;
+    this.open++;
+  }
+
+  ended(event: OutgoingEvent, at: NodeId, isRefused: boolean): void {
+    const load = this.loads.get(at)!;
+    load.events--;
+    load.bytes -= event.body.length;
+    load.limit = isRefused ? load.events : load.limit + LIMIT_GAIN;
+    this.hasLimits ||= isRefused;
+    this.open--;
+    if (load.events === 0 && load.limit === Infinity) this.loads.delete(at);
+  }
+
+  /** Forgets idle members. One that has refused everything is tried again with one event. */
+  review(): void {
+    for (const [id, load] of this.loads) {
+      if (load.events > 0) continue;
+      if (this.waiting > 0) load.limit = Math.max(1, load.limit);
+      else this.loads.delete(id);
+    }
+    this.hasLimits &&= [...this.loads.values()].some(({ limit }) => limit < Infinity);
+  }
+
+  /**
+   * @param id the member that the next event would probably go to. Without one, the waiting events count.
+   * @param isMemoryShort shrinks the window to one event.
+   */
+  hasRoomAt(id: NodeId | undefined, isMemoryShort: boolean): boolean {
+    const load = id === undefined ? { events: this.waiting, bytes: this.bytes } : this.loads.get(id);
+    if (load === undefined || load.events === 0) return true;
+    return !isMemoryShort && load.events < WINDOW_EVENTS && load.bytes < WINDOW_BYTES;
+  }
+
+  private compact(): void {
+    this.queue = this.queue.slice(this.head);
+    this.head = 0;
+  }
+}

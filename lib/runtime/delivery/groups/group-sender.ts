@@ -1,0 +1,311 @@
+import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
+import type { Outcome } from '../../load-balancing/candidate.js';
+import type { JoinProgress } from '../../directory/join-progress.js';
+import { MemoryBudget } from '../../messaging/memory-budget.js';
+import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { Messenger } from '../../messaging/messenger.js';
+import type { Reachability } from '../../load-balancing/reachability.js';
+import type { Router, Target } from '../../load-balancing/router.js';
+import type { Scheduler } from '../../messaging/scheduler.js';
+import { encodeGroupMessage, EVENT_LANE } from '../../messaging/group-messages.js';
+import type { EmitWaits } from '../../pump/emit-waits.js';
+import type { MemberLabels } from '../../warnings/member-labels.js';
+import type { Shortage } from './group-backpressure.js';
+import { GroupRoute, type OutgoingEvent } from './group-route.js';
+import type { Destination } from './known-groups.js';
+import type { LossReason, LostEvents } from './lost-events.js';
+import { Registrations } from './registrations.js';
+
+/** Estimated memory of an unfinished event besides its body. */
+const EVENT_OVERHEAD_BYTES = 512;
+
+/** Interval at which routes are reviewed while events wait for a member, ms. */
+const REVIEW_MS = 50;
+
+/** Idle routes are kept for their next event until there are this many. */
+const MAX_ROUTES = 256;
+
+/** Emits do not wait for a group that has finished nothing for this long, ms. */
+const STUCK_MS = 5_000;
+
+/** While half of the memory is in use, a route that holds more than this part of it slows its emitter. */
+const SLOWING_SHARE = 1 / 32;
+
+export interface SenderParts {
+  readonly messenger: Messenger;
+  readonly scheduler: Scheduler;
+  readonly router: Router;
+  readonly reachability: Reachability;
+  readonly join: JoinProgress;
+  readonly waits: EmitWaits;
+  readonly labels: MemberLabels;
+}
+
+/**
+ * Sends each event to one member of a group, and follows it until its handlers have ended. An event goes to a second
+ * member only if the first cannot have run it.
+ */
+export class GroupSender extends Attempts<OutgoingEvent> {
+  readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0 };
+  readonly registrations: Registrations;
+  /** Number of unfinished events. */
+  size = 0;
+  private readonly routes = new Map<string, GroupRoute>();
+  /** The routes that have waiting events. */
+  private readonly blocked = new Set<GroupRoute>();
+  private readonly budget: MemoryBudget;
+  private isClosing = false;
+  private readonly reviewTimer = new Timer(now => this.review(now));
+  private readonly flushTimer = new Timer(now => void this.flush(now));
+
+  /** @param timeoutMs how long events wait for a member. */
+  constructor(
+    private readonly parts: SenderParts,
+    private readonly lost: LostEvents,
+    private readonly timeoutMs: number,
+    private readonly countRunning: (group?: string) => number,
+  ) {
+    super(parts.messenger, parts.scheduler, parts.reachability);
+    this.budget = new MemoryBudget(parts.messenger.maxBytes);
+    this.registrations = new Registrations(parts.messenger, parts.scheduler);
+  }
+
+  /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
+  send(destination: Destination, sequence: number, payload: Uint8Array, now: number): Promise<void> | undefined {
+    const event = this.admit(destination, sequence, payload, now);
+    if (event === undefined) return undefined;
+    const { route } = event;
+    // Older events of other patterns go first.
+    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, route.group));
+    const choice = isNext ? this.choose(event, now) : undefined;
+    const target = choice === 'soon' ? undefined : choice;
+    if (target === undefined) this.enqueue(event);
+    else this.begin(event, target, now);
+    return this.delay(event, target?.member.id, now);
+  }
+
+  /**
+   * The same for an earlier event, which takes its place among the waiting ones.
+   * @param isOvertaken whether the group may already have later events of the pattern.
+   */
+  sendLate(destination: Destination, sequence: number, payload: Uint8Array, isOvertaken: boolean, now: number): void {
+    const event = this.admit(destination, sequence, payload, now);
+    if (event === undefined) return;
+    if (isOvertaken) this.counters.groupEventsRerouted++;
+    this.enqueue(event);
+  }
+
+  receive({ from, kind, id, length }: UnicastEvent): void {
+    const attempt = this.get(id);
+    if (attempt?.member.id !== from) return;
+    const event = attempt.call;
+    const { route } = event;
+    const now = this.scheduler.now();
+    this.end(attempt, kind === Kind.groupDone && length === 0 ? 'replied' : 'failed', kind === Kind.groupRefused);
+    if (kind === Kind.groupRefused) return this.reroute(event);
+    if (kind !== Kind.groupDone) return this.lose(event, kind === Kind.groupDropped ? 'dropped' : 'memberLost');
+    this.finish(event);
+    route.progressAt = now;
+    if (route.waiting > 0) this.wake();
+    if (route.backpressure.isWaiting) route.backpressure.review(this.shortageOf(route, from));
+  }
+
+  /** Events need not wait for the registration at a member that is trusted with a request. */
+  precede(to: NodeId): void {
+    if (this.blocked.size === 0 || this.registrations.has(to)) return;
+    this.registrations.confirm(to);
+    this.flush(this.parts.scheduler.now());
+  }
+
+  /** Must be called when a member may have become available. */
+  wake(): void {
+    if (this.blocked.size > 0) this.scheduler.after(this.flushTimer, 0);
+  }
+
+  /** Moves the events that the member cannot have seen. Not for a brief silence, since moved events lose their order. */
+  withdrawFrom(member: NodeId): void {
+    for (const attempt of this.to(member)) this.move(attempt);
+  }
+
+  /** The stream to the member was discarded. */
+  abandoned(member: NodeId): void {
+    this.registrations.remove(member);
+    for (const attempt of this.to(member)) {
+      this.end(attempt, 'unanswered');
+      if (isWritten(attempt)) this.lose(attempt.call, 'memberLost');
+      else this.reroute(attempt.call);
+    }
+  }
+
+  /** From now on, an event counts as finished when a member has it. */
+  beginHandover(): void {
+    this.isClosing = true;
+    for (const attempt of this.all()) this.tell(attempt, Kind.groupRelease);
+    this.scheduler.after(this.reviewTimer, REVIEW_MS);
+  }
+
+  /** Gives up the unfinished events. */
+  stop(): void {
+    for (const attempt of this.all()) {
+      this.end(attempt, 'unanswered');
+      this.lose(attempt.call, 'closed');
+    }
+    for (const route of this.blocked) while (route.waiting > 0) this.lose(this.dequeue(route), 'closed');
+  }
+
+  override begin(event: OutgoingEvent, target: Target, now: number): Attempt<OutgoingEvent> {
+    const attempt = super.begin(event, target, now);
+    event.route.sent(event, target.member.id);
+    if (this.isClosing) this.tell(attempt, Kind.groupRelease);
+    return attempt;
+  }
+
+  override end(attempt: Attempt<OutgoingEvent>, outcome: Outcome, isRefused = false): void {
+    super.end(attempt, outcome);
+    attempt.call.route.ended(attempt.call, attempt.member.id, isRefused);
+  }
+
+  protected write({ body }: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
+    return this.messenger.sendGroupEvent(to, id, body, EVENT_LANE);
+  }
+
+  protected confirm(attempts: readonly Attempt<OutgoingEvent>[]): void {
+    // The checks of one round must have left before the next, or they would pile up.
+    const idle = attempts.filter(({ member }) => this.messenger.queuedInLane(member.id, EVENT_LANE) === 0);
+    for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
+  }
+
+  private admit(to: Destination, sequence: number, payload: Uint8Array, now: number): OutgoingEvent | undefined {
+    const { group, pattern } = to;
+    const route = this.routes.get(to.key) ?? this.addRoute(to);
+    const body = encodeGroupMessage({ sequence, group, pattern, payload });
+    const event: OutgoingEvent = { route, sequence, pattern, body, since: now };
+    this.counters.groupEventsSent++;
+    if (!this.budget.admits(route, bytesOf(event))) return void this.lost.add(group, pattern, 'full');
+    if (route.bytes === 0) route.progressAt = now;
+    this.budget.charge(route, bytesOf(event));
+    this.size++;
+    return event;
+  }
+
+  private addRoute(destination: Destination): GroupRoute {
+    const { routes } = this;
+    if (routes.size >= MAX_ROUTES) for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
+    const route = new GroupRoute(destination, this.parts.waits, this.countRunning);
+    routes.set(destination.key, route);
+    return route;
+  }
+
+  /** `soon`: there is a member, but the event must wait a moment. So must the group's later events, to stay in order. */
+  private choose({ route, since }: OutgoingEvent, now: number): Target | 'soon' | undefined {
+    const { router, join } = this.parts;
+    const isJoining = join.isJoining(now);
+    // For an old query the router would search all members for missing profiles. Their arrival wakes this sender anyway.
+    route.query.startedAt = isJoining ? since : now;
+    const choice = router.choose(route.query, this.registrations.addOverdue(route.fullMembers, now), now);
+    if (typeof choice === 'string') return isJoining && choice === 'unknown' ? 'soon' : undefined;
+    if (this.registrations.has(choice.member.id)) return choice;
+    this.registrations.request(choice, now);
+    return 'soon';
+  }
+
+  /** Sends waiting events in the order in which they were emitted. Returns false if later ones must wait behind them. */
+  private flush(now: number, group?: string): boolean {
+    let routes = [...this.blocked].filter(route => group === undefined || route.group === group);
+    let isOpen = true;
+    while (routes.length > 0) {
+      const route = routes.reduce((a, b) => (b.peek()!.sequence < a.peek()!.sequence ? b : a));
+      const target = this.choose(route.peek()!, now);
+      if (target === 'soon') {
+        routes = routes.filter(other => other.group !== route.group);
+        isOpen = false;
+        continue;
+      }
+      if (target !== undefined) this.begin(this.dequeue(route), target, now);
+      if (target === undefined || route.waiting === 0) routes.splice(routes.indexOf(route), 1);
+    }
+    return isOpen;
+  }
+
+  private shortageOf(route: GroupRoute, member: NodeId | undefined): Shortage | undefined {
+    const { maxBytes } = this.messenger;
+    const isMemoryShort = route.bytes > SLOWING_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
+    if (route.hasRoomAt(route.waiting > 0 ? undefined : member, isMemoryShort)) return undefined;
+    return isMemoryShort ? 'memory' : 'window';
+  }
+
+  private delay({ route, pattern }: OutgoingEvent, member: NodeId | undefined, now: number): Promise<void> | undefined {
+    const { router, labels } = this.parts;
+    const shortage = this.shortageOf(route, member);
+    if (route.backpressure.review(shortage)) return undefined;
+    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
+    const isPatient = shortage === 'memory';
+    if (now - route.progressAt >= Math.min(this.timeoutMs, isPatient ? Infinity : STUCK_MS)) return undefined;
+    const id =
+      member ??
+      router.candidatesOf(route.query).find(each => isPatient || each.health.path === 'responsive')?.member.id;
+    if (id === undefined) return undefined;
+    const describe = (): string =>
+      `${describeValue(pattern)} for queue group ${describeValue(route.group)} at ${labels.nameOf(id)}`;
+    return route.backpressure.delay(shortage!, describe, now);
+  }
+
+  private review(now: number): void {
+    let hasLimits = false;
+    for (const route of this.routes.values()) {
+      route.review();
+      hasLimits ||= route.hasLimits;
+      const hasExpired = (): boolean => now - Math.max(route.peek()!.since, route.progressAt) >= this.timeoutMs;
+      while (route.open === 0 && route.waiting > 0 && hasExpired()) this.lose(this.dequeue(route), 'noMember');
+    }
+    // A closing node cannot wait until a member is declared down.
+    for (const attempt of this.isClosing ? this.all() : []) {
+      const isSilent = this.reachability.pathOf(attempt.member.id) !== 'responsive';
+      if (isSilent && now - attempt.sentAt >= KEEP_ALIVE_MS) this.move(attempt);
+    }
+    this.flush(now);
+    if (this.blocked.size > 0 || hasLimits || this.isClosing) this.scheduler.after(this.reviewTimer, REVIEW_MS);
+  }
+
+  private tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
+    this.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
+  }
+
+  private move(attempt: Attempt<OutgoingEvent>): void {
+    if (this.withdraw(attempt, 'unanswered')) this.reroute(attempt.call);
+  }
+
+  private reroute(event: OutgoingEvent): void {
+    this.counters.groupEventsRerouted++;
+    event.since = this.scheduler.now();
+    this.enqueue(event);
+    this.wake();
+  }
+
+  private enqueue(event: OutgoingEvent): void {
+    event.route.enqueue(event);
+    this.blocked.add(event.route);
+    this.scheduler.after(this.reviewTimer, REVIEW_MS);
+  }
+
+  private dequeue(route: GroupRoute): OutgoingEvent {
+    if (route.waiting === 1) this.blocked.delete(route);
+    return route.shift();
+  }
+
+  private lose(event: OutgoingEvent, reason: LossReason): void {
+    this.finish(event);
+    this.lost.add(event.route.group, event.pattern, reason);
+  }
+
+  private finish(event: OutgoingEvent): void {
+    this.size--;
+    this.budget.charge(event.route, -bytesOf(event));
+  }
+}
+
+function bytesOf({ body }: OutgoingEvent): number {
+  return body.length + EVENT_OVERHEAD_BYTES;
+}

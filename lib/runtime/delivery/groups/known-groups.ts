@@ -1,0 +1,164 @@
+import type { NodeId } from '../../../engine/index.js';
+import type { Catalog } from '../../directory/profile.js';
+import { compilePattern } from '../../messaging/wildcards.js';
+import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
+
+/** Subscriptions without a member that are remembered. */
+const MAX_VACANT = 4_096;
+
+/** Limits on the cache of lookups: entries, and characters of each. */
+const MAX_CACHED = 1_024;
+const MAX_CACHED_LENGTH = 256;
+
+const NONE: readonly never[] = [];
+
+/** A pattern that a group handles in a zone. */
+export interface Subscription {
+  readonly key: string;
+  readonly group: string;
+  readonly pattern: string;
+  readonly zone: string;
+  readonly matches: (pattern: string) => boolean;
+  members: number;
+  /** The group has the matching events from this time on. -Infinity if it has all, Infinity until it has caught up. */
+  since: number;
+}
+
+/** A group that must get an event. */
+export interface Destination {
+  /** Equal for events that the same members can handle. */
+  readonly key: string;
+  readonly group: string;
+  readonly pattern: string;
+  readonly zones: readonly string[] | undefined;
+}
+
+/** The earlier events that a group has not got. */
+export interface Gap {
+  readonly destination: Destination;
+  /** It has those from this time on, through any of its subscriptions. */
+  readonly until: number;
+}
+
+/** The queue groups in the members' catalogs, and those that have lost their last member. */
+export class KnownGroups {
+  private readonly subscriptions = new Map<string, Subscription>();
+  private readonly byMember = new Map<NodeId, { catalog: Catalog; subscriptions: Subscription[] }>();
+  /** Since when each has had no member, oldest first. */
+  private readonly vacant = new Map<Subscription, number>();
+  private readonly cached = new Map<string, readonly Destination[]>();
+
+  /** Since when the oldest vacant subscription has had no member. Infinity if there is none. */
+  get vacantSince(): number {
+    return this.vacant.values().next().value ?? Infinity;
+  }
+
+  /** Whether `update()` would add a subscription. */
+  isNew(zone: string, catalog: Catalog): boolean {
+    return catalog.keysIn(GROUP_NAMESPACE).some(each => !this.subscriptions.has(keyOf(each.key, each.isPattern, zone)));
+  }
+
+  subscriptionsOf(id: NodeId): readonly Subscription[] {
+    return this.byMember.get(id)?.subscriptions ?? NONE;
+  }
+
+  /** Records a member's catalog, which is empty if it has departed. Returns false if it was recorded before. */
+  update(id: NodeId, zone: string, catalog: Catalog, now: number): boolean {
+    const before = this.byMember.get(id);
+    if (before?.catalog === catalog) return false;
+    const subscriptions = catalog.keysIn(GROUP_NAMESPACE).map(({ key, isPattern }) => {
+      const subscription = this.subscriptionOf(key, isPattern, zone);
+      subscription.members++;
+      this.vacant.delete(subscription);
+      return subscription;
+    });
+    for (const each of before?.subscriptions ?? NONE) if (--each.members === 0) this.vacant.set(each, now);
+    if (subscriptions.length > 0) this.byMember.set(id, { catalog, subscriptions });
+    else this.byMember.delete(id);
+    return true;
+  }
+
+  /** Removes and returns the subscriptions that have been vacant since that time, or exceed the limit. */
+  forget(vacantSince: number): Subscription[] {
+    const forgotten: Subscription[] = [];
+    for (const [subscription, since] of this.vacant) {
+      if (since > vacantSince && this.vacant.size <= MAX_VACANT) break;
+      this.vacant.delete(subscription);
+      this.subscriptions.delete(subscription.key);
+      forgotten.push(subscription);
+    }
+    if (forgotten.length > 0) this.cached.clear();
+    return forgotten;
+  }
+
+  /** One destination per group that handles the pattern in one of the zones. */
+  find(pattern: string, zones: readonly string[] | undefined): readonly Destination[] {
+    if (this.subscriptions.size === 0) return NONE;
+    if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones);
+    // A plain pattern that looks like the key of another lookup gets a key of that form too.
+    const key = zones === undefined && pattern[0] !== '[' ? pattern : JSON.stringify([pattern, zones]);
+    let destinations = this.cached.get(key);
+    if (destinations === undefined) {
+      if (this.cached.size >= MAX_CACHED) this.cached.clear();
+      this.cached.set(key, (destinations = this.match(pattern, zones)));
+    }
+    return destinations;
+  }
+
+  /** Like `find()`, but only the groups that take the event through one of the `chosen` subscriptions. */
+  findGaps(chosen: readonly Subscription[], pattern: string, zones: readonly string[] | undefined): readonly Gap[] {
+    const groups = new Set(chosen.filter(each => takes(each, pattern, zones)).map(each => each.group));
+    if (groups.size === 0) return NONE;
+    const taking = [...this.subscriptions.values()].filter(each => takes(each, pattern, zones));
+    return this.find(pattern, zones)
+      .filter(({ group }) => groups.has(group))
+      .map(destination => ({
+        destination,
+        until: Math.min(...taking.filter(({ group }) => group === destination.group).map(({ since }) => since)),
+      }));
+  }
+
+  private match(pattern: string, zones: readonly string[] | undefined): Destination[] {
+    const patternsByGroup = new Map<string, Set<string>>();
+    for (const each of this.subscriptions.values()) {
+      if (!takes(each, pattern, zones)) continue;
+      patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
+    }
+    return [...patternsByGroup].map(([group, patterns]) => ({
+      key: JSON.stringify([GROUP_NAMESPACE + group, [...patterns], zones]),
+      group,
+      pattern,
+      zones,
+    }));
+  }
+
+  private subscriptionOf(serviceKey: string, isPattern: boolean, zone: string): Subscription {
+    const key = keyOf(serviceKey, isPattern, zone);
+    const known = this.subscriptions.get(key);
+    if (known !== undefined) return known;
+    const group = groupOf(serviceKey);
+    const pattern = serviceKey.slice(GROUP_NAMESPACE.length + group.length + 1);
+    const matches = isPattern ? compilePattern(pattern) : (name: string) => name === pattern;
+    const subscription = { key, group, pattern, zone, matches, members: 0, since: Infinity };
+    this.subscriptions.set(key, subscription);
+    this.cached.clear();
+    return subscription;
+  }
+}
+
+/** The names of a catalog's groups, as one key. */
+export function groupsOf(catalog: Catalog): string {
+  return [...new Set(catalog.keysIn(GROUP_NAMESPACE).map(({ key }) => groupOf(key)))].sort().join('\0');
+}
+
+function takes({ matches, zone }: Subscription, pattern: string, zones: readonly string[] | undefined): boolean {
+  return matches(pattern) && zones?.includes(zone) !== false;
+}
+
+function groupOf(serviceKey: string): string {
+  return serviceKey.slice(GROUP_NAMESPACE.length, serviceKey.indexOf('\0'));
+}
+
+function keyOf(serviceKey: string, isPattern: boolean, zone: string): string {
+  return JSON.stringify([serviceKey, isPattern, zone]);
+}

@@ -1,0 +1,222 @@
+import { type NodeId, readUint, writeUint } from '../../../engine/index.js';
+import { isStrings } from '../../directory/interest.js';
+import { type Position, Topic } from '../log/topic.js';
+
+/** Flags of an `events` message. See docs/internals/protocol/direct-events.md. */
+export const Flag = {
+  /** The emitter has nothing earlier to retransmit. */
+  first: 1,
+  /** It holds further events back, or may do so. */
+  more: 2,
+  /** It asks for a progress report. */
+  report: 4,
+  /** It no longer waits for this listener. */
+  behind: 8,
+  /** The event exceeds the listener's limit, and is left out. */
+  tooLarge: 16,
+  /** The events up to `previous` are overdue. The message says nothing else. */
+  late: 32,
+  /** A closing emitter repeats it for all members. Each takes it if it wants it, and lacks it. */
+  farewell: 64,
+} as const;
+
+/** Flags (1 byte), epoch (4), previous (6), after (6), age (4), count (1) and the topic's length (2). */
+export const HEADER_BYTES = 24;
+
+/** Before each payload. */
+export const LENGTH_BYTES = 4;
+
+/** Of the topics in one `positions` message, so that it fits any member's limit. */
+const MAX_KEY_BYTES = 32_768;
+
+const MAX_CACHED_TOPICS = 1_024;
+const MAX_UINT32 = 2 ** 32 - 1;
+
+/** Consecutive events of one topic, as one listener gets them. The message's id is `last`. */
+export interface EventsMessage {
+  readonly flags: number;
+  /** Of the interest by which the emitter chose the events. */
+  readonly epoch: number;
+  /** The last sequence that was sent to this listener before. */
+  readonly previous: number;
+  readonly last: number;
+  /** The emitter's last gossiped event that precedes these, by the sequence of its last segment. */
+  readonly after: number;
+  readonly ageMs: number;
+  readonly count: number;
+  readonly topic: Topic;
+  readonly payloads: Uint8Array;
+}
+
+export function encodeEvents(message: EventsMessage): Buffer {
+  return Buffer.concat([encodeEventsHeader(message), message.payloads]);
+}
+
+/** All that goes before the payloads. */
+export function encodeEventsHeader(message: EventsMessage): Uint8Array {
+  const { bytes } = message.topic;
+  const length = HEADER_BYTES + bytes.length;
+  // Up to 64 bytes, a typed array needs no memory outside the heap.
+  const header = length <= 64 ? new Uint8Array(length) : Buffer.allocUnsafe(length);
+  header[0] = message.flags;
+  writeUint(header, 1, 4, message.epoch);
+  writeUint(header, 5, 6, message.previous);
+  writeUint(header, 11, 6, message.after);
+  writeUint(header, 17, 4, Math.min(MAX_UINT32, Math.max(0, Math.floor(message.ageMs))));
+  header[21] = message.count;
+  writeUint(header, 22, 2, bytes.length);
+  header.set(bytes, HEADER_BYTES);
+  return header;
+}
+
+/** Reads the start of an `events` message. Undefined if the topic has not arrived whole. */
+export function peekTopic(start: Uint8Array): Topic | undefined {
+  const end = start.length < HEADER_BYTES ? 0 : HEADER_BYTES + readUint(start, 22, 2);
+  return Topic.parse(Buffer.from(start.subarray(HEADER_BYTES, end)).toString());
+}
+
+export class EventsDecoder {
+  /** By a hash of their bytes, so that a known topic is found without making a string. */
+  private readonly topics = new Map<number, Topic>();
+
+  /** Undefined if malformed. The payloads are a view of the body. */
+  decode(last: number, body: Uint8Array): EventsMessage | undefined {
+    const { length } = body;
+    if (length < HEADER_BYTES) return undefined;
+    const flags = body[0]!;
+    const count = body[21]!;
+    const start = HEADER_BYTES + readUint(body, 22, 2);
+    let end = start;
+    let found = 0;
+    for (; end + LENGTH_BYTES <= length; found++) end += LENGTH_BYTES + readUint(body, end, LENGTH_BYTES);
+    const isWhole = end === length && found === (flags & Flag.tooLarge ? 0 : count) && count <= last;
+    const topic = isWhole ? this.topicOf(body, start) : undefined;
+    if (topic === undefined) return undefined;
+    return {
+      flags,
+      epoch: readUint(body, 1, 4),
+      previous: readUint(body, 5, 6),
+      last,
+      after: readUint(body, 11, 6),
+      ageMs: readUint(body, 17, 4),
+      count,
+      topic,
+      payloads: body.subarray(start),
+    };
+  }
+
+  private topicOf(body: Uint8Array, end: number): Topic | undefined {
+    let hash = 0;
+    for (let i = HEADER_BYTES; i < end; i++) hash = (Math.imul(hash, 31) + body[i]!) & 0x3fff_ffff;
+    const known = this.topics.get(hash);
+    const bytes = known?.bytes;
+    let isSame = bytes?.length === end - HEADER_BYTES;
+    for (let i = HEADER_BYTES; isSame && i < end; i++) isSame = bytes![i - HEADER_BYTES] === body[i];
+    if (isSame) return known;
+    if (this.topics.size >= MAX_CACHED_TOPICS) this.topics.clear();
+    const topic = Topic.parse(Buffer.from(body.subarray(HEADER_BYTES, end)).toString());
+    if (topic !== undefined) this.topics.set(hash, topic);
+    return topic;
+  }
+}
+
+/** A listener's report to an emitter. */
+export interface Progress {
+  readonly lane: string;
+  /** Nothing up to this sequence is awaited any more. */
+  readonly last: number;
+  /** `gap`: retransmit from `last` on. `idle`: the listener expects events that do not come. */
+  readonly wish?: 'gap' | 'idle' | undefined;
+  /** As in `HandlerLoad`. `room` is absent for no limit. */
+  readonly waiting?: number | undefined;
+  readonly room?: number | undefined;
+  /** Whether handlers are still working through earlier events. */
+  readonly isBusy?: boolean | undefined;
+  /** Answers a greeting: its `at`, less the time for which the listener had then wanted more than the emitter knew. */
+  readonly since?: number | undefined;
+  readonly epoch?: number | undefined;
+}
+
+/** How far an emitter's topics go. From the emitter, or from a listener after the emitter has failed. */
+export interface PositionsMessage {
+  readonly origin: NodeId;
+  readonly lane: string;
+  readonly positions: readonly Position[];
+  /** Precedes a gossiped event: how many events of the lane were sent directly. */
+  readonly offset?: number | undefined;
+  /** Asks since when the listener wants events: the epoch that the emitter knew before, and the time on its clock. */
+  readonly greeting?: readonly [epoch: number, at: number] | undefined;
+  /** In a farewell: the members that have confirmed everything, each as `markOf()` gives it. */
+  readonly settled?: readonly string[] | undefined;
+  /** Asks another listener for the events after this sequence. */
+  readonly lacks?: number | undefined;
+}
+
+export function markOf(member: NodeId, epoch: number): string {
+  return member.slice(0, 12) + (epoch || '');
+}
+
+export function encodeProgress(progress: Progress): Uint8Array {
+  return Buffer.from(JSON.stringify(progress));
+}
+
+/** Undefined if malformed. */
+export function decodeProgress(body: Uint8Array): Progress | undefined {
+  const fields = parse(body);
+  const { lane, last, waiting, room, since, epoch } = fields;
+  const isValid = typeof lane === 'string' && isSequence(last) && [waiting, room, since, epoch].every(isOptionalNumber);
+  return isValid ? (fields as unknown as Progress) : undefined;
+}
+
+export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
+  const newestFirst = message.positions.toSorted((a, b) => b.sequence - a.sequence);
+  const positions: unknown[] = [];
+  let bytes = 0;
+  for (const { topic, sequence, at } of newestFirst) {
+    const isFull = (bytes += topic.bytes.length) > MAX_KEY_BYTES;
+    positions.push([isFull ? new Topic(topic.lane).key : topic.key, sequence, Math.floor(now - at)]);
+    if (isFull) break;
+  }
+  return Buffer.from(JSON.stringify({ ...message, positions }));
+}
+
+/** Undefined if malformed. */
+export function decodePositions(body: Uint8Array, now: number): PositionsMessage | undefined {
+  const { origin, lane, positions: entries, offset, greeting, settled, lacks } = parse(body);
+  if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
+  if (!Array.isArray(entries) || (offset !== undefined && !isSequence(offset))) return undefined;
+  const [epoch, at] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
+  const positions: Position[] = [];
+  for (const entry of entries as unknown[]) {
+    const [key, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
+    const topic = typeof key === 'string' ? Topic.parse(key) : undefined;
+    if (topic === undefined || !isSequence(sequence) || typeof ageMs !== 'number') return undefined;
+    positions.push({ topic, sequence, at: now - ageMs });
+  }
+  const isGreeting = typeof epoch === 'number' && typeof at === 'number';
+  return {
+    origin,
+    lane,
+    positions,
+    offset,
+    greeting: isGreeting ? [epoch, at] : undefined,
+    settled: isStrings(settled) ? settled : undefined,
+    lacks: isSequence(lacks) ? lacks : undefined,
+  };
+}
+
+function parse(body: Uint8Array): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.length).toString()));
+  } catch {
+    return {};
+  }
+}
+
+function isSequence(value: unknown): value is number {
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 48;
+}
+
+function isOptionalNumber(value: unknown): boolean {
+  return value === undefined || Number.isFinite(value);
+}

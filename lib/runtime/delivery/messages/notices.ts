@@ -1,0 +1,66 @@
+import { type BroadcastEvent, NODE_ID_BYTES, type NodeId, NOTICE_ZONE } from '../../../engine/index.js';
+import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
+
+/** Addressee (16 bytes), kind (1), id (6), the notice's number (4), its length (4), and the part's offset (4). */
+const HEADER_BYTES = NODE_ID_BYTES + 19;
+
+/** With the header, a part fits every member's `maxMessageBytes`. */
+const PART_BYTES = 1_024 - HEADER_BYTES;
+
+const MAX_INCOMPLETE = 64;
+const EVERYONE = '0'.repeat(2 * NODE_ID_BYTES);
+const ZONES = [NOTICE_ZONE];
+
+export type NoticeListener = (carrier: BroadcastEvent, kind: number, id: number, body: Uint8Array) => void;
+
+/** Carries unicast messages by gossip: around a cut path, to all members, or in order with gossiped events. */
+export class Notices {
+  private sent = 0;
+  private readonly incomplete = new Map<string, { parts: Uint8Array[]; bytes: number }>();
+
+  /** @param maxBytes the largest notice that is accepted. */
+  constructor(
+    private readonly self: NodeId,
+    private readonly queue: BroadcastQueue,
+    private readonly maxBytes: number,
+    private readonly onNotice: NoticeListener,
+  ) {}
+
+  /**
+   * Copies the body. A notice that the full send queue refuses is lost like a datagram.
+   * @param to undefined for all members.
+   * @param lane the lane of the send queue whose order it keeps.
+   */
+  send(to: NodeId | undefined, kind: number, id: number, body: Uint8Array, lane = NOTICE_ZONE): void {
+    const header = Buffer.alloc(HEADER_BYTES);
+    header.write(to ?? EVERYONE, 'hex');
+    header[16] = kind;
+    header.writeUIntBE(id, 17, 6);
+    header.writeUInt32BE(++this.sent >>> 0, 23);
+    header.writeUInt32BE(body.length, 27);
+    for (let offset = 0; offset < body.length; offset += PART_BYTES) {
+      header.writeUInt32BE(offset, 31);
+      this.queue.notify(Buffer.concat([header, body.subarray(offset, offset + PART_BYTES)]), ZONES, lane || undefined);
+    }
+  }
+
+  receive(carrier: BroadcastEvent): void {
+    const { payload, origin } = carrier;
+    if (payload.length <= HEADER_BYTES) return;
+    const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+    const to = bytes.toString('hex', 0, NODE_ID_BYTES);
+    const length = bytes.readUInt32BE(27);
+    if ((to !== this.self && to !== EVERYONE) || length > this.maxBytes) return;
+    const key = `${origin.id} ${bytes.readUInt32BE(23)}`;
+    const notice = this.incomplete.get(key) ?? { parts: [], bytes: 0 };
+    this.incomplete.delete(key);
+    if (bytes.readUInt32BE(31) !== notice.bytes) return;
+    notice.parts.push(payload.slice(HEADER_BYTES));
+    notice.bytes += payload.length - HEADER_BYTES;
+    if (notice.bytes >= length) {
+      return this.onNotice(carrier, bytes[16]!, bytes.readUIntBE(17, 6), Buffer.concat(notice.parts));
+    }
+    this.incomplete.set(key, notice);
+    if (this.incomplete.size > MAX_INCOMPLETE) this.incomplete.delete(this.incomplete.keys().next().value!);
+  }
+}

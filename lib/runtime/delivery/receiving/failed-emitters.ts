@@ -1,0 +1,106 @@
+import { type MemberEvent, type NodeId, Timer } from '../../../engine/index.js';
+import { Kind } from '../../messaging/messages.js';
+import { encodeEvents, encodePositions, type PositionsMessage } from '../messages/direct-messages.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import type { DirectReceiver } from './direct-receiver.js';
+
+/** An emitter that is suspected for this long counts as failed, ms. Most suspicions are refuted sooner. */
+const SUSPECT_MS = 3_000;
+
+/** So does one whose last event is not followed by a poll within this time. When many fail, suspicion takes longer. */
+const UNPOLLED_MS = 5_000;
+
+const MAX_FAILED = 256;
+
+/**
+ * An emitter may fail after it has reached only some listeners. Each listener therefore tells the others how far it got:
+ * at the failure, and whenever one of them joins or returns. It passes on the last events to those that lack them.
+ */
+export class FailedEmitters {
+  /** When each emitter counts as failed, unless it is heard of first. */
+  private readonly deadlines = new Map<NodeId, number>();
+  private readonly timer = new Timer(now => this.expire(now));
+  /** Oldest first. */
+  private readonly failed = new Set<NodeId>();
+
+  constructor(
+    private readonly parts: DeliveryParts,
+    private readonly receiver: DirectReceiver,
+  ) {}
+
+  memberChanged({ type, member: { id } }: MemberEvent): void {
+    if (type === 'down') return this.fail(id);
+    if (type === 'suspect') {
+      return this.expect(id, Math.min(this.deadlines.get(id) ?? Infinity, this.parts.scheduler.now() + SUSPECT_MS));
+    }
+    this.deadlines.delete(id);
+    this.failed.delete(id);
+    if (type === 'up') this.tell(id);
+    else for (const inbox of this.receiver.inboxesOf(id)) inbox.forgetKept();
+  }
+
+  /** Call for each `events` message of an emitter. */
+  heard(origin: NodeId, hasEvents: boolean, now: number): void {
+    if (this.failed.size > 0 && hasEvents) this.failed.delete(origin);
+    if (hasEvents) this.expect(origin, now + UNPOLLED_MS);
+    else if (this.parts.engine.member(origin)?.state !== 'suspect') this.deadlines.delete(origin);
+  }
+
+  /** Call when a member has become reachable, or its interest is learned. */
+  tell(to: NodeId, origins: Iterable<NodeId> = this.failed): void {
+    const { engine, directory, messenger, scheduler } = this.parts;
+    const member = engine.member(to);
+    if (this.failed.size === 0 || member === undefined) return;
+    const { interest } = directory.profileOf(to).catalog;
+    for (const origin of origins) {
+      if (origin === to) continue;
+      for (const { lane, positions: all } of this.receiver.inboxesOf(origin)) {
+        const positions = all.for(interest?.lanes.get(lane), member.zone);
+        // A merged position concerns a member only if one of the remaining topics does.
+        if (positions.length <= Number(all.isMerged)) continue;
+        messenger.send(to, Kind.eventPositions, 0, encodePositions({ origin, lane, positions }, scheduler.now()));
+      }
+    }
+  }
+
+  /** Sends a listener the last events of a failed emitter, if this node got every event that the listener did. */
+  repair(to: NodeId, { origin, lane, lacks = 0 }: PositionsMessage, now: number): void {
+    const { engine, directory, messenger, interest } = this.parts;
+    const own = interest.of(lane);
+    const wanted = directory.profileOf(to).catalog.interest?.lanes.get(lane);
+    const isCovered = own?.epoch === 0 && wanted !== undefined && own.covers(wanted.patterns);
+    if (!isCovered || engine.member(to)?.zone !== messenger.self.zone) return;
+    const inbox = [...this.receiver.inboxesOf(origin)].find(each => each.lane === lane);
+    inbox?.kept.forEach(({ message, emittedAt }) => {
+      // The first message to this node says nothing about the events before it joined.
+      if (message.last <= lacks || message.previous === 0) return;
+      const body = Buffer.concat([Buffer.from(origin, 'hex'), encodeEvents({ ...message, ageMs: now - emittedAt })]);
+      messenger.send(to, Kind.eventsRelayed, message.last, body, 0);
+    });
+  }
+
+  private expect(origin: NodeId, at: number): void {
+    this.deadlines.set(origin, at);
+    if (at < this.timer.at) this.parts.scheduler.at(this.timer, at);
+  }
+
+  private expire(now: number): void {
+    for (const [origin, at] of this.deadlines) {
+      if (at > now) this.parts.scheduler.at(this.timer, at);
+      else this.fail(origin);
+    }
+  }
+
+  private fail(origin: NodeId): void {
+    const { failed } = this;
+    this.deadlines.delete(origin);
+    if (failed.has(origin) || [...this.receiver.inboxesOf(origin)].every(({ received }) => received === 0)) return;
+    failed.add(origin);
+    if (failed.size > MAX_FAILED) {
+      const oldest = failed.values().next().value!;
+      failed.delete(oldest);
+      for (const inbox of this.receiver.inboxesOf(oldest)) inbox.forgetKept();
+    }
+    for (const { id } of this.parts.engine.members) this.tell(id, [origin]);
+  }
+}
