@@ -6,7 +6,8 @@ import type { EngineContext } from './context/engine-context.js';
 import { usesBridges } from './context/engine-options.js';
 import { SessionTable } from './crypto/session-table.js';
 import type { Session } from './crypto/session.js';
-import { FlowControl } from './flow/flow-control.js';
+import { Poller } from './flow/poller.js';
+import { ProgressReporter } from './flow/progress-reporter.js';
 import { FrameDispatch } from './frame-dispatch.js';
 import { Liveness, type LivenessListener } from './membership/liveness.js';
 import { LocalHealth } from './membership/local-health.js';
@@ -53,7 +54,8 @@ export class Coordinator
   readonly feeds: Feeds;
   readonly dissemination: Dissemination;
   readonly reconciliation: Reconciliation;
-  readonly flow: FlowControl;
+  readonly flow: ProgressReporter;
+  readonly poller: Poller;
   readonly unicast: Unicast;
   readonly frames: FrameDispatch;
 
@@ -85,7 +87,8 @@ export class Coordinator
     this.dissemination = new Dissemination(context, peers, members, incarnation, clock.now);
     const { streams } = this.dissemination;
     this.reconciliation = new Reconciliation(context, peers, members, streams.positions, this.dissemination);
-    this.flow = new FlowControl(context, peers, members, this.dissemination, clock.now);
+    this.flow = new ProgressReporter(context, peers, members, this.dissemination.streams, this.dissemination.tree);
+    this.poller = new Poller(context, peers, this.dissemination, this.flow, clock.now);
     this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes, this.transmits);
     this.frames = new FrameDispatch(context, this);
   }

@@ -6,6 +6,7 @@ import type { EngineEvent } from './context/engine-event.js';
 import type { EngineOptions } from './context/engine-options.js';
 import { Coordinator } from './coordinator.js';
 import type { Keyring } from './crypto/keyring.js';
+import type { Poller } from './flow/poller.js';
 import { challengePath } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
 import type { Transmit } from './peers/transmits.js';
@@ -86,39 +87,24 @@ export class GwyhEngine {
   /** Tells an origin to slow down, as `EngineOptions.handlerLoad` describes from now on. */
   handlersBehind(now: number, origin: string): void {
     this.now = now;
-    this.coordinator.flow.reporter.handlersBehind(origin, now);
+    this.coordinator.flow.handlersBehind(origin, now);
   }
 
-  /** Stops waiting for the listeners' handlers, because the node is about to close. */
-  ignoreHandlers(): void {
-    this.coordinator.flow.window.ignoresHandlers = true;
+  get poller(): Poller {
+    return this.coordinator.poller;
   }
 
   /**
    * Sends a copy of the payload to the cluster, or to the nodes in the given zones.
-   * @param isEvent whether it is the application's, and so needs room in the listeners' handler backlogs.
    * @param isForced whether it is owed its share of the links, and so does not wait for them.
    */
-  broadcast(
-    now: number,
-    payload: Uint8Array,
-    zones?: readonly string[],
-    isEvent = true,
-    isForced = false,
-  ): BroadcastResult {
-    const { dissemination, flow } = this.coordinator;
+  broadcast(now: number, payload: Uint8Array, zones?: readonly string[], isForced = false): BroadcastResult {
+    const { dissemination, poller } = this.coordinator;
     this.now = now;
     if (payload.length > this.context.options.maxMessageBytes) return 'too_large';
-    const isAdmitted = isForced || flow.window.admits(isEvent, now);
-    const result = isAdmitted ? dissemination.broadcast(payload, zones, now, isForced) : 'queue_full';
-    if (result === 'accepted') flow.window.sent(payload.length, now);
-    else if (result === 'queue_full') flow.window.refused(now);
+    const result = dissemination.broadcast(payload, zones, now, isForced);
+    if (result === 'accepted') poller.sent(payload.length, now);
     return result;
-  }
-
-  /** The listener that is too far behind, if any. A sender that can wait should pause until there is none. */
-  findDelayingListener(isEvent: boolean): string | undefined {
-    return this.coordinator.flow.window.findDelayingListener(isEvent, this.now);
   }
 
   /** Makes every member raise `missed`. */
@@ -204,10 +190,10 @@ export class GwyhEngine {
    * @param takesRuns whether the socket takes a run of datagrams for one peer in one buffer.
    */
   nextTransmit(haveLeft = false, takesRuns = false): Transmit | undefined {
-    const { membership, dissemination, flow, unicast, transmits } = this.coordinator;
+    const { membership, dissemination, poller, unicast, transmits } = this.coordinator;
     this.needsNoAnswer = false;
     if (haveLeft) transmits.reuse();
-    flow.window.flush(this.now);
+    poller.flush(this.now);
     membership.updates.flush(this.now);
     dissemination.sendEarly(this.now);
     dissemination.flush(this.now);

@@ -2,7 +2,7 @@ import type { Endpoint } from './base/endpoint.js';
 import type { Dissemination } from './broadcast/dissemination.js';
 import type { EngineContext } from './context/engine-context.js';
 import type { Session } from './crypto/session.js';
-import type { FlowControl } from './flow/flow-control.js';
+import type { ProgressReporter } from './flow/progress-reporter.js';
 import type { Liveness } from './membership/liveness.js';
 import type { Membership } from './membership/membership.js';
 import type { Heartbeats } from './peers/heartbeats.js';
@@ -21,7 +21,7 @@ interface FrameHandlers {
   readonly liveness: Liveness;
   readonly dissemination: Dissemination;
   readonly reconciliation: Reconciliation;
-  readonly flow: FlowControl;
+  readonly flow: ProgressReporter;
   readonly unicast: Unicast;
   readonly offPath: OffPathPackets;
   readonly reports: ReceiverReports;
@@ -111,8 +111,8 @@ export class FrameDispatch {
           flow.onPoll(peer, reader, now);
           break;
         case Frame.progress:
-          flow.onProgress(reader, now);
-          break;
+          flow.onProgress(reader, length);
+          continue;
         case Frame.backfillRequest:
           dissemination.backfill.onRequest(peer, reader, now);
           break;

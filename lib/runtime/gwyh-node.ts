@@ -10,7 +10,13 @@ import {
 import { bindSocket, describeSocket } from './network/bind-socket.js';
 import type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
-import { describeValue, GwyhClosedError, GwyhArgumentError, GwyhOptionsError } from './base/errors.js';
+import {
+  describeValue,
+  GwyhClosedError,
+  GwyhArgumentError,
+  GwyhMessageTooLargeError,
+  GwyhOptionsError,
+} from './base/errors.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
 import { parseKeys } from './config/key-sources.js';
 import { describeKeyring, makeKeyring } from './config/keys.js';
@@ -54,7 +60,7 @@ import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
 import { untilReady } from './lifecycle/until-ready.js';
-import { isReservedNamespace, NEST_NAMESPACE } from './base/reserved-names.js';
+import { isReservedNamespace } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';
 
@@ -108,8 +114,6 @@ export class GwyhNode {
   /** The number of `rotateKeys()` calls, and the call that supplied the current keys. */
   private rotations = 0;
   private rotationInUse = 0;
-  /** Of the event being emitted. It is no argument of `broadcast()`, which a subclass may override. */
-  private patternBeingEmitted: string | undefined;
 
   /** Throws a GwyhOptionsError that names the option, its value and the fix. */
   constructor(options: GwyhNodeOptionsInput = {}) {
@@ -122,9 +126,7 @@ export class GwyhNode {
       },
       fetchName: id => this.isRunning && this.running!.messaging.directory.fetch(id),
       // Before the start, a broadcast stays in the queue.
-      send: (payload, zones, isEvent, isForced) =>
-        this.running?.send(payload, zones, isEvent, isForced) ?? 'queue_full',
-      findDelayingListener: isEvent => this.engine?.findDelayingListener(isEvent),
+      send: (payload, zones, isForced) => this.running?.send(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
       servicesChanged: () => this.running?.messaging.servicesChanged(),
     });
@@ -247,18 +249,11 @@ export class GwyhNode {
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
    */
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
-    const rejected = this.rejectIfUnsendable(payload, this.state === 'running');
-    if (rejected !== undefined) return rejected;
-    if (options?.zones === undefined)
-      return this.running!.messaging.events.broadcast(payload, undefined, this.patternBeingEmitted);
-    let zones: readonly string[];
-    try {
-      zones = parseZones(options.zones);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
-    for (const zone of zones) this.parts.zoneSpellings.note(zone);
-    return this.running!.messaging.events.broadcast(payload, zones, this.patternBeingEmitted);
+    const event = this.parts.overriddenEvent;
+    const sending = this.takeOwnBroadcast(payload, options, event?.pattern, event?.routedAs);
+    // Queue groups get the event once, however often the override broadcasts.
+    if (event !== undefined) event.pattern = undefined;
+    return sending;
   }
 
   /**
@@ -277,26 +272,14 @@ export class GwyhNode {
   ): Promise<void> {
     const refusal = isRouted ? undefined : this.running?.messaging.groups.emitter.refuseUnrouted(pattern, payload);
     if (refusal !== undefined) return Promise.reject(refusal);
-    const taken = this.parts.queue.taken;
-    this.parts.lastPattern = pattern;
-    let sending: Promise<void>;
+    const routedAs = isRouted ? encodedPattern : undefined;
+    if (this.broadcast === OWN_BROADCAST) return this.takeOwnBroadcast(payload, options, pattern, routedAs);
     try {
-      this.patternBeingEmitted = isRouted ? encodedPattern : undefined;
-      sending = this.broadcast(payload, options);
+      this.parts.overriddenEvent = { pattern, routedAs };
+      return this.broadcast(payload, options);
     } finally {
-      this.patternBeingEmitted = undefined;
+      this.parts.overriddenEvent = undefined;
     }
-    if (this.parts.queue.taken === taken) return sending;
-    this.meters.emitted(pattern).count++;
-    if (!isRouted) return sending;
-    const zones = options?.zones === undefined ? undefined : [...parseZones(options.zones)];
-    const { events, groups, directory } = this.running!.messaging;
-    const isHandled = events.hadListeners || groups.emitter.hasGroups(pattern, zones);
-    if (!isHandled && events.sender.isAlone) events.sender.countUndelivered(1);
-    if (!isHandled && !this.parts.services.interest.of(APPLICATION_LANE)?.matches(encodedPattern))
-      this.parts.unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
-    const pressure = groups.emitter.emit(pattern, payload, zones);
-    return pressure === undefined ? sending : Promise.all([sending, pressure]).then(() => undefined);
   }
 
   /**
@@ -635,26 +618,43 @@ export class GwyhNode {
     this.parts.listeners.clear();
   }
 
-  private broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void> {
-    const rejected = this.rejectIfUnsendable(payload, !this.isClosed);
-    if (rejected !== undefined) return rejected;
-    // A failure rejects the queued broadcasts.
-    if (this.state === 'new') this.start().catch(() => undefined);
-    return (
-      this.running?.messaging.events.broadcast(payload, zones, undefined) ?? this.parts.queue.broadcast(payload, zones)
-    );
+  private takeOwnBroadcast(
+    payload: Uint8Array,
+    options: WithStrings<BroadcastOptions> | undefined,
+    pattern?: string,
+    routedAs?: string,
+  ): Promise<void> {
+    try {
+      this.throwIfUnsendable(payload, this.state === 'running');
+      const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
+      if (zones !== undefined) for (const zone of zones) this.parts.zoneSpellings.note(zone);
+      return this.running!.messaging.events.emitter.emit(payload, zones, pattern, routedAs);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
-  private rejectIfUnsendable(payload: Uint8Array, isOpen: boolean): Promise<never> | undefined {
-    if (!isOpen) {
-      return Promise.reject(new GwyhClosedError('The node is not running: await start() first.'));
+  private broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void> {
+    try {
+      this.throwIfUnsendable(payload, !this.isClosed);
+      if (this.running !== undefined) return this.running.messaging.events.emitter.emit(payload, zones);
+      // A failure rejects the queued broadcasts.
+      this.start().catch(() => undefined);
+      return this.parts.queue.enqueue(payload, zones, () =>
+        this.running!.messaging.events.gossip.recordEarly(zones[0]!, payload.length),
+      );
+    } catch (error) {
+      return Promise.reject(error as Error);
     }
-    if (this.settings.observer) {
-      return Promise.reject(new GwyhOptionsError('observer', true, 'an observer cannot broadcast. Remove the option.'));
-    }
-    if (!isBytes(payload)) {
-      return Promise.reject(new GwyhArgumentError('payload', payload, 'use a Uint8Array or Buffer.'));
-    }
-    return undefined;
+  }
+
+  private throwIfUnsendable(payload: Uint8Array, isOpen: boolean): void {
+    const { observer, maxMessageBytes } = this.settings;
+    if (!isOpen) throw new GwyhClosedError('The node is not running: await start() first.');
+    if (observer) throw new GwyhOptionsError('observer', true, 'an observer cannot broadcast. Remove the option.');
+    if (!isBytes(payload)) throw new GwyhArgumentError('payload', payload, 'use a Uint8Array or Buffer.');
+    if (payload.length > maxMessageBytes) throw new GwyhMessageTooLargeError(payload.length, maxMessageBytes);
   }
 }
+
+const OWN_BROADCAST = GwyhNode.prototype.broadcast;

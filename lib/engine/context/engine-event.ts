@@ -1,6 +1,7 @@
 import type { Endpoint } from '../base/endpoint.js';
 import type { Member } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
+import type { Progress } from '../wire/flow-frames.js';
 
 /** Events that the engine reports to its host, in order. */
 export type EngineEvent =
@@ -13,7 +14,7 @@ export type EngineEvent =
   | MissedEvent
   | GapSkippedEvent
   | UndeliveredEvent
-  | ListenerLeftBehindEvent
+  | ProgressEvent
   | LeftBehindEvent
   | MemberEvent
   | ReadinessEvent
@@ -183,18 +184,10 @@ interface UndeliveredEvent {
   readonly count: number;
 }
 
-/**
- * - `slow`: it keeps up less than a quarter of the median rate, or lags by more than the repair cache holds.
- * - `silent`: it has stopped reporting, and lags by as much.
- * - `stalled`: it waits for segments that do not arrive.
- */
-export type LeftBehindReason = 'slow' | 'silent' | 'stalled';
-
-/** This node has stopped waiting for a listener. */
-interface ListenerLeftBehindEvent {
-  readonly type: 'listener_left_behind';
-  readonly listener: NodeId;
-  readonly reason: LeftBehindReason;
+/** A listener's report on this node's broadcasts. */
+interface ProgressEvent {
+  readonly type: 'progress';
+  readonly progress: Progress;
 }
 
 /** An origin has stopped waiting for this node. Repeated while that lasts. */

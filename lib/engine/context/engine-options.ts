@@ -27,18 +27,20 @@ export interface SegmentCacheLimits {
   readonly maxAgeMs: number;
 }
 
-/** The state of the application's handlers. Amounts of one origin's events are in segments. */
+/** The state of the application's handlers. */
 export interface HandlerLoad {
   /** How much of their capacity the busiest handlers use, 0 to 1. */
   readonly utilization: number;
-  /** The origin's events that wait for a handler, and all that have had to. */
+  /** The origin's events that wait for a handler, and their segments. */
   readonly waiting: number;
-  readonly queued: number;
+  readonly waitingSegments: number;
   /** How many more of them may wait. Infinity unless the origin should slow down, and negative if memory is short. */
   readonly room: number;
-  /** The origin's events so far that had a handler, and that had none. */
-  readonly handled: number;
-  readonly ignored: number;
+}
+
+/** Whether handlers are still working through earlier events. */
+export function areHandlersBusy({ waiting, utilization }: HandlerLoad): boolean {
+  return waiting > 0 || utilization >= 1 / 2;
 }
 
 /** Engine configuration, already validated by the runtime. */
@@ -74,8 +76,6 @@ export interface EngineOptions {
   readonly isChannelOrdered?: (zone: string) => boolean;
   /** Sampled while an origin sends heavily, or its events wait for handlers. Default: the host keeps no backlog. */
   readonly handlerLoad?: (origin: NodeId) => HandlerLoad | undefined;
-  /** Whether the host has no use for an origin's messages, so that the origin need not wait for this node. */
-  readonly isBystander?: (origin: NodeId) => boolean;
   readonly random: RandomFill;
   /** Unix time, ms. Used for the clock skew limit and the initial incarnation. */
   readonly wallClock: () => number;

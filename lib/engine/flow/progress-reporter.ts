@@ -9,9 +9,10 @@ import type { MemberTable } from '../membership/member-table.js';
 import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { BYSTANDER_POSITION, type Poll, type Progress, writePoll, writeProgress } from '../wire/flow-frames.js';
+import { type Poll, type Progress, readPoll, readProgress, writePoll, writeProgress } from '../wire/flow-frames.js';
 import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
+import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { StreamProgress } from './stream-progress.js';
 
 /** Sampling interval, ms. Not a divisor of the report interval, or samples would always see the same phase of a burst. */
@@ -34,16 +35,6 @@ const WATCH_MS = 10_000;
 const MAX_WATCHES = 1_024;
 const MAX_HOPS = 16;
 
-const BYSTANDER_REPORT = {
-  settled: BYSTANDER_POSITION,
-  arrived: BYSTANDER_POSITION,
-  limit: Infinity,
-  eventLimit: Infinity,
-  busyMs: 0,
-  done: 0,
-  isHandling: false,
-};
-
 interface Watch {
   round: number;
   /** The link that brought the last poll first. */
@@ -55,6 +46,8 @@ interface Watch {
   /** -Infinity until the origin has heard of this node, from when on it expects answers. */
   reportedAt: number;
   reportedSettled: number;
+  /** Whether the last report showed work in progress, whose end the origin may be waiting for. */
+  wasWorking: boolean;
 }
 
 /** Passes other origins' polls on, and tells each origin when this node falls behind it. */
@@ -72,7 +65,9 @@ export class ProgressReporter {
     private readonly tree: BroadcastTree,
   ) {}
 
-  onPoll(peer: Peer, poll: Poll, now: number): void {
+  onPoll(peer: Peer, reader: MessagePackReader, now: number): void {
+    const poll = readPoll(reader);
+    if (poll === undefined || poll.origin === this.context.options.id) return;
     const { origin } = poll;
     const stream = this.streams.ofOrigin(origin);
     if (peer.isLink) stream?.link(peer).provedToHold(poll.held);
@@ -101,8 +96,14 @@ export class ProgressReporter {
     if (progress !== undefined) this.report(origin, watch!, progress, now);
   }
 
+  onProgress(reader: MessagePackReader, length: number): void {
+    const progress = readProgress(reader, length);
+    if (progress?.origin === this.context.options.id) this.context.events.push({ type: 'progress', progress });
+    else if (progress !== undefined) this.forward(progress);
+  }
+
   /** Sends a report one hop towards its origin. */
-  forward(progress: Progress): void {
+  private forward(progress: Progress): void {
     if (progress.hops >= MAX_HOPS) return this.context.counters.drop('hop_limit');
     const { origin } = progress;
     const direct = this.peers.get(origin);
@@ -153,6 +154,7 @@ export class ProgressReporter {
         activeAt: now,
         reportedAt: -Infinity,
         reportedSettled: 0,
+        wasWorking: false,
       };
       this.watches.set(origin, watch);
     }
@@ -191,14 +193,15 @@ export class ProgressReporter {
       const isDue = progress.isBehind
         ? now - watch.reportedAt >= this.reportMs
         : wasBehind && watch.reportedAt > -Infinity;
-      if (isPrompt || isDue) this.report(origin, watch, progress, now);
+      if (isPrompt || isDue || (watch.wasWorking && !progress.isWorking)) this.report(origin, watch, progress, now);
     }
     if (nextAt < Infinity) this.context.timers.set(this.timer, nextAt);
   }
 
   private report(origin: NodeId, watch: Watch, progress: StreamProgress, now: number): void {
-    const { options, events } = this.context;
-    const report = options.isBystander?.(origin) ? BYSTANDER_REPORT : progress.report(events.length === 0);
+    const { options } = this.context;
+    const report = progress.report();
+    watch.wasWorking = progress.isWorking;
     watch.reportedAt = now;
     watch.reportedSettled = report.settled;
     this.forward({ ...report, hops: 0, origin, listener: options.id, isSampled: this.isSampled(origin) });

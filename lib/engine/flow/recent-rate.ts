@@ -20,8 +20,3 @@ export class RecentRate {
     this.done = Math.max(0, kept * this.done + done);
   }
 }
-
-/** Busy time per unit of work, ms. */
-export function costOf({ busyMs, done }: Pick<RecentRate, 'busyMs' | 'done'>): number {
-  return busyMs / Math.max(1, done);
-}

@@ -7,10 +7,10 @@ import { readZones, writeZones } from './segment-frame.js';
 /** Listeners that one poll can name. */
 export const MAX_LEFT_BEHIND = 16;
 
-/** What a node that has no use for a stream reports as its position, so that no origin ever waits for it. */
+/** The position that a node of release 0.4.0 reports if it has no use for a stream. */
 export const BYSTANDER_POSITION = Number.MAX_SAFE_INTEGER;
 
-const FLAGS = { isSampled: 1, isHandling: 2 } as const;
+const FLAGS = { isSampled: 1, isHandling: 2, isBusy: 4 } as const;
 
 /** An origin's position. It overtakes queued segments, and so shows each listener how far behind it is. */
 export interface Poll {
@@ -43,8 +43,12 @@ export interface Progress {
   readonly done: number;
   /** Whether it answers every poll rather than only when it is behind, and so stands for the cluster. */
   readonly isSampled: boolean;
-  /** Whether it has handlers for a fair part of the events. */
+  /** Whether it is known to have handlers for the events. */
   readonly isHandling: boolean;
+  /** Whether its handlers are still working through earlier events. */
+  readonly isBusy: boolean;
+  /** As in `HandlerLoad`, without the sign of `room`. Absent if handlers set no limit, and before release 0.5.0. */
+  readonly handlers: readonly [waiting: number, room: number] | undefined;
 }
 
 export function writePoll(writer: MessagePackWriter, poll: Poll): Uint8Array {
@@ -80,7 +84,7 @@ export function readPoll(reader: MessagePackReader): Poll | undefined {
 export function writeProgress(writer: MessagePackWriter, progress: Progress): Uint8Array {
   const { hops, origin, listener, settled, arrived, limit, eventLimit, busyMs, done, isSampled, isHandling } = progress;
   writer.reset();
-  writer.array(11);
+  writer.array(progress.handlers === undefined ? 11 : 13);
   writer.uint(Frame.progress);
   writer.uint(hops);
   writer.bytes(nodeIdToBytes(origin));
@@ -92,19 +96,39 @@ export function writeProgress(writer: MessagePackWriter, progress: Progress): Ui
     else writer.uint(Math.round(value));
   }
   for (const value of [1_000 * busyMs, done]) writer.uint(Math.min(Number.MAX_SAFE_INTEGER, Math.round(value)));
-  writer.uint((isSampled ? FLAGS.isSampled : 0) | (isHandling ? FLAGS.isHandling : 0));
+  writer.uint(
+    (isSampled ? FLAGS.isSampled : 0) | (isHandling ? FLAGS.isHandling : 0) | (progress.isBusy ? FLAGS.isBusy : 0),
+  );
+  for (const value of progress.handlers ?? []) writer.uint(value);
   return writer.take();
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
-export function readProgress(reader: MessagePackReader): Progress | undefined {
+export function readProgress(reader: MessagePackReader, length: number): Progress | undefined {
   const readLimit = (): number => (reader.nil() ? Infinity : reader.uint());
   const [hops, origin, listener] = [reader.uint(), readId(reader), readId(reader)];
   const [settled, arrived, limit, eventLimit] = [reader.uint(), reader.uint(), readLimit(), readLimit()];
   const [busyMs, done, flags] = [reader.uint() / 1_000, reader.uint(), reader.uint()];
+  const handlers = length < 13 ? undefined : ([reader.uint(), reader.uint()] as const);
+  for (let i = handlers === undefined ? 11 : 13; i < length; i++) reader.skip();
   if (reader.failed) return undefined;
+  const isBusy = (flags & FLAGS.isBusy) !== 0;
   const [isSampled, isHandling] = [(flags & FLAGS.isSampled) !== 0, (flags & FLAGS.isHandling) !== 0];
-  return { hops, origin, listener, settled, arrived, limit, eventLimit, busyMs, done, isSampled, isHandling };
+  return {
+    hops,
+    origin,
+    listener,
+    settled,
+    arrived,
+    limit,
+    eventLimit,
+    busyMs,
+    done,
+    isSampled,
+    isHandling,
+    isBusy,
+    handlers,
+  };
 }
 
 function readId(reader: MessagePackReader): NodeId {

@@ -1,5 +1,5 @@
 import {
-  BroadcastEvent,
+  type BroadcastEvent,
   type MemberEvent,
   NODE_ID_BYTES,
   type NodeId,
@@ -8,12 +8,14 @@ import {
   UNICAST_EXTRA_BYTES,
   type UnicastEvent,
 } from '../../engine/index.js';
-import { PROBE_CHANNEL } from '../base/reserved-names.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import { APPLICATION_LANE } from '../directory/interest.js';
-import { channelOf, zoneOfChannel } from '../events/channel.js';
+import type { Services } from '../directory/services.js';
 import { Kind } from '../messaging/messages.js';
-import { QUIET_MS } from '../pump/engine-pump.js';
+import { Emitter } from './emitter.js';
+import { GossipSender } from './gossip/gossip-sender.js';
+import type { SenderParts } from './groups/group-sender.js';
+import { QueueGroups } from './groups/queue-groups.js';
+import { Pacer } from './pacing/pacer.js';
 import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
 import type { DeliveryParts } from './messages/delivery-parts.js';
 import { DirectReceiver } from './receiving/direct-receiver.js';
@@ -22,74 +24,53 @@ import { FailedEmitters } from './receiving/failed-emitters.js';
 import type { Arrival } from './receiving/inbox.js';
 import { Notices } from './messages/notices.js';
 
-/** Probes show how gossip spreads, so they are always gossiped. */
-const PROBE_LANE = zoneOfChannel(PROBE_CHANNEL);
-
-/** Sends each broadcast directly or by gossip, and merges both ways at the listener. */
+/** Connects the parts that deliver events on a running node, and passes them their messages. */
 export class Delivery {
   readonly sender: DirectSender;
   readonly receiver: DirectReceiver;
-  /** False if the last broadcast is known to have had none. */
-  hadListeners = true;
+  readonly gossip: GossipSender;
+  readonly groups: QueueGroups;
+  readonly emitter: Emitter;
+  private readonly pacer: Pacer;
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
   private readonly decoder = new EventsDecoder();
-  private sentAt = -Infinity;
 
   constructor(
-    private readonly settings: NodeSettings,
-    private readonly parts: DeliveryParts,
+    settings: NodeSettings,
+    private readonly parts: DeliveryParts & Omit<SenderParts, 'pacer'>,
+    services: Services,
   ) {
     const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
     this.notices = new Notices(parts.messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
       this.dispatch(carrier.origin.id, kind, id, body, carrier, true),
     );
-    this.sender = new DirectSender(settings, parts, this.notices);
+    const isHandling = (): boolean =>
+      this.groups.receiver.countRunning() > 0 || parts.handlerLoad(sender.self)?.utilization === 1;
+    const pacer = (this.pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling));
+    const sender = (this.sender = new DirectSender(settings, parts, this.notices, pacer));
+    this.gossip = new GossipSender(parts, sender, this.notices, pacer);
+    this.groups = new QueueGroups(
+      settings,
+      { ...parts, pacer, log: sender.log, flush: () => sender.flush() },
+      services,
+    );
+    this.emitter = new Emitter(settings, parts, pacer, sender, this.gossip, this.groups.emitter);
     this.receiver = new DirectReceiver(settings, parts, this.notices);
     this.failedEmitters = new FailedEmitters(parts, this.receiver);
   }
 
-  /** Resolves when the listeners have room for more. The caller may reuse the payload as soon as this returns. */
-  broadcast(payload: Uint8Array, zones: readonly string[] | undefined, pattern: string | undefined): Promise<void> {
-    const { sender } = this;
-    const { engine, pump, queue, join } = this.parts;
-    const channel = channelOf(zones);
-    this.hadListeners = true;
-    const now = pump.timeOfMessage();
-    // An incomplete list may lack members that only gossip reaches.
-    if (!join.hasMemberList(now) || channel === PROBE_LANE) return queue.broadcast(payload, zones);
-    const audience = sender.audiences.find(channel ?? APPLICATION_LANE, pattern, channel ? undefined : zones, now);
-    // Behind a gossiped event that still waits, it would have no place in the order.
-    if (payload.length >= audience.gossipFromBytes || queue.isWaiting(channel)) {
-      sender.fence(audience.lane, now);
-      return queue.broadcast(payload, zones);
-    }
-    let sequence: number;
-    try {
-      sequence = sender.add(audience, payload, now);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
-    this.hadListeners = audience.listeners.length > 0;
-    engine.now = now;
-    engine.context.counters.broadcastsSent++;
-    this.deliverToSelf(payload, zones, sequence);
-    // With nothing to send, the node stays quiet for the copy that a queue group gets next.
-    if (!this.hadListeners && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) sender.flush();
-    else pump.drainAfterMessage(payload.length);
-    this.sentAt = now;
-    const accepted = queue.accepted(payload.length);
-    return sender.pressureOf(audience, now) ?? accepted;
+  /** What a closing node still waits for: the events that some consumer has not confirmed. */
+  countUnconfirmed(now: number): number {
+    const { queue, engine } = this.parts;
+    return (
+      this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.groups.countUnconfirmed(now)
+    );
   }
 
-  /** The engine has taken a broadcast, under this sequence. */
-  gossiped(payload: Uint8Array, zones: readonly string[] | undefined, sequence: number): void {
-    if (zones?.[0] === NOTICE_ZONE) return;
-    const channel = channelOf(zones);
-    const { engine } = this.parts;
-    const lane = this.sender.laneOf(channel ?? APPLICATION_LANE);
-    lane.recordGossip(channel ? undefined : zones, engine.lastSequence, engine.now);
-    this.deliverToSelf(payload, zones, sequence + lane.offset);
+  stop(): void {
+    this.pacer.releaseAll(this.parts.scheduler.now());
+    this.groups.stop();
   }
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
@@ -155,14 +136,5 @@ export class Delivery {
       if (message !== undefined) return this.receiver.receiveRelayed(origin, message, from, now);
     } else return;
     engine.context.counters.drop('malformed');
-  }
-
-  private deliverToSelf(payload: Uint8Array, zones: readonly string[] | undefined, sequence: number): void {
-    const { settings, parts } = this;
-    if (!settings.deliverToSelf || zones?.includes(settings.zone) === false) return;
-    const { self } = parts.messenger;
-    // `Buffer.slice()` would share memory, which the caller may change.
-    const event = new BroadcastEvent(self, sequence, 0, self.id, new Uint8Array(payload), 0, payload.length);
-    settings.network.endOfTurn(() => parts.deliver(APPLICATION_LANE, event));
   }
 }

@@ -76,6 +76,7 @@ export class Directory {
     private readonly scheduler: Scheduler,
     private readonly services: Services,
     private readonly onChange: (id: NodeId, haveTagsChanged: boolean) => void,
+    private readonly beforeProfiles: (to: NodeId) => void,
   ) {
     const { id } = messenger.self;
     this.entries.set(id, { record: profileRecord(id, 0, EMPTY_PROFILE, services.name), change: 0, source: undefined });
@@ -94,6 +95,10 @@ export class Directory {
   /** Whether the member is known to run a version without unicast. */
   isUnsupported(id: NodeId): boolean {
     return this.unsupported.has(id) || this.engine.peer(id)?.supports(Capability.unicast) === false;
+  }
+
+  has(id: NodeId): boolean {
+    return this.entries.has(id);
   }
 
   /** Returns whether the member's profile may still be on its way. If so, asks the member for it. */
@@ -237,6 +242,7 @@ export class Directory {
     this.updateOwnEntry();
     if (this.messenger.queuedInLane(to, 0) >= MAX_QUEUED_BYTES) return;
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
+    this.beforeProfiles(to);
     this.send(to, Kind.profiles, encodeProfiles(records));
   }
 

@@ -6,6 +6,9 @@ export const APPLICATION_LANE = '';
 /** Earlier states of a lane that are kept, to tell what this node listened to when an event was emitted. */
 const MAX_HISTORY = 32;
 
+/** Of the delivery protocol. Release 0.4.0 announces none, which counts as 0. */
+const REVISION = 1;
+
 /** The event patterns that a listener handles. */
 export interface Patterns {
   readonly names: readonly string[];
@@ -47,6 +50,7 @@ export class Interest {
   constructor(
     readonly maxBytes: number,
     readonly lanes: ReadonlyMap<string, LaneInterest>,
+    readonly revision = REVISION,
   ) {}
 
   /** Undefined if the value is absent, as in the catalogs of earlier releases, or malformed. */
@@ -61,14 +65,14 @@ export class Interest {
         new LaneInterest(epoch, isStrings(names) && isStrings(wildcards) ? { names, wildcards } : undefined),
       );
     }
-    return new Interest(value[0], lanes);
+    return new Interest(value[0], lanes, typeof value[2] === 'number' ? value[2] : 0);
   }
 
   toJSON(): unknown {
     const lanes = [...this.lanes].map(([lane, { epoch, patterns }]) =>
       patterns === undefined ? [lane, epoch] : [lane, epoch, patterns.names, patterns.wildcards],
     );
-    return [this.maxBytes, lanes];
+    return [this.maxBytes, lanes, this.revision];
   }
 }
 
@@ -82,7 +86,7 @@ interface Change {
 /** What this node's listeners want, and since when. They can be added before the node starts. */
 export class OwnInterest {
   /** When the node was first ready. Earlier events are not promised to it, and until then gossip brings it everything. */
-  private joinedAt = Infinity;
+  joinedAt = Infinity;
   private readonly lanes = new Map<string, { listeners: Map<object, Patterns | undefined>; changes: Change[] }>();
 
   constructor(
@@ -127,9 +131,11 @@ export class OwnInterest {
   }
 
   /** Whether an event that was emitted at that time is promised to this node, and still wanted. */
-  wanted(lane: string, pattern: string | undefined, at: number): boolean {
+  wanted(lane: string, pattern: string | undefined, at: number, hasJoined = false): boolean {
     const then = this.lanes.get(lane)?.changes.findLast(change => change.at <= at)?.interest;
-    return at > this.joinedAt && then?.matches(pattern) === true && this.of(lane)?.matches(pattern) === true;
+    return (
+      (hasJoined || at > this.joinedAt) && then?.matches(pattern) === true && this.of(lane)?.matches(pattern) === true
+    );
   }
 
   /** Since when events are promised to this node that an emitter with an older epoch would not have sent. */

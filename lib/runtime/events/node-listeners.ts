@@ -2,7 +2,6 @@ import { format, types } from 'node:util';
 import type { BroadcastEvent, BroadcastMeta, LostMessage, MissedInfo } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
-import { PROBE_CHANNEL } from '../base/reserved-names.js';
 import type { GwyhLogger } from '../logging/logger.js';
 import type { MemberInfo } from '../members/member-info.js';
 
@@ -82,14 +81,6 @@ export class NodeListeners {
   }
 
   readonly isChannelOpen = (zone: string): boolean => (this.channels.get(zone)?.all.length ?? 0) > 0;
-
-  /** Whether anything listens to broadcasts besides the handlers of events, and the probes that every node answers. */
-  get takesPayloads(): boolean {
-    return (
-      this.broadcast.all.length > 0 ||
-      [...this.channels.keys()].some(zone => !zone.endsWith(`:${PROBE_CHANNEL}`) && this.isChannelOpen(zone))
-    );
-  }
 
   onMember(event: MemberEventName | 'tags', listener: (member: MemberInfo) => void): () => void {
     const listeners = this.member.get(event) ?? new ListenerList();

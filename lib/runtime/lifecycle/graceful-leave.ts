@@ -1,10 +1,9 @@
-import type { GwyhEngine } from '../../engine/index.js';
+import { type GwyhEngine, NOTICE_ZONE } from '../../engine/index.js';
 import type { BroadcastQueue } from '../pump/broadcast-queue.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { EnginePump } from '../pump/engine-pump.js';
 import type { Delivery } from '../delivery/delivery.js';
-import type { QueueGroups } from '../delivery/groups/queue-groups.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
 const MAX_TIMEOUTS = 5;
@@ -24,25 +23,22 @@ export async function leaveGracefully(
   queue: BroadcastQueue,
   pump: EnginePump,
   socket: DatagramSocket,
-  groups: QueueGroups,
-  { sender, receiver }: Delivery,
+  delivery: Delivery,
 ): Promise<void> {
+  const { sender, receiver } = delivery;
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
   let limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
   let deadline = limit;
   let remaining = Infinity;
-  let hasSaidFarewell = false;
   sender.beginClose(network.now());
   for (;;) {
     const now = network.now();
     receiver.confirmAll();
-    let awaited = hasSaidFarewell ? 0 : sender.countAwaited(now);
-    if (!hasSaidFarewell && (awaited === 0 || now >= deadline)) {
-      hasSaidFarewell = true;
+    const awaited = sender.countAwaited(now);
+    if (!sender.hasSaidFarewell && (awaited === 0 || now >= deadline)) {
       // Giving up on the listeners is no progress.
       remaining -= awaited;
-      awaited = 0;
       if (sender.sayFarewell(now)) {
         deadline = Math.max(deadline, now + FLUSH_MS);
         limit = Math.max(limit, now + Math.min(FLUSH_MS, closeTimeoutMs));
@@ -50,13 +46,15 @@ export async function leaveGracefully(
     }
     const hasSpread = engine.requestConfirmations(now);
     pump.drain();
-    const unconfirmed = awaited + queue.length + engine.unconfirmedMessages + groups.countUnconfirmed(now);
+    const unconfirmed = delivery.countUnconfirmed(now);
     if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : FLUSH_MS));
     remaining = unconfirmed;
     const isFlushed = hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
     if ((remaining === 0 && isFlushed) || now >= deadline || !engine.expectsPeers(now)) break;
     await pause(POLL_MS);
   }
+  // A gap tells the listeners of events that were accepted, and never left the queue.
+  if (queue.memoryOf(NOTICE_ZONE) < queue.memory) engine.skipSequence(network.now());
   // Twice, since one datagram may be lost.
   for (let i = 0; i < 2; i++) {
     if (engine.peerCount > 0) await pause(LEAVE_PAUSE_MS);

@@ -11,7 +11,7 @@ import { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { Scheduler } from '../messaging/scheduler.js';
 import type { EnginePump } from '../pump/engine-pump.js';
-import { QueueGroups } from '../delivery/groups/queue-groups.js';
+import type { QueueGroups } from '../delivery/groups/queue-groups.js';
 import { Requests, type RequestsHost } from '../requests/requests.js';
 
 const DRAIN_POLL_MS = 5;
@@ -42,22 +42,25 @@ export class Messaging {
     services: Services,
     host: MessagingHost,
   ) {
-    const { labels, waits } = host;
+    const { labels } = host;
     const scheduler = (this.scheduler = new Scheduler(settings.network));
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
-    const directory = (this.directory = new Directory(engine, messenger, scheduler, services, (id, haveTagsChanged) => {
+    const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
       this.requests.routesChanged();
       this.events.profileChanged(id);
       this.groups.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
-    }));
+    };
+    const directory = (this.directory = new Directory(engine, messenger, scheduler, services, profileChanged, to =>
+      this.groups.emitter.sendVacancies(to),
+    ));
     const reachability = new Reachability(settings, labels, engine, scheduler, id => this.abandon(id, false));
     this.reachability = reachability;
     this.join = new JoinProgress(engine, scheduler, () => pump.drainSoon());
     const shared = { engine, messenger, scheduler, directory, join: this.join };
     this.requests = new Requests(settings, { ...shared, reachability }, services, host);
-    this.events = new Delivery(settings, { ...host, ...shared, pump });
-    this.groups = new QueueGroups(settings, { ...this.requests.parts, ...shared, labels, waits }, services);
+    this.events = new Delivery(settings, { ...this.requests.parts, ...host, ...shared, pump }, services);
+    this.groups = this.events.groups;
   }
 
   receive(message: UnicastEvent): void {
@@ -148,7 +151,7 @@ export class Messaging {
   }
 
   stop(): void {
-    this.groups.stop();
+    this.events.stop();
     this.scheduler.stop();
   }
 

@@ -9,7 +9,7 @@ export function makeEngine(
   settings: NodeSettings,
   keyring: Keyring,
   socket: DatagramSocket,
-  host: Required<Pick<EngineOptions, 'isChannelOpen' | 'isChannelOrdered' | 'handlerLoad' | 'isBystander'>>,
+  host: Required<Pick<EngineOptions, 'isChannelOpen' | 'isChannelOrdered' | 'handlerLoad'>>,
 ): GwyhEngine {
   const { network } = settings;
   return new GwyhEngine(

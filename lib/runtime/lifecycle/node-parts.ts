@@ -1,8 +1,8 @@
 import { type HandlerLoad, markInterest, type NodeId, randomNodeId } from '../../engine/index.js';
-import { BroadcastQueue, type ListenerPacing, type Send } from '../pump/broadcast-queue.js';
-import { type EmitWait, EmitWaits } from '../pump/emit-waits.js';
+import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
+import { BackpressureWarnings } from '../warnings/backpressure-warnings.js';
 import { Channels } from '../events/channel.js';
-import { describeValue, GwyhClosedError } from '../base/errors.js';
+import { GwyhClosedError } from '../base/errors.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { ZoneSpellings } from '../config/zones.js';
 import { type LabelSource, MemberLabels } from '../warnings/member-labels.js';
@@ -19,7 +19,6 @@ import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
 /** How the parts reach the engine. Each method also works before the node runs. */
 interface PartsHost extends LabelSource {
   readonly send: Send;
-  readonly findDelayingListener: ListenerPacing['findDelayingListener'];
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   servicesChanged(): void;
 }
@@ -34,7 +33,7 @@ export class NodeParts {
   readonly missed: MissedNotifier;
   readonly undelivered: UndeliveredWarnings;
   readonly unhandled: UnhandledEvents;
-  readonly waits: EmitWaits;
+  readonly backpressure: BackpressureWarnings;
   readonly queue: BroadcastQueue;
   readonly channels: Channels;
   readonly services: Services;
@@ -42,8 +41,8 @@ export class NodeParts {
   readonly zoneSpellings: ZoneSpellings;
   /** Reads the backlog of a layer above the node. */
   handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
-  /** The pattern of the last event, for the warning about a wait. */
-  lastPattern: string | undefined;
+  /** The event that is passing through an overridden `broadcast()`, which may not hand further arguments on. */
+  overriddenEvent: { pattern: string | undefined; readonly routedAs: string | undefined } | undefined;
 
   constructor(
     readonly settings: NodeSettings,
@@ -58,14 +57,12 @@ export class NodeParts {
     this.missed = new MissedNotifier(network, this.labels, info => this.listeners.emitMissed(info));
     this.undelivered = new UndeliveredWarnings(logger);
     this.unhandled = new UnhandledEvents(network, logger);
-    this.waits = new EmitWaits(network, logger);
+    this.backpressure = new BackpressureWarnings(network, logger);
     this.queue = new BroadcastQueue(
       host.send,
       settings.maxSendQueueBytes,
       // On a virtual clock, a send loop that yields would wait forever.
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
-      settings.maxMessageBytes,
-      { findDelayingListener: host.findDelayingListener, beginWait: (...wait) => this.beginWait(...wait) },
     );
     this.channels = new Channels(
       settings.ordered,
@@ -92,27 +89,13 @@ export class NodeParts {
       listenerErrors: this.listeners.errors,
       eventsUnhandled: this.unhandled.count,
       broadcastsRefused: queue.refused,
-      backpressureMs: this.waits.totalMs,
+      backpressureMs: this.backpressure.totalMs,
     };
-  }
-
-  /** Whether nothing here has had a use for the origin's broadcasts. */
-  isBystander(origin: NodeId): boolean {
-    if (this.listeners.takesPayloads) return false;
-    const load = this.handlerLoad?.(origin);
-    return load === undefined || (load.ignored > 0 && load.handled + load.waiting === 0);
-  }
-
-  private beginWait(listener: NodeId, isEvent: boolean, onEnd: () => void): EmitWait {
-    const what = isEvent && this.lastPattern !== undefined ? describeValue(this.lastPattern) : 'messages';
-    this.labels.fetchName(listener);
-    return this.waits.begin(() => `${what} for ${this.labels.nameOf(listener)}`, onEnd);
   }
 
   /** Logs what was held back, and rejects the broadcasts that still wait. */
   close(unconfirmedBroadcasts: number): void {
     this.undelivered.flush(unconfirmedBroadcasts + this.queue.length);
-    this.waits.releaseAll();
     this.missed.flush();
     this.labels.flush();
     this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));

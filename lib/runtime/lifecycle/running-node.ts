@@ -47,7 +47,6 @@ export class RunningNode {
       isChannelOpen: zone => zone === NOTICE_ZONE || listeners.isChannelOpen(zone),
       isChannelOrdered: zone => zone === NOTICE_ZONE || parts.channels.isOrdered(zone),
       handlerLoad: origin => parts.handlerLoad?.(origin),
-      isBystander: origin => parts.isBystander(origin),
     }));
     this.pump = new EnginePump(
       engine,
@@ -65,7 +64,9 @@ export class RunningNode {
     this.messaging = new Messaging(self, settings, engine, this.pump, parts.services, {
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       labels,
-      waits: parts.waits,
+      backpressure: parts.backpressure,
+      unhandled: parts.unhandled,
+      meters: parts.meters,
       tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
@@ -155,18 +156,12 @@ export class RunningNode {
   }
 
   /** Hands a broadcast to the engine. */
-  send(
-    payload: Uint8Array,
-    zones: readonly string[] | undefined,
-    isEvent: boolean,
-    isForced: boolean,
-  ): BroadcastResult {
+  send(payload: Uint8Array, zones: readonly string[] | undefined, isForced: boolean): BroadcastResult {
     const { engine, pump } = this;
-    const sequence = engine.lastSequence + 1;
-    const result = engine.broadcast(pump.timeOfMessage(), payload, zones, isEvent, isForced);
-    if (result !== 'accepted') return result;
-    this.messaging.events.gossiped(payload, zones, sequence);
-    pump.drainAfterMessage(payload.length);
+    const now = pump.timeOfMessage();
+    if (!isForced && !this.messaging.events.gossip.admits(zones, now)) return 'queue_full';
+    const result = engine.broadcast(now, payload, zones, isForced);
+    if (result === 'accepted') pump.drainAfterMessage(payload.length);
     return result;
   }
 
@@ -181,20 +176,13 @@ export class RunningNode {
   /** Waits for requests and the last broadcasts, and leaves the cluster. Returns how many no peer has confirmed. */
   async leave(): Promise<number> {
     const { engine, messaging, parts } = this;
-    engine.ignoreHandlers();
+    messaging.events.gossip.isClosing = true;
     parts.services.drain();
     await messaging.close();
-    await leaveGracefully(
-      parts.settings,
-      engine,
-      parts.queue,
-      this.pump,
-      this.socket,
-      messaging.groups,
-      messaging.events,
-    );
+    await leaveGracefully(parts.settings, engine, parts.queue, this.pump, this.socket, messaging.events);
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
+    engine.context.counters.broadcastsUndelivered += parts.queue.length;
     return engine.discardUnconfirmed() + messaging.events.sender.discardUnconfirmed();
   }
 
@@ -225,8 +213,8 @@ export class RunningNode {
         return this.isClosing ? undefined : parts.missed.add(event, event.channel);
       case 'gap_skipped':
         return parts.missed.raise();
-      case 'listener_left_behind':
-        return this.leftBehind.listenerLeftBehind(event.listener, event.reason);
+      case 'progress':
+        return this.messaging.events.gossip.receive(event.progress, this.engine.now);
       case 'left_behind':
         return this.leftBehind.leftBehind(event.origin);
       case 'undelivered':

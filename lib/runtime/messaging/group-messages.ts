@@ -63,3 +63,18 @@ export function decodeGroupMessage(body: Uint8Array): GroupMessage | undefined {
   const sequence = bytes.readUIntBE(0, 6);
   return { sequence, group: key.slice(0, split), pattern: key.slice(split + 1), payload: body.subarray(end) };
 }
+
+/** A pattern of a group that has no member in a zone. */
+export type Vacancy = readonly [serviceKey: string, isPattern: boolean, zone: string, vacantMs: number];
+
+/** The body of `groupsVacant`. Empty if malformed. */
+export function decodeVacancies(body = NO_BYTES): Vacancy[] {
+  try {
+    return (JSON.parse(Buffer.from(body).toString()) as Vacancy[]).filter(
+      ([key, isPattern, zone, ms]) =>
+        key.startsWith(GROUP_NAMESPACE) && typeof isPattern === 'boolean' && typeof zone === 'string' && ms >= 0,
+    );
+  } catch {
+    return [];
+  }
+}

@@ -31,6 +31,7 @@ export const Kind = {
   groupLeavingAck: 40,
   groupRegister: 41,
   groupRegistered: 42,
+  groupsVacant: 43,
   events: 48,
   eventProgress: 49,
   eventPositions: 50,

@@ -1,4 +1,4 @@
-import type { LeftBehindReason, NodeId } from '../../engine/index.js';
+import type { NodeId } from '../../engine/index.js';
 import { type Clock, Coalescer } from '../base/coalescer.js';
 import type { MemberLabels } from './member-labels.js';
 
@@ -11,10 +11,11 @@ const COLLECT_MS = 250;
 /** A summary names this many members, and counts the rest. */
 const MAX_NAMED = 3;
 
+export type LeftBehindReason = 'slow' | 'silent';
+
 const CAUSES: Record<LeftBehindReason, string> = {
   slow: 'is too slow',
   silent: 'has stopped answering',
-  stalled: 'is missing events that do not reach it',
 };
 
 /** What to say after each member's name. */

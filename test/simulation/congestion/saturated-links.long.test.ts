@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { alwaysGossip } from '../../support/nodes/gossip-only.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import type { PathModel } from '../../../lib/testing/path-model.js';
 import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
 
@@ -48,26 +50,26 @@ describe('no event is lost', () => {
   it(
     'in a burst of 120,000 events from a previously quiet origin to a region that is 75 ms away',
     { tags: ['release'] },
-    () => {
+    async () => {
       const heard = new Map<string, number>();
-      const cluster = startCluster(
-        6,
-        {
-          paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),
-          checkEvery: 0,
-          onEvent: ({ id }, { type }) => void (type === 'broadcast' && heard.set(id, (heard.get(id) ?? 0) + 1)),
-        },
-        i => ({ zone: `zone ${i % 2}` }),
+      const cluster = new NodeCluster(1, new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)));
+      const { network } = cluster;
+      const [origin, ...others] = await cluster.add(
+        Array.from({ length: 6 }, (_, i) => ({ zone: `zone ${i % 2}` })),
+        node => node.onBroadcast(() => heard.set(node.id, (heard.get(node.id) ?? 0) + 1)),
       );
-      cluster.advance(30_000);
-      const [origin, ...others] = cluster.nodes;
+      network.advance(30_000);
+      alwaysGossip(origin);
       const events = 120_000;
-      for (let sent = 0; sent < events; cluster.advance(1)) {
-        // Like a caller that awaits its emits.
-        if (origin!.engine.findDelayingListener(true) !== undefined) continue;
-        for (let i = 0; i < 40 && sent < events && origin!.broadcast(new Uint8Array(200)) === 'accepted'; i++) sent++;
-      }
-      cluster.advance(30_000);
+      const loop = { sent: 0 };
+      void (async () => {
+        while (loop.sent < events) {
+          await origin.broadcast(new Uint8Array(200));
+          if (++loop.sent % 40 === 0) await new Promise(resolve => network.schedule(network.now() + 1, resolve));
+        }
+      })();
+      for (; loop.sent < events; await network.run(0)) network.advance(1);
+      network.advance(30_000);
       expect(others.map(({ id }) => heard.get(id))).toEqual(others.map(() => events));
     },
   );

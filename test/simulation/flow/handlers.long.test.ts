@@ -4,8 +4,9 @@ import { lastValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { alwaysGossip } from '../../support/nodes/gossip-only.js';
 import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
-import { gossip, problemsOf } from './listeners.js';
+import { problemsOf } from './listeners.js';
 
 /** Application 0 emits. The others handle ten rows at a time in the given ms each, or ignore them. */
 async function start(handlerMs: (number | undefined)[], options = {}) {
@@ -29,8 +30,7 @@ async function start(handlerMs: (number | undefined)[], options = {}) {
   });
   const { network, apps } = cluster;
   const client = apps[0].get(GwyhClientProxy);
-  const node = apps[0].get(GwyhNode);
-  node.emitEvent = (_pattern, payload) => gossip(node, payload);
+  alwaysGossip(apps[0].get(GwyhNode));
   async function pass(ms, stepMs = 10) {
     for (const end = network.now() + ms; network.now() < end; await network.run(0)) network.advance(stepMs);
   }

@@ -61,16 +61,15 @@ it('a killed listener that was the slowest holds the emitter up for two seconds 
 
 it('a channel passes a queue of events, and shares the link with them', async () => {
   const { emitter, listeners, emitFor, pass } = await startListeners([4], { options: { maxSendQueueBytes: 2 ** 24 } });
-  const zones = ['\0gwyh:library'];
   let received = 0;
   listeners[0].node.channel('library').onBroadcast(() => received++);
   while (emitter.node.metrics().broadcastsRefused === 0) gossip(emitter.node, Buffer.alloc(1_000)).catch(() => {});
   await pass(1_000);
-  void gossip(emitter.node, Buffer.alloc(100), zones);
+  void gossip(emitter.node, Buffer.alloc(100), 'library');
   await pass(400);
   expect(received).toBe(1);
   const before = listeners[0].received;
-  await emitFor(4_000, 1_000, () => zones);
+  await emitFor(4_000, 1_000, () => 'library');
   const share = received / (received + listeners[0].received - before);
   expect(share).toBeGreaterThan(0.4);
   expect(share).toBeLessThan(0.65);

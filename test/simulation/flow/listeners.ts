@@ -1,3 +1,4 @@
+import { alwaysGossip } from '../../support/nodes/gossip-only.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** What a switch queues for a port before it drops, ms. */
@@ -7,8 +8,9 @@ const BUFFER_MS = 50;
 export const problemsOf = (...hosts) =>
   hosts.flatMap(({ warnings }) => warnings).filter(line => !line.startsWith('Backpressure delays'));
 
-/** Sends by gossip, however few the listeners are. */
-export const gossip = (node, payload: Uint8Array, zones?: string[]) => node.parts.queue.broadcast(payload, zones);
+/** Broadcasts to these zones, or on the channel of this name. */
+export const gossip = (node, payload: Uint8Array, to?: string[] | string) =>
+  typeof to === 'string' ? node.channel(to).broadcast(payload) : node.broadcast(payload, { zones: to });
 
 /** An emitter with a fast link, and listeners whose links have the given rates in Mbit/s. `zones` begins with the emitter's. */
 export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.25, options = {}, zones = [] } = {}) {
@@ -47,6 +49,7 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
   }
   await network.run(10_000);
   const [emitter, ...listeners] = hosts;
+  alwaysGossip(emitter.node);
 
   /** Runs the clock in steps, so that awaited broadcasts continue without a turn for each datagram. */
   async function pass(ms: number, stepMs = 2) {

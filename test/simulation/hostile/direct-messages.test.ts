@@ -193,7 +193,7 @@ describe('a member that sends malformed messages about direct events', () => {
 
   it('creates no state with progress in lanes that the emitter has never used', async () => {
     const { deployment, healthy, faulty } = await startCluster();
-    const { lanes } = healthy[0].node.running.messaging.events.sender;
+    const { lanes } = healthy[0].node.running.messaging.events.sender.log;
     faulty.instance.node.channel('invented').onBroadcast(() => {});
     await deployment.pass(1_000);
     faulty.send(healthy[0], Kind.eventProgress, 0, encodeProgress({ lane: '\0gwyh:invented', last: 1 }));

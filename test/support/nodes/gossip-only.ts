@@ -2,3 +2,10 @@
 export function announceNoInterest(node) {
   Object.defineProperty(node.parts.services.interest, 'current', { value: undefined });
 }
+
+/** Makes a running node gossip its events, however few the listeners are. */
+export function alwaysGossip(node) {
+  const { audiences } = node.running.messaging.events.sender;
+  audiences.unknown.add({});
+  audiences.invalidate();
+}

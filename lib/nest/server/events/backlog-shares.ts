@@ -5,6 +5,9 @@ import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
 const BURST_EVENTS = 128;
 const RELEASE_MS = 2_000;
 
+/** An origin that has added nothing to a queue for this many ms is emitting other patterns. Exceeds two waits. */
+const OTHER_PATTERNS_MS = 2_500;
+
 /** Events that may wait in a queue beyond those that its handlers finish in a second. */
 const SPARE_EVENTS = 32;
 
@@ -20,11 +23,10 @@ const MAX_ORIGINS = 4_096;
 interface Share {
   /** Its waiting events, by queue. A queue stays listed while it is empty. */
   readonly events: Map<HandlerQueue, number>;
+  readonly queuedAt: Map<HandlerQueue, number>;
   waitingEvents: number;
   waitingSegments: number;
-  queuedSegments: number;
   /** Of the event that was queued last. */
-  eventSegments: number;
   eventBytes: number;
   waitedAt: number;
   isSlowed: boolean;
@@ -33,8 +35,6 @@ interface Share {
 /** Works out how many more events each origin may send without overfilling the backlog. */
 export class BacklogShares {
   private readonly shares = new Map<NodeId, Share>();
-  /** The queues that held events at the last check. */
-  private backlogged = new Set<HandlerQueue>();
 
   constructor(private readonly maxBytes: number) {}
 
@@ -46,14 +46,13 @@ export class BacklogShares {
   add(queue: HandlerQueue, event: WaitingEvent, backlogBytes: number, now: number): boolean {
     const share = this.shares.get(event.origin.id) ?? this.open(event.origin.id);
     if (share === undefined) return false;
-    share.eventSegments = segmentsOf(event);
+    const wasLimited = share.isSlowed && isFed(share, queue, now);
     share.eventBytes = event.bytes;
-    // Quick handlers let a burst wait for a moment too.
-    if (this.backlogged.has(queue) || queue.length >= BURST_EVENTS) share.queuedSegments += share.eventSegments;
+    share.queuedAt.set(queue, now);
     share.waitedAt = now;
     count(share, queue, event, 1);
     const isMany = share.waitingEvents >= BURST_EVENTS || backlogBytes >= this.maxBytes / 8;
-    if (share.isSlowed || !isMany || queue.isStuck(now, STUCK_MS)) return false;
+    if (wasLimited || !isMany || queue.isStuck(now, STUCK_MS)) return false;
     return (share.isSlowed = true);
   }
 
@@ -63,8 +62,7 @@ export class BacklogShares {
   }
 
   /** Call periodically while it is not empty. */
-  check(backlogged: Iterable<HandlerQueue>, now: number): void {
-    this.backlogged = new Set(backlogged);
+  check(now: number): void {
     for (const [origin, share] of this.shares) {
       if (share.waitingEvents > 0) share.waitedAt = now;
       else if (now - share.waitedAt >= RELEASE_MS) this.shares.delete(origin);
@@ -76,20 +74,22 @@ export class BacklogShares {
     this.shares.clear();
   }
 
-  loadOf(origin: NodeId, backlogBytes: number, now: number): Pick<HandlerLoad, 'waiting' | 'queued' | 'room'> {
+  loadOf(origin: NodeId, backlogBytes: number, now: number): Omit<HandlerLoad, 'utilization'> {
     const share = this.shares.get(origin);
-    if (share === undefined) return { waiting: 0, queued: 0, room: Infinity };
-    const room = share.isSlowed ? share.eventSegments * this.roomOf(share, backlogBytes, now) : Infinity;
-    return { waiting: share.waitingSegments, queued: share.queuedSegments, room };
+    if (share === undefined) return { waiting: 0, waitingSegments: 0, room: Infinity };
+    const room = share.isSlowed ? this.roomOf(share, backlogBytes, now) : Infinity;
+    let waiting = 0;
+    for (const [queue, events] of share.events) if (room < 0 || isFed(share, queue, now)) waiting += events;
+    return { waiting, waitingSegments: share.waitingSegments, room };
   }
 
-  /** In events. */
   private roomOf(share: Share, backlogBytes: number, now: number): number {
     const queues = this.queuesOf(share, now);
     if (queues.length === 0) return Infinity;
     let origins = 0;
     for (const { isSlowed } of this.shares.values()) if (isSlowed) origins++;
-    const byTime = Math.min(...queues.map(queue => SPARE_EVENTS + queue.finishedPerSecond - queue.length)) / origins;
+    const fed = queues.filter(queue => isFed(share, queue, now));
+    const byTime = Math.min(...fed.map(queue => SPARE_EVENTS + queue.finishedPerSecond - queue.length)) / origins;
     // What stuck queues hold is dropped first when memory runs out.
     const stuckBytes = [...share.events.keys()].reduce(
       (sum, queue) => sum + (queues.includes(queue) ? 0 : queue.bytes),
@@ -110,8 +110,7 @@ export class BacklogShares {
       events: new Map(),
       waitingEvents: 0,
       waitingSegments: 0,
-      queuedSegments: 0,
-      eventSegments: 1,
+      queuedAt: new Map(),
       eventBytes: 1,
       waitedAt: 0,
       isSlowed: false,
@@ -119,6 +118,10 @@ export class BacklogShares {
     this.shares.set(origin, share);
     return share;
   }
+}
+
+function isFed({ queuedAt }: Share, queue: HandlerQueue, now: number): boolean {
+  return now - (queuedAt.get(queue) ?? -Infinity) < OTHER_PATTERNS_MS;
 }
 
 function count(share: Share, queue: HandlerQueue, event: WaitingEvent, sign: 1 | -1): void {

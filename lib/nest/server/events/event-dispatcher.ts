@@ -22,7 +22,6 @@ import { HandlerBacklog } from './handler-backlog.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
-import { OriginTally } from './origin-tally.js';
 import { GroupHandlers } from './group-handlers.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
 import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
@@ -69,7 +68,6 @@ export class EventDispatcher implements EventRouteHost {
   private readonly loggedPatterns = new Set<string>();
   private readonly undecodable: ThrottledWarning;
   private readonly counters = { eventsHandled: 0, eventsWithoutHandler: 0, eventsUndecodable: 0, handlerErrors: 0 };
-  private readonly tally = new OriginTally();
   private readonly backlog: HandlerBacklog;
   /** Holds events until the first {@link start}: the node may start earlier, through `emit()` or `ready()`. */
   private readonly startupQueue: HandlerQueue;
@@ -104,7 +102,7 @@ export class EventDispatcher implements EventRouteHost {
     this.withdrawInterest = this.internals.announceInterest(this);
     // A deserializer may change the pattern.
     if (deserializer !== undefined) this.internals.meters.catchAlls.add(this);
-    this.internals.setHandlerLoad(origin => ({ ...this.backlog.loadOf(origin), ...this.tally.of(origin) }));
+    this.internals.setHandlerLoad(origin => this.backlog.loadOf(origin));
   }
 
   get patterns(): string[] {
@@ -230,7 +228,7 @@ export class EventDispatcher implements EventRouteHost {
       pattern = readPattern(broadcast.bytes, broadcast.start, broadcast.end);
       routes = router.find(pattern);
       // A deserializer may change the pattern, so it must see every event.
-      if (routes === undefined && deserializer === undefined) return this.skip(pattern, broadcast);
+      if (routes === undefined && deserializer === undefined) return this.skip(pattern);
       const queue = deserializer === undefined ? routes![0]!.queue : this.deserializerQueue;
       if (queue.isBusy && queue !== admittedBy) return this.hold(queue, broadcast);
       data = readData();
@@ -257,7 +255,7 @@ export class EventDispatcher implements EventRouteHost {
     const dispatch = ({ pattern, data, metadata = event.metadata }: IncomingEvent & Pick<GossipEvent, 'metadata'>) => {
       const wanted = this.host.normalizePattern(pattern);
       const routes = router.find(wanted);
-      if (routes === undefined) return this.skip(wanted, meta);
+      if (routes === undefined) return this.skip(wanted);
       const { queue } = routes[0]!;
       const run = () => this.dispatch(wanted, routes, data, metadata, meta);
       if (queue.isBusy) this.backlog.add(queue, meta, bytes, run);
@@ -289,7 +287,6 @@ export class EventDispatcher implements EventRouteHost {
     meta: BroadcastMeta,
   ): void {
     this.counters.eventsHandled++;
-    this.tally.count(meta.origin.id, true);
     const context = new GwyhContext(pattern, meta, metadata ?? NO_METADATA);
     if (routes.length === 1 && !this.host.hasHooks()) routes[0]!.run(data, context);
     else this.runAll(pattern, routes, data, context);
@@ -311,8 +308,7 @@ export class EventDispatcher implements EventRouteHost {
       });
   }
 
-  private skip(pattern: string, { origin }: BroadcastMeta): void {
-    this.tally.count(origin.id, false);
+  private skip(pattern: string): void {
     // The broadcast of an event that only queue groups handle.
     if (this.router.find(pattern) !== undefined) return;
     this.counters.eventsWithoutHandler++;

@@ -47,7 +47,7 @@ export class HandlerBacklog {
     return queue;
   }
 
-  loadOf(origin: NodeId): Omit<HandlerLoad, 'handled' | 'ignored'> {
+  loadOf(origin: NodeId): HandlerLoad {
     const now = this.node.clock.now();
     let utilization = 0;
     for (const queue of this.queues)
@@ -126,7 +126,7 @@ export class HandlerBacklog {
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
       this.node.reportMissed({ reason: 'delayed', count: queue.length });
     }
-    this.shares.check(this.active, now);
+    this.shares.check(now);
     this.cancelCheck =
       this.active.size > 0 || !this.shares.isEmpty ? this.node.clock.schedule(now + CHECK_MS, this.check) : undefined;
   };

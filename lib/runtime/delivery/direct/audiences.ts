@@ -1,9 +1,10 @@
 import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import type { Directory } from '../../directory/directory.js';
-import type { Interest } from '../../directory/interest.js';
+import type { Interest, LaneInterest } from '../../directory/interest.js';
+import { isVisitor } from '../../members/visitor.js';
 import { markOf } from '../messages/direct-messages.js';
-import type { Lane } from '../log/event-log.js';
+import type { Lane } from '../log/lane.js';
 import { ListenerSender, type ListenerHost, type Recipient } from './listener-sender.js';
 import { Topic } from '../log/topic.js';
 
@@ -23,26 +24,34 @@ const MAX_CACHED = 1_024;
 /** Keeps a farewell within what every member accepts. */
 const MAX_SETTLED = 4_096;
 
-/** Who gets the events of a topic. */
+/** Who gets an event. Topics that the same members want share one, and so share batches. */
 export interface Audience {
-  readonly topic: Topic;
   readonly lane: Lane;
   /** Empty if every event is gossiped. */
   readonly listeners: readonly ListenerSender[];
   /** Events of this size or more are gossiped. */
   readonly gossipFromBytes: number;
+  /** The interests that are known not to match. */
+  readonly bystanders: ReadonlySet<LaneInterest>;
+  /** False if no instance of the application wants the events. */
+  readonly isWanted: boolean;
+  /** When the pacer last looked at its listeners, and the events since. */
+  checkedAt: number;
+  unchecked: number;
+}
+
+export interface Route {
+  readonly topic: Topic;
+  readonly audience: Audience;
 }
 
 interface Member extends Recipient {
-  /** Undefined until its profile has arrived, and for a member of an earlier release. */
-  interest: Interest | undefined;
   downSince: number;
   /** By lane. Created with the first event that concerns it. */
   readonly listeners: Map<string, ListenerSender>;
 }
 
 interface AudiencesHost extends ListenerHost {
-  laneOf(name: string): Lane;
   /** The listener has something to deliver or to ask. */
   activate(listener: ListenerSender): void;
   remove(listener: ListenerSender): void;
@@ -56,7 +65,10 @@ export class Audiences {
   private readonly unknown = new Set<Member>();
   /** Whether the interest of all members was known once. Members that come up later are newcomers. */
   private hasMatched = false;
-  private readonly cached = new Map<string, Audience>();
+  private readonly routes = new Map<string, Route>();
+  /** By lane, zones, and which of the `interests` match. Replicas share their interest. */
+  private readonly audiences = new Map<string, Audience>();
+  private interests: Interest[] | undefined;
 
   constructor(
     private readonly settings: NodeSettings,
@@ -64,19 +76,26 @@ export class Audiences {
     private readonly host: AudiencesHost,
   ) {}
 
-  find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Audience {
+  find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Route {
     if (this.down.size > 0) this.forgetDown(now);
     // A plain pattern or a lane is its own key, unless it could be mistaken for another.
     const name = pattern ?? lane;
     const isPlain = zones === undefined && (pattern === undefined || name.charCodeAt(0) > 32);
     const key = isPlain ? name : ` ${JSON.stringify([pattern, zones])}`;
-    let audience = this.cached.get(key);
-    if (audience === undefined) {
-      audience = this.match(new Topic(lane, pattern, zones?.slice()));
-      if (this.cached.size >= MAX_CACHED) this.cached.clear();
-      if (audience.topic.pattern === pattern) this.cached.set(key, audience);
+    let route = this.routes.get(key);
+    if (route === undefined) {
+      const topic = new Topic(lane, pattern, zones?.slice());
+      route = { topic, audience: this.audienceOf(topic) };
+      if (this.routes.size >= MAX_CACHED) this.routes.clear();
+      if (topic.pattern === pattern) this.routes.set(key, route);
     }
-    return audience;
+    return route;
+  }
+
+  /** The route of an event that is gossiped whoever listens. */
+  toEveryone(name: string, pattern?: string, zones?: readonly string[]): Route {
+    const topic = new Topic(name, pattern, zones?.slice());
+    return { topic, audience: this.cache(JSON.stringify([name, zones]), () => this.gossiped(topic, new Set())) };
   }
 
   /** Undefined unless the member is known to listen in the lane. */
@@ -85,7 +104,7 @@ export class Audiences {
     const interest = member?.interest?.lanes.get(lane);
     if (member === undefined || interest === undefined) return undefined;
     if (!member.listeners.has(lane))
-      member.listeners.set(lane, new ListenerSender(member, this.host.laneOf(lane), interest, this.host));
+      member.listeners.set(lane, new ListenerSender(member, this.host.log.laneOf(lane), interest, this.host));
     return member.listeners.get(lane);
   }
 
@@ -99,7 +118,7 @@ export class Audiences {
 
   memberChanged({ type, member: { id, zone } }: MemberEvent, lanes: Iterable<Lane>, now: number): void {
     if (isObserverId(id) || (type === 'down' && !this.members.has(id))) return;
-    this.cached.clear();
+    this.invalidate();
     if (type === 'left') return this.forget(id);
     const member = this.members.get(id) ?? this.add(id, zone);
     const wasDown = member.isDown;
@@ -123,14 +142,17 @@ export class Audiences {
 
   profileChanged(id: NodeId, lanes: Iterable<Lane>, now: number): void {
     const member = this.members.get(id);
-    const { interest } = this.directory.profileOf(id).catalog;
-    if (member === undefined || member.isDown || interest === member.interest) return;
-    this.cached.clear();
+    if (member === undefined || member.isDown) return;
+    const { tags, catalog } = this.directory.profileOf(id);
+    const { interest } = catalog;
+    member.isVisitor = isVisitor({ zone: member.zone, tags });
+    if (interest === member.interest) return;
+    this.invalidate();
     this.updateInterest(member, interest, lanes, now);
   }
 
-  has(id: NodeId): boolean {
-    return this.members.has(id);
+  get(id: NodeId): Recipient | undefined {
+    return this.members.get(id);
   }
 
   /** @param isSilent undefined if the stream to the member was discarded. */
@@ -143,7 +165,7 @@ export class Audiences {
   }
 
   private add(id: NodeId, zone: string): Member {
-    const state = { maxBytes: 0, isDown: false, silentSince: Infinity, downSince: 0, interest: undefined };
+    const state = { isVisitor: false, isDown: false, silentSince: Infinity, downSince: 0, interest: undefined };
     const member: Member = { id, zone, ...state, listeners: new Map() };
     this.members.set(id, member);
     // A newcomer catches up once it is ready. Until then, however long that takes, it costs the others nothing.
@@ -154,7 +176,6 @@ export class Audiences {
   private updateInterest(member: Member, interest: Interest | undefined, lanes: Iterable<Lane>, now: number): void {
     const before = member.interest;
     member.interest = interest;
-    member.maxBytes = interest?.maxBytes ?? 0;
     if (interest === undefined) this.unknown.add(member);
     else this.unknown.delete(member);
     for (const lane of lanes) {
@@ -179,7 +200,7 @@ export class Audiences {
     this.members.delete(id);
     this.down.delete(member);
     this.unknown.delete(member);
-    this.cached.clear();
+    this.invalidate();
     for (const listener of member.listeners.values()) this.host.remove(listener);
   }
 
@@ -191,15 +212,50 @@ export class Audiences {
     }
   }
 
+  private invalidate(): void {
+    this.routes.clear();
+    this.audiences.clear();
+    this.interests = undefined;
+  }
+
+  private audienceOf(topic: Topic): Audience {
+    const { lane, pattern, zones } = topic;
+    this.interests ??= [...new Set([...this.members.values()].flatMap(({ interest }) => interest ?? []))];
+    let key = '';
+    for (const { lanes } of this.interests) key += lanes.get(lane)?.matches(pattern) ? '1' : '0';
+    return this.cache(zones === undefined ? key + lane : `${key} ${JSON.stringify(zones)}`, () => this.match(topic));
+  }
+
+  private cache(key: string, create: () => Audience): Audience {
+    if (this.audiences.size > MAX_CACHED) this.audiences.clear();
+    let audience = this.audiences.get(key);
+    if (audience === undefined) this.audiences.set(key, (audience = create()));
+    return audience;
+  }
+
+  private gossiped({ lane }: Topic, bystanders: ReadonlySet<LaneInterest>): Audience {
+    return {
+      lane: this.host.log.laneOf(lane),
+      listeners: [],
+      gossipFromBytes: 0,
+      bystanders,
+      isWanted: true,
+      checkedAt: 0,
+      unchecked: 0,
+    };
+  }
+
   private match(topic: Topic): Audience {
-    const lane = this.host.laneOf(topic.lane);
-    const gossip = { topic, lane, listeners: [], gossipFromBytes: 0 };
+    const inLane = this.interests!.flatMap(({ lanes }) => lanes.get(topic.lane) ?? []);
+    const gossip = this.gossiped(topic, new Set(inLane.filter(each => !each.matches(topic.pattern))));
     if (this.unknown.size > 0) return gossip;
     this.hasMatched = true;
-    const all = [...this.members.values()];
-    const wanting = all.filter(({ interest, zone }) => topic.isFor(interest?.lanes.get(topic.lane), zone));
+    const wants = ({ interest, zone }: Member): boolean => topic.isFor(interest?.lanes.get(topic.lane), zone);
+    // A tool that watches must not change the way that events take.
+    const all = [...this.members.values()].filter(member => !member.isVisitor);
+    const wanting = all.filter(wants);
     const live = wanting.filter(({ isDown }) => !isDown);
-    const size = all.length - this.down.size;
+    const size = all.filter(({ isDown }) => !isDown).length;
     if (wanting.length > MAX_AUDIENCE || live.length > Math.max(SMALL_AUDIENCE, size / 2)) return gossip;
     if (usesBridges(this.settings.strategy)) {
       // Bridges carry one copy into each zone.
@@ -207,8 +263,8 @@ export class Audiences {
       zones.delete(this.settings.zone);
       if (live.filter(({ zone }) => zones.has(zone)).length > zones.size) return gossip;
     }
-    const listeners = wanting.map(({ id }) => this.listenerOf(id, topic.lane)!);
+    const listeners = [...this.members.values()].filter(wants).map(({ id }) => this.listenerOf(id, topic.lane)!);
     const isEveryone = live.length === size && size > FEW_LISTENERS;
-    return { topic, lane, listeners, gossipFromBytes: isEveryone ? LARGE_BYTES : Infinity };
+    return { ...gossip, listeners, isWanted: wanting.length > 0, gossipFromBytes: isEveryone ? LARGE_BYTES : Infinity };
   }
 }

@@ -1,6 +1,7 @@
 import { Fifo } from '../../../engine/index.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
-import type { Batch, EventLog } from '../log/event-log.js';
+import type { Batch } from '../log/batch.js';
+import type { EventLog } from '../log/event-log.js';
 
 /** The batches that one listener has not confirmed: those in flight, and then those that wait. */
 export class Backlog {
@@ -12,6 +13,7 @@ export class Backlog {
   bytes = 0;
   eventsInFlight = 0;
   bytesInFlight = 0;
+  newestBytes = 0;
   private inFlight: Batch[] = [];
   /** The batches in flight from this index on are to be retransmitted. */
   private cursor = 0;
@@ -51,15 +53,17 @@ export class Backlog {
   }
 
   has(sequence: number): boolean {
-    let isFound = this.inFlight.some(({ last }) => last === sequence);
-    this.waiting.forEach(({ last }) => void (isFound ||= last === sequence));
+    const holds = ({ last, count }: Batch): boolean => last >= sequence && last - count < sequence;
+    let isFound = this.inFlight.some(holds);
+    this.waiting.forEach(batch => void (isFound ||= holds(batch)));
     return isFound;
   }
 
   push(batch: Batch): void {
     this.waiting.push(batch);
     this.events += batch.count;
-    this.bytes += batch.payloads.length;
+    this.newestBytes = batch.payloads.length;
+    this.bytes += this.newestBytes;
     this.log.hold(batch);
   }
 

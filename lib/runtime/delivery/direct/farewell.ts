@@ -1,7 +1,9 @@
 import type { NodeId } from '../../../engine/index.js';
 import { Kind } from '../../messaging/messages.js';
 import { encodeEvents, encodePositions, Flag } from '../messages/direct-messages.js';
-import type { EventLog, Lane } from '../log/event-log.js';
+import { forEachTopic, splitBatch } from '../log/batch.js';
+import type { EventLog } from '../log/event-log.js';
+import type { Lane } from '../log/lane.js';
 import type { Notices } from '../messages/notices.js';
 import { Positions } from '../log/topic.js';
 
@@ -26,30 +28,33 @@ export function gossipFarewell(
   notices: Notices,
   now: number,
 ): void {
-  const batches = log.filter(({ topic }) => topic.lane === lane.name);
+  const batches = log.filter(({ topic, last }) => last > 0 && topic.lane === lane.name);
   let first = batches.length;
   for (let i = first - 1, bytes = 0; i >= 0; i--) {
-    const { topic, payloads, holders, at } = batches[i]!;
-    if ((bytes += payloads.length) > UNCONFIRMED_BYTES) break;
+    const { topic, payloads, holders, at, after } = batches[i]!;
+    // An event behind queued gossip has no place in the order yet.
+    if ((bytes += payloads.length) > UNCONFIRMED_BYTES || after.last() === Infinity) break;
     const isRecent = bytes <= RECENT_BYTES && now - at < RECENT_MS;
     if (holders > 0 || (isRecent && !topic.zones?.every(zone => zone === emptyZone))) first = i;
   }
   const earlier = new Positions();
   for (const { topic, sequence, at } of lane.expired.all) earlier.record(topic, sequence, at);
-  for (const { topic, last, at } of batches.slice(0, first)) earlier.record(topic, last, at);
+  for (const batch of batches.slice(0, first))
+    forEachTopic(batch, (topic, last) => earlier.record(topic, last, batch.at));
   notices.send(
     undefined,
     Kind.eventPositions,
     0,
     encodePositions({ origin, lane: lane.name, positions: earlier.all, settled }, now),
   );
-  for (const { topic, last, count, payloads, at, after } of batches.slice(first)) {
+  const repeated = batches.slice(first).flatMap(batch => (batch.topics === undefined ? batch : splitBatch(batch)));
+  for (const { topic, last, count, payloads, at, after } of repeated) {
     const message = {
       flags: Flag.farewell,
       epoch: 0,
       previous: 0,
       last,
-      after: Math.max(after.everywhere, ...after.byZone.values()),
+      after: after.last(),
       ageMs: now - at,
       count,
       topic,

@@ -1,10 +1,16 @@
 import { FRAGMENT_BYTES, type NodeId } from '../../../engine/index.js';
-import type { LaneInterest } from '../../directory/interest.js';
+import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
-import { encodeEventsHeader, encodePositions, Flag, LENGTH_BYTES, type Progress } from '../messages/direct-messages.js';
-import type { Batch, EventLog, Gossiped, Lane } from '../log/event-log.js';
-import { ListenerLoad } from '../pacing/listener-load.js';
+import { encodeEventsHeader, encodePositions, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
+import { type Batch, LENGTH_BYTES } from '../log/batch.js';
+import type { EventLog } from '../log/event-log.js';
+import type { GossipOrder } from '../log/gossip-order.js';
+import type { Lane } from '../log/lane.js';
+import { INITIAL_BYTES, PacedListener, type PacingHost, SILENT_MS } from '../pacing/paced-listener.js';
+
+/** In flight to one listener: its high-water mark, but at most these events. */
+const WINDOW_EVENTS = 16_384;
 
 /** A report is requested this often within a backlog's mark, after this many events, or with the first batch after this many ms. */
 const REPORTS_PER_MARK = 4;
@@ -29,16 +35,22 @@ const LATE_INTERVAL_MS = 4_000;
 export interface Recipient {
   readonly id: NodeId;
   readonly zone: string;
-  maxBytes: number;
+  /** Undefined until its profile has arrived, and for a member of an earlier release. */
+  interest: Interest | undefined;
+  /** Whether it is a tool, such as the command line. */
+  isVisitor: boolean;
   isDown: boolean;
   /** Since when it has not acknowledged, monotonic ms. Infinity while it does. */
   silentSince: number;
 }
 
-export interface ListenerHost {
+export interface ListenerHost extends PacingHost {
   readonly self: NodeId;
   readonly log: EventLog;
   readonly isClosing: boolean;
+  /** Passes the open batch to its listeners. */
+  flush(): void;
+  isMemoryShort(heldBytes: number): boolean;
   /** Keeps the body and the prefix. */
   unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, prefix?: Uint8Array): void;
   gossip(to: NodeId, kind: number, id: number, body: Uint8Array): void;
@@ -48,27 +60,33 @@ export interface ListenerHost {
   canGossip(to: NodeId, since: number): boolean;
 }
 
+/**
+ * How events reach the listener.
+ *
+ * - `direct`: by unicast. Becomes `probing` when the member is silent or down.
+ * - `probing`: gossip carries a first message, and the rest waits. Becomes `gossip` when the listener answers.
+ * - `gossip`: as notices. Becomes `probing` when a report is overdue.
+ *
+ * Both others become `direct` when the member acknowledges its stream again.
+ */
+type Path =
+  { readonly state: 'direct' | 'gossip' } | { readonly state: 'probing'; probedAt: number; wasCutOff: boolean };
+
 /** Sends one lane's events to one member, at that member's pace. Times are monotonic ms. */
-export class ListenerSender {
+export class ListenerSender extends PacedListener {
   readonly backlog: Backlog;
-  readonly load: ListenerLoad;
-  /** `probing`: gossip has carried a first message, and the rest waits for the answer. */
-  private path: 'direct' | 'probing' | 'gossip' = 'direct';
+  private path: Path = { state: 'direct' };
   /** Until the member has said since when it listens: the epoch that was known before. */
   private greeting: number | undefined;
   /** The last sequence in the unicast stream, which retransmits by itself. */
   private inStream = 0;
   private polledBase = 0;
   private isPolled = true;
-  private askedAt = -Infinity;
-  private isAsking = false;
-  private unaskedBytes = 0;
-  private unaskedEvents = 0;
-  private probedAt = -Infinity;
-  private wasCutOff = false;
-  private reachableSince = -Infinity;
-  private toldLateAt = -Infinity;
-  private announced: Gossiped | Batch | undefined;
+  /** The last request for a report, and what was sent after it. */
+  private readonly request = { at: -Infinity, isOpen: false, bytes: 0, events: 0 };
+  /** When the listener may next be told that its events are overdue. */
+  private lateAt = -Infinity;
+  private announced: number | Batch | undefined;
 
   constructor(
     readonly member: Recipient,
@@ -76,8 +94,25 @@ export class ListenerSender {
     public interest: LaneInterest,
     private readonly host: ListenerHost,
   ) {
+    super(host);
     this.backlog = new Backlog(host.log);
-    this.load = new ListenerLoad(this.backlog);
+  }
+
+  get isMemoryShort(): boolean {
+    return this.host.isMemoryShort(this.backlog.waitingMemory);
+  }
+
+  protected get head(): number {
+    return this.lane.last;
+  }
+
+  override isPaused(): boolean {
+    return this.member.silentSince < Infinity;
+  }
+
+  /** Whether emits do not wait for it, so that nothing bounds its backlog. */
+  isAbandoned(now: number): boolean {
+    return this.leftBehind !== undefined || this.member.isVisitor || this.isUnreachable(SILENT_MS, now);
   }
 
   get isSettled(): boolean {
@@ -89,18 +124,21 @@ export class ListenerSender {
     return (this.isSettled && this.isPolled) || this.isDormant;
   }
 
-  /** Whether it is down, and has been told all that there is to tell. */
+  /** Whether the member is down, has an empty backlog and has been probed. */
   private get isDormant(): boolean {
-    return this.member.isDown && this.backlog.events === 0 && this.path === 'probing' && this.probedAt > -Infinity;
+    return (
+      this.member.isDown && this.backlog.events === 0 && this.path.state === 'probing' && this.path.probedAt > -Infinity
+    );
   }
 
   /** Whether neither path is known to work. */
   isUnreachable(forMs: number, now: number): boolean {
-    return this.member.isDown || (this.path !== 'gossip' && now - this.member.silentSince >= forMs);
+    return this.member.isDown || (this.path.state !== 'gossip' && now - this.member.silentSince >= forMs);
   }
 
   push(batch: Batch, now: number): void {
-    if (this.backlog.events === 0 && !this.isAsking) this.askedAt = now;
+    if (this.backlog.events === 0) this.idleAt = now;
+    if (this.backlog.events === 0 && !this.request.isOpen) this.request.at = now;
     this.backlog.push(batch);
     this.transmit(now);
   }
@@ -108,18 +146,19 @@ export class ListenerSender {
   /** The member may have been promised events before this node knew that it listens. Asks it since when. */
   greet(knownEpoch: number, now: number): void {
     this.greeting = Math.min(this.greeting ?? knownEpoch, knownEpoch);
-    if (this.path === 'probing') this.probedAt = -Infinity;
+    if (this.path.state === 'probing') this.path.probedAt = -Infinity;
     else this.poll(now);
   }
 
-  receive({ last, wish, since, epoch, ...load }: Progress, now: number): void {
+  receive({ last, wish, since, epoch, gossiped, ...load }: Progress, now: number): void {
     const { backlog, lane } = this;
     const { bytes } = backlog;
     backlog.confirm(Math.min(last, lane.last));
-    this.load.reported(load, bytes - backlog.bytes, now);
-    this.isAsking = false;
-    if (this.path === 'probing' && !this.member.isDown) this.path = 'gossip';
-    if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(since ?? Infinity);
+    this.recordReport(load, bytes - backlog.bytes, now);
+    if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
+    this.request.isOpen = false;
+    if (this.path.state === 'probing' && !this.member.isDown) this.path = { state: 'gossip' };
+    if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(since ?? Infinity, gossiped);
     else if (wish === 'gap') backlog.rewind();
     const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
     this.polledBase = backlog.base;
@@ -130,78 +169,86 @@ export class ListenerSender {
   resume(isDiscarded: boolean, now: number): void {
     if (isDiscarded) this.inStream = 0;
     if (this.member.isDown) return;
-    if (this.path !== 'direct' && this.member.silentSince < Infinity) return;
-    if (this.path === 'probing') this.reachableSince = now;
-    this.path = 'direct';
+    if (this.path.state !== 'direct' && this.member.silentSince < Infinity) return;
+    if (this.path.state === 'probing') this.lateAt = now + LATE_MS;
+    this.path = { state: 'direct' };
     this.backlog.rewind(this.inStream);
     if (!this.isSettled && !this.transmit(now)) this.poll(now);
   }
 
   get isDetoured(): boolean {
-    return this.path !== 'direct';
+    return this.path.state !== 'direct';
   }
 
   /** Call about once a second until it is settled. */
   review(now: number): void {
     const { member, backlog, path } = this;
     if (!member.isDown && this.host.isAcknowledged(member.id)) backlog.markArrived(this.inStream);
-    const hasFailed = path === 'gossip' ? this.isAsking && now - this.askedAt >= REPORT_MS : path === 'direct';
+    const hasFailed =
+      path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
     if (hasFailed && (member.isDown || now - member.silentSince >= DETOUR_MS)) {
-      this.path = 'probing';
-      this.probedAt = -Infinity;
-      this.wasCutOff = false;
+      this.path = { state: 'probing', probedAt: -Infinity, wasCutOff: false };
     }
-    if (this.path === 'probing') {
-      const isDue = this.probedAt === -Infinity || (!member.isDown && now - this.probedAt >= PROBE_INTERVAL_MS);
+    if (this.path.state === 'probing') {
+      const isDue =
+        this.path.probedAt === -Infinity || (!member.isDown && now - this.path.probedAt >= PROBE_INTERVAL_MS);
       const canGossip = this.host.canGossip(member.id, member.silentSince);
       // If this node was cut off itself, the direct path gets a moment to recover too.
-      if (isDue && canGossip && !this.wasCutOff) this.probe(now);
-      this.wasCutOff = !canGossip;
+      if (isDue && canGossip && !this.path.wasCutOff) {
+        this.path.probedAt = now;
+        this.probe(now);
+      }
+      this.path.wasCutOff = !canGossip;
       return;
     }
-    if (now - this.askedAt >= (path === 'gossip' && !this.isAsking ? DETOUR_MS : POLL_MS)) this.poll(now);
+    if (now - this.request.at >= (path.state === 'gossip' && !this.request.isOpen ? DETOUR_MS : POLL_MS))
+      this.poll(now);
     const { oldest } = backlog;
-    if (oldest === undefined || now - Math.max(oldest.at, this.reachableSince) < LATE_MS) return;
-    if (now - this.toldLateAt < LATE_INTERVAL_MS) return;
-    this.toldLateAt = now;
+    if (oldest === undefined || now < Math.max(oldest.at + LATE_MS, this.lateAt)) return;
+    this.lateAt = now + LATE_INTERVAL_MS;
     this.sendEmpty(Flag.late, oldest.last, 0);
   }
 
   /** Requests a report, and tells the listener how far the lane goes. */
-  poll(now: number): void {
-    if (this.path !== 'probing' && !this.member.isDown) this.sendPoll(0, now);
+  override poll(now: number): void {
+    this.host.flush();
+    if (this.path.state !== 'probing' && !this.member.isDown) this.sendPoll(0, now);
   }
 
   pollUnlessAsked(now: number): void {
-    if (!this.isAsking) this.poll(now);
+    if (!this.request.isOpen) this.poll(now);
   }
 
   /** Tells the listener of events that are not in its unicast stream, so that it holds the next request for them. */
   precedeRequest(hasGossiped: boolean, now: number): void {
-    const latest = this.backlog.next ?? (hasGossiped ? this.lane.gossiped : this.announced);
+    const latest = this.backlog.next ?? (hasGossiped ? this.lastGossiped : this.announced);
     if (latest !== this.announced) this.poll(now);
     this.announced = latest;
   }
 
   private sendPoll(flags: number, now: number): void {
     const { backlog, lane, greeting } = this;
-    this.asked(now);
+    this.recordRequest(now);
     this.isPolled = true;
     if (greeting === undefined) {
       const last = backlog.next === undefined ? lane.last : backlog.previous;
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
     }
     const positions = lane.positions.for(this.interest, this.member.zone);
-    const message = { origin: this.host.self, lane: lane.name, positions, greeting: [greeting, now] as const };
+    const message = {
+      origin: this.host.self,
+      lane: lane.name,
+      positions,
+      greeting: [greeting, now, this.lastGossiped] as const,
+    };
     this.send(0, Kind.eventPositions, 0, encodePositions(message, now));
   }
 
   private probe(now: number): void {
     const { backlog } = this;
-    this.probedAt = now;
     backlog.rewind();
-    for (let bytes = 0; this.greeting === undefined && backlog.next !== undefined;) {
-      if ((bytes += backlog.next.payloads.length) > PROBE_BYTES) break;
+    for (let bytes = 0; this.greeting === undefined && this.hasNext;) {
+      if ((bytes += backlog.next!.payloads.length) > PROBE_BYTES) break;
       this.sendNext(Flag.more, now);
     }
     this.sendPoll(Flag.more, now);
@@ -209,14 +256,37 @@ export class ListenerSender {
 
   /** Sends what the window allows. Returns whether that was anything. */
   transmit(now: number): boolean {
-    const { backlog, load } = this;
-    if (this.greeting !== undefined || this.path === 'probing' || this.member.isDown) return false;
+    const { backlog } = this;
+    if (this.greeting !== undefined || this.path.state === 'probing' || this.member.isDown) return false;
     let hasSent = false;
-    while (backlog.isRetransmitting || (backlog.next !== undefined && load.hasWindow(this.host.isClosing, now))) {
+    while (this.hasNext && (backlog.isRetransmitting || this.hasWindow(now))) {
       this.sendNext(0, now);
       hasSent = true;
     }
     return hasSent;
+  }
+
+  /** False while the next batch follows a gossiped event that the listener wants, and that is still queued. */
+  private get hasNext(): boolean {
+    const { next } = this.backlog;
+    return next !== undefined && this.lastWanted(next.after) < Infinity;
+  }
+
+  /** A listener whose handler backlog is short of memory gets nothing, unless this node is closing. */
+  private hasWindow(now: number): boolean {
+    const { bytesInFlight, eventsInFlight } = this.backlog;
+    if ((this.room < 0 && !this.host.isClosing) || eventsInFlight >= WINDOW_EVENTS) return false;
+    return bytesInFlight < INITIAL_BYTES || bytesInFlight < this.markAt(now);
+  }
+
+  /** A listener of release 0.4.0 cannot let direct events pass gossiped ones. */
+  private lastWanted(order: GossipOrder): number {
+    return order.last(this.member.zone, this.member.interest?.revision ? this.interest : undefined);
+  }
+
+  private get lastGossiped(): number {
+    const sequence = this.lastWanted(this.lane.gossiped);
+    return sequence < Infinity ? sequence : 0;
   }
 
   private sendNext(flags: number, now: number): void {
@@ -225,23 +295,26 @@ export class ListenerSender {
     const { topic, last, count, payloads, at, after } = backlog.next!;
     backlog.advance();
     this.isPolled = false;
-    if (this.path === 'direct') this.inStream = last;
-    this.unaskedBytes += payloads.length;
-    this.unaskedEvents += count;
+    if (this.path.state === 'direct') this.inStream = last;
+    this.request.bytes += payloads.length;
+    this.request.events += count;
     const isAsking =
-      this.unaskedBytes >= this.load.markAt(now) / REPORTS_PER_MARK ||
-      this.unaskedEvents >= REPORT_EVENTS ||
-      now - this.askedAt >= REPORT_MS;
-    if (isAsking) this.asked(now);
+      this.request.bytes >= this.markAt(now) / REPORTS_PER_MARK ||
+      this.request.events >= REPORT_EVENTS ||
+      now - this.request.at >= REPORT_MS;
+    if (isAsking) this.recordRequest(now);
     // A longer event is alone in its batch.
-    const isTooLarge = count === 1 && payloads.length - LENGTH_BYTES > member.maxBytes;
+    const isTooLarge = count === 1 && payloads.length - LENGTH_BYTES > (member.interest?.maxBytes ?? Infinity);
+    const wanted = this.lastWanted(after);
+    const passes = Math.min(QUEUED, after.last(member.zone));
     flags |= this.flagsAtCursor | (isAtStart ? Flag.first : 0) | (isAsking ? Flag.report : 0);
     const message = {
       flags: flags | (isTooLarge ? Flag.tooLarge : 0),
       epoch: this.interest.epoch,
       previous,
       last,
-      after: sequenceIn(after, member.zone),
+      after: wanted,
+      passes: passes > wanted ? passes : undefined,
       ageMs: now - at,
       count,
       topic,
@@ -251,8 +324,8 @@ export class ListenerSender {
   }
 
   private sendEmpty(flags: number, previous: number, last: number): void {
-    const { lane, interest, member, backlog } = this;
-    const after = backlog.next === undefined ? sequenceIn(lane.gossiped, member.zone) : 0;
+    const { lane, interest, backlog } = this;
+    const after = backlog.next === undefined ? this.lastGossiped : 0;
     const { epoch } = interest;
     const message = { flags, epoch, previous, last, after, ageMs: 0, count: 0, topic: lane.topic, payloads: NO_BYTES };
     // The notice of a delay must not wait behind the events.
@@ -267,7 +340,7 @@ export class ListenerSender {
 
   private send(unicastLane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES): void {
     const { host, member } = this;
-    if (this.path !== 'direct') host.gossip(member.id, kind, id, Buffer.concat([prefix, body]));
+    if (this.path.state !== 'direct') host.gossip(member.id, kind, id, Buffer.concat([prefix, body]));
     else if (prefix.length + body.length <= FRAGMENT_BYTES)
       host.unicast(member.id, unicastLane, kind, id, body, prefix);
     else host.unicast(member.id, unicastLane, kind, id, Buffer.concat([prefix, body]));
@@ -275,17 +348,17 @@ export class ListenerSender {
 
   private get flagsAtCursor(): number {
     const { isAtStart, next } = this.backlog;
-    return (isAtStart ? Flag.first : 0) | (next ? Flag.more : 0) | (this.load.leftBehind === 'slow' ? Flag.behind : 0);
+    return (isAtStart ? Flag.first : 0) | (next ? Flag.more : 0) | (this.leftBehind === 'slow' ? Flag.behind : 0);
   }
 
-  private asked(now: number): void {
-    if (!this.isAsking || this.path !== 'gossip') this.askedAt = now;
-    this.isAsking = true;
-    this.unaskedBytes = this.unaskedEvents = 0;
+  private recordRequest(now: number): void {
+    if (!this.request.isOpen || this.path.state !== 'gossip') this.request.at = now;
+    this.request.isOpen = true;
+    this.request.bytes = this.request.events = 0;
   }
 
-  /** Adds the events that were emitted since that time. Those that have left the log become a gap. */
-  private catchUp(since: number): void {
+  /** Adds the events that were emitted since that time or gossiped event. Those that have left the log become a gap. */
+  private catchUp(since: number, gossiped = NaN): void {
     const { backlog, lane, interest, member } = this;
     this.greeting = undefined;
     this.inStream = 0;
@@ -293,15 +366,14 @@ export class ListenerSender {
       // The backlog may still hold what the log has dropped.
       const isHeld = !lane.expired.isMerged && backlog.has(sequence);
       if (at < since || sequence <= backlog.base || isHeld) continue;
-      backlog.removeWhile(({ last }) => last <= sequence, 'dropped');
-      backlog.base = sequence;
+      backlog.removeWhile(({ last, count }) => last - count < sequence, 'dropped');
+      backlog.base = Math.max(backlog.base, sequence);
     }
-    const isOwed = ({ topic, last, at }: Batch): boolean =>
-      at >= since && last > backlog.base && topic.lane === lane.name && topic.isFor(interest, member.zone);
+    const isOwed = ({ topic, topics, last, at, after }: Batch): boolean =>
+      last > backlog.base &&
+      topic.lane === lane.name &&
+      (at >= since || after.last(member.zone) >= gossiped) &&
+      (topics ?? [topic]).some(each => each.isFor(interest, member.zone));
     backlog.merge(this.host.log.filter(isOwed));
   }
-}
-
-function sequenceIn({ everywhere, byZone }: Gossiped, zone: string): number {
-  return byZone.get(zone) ?? everywhere;
 }

@@ -1,13 +1,18 @@
-import { type GwyhEngine, isLive, type NodeId, Timer } from '../../../engine/index.js';
+import { announcesInterest, type GwyhEngine, isLive, type NodeId, Timer } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
 import type { Directory } from '../../directory/directory.js';
 import { PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
+import type { Vacancy } from '../../messaging/group-messages.js';
+import { Kind } from '../../messaging/messages.js';
+import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
+import type { EventLog } from '../log/event-log.js';
+import type { Topic } from '../log/topic.js';
+import { afterBoth } from '../pacing/pacer.js';
 import type { GroupSender, SenderParts } from './group-sender.js';
-import { type Gap, groupsOf, KnownGroups } from './known-groups.js';
+import { type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
-import { RecentEvents } from './recent-events.js';
 
 /** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */
 const CATCH_UP_MS = 2_000;
@@ -18,8 +23,8 @@ const ANSWERS_MS = 2_000;
 /** A group's further members are asked for their age until it is this many ms old. Each costs a handshake. */
 const OLDER_MEMBERS_MS = 600_000;
 
-/** What is kept of the latest events, once the node has joined. */
-const CATCH_UP_BYTES = 1_048_576;
+/** So that a message fits every member's limit. */
+const VACANCIES_PER_MESSAGE = 64;
 
 /** The longest time that a node takes after it became ready to learn the groups that were there, ms. */
 const JOIN_MS = 5_000;
@@ -32,7 +37,7 @@ const FORGET_MS = 600_000;
 /** A node that emits right after its join asks up to this many members for their profiles. Each costs a handshake. */
 const MAX_MEMBERS_ASKED = 32;
 
-/** In a larger cluster it waits this long for gossip instead, ms. */
+/** In a larger cluster it first waits this long for gossip, ms. */
 const GOSSIP_MS = 2_000;
 
 /** A member with unknown subscriptions that was asked for its age. */
@@ -52,6 +57,9 @@ interface AskedMember {
 export interface EmitterParts extends SenderParts {
   readonly engine: GwyhEngine;
   readonly directory: Directory;
+  readonly log: EventLog;
+  /** Appends the latest events to the log. */
+  flush(): void;
 }
 
 /**
@@ -60,14 +68,16 @@ export interface EmitterParts extends SenderParts {
  */
 export class GroupEmitter {
   private readonly known = new KnownGroups();
-  private readonly recent: RecentEvents;
+  /** The members that were told of the vacant groups, and of how many. */
+  private readonly told = new Map<NodeId, number>();
+  /** If a forgotten group returned, it must not get the events before this time again. */
+  private forgottenAt = -Infinity;
   private readonly asked = new Map<NodeId, AskedMember>();
   private readyAt = Infinity;
   /** From when on the node knows the groups that were there at its join. */
   private surveyedAt = Infinity;
   private readonly surveyTimer = new Timer(now => this.survey(now));
   private readonly answersTimer = new Timer(now => this.stopAwaitingAnswers(now));
-  private readonly expiryTimer = new Timer(now => this.expire(now));
   private readonly forgetTimer = new Timer(now => this.forget(now));
 
   constructor(
@@ -75,26 +85,19 @@ export class GroupEmitter {
     private readonly parts: EmitterParts,
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
-  ) {
-    this.recent = new RecentEvents(() =>
-      parts.engine.now < this.readyAt + JOIN_MS || this.asked.size > 0 ? settings.repairCache.maxBytes : CATCH_UP_BYTES,
-    );
-  }
+  ) {}
 
-  /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
-  emit(pattern: string, payload: Uint8Array, zones: readonly string[] | undefined): Promise<unknown> | undefined {
-    const { engine, scheduler } = this.parts;
-    const sequence = this.recent.add(pattern, zones, payload, engine.now);
-    scheduler.after(this.expiryTimer, this.settings.repairCache.maxAgeMs);
+  /** Takes the log's last event. Copies the payload. Returns a promise if the emitter should wait before its next event. */
+  emit(pattern: string, topic: Topic, payload: Uint8Array): Promise<void> | undefined {
+    const { log, scheduler } = this.parts;
+    const sequence = log.groupSequence;
     if (sequence === 1) scheduler.after(this.surveyTimer, 0);
-    const destinations = this.known.find(pattern, zones);
+    const destinations = this.known.find(pattern, topic.zones);
     if (destinations.length === 0) return undefined;
     const now = scheduler.now();
-    let pressure: Promise<unknown> | undefined;
-    for (const destination of destinations) {
-      const next = this.sender.send(destination, sequence, payload, now);
-      if (next !== undefined) pressure = pressure === undefined ? next : Promise.all([pressure, next]);
-    }
+    let pressure: Promise<void> | undefined;
+    for (const destination of destinations)
+      pressure = afterBoth(pressure, this.sender.send(destination, topic, sequence, payload, now));
     return pressure;
   }
 
@@ -111,7 +114,7 @@ export class GroupEmitter {
   ready(now: number): void {
     if (this.readyAt < Infinity) return;
     [this.readyAt, this.surveyedAt] = [now, now + JOIN_MS];
-    if (this.recent.hasEmitted) this.survey(now);
+    if (this.hasEmitted) this.survey(now);
   }
 
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
@@ -123,15 +126,20 @@ export class GroupEmitter {
     const { zone } = member ?? messenger.self;
     const { catalog } = isSelf || isLive(member?.state ?? 'down') ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
+    if (catalog === EMPTY_PROFILE.catalog) this.told.delete(id);
     if (this.asked.has(id)) return;
-    if (member !== undefined && this.recent.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
+    if (member !== undefined && this.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
       const since = member.changedAt - CATCH_UP_MS;
       const groups = groupsOf(catalog);
       this.asked.set(id, { id, zone, catalog, groups, since, joinedBy: Infinity, hasAnswered: false });
       return registrations.requestFrom(id, now);
     }
     const hasChanged = this.known.update(id, zone, catalog, now);
-    this.catchUp(id, this.isNew(now) ? -Infinity : engine.now - this.settings.repairCache.maxAgeMs, Infinity);
+    this.catchUp(
+      this.known.subscriptionsOf(id),
+      this.isNew(now) ? -Infinity : engine.now - this.settings.repairCache.maxAgeMs,
+      Infinity,
+    );
     // The member may be older than those that its groups have caught up from.
     const hasGap = this.known.subscriptionsOf(id).some(({ since }) => since > now - OLDER_MEMBERS_MS);
     if (hasGap && !isSelf && (hasChanged || !registrations.has(id))) registrations.requestFrom(id, now);
@@ -150,7 +158,7 @@ export class GroupEmitter {
       const since = Math.min(now, Math.max(askedAt, now - PROPAGATION_MS)) - ageMs;
       // The age was rounded up to a whole millisecond.
       const joinedBy = now - ageMs + 1;
-      if (asked === undefined) this.catchUp(id, this.owedSince(since), joinedBy);
+      if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);
       else [asked.since, asked.joinedBy] = [since, joinedBy];
     }
     if (asked === undefined) return;
@@ -158,6 +166,26 @@ export class GroupEmitter {
     const members = this.askedIn(asked.groups);
     if (members.every(({ hasAnswered }) => hasAnswered)) this.addMembers(members, now);
     else scheduler.after(this.answersTimer, ANSWERS_MS);
+  }
+
+  /** Precedes the profiles for a member, so that a newcomer knows the absent groups by the time it knows the others. */
+  sendVacancies(to: NodeId): void {
+    const { engine, messenger } = this.parts;
+    const vacancies = this.known.listVacancies((engine.member(to)?.changedAt ?? Infinity) + JOIN_MS, engine.now);
+    if (vacancies.length === (this.told.get(to) ?? 0)) return;
+    if (engine.member(to) !== undefined) this.told.set(to, vacancies.length);
+    while (vacancies.length > 0)
+      messenger.send(to, Kind.groupsVacant, 0, Buffer.from(JSON.stringify(vacancies.splice(0, VACANCIES_PER_MESSAGE))));
+  }
+
+  learnVacancies(vacancies: readonly Vacancy[], now: number): void {
+    // The margin keeps members from reminding each other of a group that they are about to forget.
+    const added = this.known.addVacancies(
+      vacancies.filter(each => each[3] < FORGET_MS - JOIN_MS),
+      now,
+    );
+    this.catchUp(added, this.owedSince(now), Infinity);
+    this.forget(now);
   }
 
   /** Passes on the events that wait for an answer, so that they are counted. */
@@ -169,11 +197,19 @@ export class GroupEmitter {
   fetchMissingGroups(now: number): boolean {
     const { engine, directory, join } = this.parts;
     if (this.asked.size > 0) return true;
-    if (this.recent.isEmpty || !this.isNew(now)) return false;
-    if (join.isJoining(now)) return true;
+    if (!this.hasEmitted || !this.isNew(now)) return false;
     const { members } = engine;
-    if (members.length > MAX_MEMBERS_ASKED) return now < this.readyAt + GOSSIP_MS;
-    return members.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
+    if (join.isJoining(now) || (members.length > 0 && !join.hasMemberList(now))) return true;
+    const isLarge = members.length > MAX_MEMBERS_ASKED;
+    // A member of an earlier release may have no profile.
+    const unknown = members.filter(({ id }) => !directory.has(id));
+    if (isLarge && now < this.readyAt + GOSSIP_MS) return unknown.length > 0;
+    const asked = unknown.filter(({ id }) => !isLarge || announcesInterest(id)).slice(0, MAX_MEMBERS_ASKED);
+    return asked.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
+  }
+
+  private get hasEmitted(): boolean {
+    return this.parts.log.groupSequence > 0;
   }
 
   private askedIn(groups: string): AskedMember[] {
@@ -190,7 +226,7 @@ export class GroupEmitter {
     for (const { id, zone, catalog, since, joinedBy } of members.sort((a, b) => a.since - b.since)) {
       this.asked.delete(id);
       this.known.update(id, zone, catalog, now);
-      this.catchUp(id, this.owedSince(since), joinedBy);
+      this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);
     }
     for (const { id } of members) this.memberChanged(id);
   }
@@ -211,35 +247,43 @@ export class GroupEmitter {
   }
 
   /**
-   * Passes a member's groups the events since a time that they have not got yet.
+   * Passes groups the events since a time that they have not got yet.
    * @param joinedBy a group that has the events since an earlier time gets nothing, since `since` is only an estimate.
    */
-  private catchUp(id: NodeId, since: number, joinedBy: number): void {
-    const { known, recent, sender } = this;
-    const behind = known.subscriptionsOf(id).filter(each => each.since >= joinedBy);
+  private catchUp(subscriptions: readonly Subscription[], from: number, joinedBy: number): void {
+    const { known, sender } = this;
+    const { log } = this.parts;
+    const since = Math.max(from, this.forgottenAt);
+    const behind = subscriptions.filter(each => each.since >= joinedBy);
     if (behind.length === 0) return;
     const now = this.parts.scheduler.now();
     const gapsOf = (pattern: string, zones?: readonly string[]): Gap[] =>
       known.findGaps(behind, pattern, zones).filter(({ until }) => until >= joinedBy);
-    recent.forEach(since, ({ sequence, at, pattern, zones, payload }) => {
-      for (const { destination, until } of gapsOf(pattern, zones))
-        if (at < until) sender.sendLate(destination, sequence, payload, until < Infinity, now);
-    });
-    for (const pattern of recent.discarded.patterns) {
+    const skipped = new Set(
+      log.discarded.patterns.filter(each => log.discarded.count(each, this.forgottenAt, since) > 0),
+    );
+    const isTaken = ({ topic, topics = [topic], groupPattern }: Batch): boolean =>
+      topics.some(({ pattern }) => behind.some(each => each.matches(groupPattern ?? pattern!)));
+    this.parts.flush();
+    for (const batch of log.filter(each => each.groupSequence > 0 && each.at >= this.forgottenAt && isTaken(each))) {
+      const { at, groupPattern } = batch;
+      if (at < since) {
+        for (const { pattern } of batch.topics ?? [batch.topic]) skipped.add(groupPattern ?? pattern!);
+        continue;
+      }
+      for (const { topic, groupSequence, payloads } of splitBatch(batch))
+        for (const { destination, until } of gapsOf(groupPattern ?? topic.pattern!, topic.zones))
+          if (at < until)
+            sender.sendLate(destination, groupSequence, payloads.subarray(LENGTH_BYTES), until < Infinity, now);
+    }
+    for (const pattern of log.discarded.patterns) {
       for (const { destination, until } of gapsOf(pattern)) {
-        const count = recent.discarded.count(pattern, since, until);
+        const count = log.discarded.count(pattern, since, until);
         if (count > 0) this.lost.add(destination.group, pattern, 'unknown', count);
       }
     }
-    const skipped = recent.patternsBefore(since);
-    for (const each of behind) each.since = skipped.some(each.matches) ? since : -Infinity;
+    for (const each of behind) each.since = [...skipped].some(each.matches) ? since : -Infinity;
     sender.wake();
-  }
-
-  private expire(now: number): void {
-    const { maxAgeMs } = this.settings.repairCache;
-    this.recent.expire(now - maxAgeMs);
-    if (!this.recent.isEmpty) this.parts.scheduler.at(this.expiryTimer, this.recent.oldestPageAt + maxAgeMs + 1);
   }
 
   private forget(now: number): void {
@@ -248,8 +292,8 @@ export class GroupEmitter {
     const forgotten = known.forget(now - FORGET_MS);
     if (known.vacantSince < Infinity) this.parts.scheduler.at(this.forgetTimer, known.vacantSince + FORGET_MS + 1);
     if (forgotten.length === 0) return;
-    // If the group returned, it would get these events a second time.
-    this.recent.clear();
+    this.parts.flush();
+    this.forgottenAt = now;
     for (const group of new Set(forgotten.map(each => each.group))) {
       const patterns = new Set(forgotten.filter(each => each.group === group).map(each => describeValue(each.pattern)));
       this.settings.logger.log(

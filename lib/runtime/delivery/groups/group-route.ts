@@ -2,8 +2,8 @@ import type { NodeId } from '../../../engine/index.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
 import { groupService } from '../../messaging/group-messages.js';
-import type { EmitWaits } from '../../pump/emit-waits.js';
-import { GroupBackpressure } from './group-backpressure.js';
+import { describeValue } from '../../base/errors.js';
+import { Consumer } from '../pacing/consumer.js';
 import type { Destination } from './known-groups.js';
 
 /** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
@@ -31,8 +31,17 @@ interface Load {
   limit: number;
 }
 
+export interface RouteHost {
+  isMemoryShort(route: GroupRoute): boolean;
+  /** A member that is worth waiting for. */
+  findWorker(route: GroupRoute, now: number): NodeId | undefined;
+  nameOf(id: NodeId): string;
+  /** Counts this node's running handlers of the group. */
+  countRunning(group: string): number;
+}
+
 /** The unfinished events of one destination. Times are monotonic ms. */
-export class GroupRoute implements Account {
+export class GroupRoute extends Consumer implements Account {
   bytes = 0;
   readonly group: string;
   readonly query: RouteQuery & { startedAt: number };
@@ -42,16 +51,21 @@ export class GroupRoute implements Account {
   progressAt = 0;
   /** Whether a member has refused events of late. */
   hasLimits = false;
-  readonly backpressure: GroupBackpressure;
+  /** The member that has last got or finished an event, and so would probably get the next. */
+  member: NodeId | undefined;
+  private awaited = '';
   /** The events that have no member, from index `head` on. */
   private queue: OutgoingEvent[] = [];
   private head = 0;
   private isSorted = true;
   private readonly loads = new Map<NodeId, Load>();
 
-  constructor({ key, group, pattern, zones }: Destination, waits: EmitWaits, countRunning: (group?: string) => number) {
+  constructor(
+    { key, group, pattern, zones }: Destination,
+    private readonly host: RouteHost,
+  ) {
+    super();
     this.group = group;
-    this.backpressure = new GroupBackpressure(this, waits, countRunning);
     const service = groupService(group, pattern);
     this.query = {
       service,
@@ -123,14 +137,35 @@ export class GroupRoute implements Account {
     this.hasLimits &&= [...this.loads.values()].some(({ limit }) => limit < Infinity);
   }
 
-  /**
-   * @param id the member that the next event would probably go to. Without one, the waiting events count.
-   * @param isMemoryShort shrinks the window to one event.
-   */
-  hasRoomAt(id: NodeId | undefined, isMemoryShort: boolean): boolean {
-    const load = id === undefined ? { events: this.waiting, bytes: this.bytes } : this.loads.get(id);
-    if (load === undefined || load.events === 0) return true;
-    return !isMemoryShort && load.events < WINDOW_EVENTS && load.bytes < WINDOW_BYTES;
+  get pending(): number {
+    return this.bytes;
+  }
+
+  get isMemoryShort(): boolean {
+    return this.host.isMemoryShort(this);
+  }
+
+  /** If memory is short, the window is one event. */
+  isBehind(): boolean {
+    const load = this.waiting > 0 ? { events: this.waiting, bytes: this.bytes } : this.loads.get(this.member!);
+    if (load === undefined || load.events === 0) return false;
+    return load.events >= WINDOW_EVENTS || load.bytes >= WINDOW_BYTES || this.isMemoryShort;
+  }
+
+  isFollowed(now: number): boolean {
+    const worker = this.host.findWorker(this, now);
+    this.awaited = worker ?? this.awaited;
+    return worker !== undefined;
+  }
+
+  override describe(): string {
+    return `queue group ${describeValue(this.group)} at ${this.host.nameOf(this.awaited)}`;
+  }
+
+  /** An emit does not tell who called it. Tracking that with AsyncLocalStorage would slow every promise up to Node.js 22. */
+  override isBlockedBy(callers: number): boolean {
+    const running = this.host.countRunning(this.group);
+    return running > 0 && callers >= running;
   }
 
   private compact(): void {

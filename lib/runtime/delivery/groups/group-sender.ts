@@ -1,5 +1,4 @@
 import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
-import { describeValue } from '../../base/errors.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
 import type { JoinProgress } from '../../directory/join-progress.js';
@@ -10,9 +9,10 @@ import type { Reachability } from '../../load-balancing/reachability.js';
 import type { Router, Target } from '../../load-balancing/router.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
 import { encodeGroupMessage, EVENT_LANE } from '../../messaging/group-messages.js';
-import type { EmitWaits } from '../../pump/emit-waits.js';
 import type { MemberLabels } from '../../warnings/member-labels.js';
-import type { Shortage } from './group-backpressure.js';
+import type { Topic } from '../log/topic.js';
+import { MEMORY_SHARE } from '../pacing/consumer.js';
+import type { Pacer } from '../pacing/pacer.js';
 import { GroupRoute, type OutgoingEvent } from './group-route.js';
 import type { Destination } from './known-groups.js';
 import type { LossReason, LostEvents } from './lost-events.js';
@@ -30,16 +30,13 @@ const MAX_ROUTES = 256;
 /** Emits do not wait for a group that has finished nothing for this long, ms. */
 const STUCK_MS = 5_000;
 
-/** While half of the memory is in use, a route that holds more than this part of it slows its emitter. */
-const SLOWING_SHARE = 1 / 32;
-
 export interface SenderParts {
   readonly messenger: Messenger;
   readonly scheduler: Scheduler;
   readonly router: Router;
   readonly reachability: Reachability;
   readonly join: JoinProgress;
-  readonly waits: EmitWaits;
+  readonly pacer: Pacer;
   readonly labels: MemberLabels;
 }
 
@@ -65,7 +62,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     private readonly parts: SenderParts,
     private readonly lost: LostEvents,
     private readonly timeoutMs: number,
-    private readonly countRunning: (group?: string) => number,
+    readonly countRunning: (group: string) => number,
   ) {
     super(parts.messenger, parts.scheduler, parts.reachability);
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
@@ -73,7 +70,13 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
-  send(destination: Destination, sequence: number, payload: Uint8Array, now: number): Promise<void> | undefined {
+  send(
+    destination: Destination,
+    topic: Topic,
+    sequence: number,
+    payload: Uint8Array,
+    now: number,
+  ): Promise<void> | undefined {
     const event = this.admit(destination, sequence, payload, now);
     if (event === undefined) return undefined;
     const { route } = event;
@@ -83,7 +86,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     const target = choice === 'soon' ? undefined : choice;
     if (target === undefined) this.enqueue(event);
     else this.begin(event, target, now);
-    return this.delay(event, target?.member.id, now);
+    route.member = target?.member.id;
+    return this.parts.pacer.check(topic, [route], 0, now);
   }
 
   /**
@@ -109,7 +113,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     this.finish(event);
     route.progressAt = now;
     if (route.waiting > 0) this.wake();
-    if (route.backpressure.isWaiting) route.backpressure.review(this.shortageOf(route, from));
+    route.member = from;
+    this.parts.pacer.update(route, now);
   }
 
   /** Events need not wait for the registration at a member that is trusted with a request. */
@@ -155,6 +160,25 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const route of this.blocked) while (route.waiting > 0) this.lose(this.dequeue(route), 'closed');
   }
 
+  isMemoryShort(route: GroupRoute): boolean {
+    const { maxBytes } = this.messenger;
+    return route.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
+  }
+
+  findWorker({ member, query, progressAt, isMemoryShort }: GroupRoute, now: number): NodeId | undefined {
+    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
+    if (now - progressAt >= Math.min(this.timeoutMs, isMemoryShort ? Infinity : STUCK_MS)) return undefined;
+    return (
+      member ??
+      this.parts.router.candidatesOf(query).find(({ health }) => isMemoryShort || health.path === 'responsive')?.member
+        .id
+    );
+  }
+
+  nameOf(id: NodeId): string {
+    return this.parts.labels.nameOf(id);
+  }
+
   override begin(event: OutgoingEvent, target: Target, now: number): Attempt<OutgoingEvent> {
     const attempt = super.begin(event, target, now);
     event.route.sent(event, target.member.id);
@@ -184,7 +208,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     const event: OutgoingEvent = { route, sequence, pattern, body, since: now };
     this.counters.groupEventsSent++;
     if (!this.budget.admits(route, bytesOf(event))) return void this.lost.add(group, pattern, 'full');
-    if (route.bytes === 0) route.progressAt = now;
+    if (route.bytes === 0) [route.progressAt, route.allowed] = [now, 0];
     this.budget.charge(route, bytesOf(event));
     this.size++;
     return event;
@@ -193,7 +217,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   private addRoute(destination: Destination): GroupRoute {
     const { routes } = this;
     if (routes.size >= MAX_ROUTES) for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
-    const route = new GroupRoute(destination, this.parts.waits, this.countRunning);
+    const route = new GroupRoute(destination, this);
     routes.set(destination.key, route);
     return route;
   }
@@ -227,29 +251,6 @@ export class GroupSender extends Attempts<OutgoingEvent> {
       if (target === undefined || route.waiting === 0) routes.splice(routes.indexOf(route), 1);
     }
     return isOpen;
-  }
-
-  private shortageOf(route: GroupRoute, member: NodeId | undefined): Shortage | undefined {
-    const { maxBytes } = this.messenger;
-    const isMemoryShort = route.bytes > SLOWING_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
-    if (route.hasRoomAt(route.waiting > 0 ? undefined : member, isMemoryShort)) return undefined;
-    return isMemoryShort ? 'memory' : 'window';
-  }
-
-  private delay({ route, pattern }: OutgoingEvent, member: NodeId | undefined, now: number): Promise<void> | undefined {
-    const { router, labels } = this.parts;
-    const shortage = this.shortageOf(route, member);
-    if (route.backpressure.review(shortage)) return undefined;
-    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
-    const isPatient = shortage === 'memory';
-    if (now - route.progressAt >= Math.min(this.timeoutMs, isPatient ? Infinity : STUCK_MS)) return undefined;
-    const id =
-      member ??
-      router.candidatesOf(route.query).find(each => isPatient || each.health.path === 'responsive')?.member.id;
-    if (id === undefined) return undefined;
-    const describe = (): string =>
-      `${describeValue(pattern)} for queue group ${describeValue(route.group)} at ${labels.nameOf(id)}`;
-    return route.backpressure.delay(shortage!, describe, now);
   }
 
   private review(now: number): void {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { Catalog } from '../../directory/profile.js';
+import type { Vacancy } from '../../messaging/group-messages.js';
 import { compilePattern } from '../../messaging/wildcards.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 
@@ -45,7 +46,7 @@ export class KnownGroups {
   private readonly subscriptions = new Map<string, Subscription>();
   private readonly byMember = new Map<NodeId, { catalog: Catalog; subscriptions: Subscription[] }>();
   /** Since when each has had no member, oldest first. */
-  private readonly vacant = new Map<Subscription, number>();
+  private vacant = new Map<Subscription, number>();
   private readonly cached = new Map<string, readonly Destination[]>();
 
   /** Since when the oldest vacant subscription has had no member. Infinity if there is none. */
@@ -76,6 +77,26 @@ export class KnownGroups {
     if (subscriptions.length > 0) this.byMember.set(id, { catalog, subscriptions });
     else this.byMember.delete(id);
     return true;
+  }
+
+  /** Those that began before that time. */
+  listVacancies(before: number, now: number): Vacancy[] {
+    const earlier = [...this.vacant].filter(([, since]) => since < before);
+    return earlier.map(([{ key }, since]) => [
+      ...(JSON.parse(key) as [string, boolean, string]),
+      Math.ceil(now - since),
+    ]);
+  }
+
+  /** Returns the subscriptions that were not known. */
+  addVacancies(vacancies: readonly Vacancy[], now: number): Subscription[] {
+    const added = vacancies
+      .filter(([serviceKey, isPattern, zone]) => !this.subscriptions.has(keyOf(serviceKey, isPattern, zone)))
+      .map(
+        ([serviceKey, isPattern, zone, ms]) => [this.subscriptionOf(serviceKey, isPattern, zone), now - ms] as const,
+      );
+    this.vacant = new Map([...this.vacant, ...added].sort((a, b) => a[1] - b[1]));
+    return added.map(([subscription]) => subscription);
   }
 
   /** Removes and returns the subscriptions that have been vacant since that time, or exceed the limit. */

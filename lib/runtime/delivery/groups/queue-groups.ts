@@ -3,7 +3,7 @@ import type { NodeSettings } from '../../config/node-settings.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Services } from '../../directory/services.js';
 import { type EmitterParts, GroupEmitter } from './group-emitter.js';
-import { decodeAge, EVENT_LANE } from '../../messaging/group-messages.js';
+import { decodeAge, decodeVacancies, EVENT_LANE } from '../../messaging/group-messages.js';
 import { GroupReceiver } from './group-receiver.js';
 import { GroupSender } from './group-sender.js';
 import { LostEvents } from './lost-events.js';
@@ -12,7 +12,7 @@ import { LostEvents } from './lost-events.js';
 export class QueueGroups {
   readonly emitter: GroupEmitter;
   private readonly sender: GroupSender;
-  private readonly receiver: GroupReceiver;
+  readonly receiver: GroupReceiver;
   private readonly lost: LostEvents;
 
   constructor(
@@ -64,6 +64,9 @@ export class QueueGroups {
       case Kind.groupDropped:
       case Kind.groupUnknown:
         this.sender.receive(message);
+        return true;
+      case Kind.groupsVacant:
+        this.emitter.learnVacancies(decodeVacancies(message.body), this.parts.scheduler.now());
         return true;
       case Kind.groupLeaving:
         this.parts.reachability.markDraining(message.from);

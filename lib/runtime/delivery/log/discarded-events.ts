@@ -21,20 +21,22 @@ export class DiscardedEvents {
   }
 
   /** Events must be added oldest first. */
-  add(pattern: string, at: number): void {
+  add(pattern: string, at: number, count = 1): void {
     let periods = this.periods.get(pattern);
     if (periods === undefined) {
-      if (this.periods.size >= MAX_PATTERNS) this.periods.delete(this.periods.keys().next().value!);
+      // Half at a time: finding the first key of a Map is slow after many deletions.
+      if (this.periods.size >= MAX_PATTERNS)
+        for (const each of this.patterns.slice(0, MAX_PATTERNS / 2)) this.periods.delete(each);
       this.periods.set(pattern, (periods = []));
     }
     const last = periods.at(-1);
     if (last !== undefined && at - last.firstAt < PERIOD_MS) {
-      last.count++;
+      last.count += count;
       last.lastAt = at;
       return;
     }
     if (periods.length >= MAX_PERIODS) mergeTwo(periods, at);
-    periods.push({ count: 1, firstAt: at, lastAt: at });
+    periods.push({ count, firstAt: at, lastAt: at });
   }
 
   /** The number from `since` to before `until`. Assumes a steady rate in a period that is partly outside. */
@@ -46,10 +48,6 @@ export class DiscardedEvents {
       else if (overlapMs > 0) sum += Math.ceil((count * overlapMs) / (lastAt - firstAt));
     }
     return sum;
-  }
-
-  clear(): void {
-    this.periods.clear();
   }
 }
 

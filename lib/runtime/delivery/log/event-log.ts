@@ -1,71 +1,25 @@
-import { Fifo } from '../../../engine/index.js';
+import { Fifo, Timer } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
+import { APPLICATION_LANE } from '../../directory/interest.js';
+import { EVENT_LANE } from '../../messaging/group-messages.js';
+import type { Scheduler } from '../../messaging/scheduler.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
-import { Positions, Topic } from './topic.js';
+import { type Batch, forEachTopic } from './batch.js';
+import { DiscardedEvents } from './discarded-events.js';
+import { Lane } from './lane.js';
+import { PagePool } from './page-pool.js';
 
-/** Estimated memory of a batch besides its payloads. */
-const BATCH_BYTES = 256;
+/** Estimated memory of a batch besides its payloads, and of each further topic in it. */
+const BATCH_OVERHEAD_BYTES = 256;
+const TOPIC_BYTES = 64;
 
-const MAX_FREE_PAGES = 16;
-
-/** The last gossiped event of a lane for each zone, by the sequence of its last segment. */
-export interface Gossiped {
-  readonly everywhere: number;
-  readonly byZone: ReadonlyMap<string, number>;
-}
-
-/** Consecutive events of one topic. All its listeners share it. */
-export interface Batch {
-  readonly topic: Topic;
-  readonly last: number;
-  readonly count: number;
-  readonly payloads: Uint8Array;
-  /** When it was emitted, monotonic ms. */
-  readonly at: number;
-  readonly after: Gossiped;
-  /** The backlogs that hold it, and those of them that have not sent it yet. */
-  holders: number;
-  unsent: number;
-  /** Whether a listener has confirmed it, or it was counted as undelivered. */
-  isSettled: boolean;
-  /** The memory of its payloads, if a later batch may reuse that. Unset when a unicast queue might outlast the backlogs. */
-  page: Uint8Array | undefined;
-}
-
-/** This node's own events of one lane. */
-export class Lane {
-  /** Stands for the lane in messages without events. */
-  readonly topic: Topic;
-  /** How many events were sent directly. A gossiped event's sequence is raised by it, so that all of them ascend. */
-  offset = 0;
-  /** Sequence of the last batch. */
-  last = 0;
-  gossiped: Gossiped = { everywhere: 0, byZone: new Map() };
-  gossipedAt = -Infinity;
-  /** The direct events up to this sequence were announced in the broadcast stream. */
-  fenced = 0;
-  isFenceDue = false;
-  readonly positions = new Positions();
-  /** The same for the batches that have left the log. */
-  readonly expired = new Positions();
-
-  constructor(
-    readonly name: string,
-    readonly unicastLane: number,
-  ) {
-    this.topic = new Topic(name);
-  }
-
-  recordGossip(zones: readonly string[] | undefined, sequence: number, now: number): void {
-    const { everywhere, byZone } = this.gossiped;
-    this.gossipedAt = now;
-    if (zones === undefined) this.gossiped = { everywhere: sequence, byZone: byZone.size > 0 ? new Map() : byZone };
-    else this.gossiped = { everywhere, byZone: new Map([...byZone, ...zones.map(zone => [zone, sequence] as const)]) };
-  }
-}
-
-/** Keeps this node's recent batches for listeners that it learns of late, and counts those that backlogs hold. */
+/** Keeps this node's recent events for listeners and groups that it learns of late, and counts those that backlogs hold. */
 export class EventLog {
+  readonly lanes = new Map<string, Lane>();
+  readonly pages = new PagePool();
+  /** The last sequence of an event for queue groups, and those of them that have left the log. */
+  groupSequence = 0;
+  readonly discarded = new DiscardedEvents();
   /** The events that some listener has not been sent yet, and their payload bytes. */
   waiting = 0;
   private waitingBytes = 0;
@@ -73,11 +27,11 @@ export class EventLog {
   unconfirmed = 0;
   private bytes = 0;
   private readonly batches = new Fifo<Batch>();
-  private readonly freePages: Uint8Array[] = [];
+  private readonly expiryTimer = new Timer(now => this.expire(now));
 
   constructor(
     private readonly limits: NodeSettings['repairCache'],
-    private readonly laneOf: (name: string) => Lane,
+    private readonly scheduler: Scheduler,
     private readonly onUndelivered: (count: number) => void,
   ) {}
 
@@ -86,24 +40,21 @@ export class EventLog {
     return this.waitingBytes + this.waiting * ENTRY_BYTES;
   }
 
-  get isEmpty(): boolean {
-    return this.batches.length === 0;
+  laneOf(name: string): Lane {
+    let lane = this.lanes.get(name);
+    if (lane === undefined) {
+      // The application's events share a unicast lane with those for queue groups, which keeps them all in order.
+      lane = new Lane(name, name === APPLICATION_LANE ? EVENT_LANE : EVENT_LANE - 1 - this.lanes.size);
+      this.lanes.set(name, lane);
+    }
+    return lane;
   }
 
   add(batch: Batch): void {
     this.batches.push(batch);
-    this.bytes += batch.payloads.length + BATCH_BYTES;
+    this.bytes += memoryOf(batch);
     while (this.bytes > this.limits.maxBytes) this.evict();
-  }
-
-  /** Memory that a batch has left. Without reuse, a flood spends a fifth of its time on garbage collection. */
-  takePage(): Uint8Array | undefined {
-    return this.freePages.pop();
-  }
-
-  expire(now: number): void {
-    while (now - (this.batches.peek()?.at ?? now) >= this.limits.maxAgeMs) this.evict();
-    if (this.isEmpty) this.batches.clear();
+    this.scheduler.after(this.expiryTimer, this.limits.maxAgeMs);
   }
 
   filter(test: (batch: Batch) => boolean): Batch[] {
@@ -140,10 +91,25 @@ export class EventLog {
     batch.isSettled = true;
   }
 
-  private evict(): void {
-    const { topic, last, at, payloads, holders, page } = this.batches.shift()!;
-    if (page !== undefined && holders === 0 && this.freePages.length < MAX_FREE_PAGES) this.freePages.push(page);
-    this.bytes -= payloads.length + BATCH_BYTES;
-    this.laneOf(topic.lane).expired.record(topic, last, at);
+  private expire(now: number): void {
+    while (now - (this.batches.peek()?.at ?? now) >= this.limits.maxAgeMs) this.evict();
+    if (this.batches.length > 0) return this.scheduler.after(this.expiryTimer, this.limits.maxAgeMs / 16);
+    this.batches.clear();
+    this.pages.clear();
   }
+
+  private evict(): void {
+    const batch = this.batches.shift()!;
+    if (batch.page !== undefined && batch.holders === 0) this.pages.give(batch.page);
+    this.bytes -= memoryOf(batch);
+    const { expired } = this.laneOf(batch.topic.lane);
+    forEachTopic(batch, (topic, last, count) => {
+      if (batch.last > 0) expired.record(topic, last, batch.at);
+      if (batch.groupSequence > 0) this.discarded.add(batch.groupPattern ?? topic.pattern!, batch.at, count);
+    });
+  }
+}
+
+function memoryOf({ payloads, topics }: Batch): number {
+  return payloads.length + BATCH_OVERHEAD_BYTES + TOPIC_BYTES * (topics?.length ?? 0);
 }

@@ -1,3 +1,4 @@
+import { describeValue } from '../../base/errors.js';
 import { isStrings, type LaneInterest } from '../../directory/interest.js';
 
 /** A longer pattern is routed like a message without one. */
@@ -8,9 +9,8 @@ const MAX_POSITIONS = 1_024;
 
 /** What decides who gets a message. */
 export class Topic {
-  /** The form on the wire. */
-  readonly key: string;
   readonly pattern: string | undefined;
+  private json: string | undefined;
   private encoded: Buffer | undefined;
 
   constructor(
@@ -19,7 +19,6 @@ export class Topic {
     readonly zones?: readonly string[],
   ) {
     this.pattern = pattern !== undefined && pattern.length <= MAX_PATTERN_LENGTH ? pattern : undefined;
-    this.key = JSON.stringify(zones === undefined ? [lane, this.pattern] : [lane, this.pattern, zones]);
   }
 
   /** Undefined if malformed. */
@@ -32,6 +31,23 @@ export class Topic {
     } catch {
       return undefined;
     }
+  }
+
+  /** The form on the wire. */
+  get key(): string {
+    const { lane, pattern, zones } = this;
+    return (this.json ??= JSON.stringify(zones === undefined ? [lane, pattern] : [lane, pattern, zones]));
+  }
+
+  /** Tells the topics of one lane apart, and is cheaper than `key` if patterns contain ids. */
+  get id(): string {
+    return this.zones === undefined && this.pattern !== undefined && this.pattern[0] !== '[' ? this.pattern : this.key;
+  }
+
+  describe(): string {
+    const { lane, pattern } = this;
+    if (pattern !== undefined) return describeValue(pattern);
+    return lane === '' ? 'broadcasts' : `channel ${describeValue(lane.slice(lane.indexOf(':') + 1))}`;
   }
 
   get bytes(): Buffer {
@@ -61,19 +77,19 @@ export class Positions {
   }
 
   record(topic: Topic, sequence: number, at: number): void {
-    const position = this.byKey.get(topic.key);
+    const position = this.byKey.get(topic.id);
     if (position !== undefined) {
       position.sequence = Math.max(position.sequence, sequence);
       position.at = Math.max(position.at, at);
       return;
     }
-    this.byKey.set(topic.key, { topic, sequence, at });
+    this.byKey.set(topic.id, { topic, sequence, at });
     if (this.byKey.size <= MAX_POSITIONS) return;
     // The older half becomes one position that concerns every listener, which errs towards reporting.
     this.isMerged = true;
     const anything = new Topic(topic.lane);
     const older = this.all.sort((a, b) => a.sequence - b.sequence).slice(0, MAX_POSITIONS / 2);
-    for (const each of older) this.byKey.delete(each.topic.key);
+    for (const each of older) this.byKey.delete(each.topic.id);
     this.record(anything, older.at(-1)!.sequence, older.at(-1)!.at);
   }
 

@@ -7,12 +7,14 @@ import type { Messenger } from '../../messaging/messenger.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
 import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
 import type { EnginePump } from '../../pump/engine-pump.js';
-import type { EmitWaits } from '../../pump/emit-waits.js';
+import type { Meters } from '../../statistics/meters.js';
+import type { BackpressureWarnings } from '../../warnings/backpressure-warnings.js';
+import type { UnhandledEvents } from '../../warnings/unhandled-events.js';
 import type { LeftBehindWarnings } from '../../warnings/left-behind-warnings.js';
 import type { MemberLabels } from '../../warnings/member-labels.js';
 import type { UndeliveredWarnings } from '../../warnings/undelivered-warnings.js';
 
-/** What direct events need from their node. */
+/** What delivery needs from its node. */
 export interface DeliveryParts {
   readonly engine: GwyhEngine;
   readonly pump: EnginePump;
@@ -22,11 +24,13 @@ export interface DeliveryParts {
   readonly join: JoinProgress;
   readonly interest: OwnInterest;
   readonly queue: BroadcastQueue;
-  readonly waits: EmitWaits;
   readonly missed: MissedNotifier;
   readonly labels: MemberLabels;
   readonly leftBehind: LeftBehindWarnings;
   readonly undelivered: UndeliveredWarnings;
+  readonly unhandled: UnhandledEvents;
+  readonly backpressure: BackpressureWarnings;
+  readonly meters: Meters;
   handlerLoad(origin: NodeId): HandlerLoad | undefined;
   messageLost(message: LostMessage): void;
   isOrdered(lane: string): boolean;

@@ -1,6 +1,8 @@
 import { type NodeId, readUint, writeUint } from '../../../engine/index.js';
 import { isStrings } from '../../directory/interest.js';
+import { LENGTH_BYTES } from '../log/batch.js';
 import { type Position, Topic } from '../log/topic.js';
+import type { HandlerReport } from '../pacing/paced-listener.js';
 
 /** Flags of an `events` message. See docs/internals/protocol/direct-events.md. */
 export const Flag = {
@@ -18,13 +20,15 @@ export const Flag = {
   late: 32,
   /** A closing emitter repeats it for all members. Each takes it if it wants it, and lacks it. */
   farewell: 64,
+  /** `passes` follows the topic. Only for a listener of revision 1 or later. */
+  passes: 128,
 } as const;
 
 /** Flags (1 byte), epoch (4), previous (6), after (6), age (4), count (1) and the topic's length (2). */
-export const HEADER_BYTES = 24;
+const HEADER_BYTES = 24;
 
-/** Before each payload. */
-export const LENGTH_BYTES = 4;
+/** As `passes`: gossiped events that have no sequence yet. */
+export const QUEUED = 2 ** 48 - 1;
 
 /** Of the topics in one `positions` message, so that it fits any member's limit. */
 const MAX_KEY_BYTES = 32_768;
@@ -32,7 +36,7 @@ const MAX_KEY_BYTES = 32_768;
 const MAX_CACHED_TOPICS = 1_024;
 const MAX_UINT32 = 2 ** 32 - 1;
 
-/** Consecutive events of one topic, as one listener gets them. The message's id is `last`. */
+/** Consecutive events, as one listener gets them. The message's id is `last`. */
 export interface EventsMessage {
   readonly flags: number;
   /** Of the interest by which the emitter chose the events. */
@@ -40,8 +44,10 @@ export interface EventsMessage {
   /** The last sequence that was sent to this listener before. */
   readonly previous: number;
   readonly last: number;
-  /** The emitter's last gossiped event that precedes these, by the sequence of its last segment. */
+  /** The last gossiped event that must be delivered before these, by the sequence of its last segment. */
   readonly after: number;
+  /** The last gossiped event that was emitted before these, if it is a later one that the listener does not want. */
+  readonly passes?: number | undefined;
   readonly ageMs: number;
   readonly count: number;
   readonly topic: Topic;
@@ -55,10 +61,10 @@ export function encodeEvents(message: EventsMessage): Buffer {
 /** All that goes before the payloads. */
 export function encodeEventsHeader(message: EventsMessage): Uint8Array {
   const { bytes } = message.topic;
-  const length = HEADER_BYTES + bytes.length;
+  const length = HEADER_BYTES + bytes.length + (message.passes === undefined ? 0 : 6);
   // Up to 64 bytes, a typed array needs no memory outside the heap.
   const header = length <= 64 ? new Uint8Array(length) : Buffer.allocUnsafe(length);
-  header[0] = message.flags;
+  header[0] = message.flags | (message.passes === undefined ? 0 : Flag.passes);
   writeUint(header, 1, 4, message.epoch);
   writeUint(header, 5, 6, message.previous);
   writeUint(header, 11, 6, message.after);
@@ -66,6 +72,7 @@ export function encodeEventsHeader(message: EventsMessage): Uint8Array {
   header[21] = message.count;
   writeUint(header, 22, 2, bytes.length);
   header.set(bytes, HEADER_BYTES);
+  if (message.passes !== undefined) writeUint(header, length - 6, 6, message.passes);
   return header;
 }
 
@@ -85,15 +92,17 @@ export class EventsDecoder {
     if (length < HEADER_BYTES) return undefined;
     const flags = body[0]!;
     const count = body[21]!;
-    const start = HEADER_BYTES + readUint(body, 22, 2);
+    const topicEnd = HEADER_BYTES + readUint(body, 22, 2);
+    const start = topicEnd + (flags & Flag.passes ? 6 : 0);
     let end = start;
     let found = 0;
     for (; end + LENGTH_BYTES <= length; found++) end += LENGTH_BYTES + readUint(body, end, LENGTH_BYTES);
     const isWhole = end === length && found === (flags & Flag.tooLarge ? 0 : count) && count <= last;
-    const topic = isWhole ? this.topicOf(body, start) : undefined;
+    const topic = isWhole ? this.topicOf(body, topicEnd) : undefined;
     if (topic === undefined) return undefined;
     return {
-      flags,
+      flags: flags & ~Flag.passes,
+      passes: start > topicEnd ? readUint(body, topicEnd, 6) : undefined,
       epoch: readUint(body, 1, 4),
       previous: readUint(body, 5, 6),
       last,
@@ -121,20 +130,17 @@ export class EventsDecoder {
 }
 
 /** A listener's report to an emitter. */
-export interface Progress {
+export interface Progress extends HandlerReport {
   readonly lane: string;
   /** Nothing up to this sequence is awaited any more. */
   readonly last: number;
   /** `gap`: retransmit from `last` on. `idle`: the listener expects events that do not come. */
   readonly wish?: 'gap' | 'idle' | undefined;
-  /** As in `HandlerLoad`. `room` is absent for no limit. */
-  readonly waiting?: number | undefined;
-  readonly room?: number | undefined;
-  /** Whether handlers are still working through earlier events. */
-  readonly isBusy?: boolean | undefined;
   /** Answers a greeting: its `at`, less the time for which the listener had then wanted more than the emitter knew. */
   readonly since?: number | undefined;
   readonly epoch?: number | undefined;
+  /** Also answers it: the first gossiped event that a joining listener has delivered. It needs all later events. */
+  readonly gossiped?: number | undefined;
 }
 
 /** How far an emitter's topics go. From the emitter, or from a listener after the emitter has failed. */
@@ -144,8 +150,8 @@ export interface PositionsMessage {
   readonly positions: readonly Position[];
   /** Precedes a gossiped event: how many events of the lane were sent directly. */
   readonly offset?: number | undefined;
-  /** Asks since when the listener wants events: the epoch that the emitter knew before, and the time on its clock. */
-  readonly greeting?: readonly [epoch: number, at: number] | undefined;
+  /** Asks since when the listener wants events: the epoch that the emitter knew, the time on its clock, and `after`. */
+  readonly greeting?: readonly [epoch: number, at: number, after?: number] | undefined;
   /** In a farewell: the members that have confirmed everything, each as `markOf()` gives it. */
   readonly settled?: readonly string[] | undefined;
   /** Asks another listener for the events after this sequence. */
@@ -163,8 +169,9 @@ export function encodeProgress(progress: Progress): Uint8Array {
 /** Undefined if malformed. */
 export function decodeProgress(body: Uint8Array): Progress | undefined {
   const fields = parse(body);
-  const { lane, last, waiting, room, since, epoch } = fields;
-  const isValid = typeof lane === 'string' && isSequence(last) && [waiting, room, since, epoch].every(isOptionalNumber);
+  const { lane, last, waiting, room, since, epoch, gossiped } = fields;
+  const isValid =
+    typeof lane === 'string' && isSequence(last) && [waiting, room, since, epoch, gossiped].every(isOptionalNumber);
   return isValid ? (fields as unknown as Progress) : undefined;
 }
 
@@ -185,7 +192,7 @@ export function decodePositions(body: Uint8Array, now: number): PositionsMessage
   const { origin, lane, positions: entries, offset, greeting, settled, lacks } = parse(body);
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
   if (!Array.isArray(entries) || (offset !== undefined && !isSequence(offset))) return undefined;
-  const [epoch, at] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
+  const [epoch, at, after] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
   const positions: Position[] = [];
   for (const entry of entries as unknown[]) {
     const [key, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
@@ -199,7 +206,7 @@ export function decodePositions(body: Uint8Array, now: number): PositionsMessage
     lane,
     positions,
     offset,
-    greeting: isGreeting ? [epoch, at] : undefined,
+    greeting: isGreeting ? [epoch, at, isSequence(after) ? after : 0] : undefined,
     settled: isStrings(settled) ? settled : undefined,
     lacks: isSequence(lacks) ? lacks : undefined,
   };

@@ -1,132 +1,162 @@
-import type { LeftBehindReason, NodeId } from '../../../engine/index.js';
-import { describeValue } from '../../base/errors.js';
-import type { EmitWait, EmitWaits } from '../../pump/emit-waits.js';
-import type { ListenerSender } from '../direct/listener-sender.js';
+import { Timer } from '../../../engine/index.js';
+import type { Scheduler } from '../../messaging/scheduler.js';
+import type { BackpressureWarnings } from '../../warnings/backpressure-warnings.js';
 import type { Topic } from '../log/topic.js';
+import type { Consumer } from './consumer.js';
+import { Survey } from './patience.js';
 
-/** Emits wait this long for a listener that has stopped answering, ms. */
-const SILENT_MS = 1_500;
-
-/**
- * For each ms in which the emitter or the median listener works, emits may wait this long for a slower one alone. A
- * listener with a quarter of the median rate needs 3; the rest covers the error of the measurement.
- */
-const PATIENCE_RATIO = 4.5;
-const MAX_PATIENCE_MS = 1_000;
+/** The longest time for which an emit waits, unless memory is short, ms. */
+export const MAX_WAIT_MS = 1_000;
 
 /** Waiting ends at this share of where it began. The burst that follows shows how fast the other listeners are. */
 const RELEASE_SHARE = 1 / 2;
 
-export interface BackpressureHost {
-  readonly waits: EmitWaits;
-  now(): number;
-  nameOf(id: NodeId): string;
-  /** Whether half of the send queue is in use. */
-  isMemoryShort(): boolean;
-  /** Whether the member's events wait for this node's handlers, which may be the ones that emit. */
-  isAwaitedBy(id: NodeId): boolean;
-  leftBehind(listener: ListenerSender, reason: LeftBehindReason): void;
-}
+/** Callers that have waited this long at an allowed level are what keeps the backlog there, and let it drain, ms. */
+const LEVEL_MS = 500;
 
+/** Shared by the emits that wait for one consumer. */
 interface Wait {
-  readonly wait: EmitWait;
-  /** The event's other listeners that are still working, and the last sequence that each was sent. */
-  readonly working: Map<ListenerSender, number>;
-  /** How many of them may work on once the median listener has finished, and when that was. */
-  readonly minority: number;
-  aloneSince: number;
+  readonly promise: Promise<void>;
+  readonly resolve: () => void;
+  readonly timer: Timer;
+  /** Undefined for a wait at an allowed level, which is too short to compare listeners. */
+  readonly survey: Survey | undefined;
+  since: number;
+  /** Of the last caller. Undefined while only a carrier waits. */
+  topic: Topic | undefined;
+  callers: number;
+  calledAt: number;
+  /** What was pending at the start, and at the last call or timeout. */
+  readonly firstPending: number;
+  lastPending: number;
 }
 
-/** Decides when the promise of an emit waits for the event's listeners, and which listener is too slow for that. */
-export class Backpressure {
-  private readonly open = new Map<ListenerSender, Wait>();
-  private readonly patience = new WeakMap<ListenerSender, { ms: number; at: number }>();
+/** Decides when the promise of an emit waits, on every path. See docs/internals/protocol/flow-control.md. */
+export class Pacer {
+  private readonly waits = new Map<Consumer, Wait>();
 
-  constructor(private readonly host: BackpressureHost) {}
+  /** @param isHandling whether this node's handlers are busy, and so may be the callers. */
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly warnings: Pick<BackpressureWarnings, 'add'>,
+    private readonly isHandling: () => boolean,
+  ) {}
 
-  get isWaiting(): boolean {
-    return this.open.size > 0;
+  isWaiting(consumer?: Consumer): boolean {
+    return this.waits.size > 0 && (consumer === undefined || this.waits.has(consumer));
   }
 
   /**
    * Returns a promise if the emit should wait.
-   * @param unsent events of the topic that are not in the backlogs yet.
+   * @param unsent events that are not in the consumers' backlogs yet.
    */
-  check(topic: Topic, listeners: readonly ListenerSender[], unsent: number, now: number): Promise<void> | undefined {
+  check(topic: Topic, consumers: readonly Consumer[], unsent: number, now: number): Promise<void> | undefined {
     let result: Promise<void> | undefined;
-    for (const listener of listeners) {
-      const open = this.open.size > 0 ? this.open.get(listener) : undefined;
-      if (open === undefined && !this.mustWait(listener, 1, unsent, now)) continue;
-      const { promise } = open?.wait ?? this.begin(listener, topic, listeners, now);
-      result = result?.then(() => promise) ?? promise;
+    let survey: Survey | undefined;
+    for (const consumer of consumers) {
+      let wait = this.waits.size > 0 ? this.waits.get(consumer) : undefined;
+      if (wait?.topic === undefined && !this.mustWait(consumer, unsent, now)) continue;
+      const pending = consumer.pending + unsent;
+      if (consumer.isBlockedBy((wait?.callers ?? 0) + 1) && !consumer.isMemoryShort) {
+        this.release(consumer, now);
+        consumer.allow(2 * pending);
+        continue;
+      }
+      if (wait === undefined) {
+        const isLevel = consumer.allowed > 0;
+        if (isLevel) consumer.poll(now);
+        wait = this.begin(consumer, isLevel ? undefined : (survey ??= new Survey(consumer, consumers, now)), now);
+        // Polling has sent them.
+        unsent = 0;
+      }
+      wait.topic = topic;
+      wait.callers++;
+      wait.calledAt = now;
+      wait.lastPending = pending;
+      result = afterBoth(result, wait.promise);
     }
     return result;
   }
 
-  /** Call when a listener has reported, or has gone. */
-  update(listener: ListenerSender, now: number): void {
-    if (this.open.size === 0) return;
-    const { backlog, load } = listener;
-    for (const each of this.open.values()) {
-      if (load.isBusy || backlog.confirmed < (each.working.get(listener) ?? Infinity)) continue;
-      each.working.delete(listener);
-      if (each.working.size <= each.minority) each.aloneSince = Math.min(each.aloneSince, now);
-    }
-    if (!this.mustWait(listener, RELEASE_SHARE, 0, now)) this.release(listener);
+  /** A carrier holds events back for one of their consumers, for as long as `isWaiting(consumer)`. */
+  hold(consumer: Consumer, all: readonly Consumer[], now: number): void {
+    if (!this.waits.has(consumer)) this.begin(consumer, new Survey(consumer, all, now), now);
   }
 
-  release(listener: ListenerSender): void {
-    this.open.get(listener)?.wait.release();
+  /** Call when a consumer's backlog has shrunk, or its state has changed. */
+  update(consumer: Consumer, now: number): void {
+    if (this.waits.size === 0 && consumer.allowed === 0) return;
+    for (const { survey } of this.waits.values()) survey?.update(consumer, now);
+    const hasCaughtUp = !consumer.isBehind(RELEASE_SHARE, 0, now);
+    const isAtLevel = this.waits.get(consumer)?.survey === undefined && consumer.pending <= consumer.allowed;
+    if (hasCaughtUp || isAtLevel || !consumer.isFollowed(now)) this.release(consumer, now);
+    if (hasCaughtUp) consumer.allow(0);
   }
 
-  /** Whether emits have stopped following the listener, so that its backlog may be dropped when memory runs out. */
-  isUnpaced(listener: ListenerSender, now: number): boolean {
-    return listener.load.isBehind || listener.load.slack > 0 || listener.isUnreachable(SILENT_MS, now);
+  release(consumer: Consumer, now: number, remainingMs?: number): void {
+    const wait = this.waits.get(consumer);
+    if (wait === undefined) return;
+    this.waits.delete(consumer);
+    this.scheduler.cancel(wait.timer);
+    this.charge(consumer, wait, now, remainingMs);
+    if (wait.survey === undefined && (consumer.levelMs += now - wait.since) >= LEVEL_MS) consumer.allow(0);
+    wait.resolve();
   }
 
-  private mustWait(listener: ListenerSender, share: number, unsent: number, now: number): boolean {
-    const { load, member } = listener;
-    const isFilling =
-      load.isLinkBehind(share, now) || (load.areHandlersBehind(share, unsent) && !this.host.isAwaitedBy(member.id));
-    if (!isFilling || load.isBehind || member.isDown) return false;
-    if (listener.isUnreachable(SILENT_MS, now)) {
-      this.host.leftBehind(listener, 'silent');
-      return false;
-    }
-    return load.pending > ((3 + share) / 4) * load.slack || this.host.isMemoryShort();
+  releaseAll(now: number): void {
+    for (const consumer of this.waits.keys()) this.release(consumer, now);
   }
 
-  private begin(listener: ListenerSender, topic: Topic, listeners: readonly ListenerSender[], since: number): EmitWait {
-    const { host } = this;
-    const { load, member } = listener;
-    const others = listeners.filter(other => other !== listener && !other.isUnreachable(SILENT_MS, since));
-    const describe = (): string => `${describeTopic(topic)} for ${host.nameOf(member.id)}`;
-    const { pending } = load;
-    const wait = host.waits.begin(describe, hasTimedOut => {
-      this.open.delete(listener);
-      // The listener finishes nothing, or callers keep coming. Either way, waiting only delays them.
-      if (hasTimedOut && load.pending >= pending) load.slack = 2 * load.pending;
-      // A pause says nothing about its rate.
-      if (member.silentSince === Infinity) this.charge(listener, since, Math.max(since, entry.aloneSince), host.now());
-    });
-    const working = new Map(others.map(other => [other, other.lane.last]));
-    const entry: Wait = { wait, working, minority: (others.length - 1) >> 1, aloneSince: Infinity };
-    this.open.set(listener, entry);
-    for (const other of others) if (!this.open.has(other)) other.poll(since);
-    listener.poll(since);
+  private mustWait(consumer: Consumer, unsent: number, now: number): boolean {
+    if (!consumer.isBehind(1, unsent, now) || !consumer.isFollowed(now)) return false;
+    // Near the memory limit a loop would lose events, so waiting gets another try.
+    if (consumer.isMemoryShort && !consumer.wasMemoryShort) consumer.allowed = 0;
+    return consumer.pending + unsent > consumer.allowed;
+  }
+
+  private begin(consumer: Consumer, survey: Survey | undefined, since: number): Wait {
+    let resolve!: () => void;
+    const promise = new Promise<void>(settle => (resolve = settle));
+    const timer = new Timer(now => this.timeOut(consumer, wait, now));
+    const levels = { firstPending: consumer.pending, lastPending: consumer.pending };
+    const wait: Wait = { promise, resolve, timer, survey, since, topic: undefined, callers: 0, calledAt: 0, ...levels };
+    this.waits.set(consumer, wait);
+    this.scheduler.at(timer, since + MAX_WAIT_MS);
     return wait;
   }
 
-  private charge(listener: ListenerSender, since: number, aloneSince: number, now: number): void {
-    const aloneMs = Math.max(0, now - aloneSince);
-    const before = this.patience.get(listener) ?? { ms: MAX_PATIENCE_MS, at: since };
-    const ms = Math.min(MAX_PATIENCE_MS, before.ms + PATIENCE_RATIO * (now - before.at - aloneMs)) - aloneMs;
-    this.patience.set(listener, { ms, at: now });
-    if (ms < 0) this.host.leftBehind(listener, 'slow');
+  private timeOut(consumer: Consumer, wait: Wait, now: number): void {
+    if (wait.callers === 0) return this.release(consumer, now, 0);
+    const { pending, isMemoryShort } = consumer;
+    const hasProgressed = pending < wait.lastPending;
+    // Loops would all have been waiting by then. These callers, such as HTTP routes, come regardless.
+    const isOutrun = wait.calledAt - wait.since >= MAX_WAIT_MS / 2;
+    // A loop that emits more at a time than the consumer takes in a second would fill the memory.
+    if (isMemoryShort && hasProgressed && !isOutrun && pending > wait.firstPending) {
+      this.charge(consumer, wait, now, 0);
+      if (!consumer.isFollowed(now)) return this.release(consumer, (wait.since = now));
+      [wait.since, wait.lastPending] = [now, pending];
+      return this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
+    }
+    // Half of what the rate of this one second suggests.
+    const remainingMs = hasProgressed && !isOutrun ? (MAX_WAIT_MS * pending) / (wait.lastPending - pending) / 2 : 0;
+    this.release(consumer, now, remainingMs);
+    // Handlers may wait for each other. Near the memory limit that takes more evidence.
+    const mayBeCycle = isMemoryShort ? wait.callers > 1 && consumer.isBlockedBy(wait.callers) : this.isHandling();
+    if (isOutrun || (mayBeCycle && !hasProgressed)) consumer.allow(2 * pending, isOutrun);
+    else if (wait.survey !== undefined) consumer.allow(pending);
+  }
+
+  private charge(consumer: Consumer, { since, survey, topic }: Wait, now: number, remainingMs?: number): void {
+    if (topic !== undefined && consumer.describe !== undefined)
+      this.warnings.add(since, now, () => `${topic.describe()} for ${consumer.describe!()}`);
+    // A pause says nothing about its rate.
+    const aloneSince = consumer.isPaused(now) ? undefined : survey?.aloneSince;
+    if (!consumer.patience.charge(since, aloneSince, now, remainingMs)) consumer.leaveBehind('slow');
   }
 }
 
-function describeTopic({ lane, pattern }: Topic): string {
-  if (pattern !== undefined) return describeValue(pattern);
-  return lane === '' ? 'broadcasts' : `channel ${describeValue(lane.slice(lane.indexOf(':') + 1))}`;
+/** Only the first promise may reject. */
+export function afterBoth(first?: Promise<void>, second?: Promise<void>): Promise<void> | undefined {
+  return first === undefined || second === undefined ? (first ?? second) : first.then(() => second);
 }

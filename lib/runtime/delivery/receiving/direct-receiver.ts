@@ -1,4 +1,11 @@
-import { type BroadcastEvent, isLive, type NodeId, Timer, type UnicastEvent } from '../../../engine/index.js';
+import {
+  areHandlersBusy,
+  type BroadcastEvent,
+  isLive,
+  type NodeId,
+  Timer,
+  type UnicastEvent,
+} from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
@@ -69,6 +76,12 @@ class Source extends Inbox {
   isLimiting = false;
   readonly requests: (() => void)[] = [];
   requestTicks = 0;
+  /** A greeting is answered once the gossip before it has arrived, which decides where this node's events begin. */
+  greeting: { readonly knownEpoch: number; readonly clockOffset: number; readonly after: number } | undefined;
+
+  override get isWaiting(): boolean {
+    return super.isWaiting || this.greeting !== undefined;
+  }
 
   /** Whether events that the emitter has announced are still to be delivered. */
   get isBehind(): boolean {
@@ -113,7 +126,8 @@ export class DirectReceiver {
     const source = this.sourceOf(from, topic.lane);
     if (flags & Flag.late) return source.delivered < previous ? source.report('delayed') : undefined;
     if (flags & Flag.farewell) {
-      if (last <= source.received || !this.wanted(topic, now - message.ageMs)) return;
+      const followsGossip = message.after >= (source.firstGossiped?.sequence ?? Infinity);
+      if (last <= source.received || !this.wanted(topic, now - message.ageMs, followsGossip)) return;
       source.addBatch({ ...message, previous: source.beforeFarewell }, arrival, now);
       return this.changed(source);
     }
@@ -156,7 +170,10 @@ export class DirectReceiver {
     if (origin === messenger.self.id || interest.of(lane) === undefined) return;
     const source = this.sourceOf(origin, lane);
     let owed = 0;
-    for (const { topic, sequence, at } of positions) if (sequence > owed && this.wanted(topic, at)) owed = sequence;
+    // Events after one that this node has got are promised to it, even if it was not ready then.
+    const followsGossip = offset !== undefined && source.firstGossiped !== undefined && this.parts.isOrdered(lane);
+    for (const { topic, sequence, at } of positions)
+      if (sequence > owed && this.wanted(topic, at, followsGossip)) owed = sequence;
     if (from === origin && settled !== undefined) {
       // A farewell: the emitter holds nothing back that it does not name or repeat.
       source.isOpen = false;
@@ -173,11 +190,11 @@ export class DirectReceiver {
     }
     if (from === origin && offset !== undefined) source.fence(offset, owed);
     if (from === origin && greeting !== undefined) {
-      const [knownEpoch, at] = greeting;
-      const since = at - (now - interest.grownAt(lane, knownEpoch));
+      const [knownEpoch, at, after = 0] = greeting;
+      // A repeated greeting is answered at once.
+      source.greeting = { knownEpoch, clockOffset: at - now, after: source.greeting === undefined ? after : 0 };
       source.isDetoured = isDetoured;
       source.isOpen ||= isDetoured;
-      this.report(source, { epoch: interest.of(lane)!.epoch, since: since < Infinity ? since : undefined });
     }
     this.changed(source);
   }
@@ -225,8 +242,21 @@ export class DirectReceiver {
     }
   }
 
-  private wanted({ lane, pattern, zones }: Topic, emittedAt: number): boolean {
-    return zones?.includes(this.settings.zone) !== false && this.parts.interest.wanted(lane, pattern, emittedAt);
+  private answerGreeting(source: Source): void {
+    const { interest } = this.parts;
+    const { knownEpoch, clockOffset } = source.greeting!;
+    source.greeting = undefined;
+    const grownAt = interest.grownAt(source.lane, knownEpoch);
+    const first = grownAt === interest.joinedAt ? source.firstGossiped : undefined;
+    const since = Math.min(grownAt, first?.at ?? Infinity) + clockOffset;
+    const epoch = interest.of(source.lane)?.epoch;
+    this.report(source, { epoch, since: since < Infinity ? since : undefined, gossiped: first?.sequence });
+  }
+
+  private wanted({ lane, pattern, zones }: Topic, emittedAt: number, hasJoined: boolean): boolean {
+    return (
+      zones?.includes(this.settings.zone) !== false && this.parts.interest.wanted(lane, pattern, emittedAt, hasJoined)
+    );
   }
 
   private sourceOf(origin: NodeId, lane: string): Source {
@@ -249,6 +279,7 @@ export class DirectReceiver {
   }
 
   private changed(source: Source): void {
+    if (source.greeting !== undefined && source.isDue(source.greeting)) this.answerGreeting(source);
     if (source.reported < source.askedAbout && source.delivered >= source.askedAbout) this.report(source);
     if (source.requests.length > 0 && (!source.isBehind || source.requestTicks >= REQUEST_TICKS))
       for (const run of source.requests.splice(0)) run();
@@ -277,7 +308,7 @@ export class DirectReceiver {
         source.giveUp(isMember ? 'delayed' : 'lost');
         source.stalledTicks = 0;
       }
-      if (!isMember) [source.isLimiting, source.busyTicks] = [false, 0];
+      if (!isMember) [source.isLimiting, source.busyTicks, source.greeting] = [false, 0, undefined];
       else if (source.isExpecting && source.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS)
         this.report(source, { wish: 'idle' });
       else if (source.isLimiting && source.quietTicks >= REPORT_TICKS) this.report(source);
@@ -286,7 +317,7 @@ export class DirectReceiver {
     }
   }
 
-  private report(source: Source, more?: Pick<Progress, 'wish' | 'epoch' | 'since'>): void {
+  private report(source: Source, more?: Partial<Progress>): void {
     const { id, lane, delivered } = source;
     const load = this.loadOf(source);
     source.reported = delivered;
@@ -303,8 +334,8 @@ export class DirectReceiver {
   private loadOf({ id, lane }: Source): Pick<Progress, 'waiting' | 'room' | 'isBusy'> {
     const load = lane === APPLICATION_LANE ? this.parts.handlerLoad(id) : undefined;
     if (load === undefined) return {};
-    const { waiting, room, utilization } = load;
-    const isBusy = waiting > 0 || utilization >= 1 / 2;
+    const { waiting, room } = load;
+    const isBusy = areHandlersBusy(load);
     return { waiting: waiting || undefined, room: room < Infinity ? room : undefined, isBusy: isBusy || undefined };
   }
 

@@ -1,6 +1,6 @@
 import { type MemberEvent, type NodeId, Timer } from '../../../engine/index.js';
 import { Kind } from '../../messaging/messages.js';
-import { encodeEvents, encodePositions, type PositionsMessage } from '../messages/direct-messages.js';
+import { encodeEvents, encodePositions, type PositionsMessage, QUEUED } from '../messages/direct-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DirectReceiver } from './direct-receiver.js';
 
@@ -73,8 +73,9 @@ export class FailedEmitters {
     const inbox = [...this.receiver.inboxesOf(origin)].find(each => each.lane === lane);
     inbox?.kept.forEach(({ message, emittedAt }) => {
       // The first message to this node says nothing about the events before it joined.
-      if (message.last <= lacks || message.previous === 0) return;
-      const body = Buffer.concat([Buffer.from(origin, 'hex'), encodeEvents({ ...message, ageMs: now - emittedAt })]);
+      if (message.last <= lacks || message.previous === 0 || message.passes === QUEUED) return;
+      const copy = { ...message, after: message.passes ?? message.after, passes: undefined, ageMs: now - emittedAt };
+      const body = Buffer.concat([Buffer.from(origin, 'hex'), encodeEvents(copy)]);
       messenger.send(to, Kind.eventsRelayed, message.last, body, 0);
     });
   }

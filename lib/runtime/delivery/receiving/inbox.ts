@@ -8,8 +8,9 @@ import {
   readUint,
 } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
-import { type EventsMessage, Flag, LENGTH_BYTES } from '../messages/direct-messages.js';
+import { type EventsMessage, Flag, QUEUED } from '../messages/direct-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { LENGTH_BYTES } from '../log/batch.js';
 import { Positions } from '../log/topic.js';
 
 /** Estimated memory of a held message besides its payload. */
@@ -61,6 +62,13 @@ export class Inbox {
   /** The last gossiped event that was delivered, and the last that may no longer be, by their own sequences. */
   private gossiped = 0;
   private overtaken = 0;
+  /** Direct events have passed the unwanted gossiped ones up to this sequence, and perhaps some that were still queued. */
+  private passed = 0;
+  private hasPassedQueued = false;
+  /** The direct sequence that the last delivered gossiped event followed. */
+  private followed = 0;
+  /** The first gossiped event that has arrived. */
+  firstGossiped: { readonly sequence: number; readonly at: number } | undefined;
   private lastSequence = 0;
   private isReportDue = false;
   private readonly batches = new Fifo<HeldBatch>();
@@ -110,7 +118,8 @@ export class Inbox {
 
   addGossiped(event: BroadcastEvent): void {
     const { follows, offset } = this;
-    if (this.bytes === 0 && !this.mustWaitFor(follows)) return this.deliverGossiped(event, offset);
+    this.firstGossiped ??= { sequence: event.sequence, at: this.parts.engine.now };
+    if (this.bytes === 0 && !this.mustWaitFor(follows)) return this.deliverGossiped(event, follows, offset);
     const { origin, sequence, hops, receivedFrom, payload } = event;
     const copy = new BroadcastEvent(origin, sequence, hops, receivedFrom, payload.slice(), 0, payload.length);
     this.events.push({ event: copy, follows, offset });
@@ -135,7 +144,7 @@ export class Inbox {
         this.deliverBatch(batch);
       } else if (!isBatchNext && held !== undefined && (batch !== undefined || !this.mustWaitFor(held.follows))) {
         this.bytes -= events.shift()!.event.end + HELD_BYTES;
-        this.deliverGossiped(held.event, held.offset);
+        this.deliverGossiped(held.event, held.follows, held.offset);
       } else return;
     }
   }
@@ -186,7 +195,7 @@ export class Inbox {
   }
 
   /** Whether the gossiped events before the message are done with. The engine's queue may still hold one. */
-  private isDue({ after }: EventsMessage): boolean {
+  isDue({ after }: Pick<EventsMessage, 'after'>): boolean {
     if (after <= this.gossiped || after <= this.overtaken || !this.parts.isOrdered(this.lane)) return true;
     const { engine } = this.parts;
     return engine.waitingEvents === 0 && engine.hasSettled(this.id, after);
@@ -200,7 +209,7 @@ export class Inbox {
 
   private deliverBatch({ message, arrival, emittedAt }: HeldBatch): void {
     const { parts, lane } = this;
-    const { flags, topic, last, after, count, payloads } = message;
+    const { flags, topic, last, after, passes = after, count, payloads } = message;
     const { counters } = parts.engine.context;
     const isOrdered = parts.isOrdered(lane);
     if (last > this.delivered) this.steps++;
@@ -217,7 +226,10 @@ export class Inbox {
       return this.report('too_large', count);
     }
     // Had it been promised to this node, the fence would have held the later event, or a loss been reported.
-    if (isOrdered && after < this.gossiped) return void (counters.eventsTooLate += count);
+    const isLate = passes === QUEUED ? last <= this.followed : passes < this.gossiped;
+    if (isOrdered && isLate) return void (counters.eventsTooLate += count);
+    this.hasPassedQueued = passes === QUEUED;
+    if (isOrdered && !this.hasPassedQueued) this.passed = passes;
     if (this.isReportDue) this.raiseMissed();
     const { origin } = this;
     const { hops, receivedFrom } = arrival;
@@ -230,14 +242,16 @@ export class Inbox {
     }
   }
 
-  private deliverGossiped(event: BroadcastEvent, offset: number): void {
+  private deliverGossiped(event: BroadcastEvent, follows: number, offset: number): void {
     const { parts, lane } = this;
     if (event.sequence <= this.overtaken) return void parts.engine.context.counters.eventsTooLate++;
+    if (event.sequence <= this.passed) return;
+    this.followed = follows;
     this.gossiped = Math.max(this.gossiped, event.sequence);
     this.steps++;
     if (this.isReportDue) this.raiseMissed();
     // Without the fence, which may have been lost, the sequence must still ascend.
-    const isLow = event.sequence + offset <= this.lastSequence && parts.isOrdered(lane);
+    const isLow = event.sequence + offset <= this.lastSequence && parts.isOrdered(lane) && !this.hasPassedQueued;
     const sequence = (this.lastSequence = isLow ? this.lastSequence + 1 : event.sequence + offset);
     if (sequence === event.sequence) return parts.deliver(lane, event);
     const { origin, hops, receivedFrom, bytes, start, end } = event;

@@ -1,0 +1,127 @@
+import { BroadcastEvent } from '../../engine/index.js';
+import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import { APPLICATION_LANE } from '../directory/interest.js';
+import { channelOf, zoneOfChannel } from '../events/channel.js';
+import { QUIET_MS, SMALL_BYTES } from '../pump/engine-pump.js';
+import type { Route } from './direct/audiences.js';
+import type { DirectSender } from './direct/direct-sender.js';
+import type { GossipSender } from './gossip/gossip-sender.js';
+import type { GroupEmitter } from './groups/group-emitter.js';
+import type { DeliveryParts } from './messages/delivery-parts.js';
+import { afterBoth, type Pacer } from './pacing/pacer.js';
+
+/** Probes show how gossip spreads, so they are always gossiped. */
+const PROBE_LANE = zoneOfChannel(PROBE_CHANNEL);
+
+/** Of small events that are emitted at one time, backpressure is judged for the first, and then for every so many. */
+const CHECKED_EVENTS = 16;
+
+/** A direct event leaves one sequence free for so many bytes of the queued gossip before it. */
+const RESERVED_BYTES = 256;
+
+/** Takes each event of this node: logs it, passes it to its carriers, and asks the pacer about its promise. */
+export class Emitter {
+  private sentAt = -Infinity;
+  private ownSequence = 0;
+
+  constructor(
+    private readonly settings: NodeSettings,
+    private readonly parts: DeliveryParts,
+    private readonly pacer: Pacer,
+    private readonly direct: DirectSender,
+    private readonly gossip: GossipSender,
+    private readonly groups: GroupEmitter,
+  ) {}
+
+  /**
+   * Copies the payload. Resolves when the consumers have room for more. Throws if the event is refused.
+   * @param pattern as it was passed to `emit()`. Undefined for a raw broadcast.
+   * @param routedAs the pattern in the payload, which a serializer may have changed. Undefined sends the event to every
+   * listener, and to no queue group.
+   */
+  emit(payload: Uint8Array, zones: readonly string[] | undefined, pattern?: string, routedAs?: string): Promise<void> {
+    const { direct, groups, parts } = this;
+    const now = parts.pump.timeOfMessage();
+    const route = this.findRoute(zones, routedAs, now);
+    const { topic, audience } = route;
+    const groupPattern = routedAs === undefined ? undefined : pattern;
+    const isGossiped = payload.length >= audience.gossipFromBytes;
+    let wait: Promise<void> | undefined;
+    if (isGossiped) {
+      this.gossip.sendFence(audience.lane, now);
+      const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
+      wait = this.gossip.send(route, payload, zones, now);
+      if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern, now);
+      this.deliverToSelf(payload, zones, sequence);
+    } else this.deliverToSelf(payload, zones, this.sendDirectly(route, payload, groupPattern, now));
+    if (pattern !== undefined) parts.meters.emitted(pattern).count++;
+    if (!audience.isWanted && (groupPattern === undefined || !groups.hasGroups(groupPattern, topic.zones)))
+      this.countUnwanted(groupPattern, routedAs);
+    wait = afterBoth(wait, this.checkListeners(route, isGossiped, payload.length, now));
+    if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
+    const accepted = parts.queue.accepted(payload.length);
+    return wait ?? accepted;
+  }
+
+  private findRoute(zones: readonly string[] | undefined, pattern: string | undefined, now: number): Route {
+    const { audiences } = this.direct;
+    const lane = channelOf(zones) ?? APPLICATION_LANE;
+    if (lane !== APPLICATION_LANE) zones = undefined;
+    // An incomplete list may lack members that only gossip reaches.
+    const isKnown = this.parts.join.hasMemberList(now) && lane !== PROBE_LANE;
+    return isKnown ? audiences.find(lane, pattern, zones, now) : audiences.toEveryone(lane, pattern, zones);
+  }
+
+  /** Returns the event's sequence. */
+  private sendDirectly(
+    { topic, audience }: Route,
+    payload: Uint8Array,
+    groupPattern: string | undefined,
+    now: number,
+  ): number {
+    const { direct } = this;
+    const { engine, pump, queue } = this.parts;
+    const { lane, listeners } = audience;
+    direct.makeRoom(audience, payload.length, now);
+    if (lane.followsGossip) lane.offset += Math.ceil(queue.memoryOf(lane.name) / RESERVED_BYTES);
+    const sequence = engine.lastSequence + ++lane.offset;
+    engine.now = now;
+    engine.context.counters.broadcastsSent++;
+    direct.batcher.add(audience, topic, payload, sequence, groupPattern, now);
+    // With nothing to send, the node stays quiet for the copy that a queue group gets next.
+    if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) direct.flush();
+    else pump.drainAfterMessage(payload.length);
+    this.sentAt = now;
+    return sequence;
+  }
+
+  private checkListeners(route: Route, isGossiped: boolean, bytes: number, now: number): Promise<void> | undefined {
+    const { topic, audience } = route;
+    const isBatched = ++audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
+    if (isBatched && !this.pacer.isWaiting()) return undefined;
+    const listeners = isGossiped ? this.gossip.listenersOf(route) : audience.listeners;
+    for (const listener of listeners) listener.countOffered(audience.unchecked, now);
+    audience.checkedAt = now;
+    audience.unchecked = 0;
+    return this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);
+  }
+
+  private countUnwanted(pattern: string | undefined, routedAs: string | undefined): void {
+    const { interest, unhandled, directory } = this.parts;
+    if (this.direct.isAlone) this.direct.countUndelivered(1);
+    if (pattern !== undefined && !interest.of(APPLICATION_LANE)?.matches(routedAs))
+      unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
+  }
+
+  private deliverToSelf(payload: Uint8Array, zones: readonly string[] | undefined, sequence: number): void {
+    const { settings, parts } = this;
+    if (!settings.deliverToSelf || zones?.includes(settings.zone) === false) return;
+    const { self } = parts.messenger;
+    // An event that waits for the links has no sequence of its own yet.
+    this.ownSequence = Math.max(this.ownSequence + 1, sequence);
+    // `Buffer.slice()` would share memory, which the caller may change.
+    const event = new BroadcastEvent(self, this.ownSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);
+    settings.network.endOfTurn(() => parts.deliver(APPLICATION_LANE, event));
+  }
+}

@@ -1,0 +1,107 @@
+import type { GossipProgress, GwyhEngine } from '../../../engine/index.js';
+import { APPLICATION_LANE } from '../../directory/interest.js';
+import type { Recipient } from '../direct/listener-sender.js';
+import { type HandlerReport, PacedListener, type PacingHost } from '../pacing/paced-listener.js';
+import { PATIENCE_RATIO } from '../pacing/patience.js';
+import { GossipBacklog, type Ledger } from './ledger.js';
+
+/** A full link also carries duplicates, so its listener looks this much slower than it is. */
+const DUPLICATES_RATIO = 1.6;
+
+/** A listener that has not answered a poll for this long has paused, ms. */
+const PAUSE_MS = 500;
+
+/** A listener that was left behind is followed again when it has kept up for this long, ms. */
+const RECOVERY_MS = 3_000;
+
+/** Earlier releases do not say how many events wait for handlers. They keep at least so many. */
+const ASSUMED_WAITING = 32;
+
+export interface GossipHost extends PacingHost {
+  readonly engine: Pick<GwyhEngine, 'poller' | 'lastSequence'>;
+  poll(): void;
+}
+
+/** A listener of one lane's gossiped events, as far as its reports show. Times are monotonic ms. */
+export class GossipListener extends PacedListener {
+  readonly backlog: GossipBacklog;
+  /** The sequence from which its backlog could overflow an outbox or the repair caches. */
+  limit = Infinity;
+  reportedAt = 0;
+  /** Whether its rate stands for the audience. */
+  isTypical = false;
+  private settled = 0;
+  private unansweredSince = Infinity;
+  private behindAt = 0;
+
+  constructor(
+    readonly member: Recipient,
+    private readonly ledger: Ledger,
+    private readonly host: GossipHost,
+  ) {
+    super(host);
+    this.backlog = new GossipBacklog(ledger);
+  }
+
+  get areHandlersFull(): boolean {
+    return this.room < 0;
+  }
+
+  get isMemoryShort(): boolean {
+    return this.areHandlersFull || this.host.engine.lastSequence >= this.limit;
+  }
+
+  protected get head(): number {
+    return this.ledger.lastSequence;
+  }
+
+  receive(progress: GossipProgress, lane: string, now: number): void {
+    const { maxUnsettled, maxInFlight } = this.host.engine.poller.lead;
+    const { backlog } = this;
+    const confirmedBytes = backlog.confirm(progress.arrived);
+    if (backlog.events === 0 || this.reportedAt === 0) this.idleAt = now;
+    this.settled = progress.settled;
+    this.limit = Math.min(progress.settled + maxUnsettled, progress.arrived + maxInFlight);
+    this.reportedAt = now;
+    this.unansweredSince = Infinity;
+    this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
+    this.patience.ratio = PATIENCE_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
+    if (this.settled < this.host.engine.poller.evicted && this.head >= this.limit) this.leaveBehind('slow');
+    if (this.isBehind(1, 0, now) || this.room < Infinity) this.behindAt = now;
+  }
+
+  review(now: number): void {
+    if (this.isBehind(1, 0, now)) this.behindAt = now;
+    else if (now - this.behindAt >= RECOVERY_MS) this.leftBehind = undefined;
+  }
+
+  override isBehind(share: number, unsent: number, now: number): boolean {
+    return this.head - this.settled >= share * (this.limit - this.settled) || super.isBehind(share, unsent, now);
+  }
+
+  isUnreachable(forMs: number, now: number): boolean {
+    return now - this.unansweredSince >= forMs;
+  }
+
+  override isPaused(now: number): boolean {
+    return this.isUnreachable(PAUSE_MS, now);
+  }
+
+  override poll(now: number): void {
+    this.unansweredSince = Math.min(this.unansweredSince, now);
+    this.host.poll();
+  }
+
+  override watch(now: number): (() => boolean) | undefined {
+    return this.isTypical ? super.watch(now) : undefined;
+  }
+
+  private readHandlers({ handlers, eventLimit, arrived, isBusy }: GossipProgress): HandlerReport {
+    if (eventLimit === Infinity) return { isBusy };
+    const [waiting, room] = handlers ?? [
+      ASSUMED_WAITING,
+      Math.floor((eventLimit - arrived) / this.ledger.newestSegments),
+    ];
+    return { waiting, room: eventLimit === 0 ? -1 : room, isBusy: isBusy || handlers === undefined };
+  }
+}

@@ -1,0 +1,216 @@
+import { BYSTANDER_POSITION, type GossipProgress, type NodeId, NOTICE_ZONE, Timer } from '../../../engine/index.js';
+import { APPLICATION_LANE } from '../../directory/interest.js';
+import { channelOf } from '../../events/channel.js';
+import { Kind } from '../../messaging/messages.js';
+import type { Route } from '../direct/audiences.js';
+import type { DirectSender } from '../direct/direct-sender.js';
+import type { Recipient } from '../direct/listener-sender.js';
+import type { GossipRun } from '../log/gossip-order.js';
+import type { Lane } from '../log/lane.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { encodePositions } from '../messages/direct-messages.js';
+import type { Notices } from '../messages/notices.js';
+import type { Pacer } from '../pacing/pacer.js';
+import { GossipLane } from './gossip-lane.js';
+import { type GossipHost, GossipListener } from './gossip-listener.js';
+
+/** Reports are not retransmitted, so listeners that something waits for are polled at this interval, ms. */
+const REVIEW_MS = 200;
+
+/** A listener that has not reported for this long is forgotten, ms. One that was left behind is remembered for longer. */
+const FORGET_MS = 5_000;
+const FORGET_LEFT_BEHIND_MS = 30_000;
+
+/** Events are a burst when this part of the lead was sent within `REVIEW_MS`, or without the send queue running empty. */
+const BURST_SHARE = 1 / 4;
+
+/** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */
+export class GossipSender {
+  /** From then on, the handlers' backlog is a better place for events than the send queue. */
+  isClosing = false;
+  /** Those with events that can still be retransmitted. */
+  private readonly lanes = new Map<Lane, GossipLane>();
+  /** Members that have reported, and want none of these events. */
+  private readonly bystanders = new Set<NodeId>();
+  private readonly host: GossipHost;
+  private readonly timer = new Timer(now => this.review(now));
+  /** No followed listener's backlog is full before this sequence. */
+  private limit = Infinity;
+  private burst = { from: 0, at: 0 };
+  private heldFor: GossipListener | undefined;
+
+  constructor(
+    private readonly parts: DeliveryParts,
+    private readonly direct: DirectSender,
+    private readonly notices: Notices,
+    private readonly pacer: Pacer,
+  ) {
+    this.host = {
+      engine: parts.engine,
+      nameOf: id => direct.nameOf(id),
+      leftBehind: (id, reason) => direct.leftBehind(id, reason),
+      poll() {
+        parts.engine.poller.isRequested = true;
+        parts.pump.drainSoon();
+      },
+    };
+  }
+
+  /** Copies the payload. Returns a promise if the emit should wait for the links. Throws if the send queue is full. */
+  send(
+    route: Route,
+    payload: Uint8Array,
+    zones: readonly string[] | undefined,
+    now: number,
+  ): Promise<void> | undefined {
+    const { lane, bystanders } = route.audience;
+    if (!this.parts.queue.trySend(payload, zones)) return this.enqueue(route, payload, zones, now);
+    return void this.recordSent(lane, lane.runFor(route.topic.zones, bystanders), payload.length);
+  }
+
+  /** The engine has taken a channel's message from before the start. */
+  recordEarly(channel: string, bytes: number): void {
+    const { lane, bystanders } = this.direct.audiences.toEveryone(channel).audience;
+    this.recordSent(lane, lane.runFor(undefined, bystanders), bytes);
+  }
+
+  listenersOf(route: Route): GossipListener[] {
+    return this.laneOf(route.audience.lane).listenersOf(route);
+  }
+
+  /**
+   * Whether a message may be sent now. Only a burst is held back, and only when a followed listener's backlog is
+   * full. A steady stream that outruns a listener leaves it behind instead, or its delay would grow without end.
+   */
+  admits(zones: readonly string[] | undefined, now: number): boolean {
+    const { engine, queue } = this.parts;
+    if (queue.length > 0) this.burst.at = now;
+    else if (now - this.burst.at >= REVIEW_MS) this.burst = { from: engine.lastSequence, at: now };
+    if (engine.lastSequence < this.limit || zones?.[0] === NOTICE_ZONE) return true;
+    const isEvent = channelOf(zones) === undefined;
+    if (isEvent && this.heldFor !== undefined && this.pacer.isWaiting(this.heldFor)) return false;
+    const isBurst = engine.lastSequence - this.burst.from >= BURST_SHARE * engine.poller.lead.maxUnsettled;
+    let limit = Infinity;
+    for (const { listeners } of this.lanes.values()) {
+      for (const listener of listeners.values()) {
+        if (listener.leftBehind !== undefined) continue;
+        limit = Math.min(limit, listener.areHandlersFull ? 0 : listener.limit);
+        const isFull =
+          engine.lastSequence >= listener.limit || (listener.areHandlersFull && isEvent && !this.isClosing);
+        if (!isFull || (isEvent && zones?.includes(listener.member.zone) === false) || !listener.isFollowed(now))
+          continue;
+        if (isBurst) {
+          this.pacer.hold((this.heldFor = listener), [...listeners.values()], now);
+          return false;
+        }
+        if (listener.isOutrun && listener.areHandlersFull) listener.leaveBehind('slow');
+      }
+    }
+    this.limit = limit;
+    if (isEvent) this.heldFor = undefined;
+    return true;
+  }
+
+  receive(progress: GossipProgress, now: number): void {
+    const member = this.direct.audiences.get(progress.listener);
+    if (member === undefined) return;
+    this.bystanders.add(member.id);
+    for (const each of this.lanes.values()) {
+      const { lane, ledger, listeners } = each;
+      if (progress.settled === BYSTANDER_POSITION || !this.isWantedBy(member, lane)) {
+        this.forget(each, member.id, now);
+        continue;
+      }
+      const listener = listeners.get(member.id) ?? new GossipListener(member, ledger, this.host);
+      listeners.set(member.id, listener);
+      if (!member.isVisitor) this.bystanders.delete(member.id);
+      // A member of release 0.3.0 may ignore the events, which would make every handler look slow.
+      each.isHandled ||= progress.isHandling && lane.name === APPLICATION_LANE;
+      listener.isTypical =
+        progress.isSampled && (member.interest !== undefined || progress.isHandling || !each.isHandled);
+      listener.receive(progress, lane.name, now);
+      this.limit = Math.min(this.limit, listener.areHandlersFull ? 0 : listener.limit);
+      this.pacer.update(listener, now);
+    }
+    this.parts.scheduler.after(this.timer, REVIEW_MS);
+  }
+
+  private isWantedBy({ interest, zone }: Recipient, lane: Lane): boolean {
+    if (interest?.lanes.has(lane.name) === false) return false;
+    return lane.gossiped.last(zone, interest?.lanes.get(lane.name)) > this.parts.engine.poller.evicted;
+  }
+
+  /** Call before `send()`. Tells the listeners which direct events precede the gossiped one. */
+  sendFence(lane: Lane, now: number): void {
+    const { offset } = lane;
+    if (lane.fence.offset === offset) return;
+    this.direct.flush();
+    const positions = lane.positions.all.filter(({ sequence }) => sequence > lane.fence.last);
+    const body = encodePositions({ origin: this.direct.self, lane: lane.name, positions, offset }, now);
+    this.notices.send(undefined, Kind.eventPositions, 0, body, lane.name);
+    lane.fence = { last: lane.last, offset };
+  }
+
+  private enqueue(
+    { topic, audience }: Route,
+    payload: Uint8Array,
+    zones: readonly string[] | undefined,
+    now: number,
+  ): Promise<void> | undefined {
+    const { lane } = audience;
+    const { length } = payload;
+    const sent = this.parts.queue.enqueue(payload, zones, () => {
+      this.recordSent(lane, run, length);
+      if (--run.queued === 0) this.direct.resume(this.parts.engine.now);
+      this.pacer.update(this.laneOf(lane), this.parts.engine.now);
+    });
+    const run = lane.runFor(topic.zones, audience.bystanders);
+    run.queued++;
+    // A closing node logs what it could not send. Only callers that are still waiting get the error too.
+    sent.catch(() => undefined);
+    return this.pacer.check(topic, [this.laneOf(lane)], 0, now)?.then(() => (this.isClosing ? sent : undefined));
+  }
+
+  private recordSent(lane: Lane, run: GossipRun, bytes: number): void {
+    const { lastSequence, poller, now } = this.parts.engine;
+    run.sequence = lastSequence;
+    lane.gossipedAt = now;
+    this.laneOf(lane).ledger.add(lastSequence, bytes, poller.evicted);
+  }
+
+  private laneOf(lane: Lane): GossipLane {
+    let found = this.lanes.get(lane);
+    if (found === undefined) this.lanes.set(lane, (found = new GossipLane(lane, this.parts.queue)));
+    return found;
+  }
+
+  private forget({ listeners }: GossipLane, id: NodeId, now: number): void {
+    const listener = listeners.get(id);
+    if (listeners.delete(id)) this.pacer.release(listener!, now);
+  }
+
+  private review(now: number): void {
+    const { engine, scheduler, pump, queue } = this.parts;
+    const { poller } = engine;
+    const leftBehind = new Set<NodeId>();
+    for (const each of this.lanes.values()) {
+      for (const [id, listener] of each.listeners) {
+        listener.review(now);
+        if (this.pacer.isWaiting(listener)) {
+          listener.poll(now);
+          this.pacer.update(listener, now);
+        }
+        const maxAgeMs = listener.leftBehind === undefined ? FORGET_MS : FORGET_LEFT_BEHIND_MS;
+        if (now - listener.reportedAt >= maxAgeMs || !this.direct.audiences.get(id)) this.forget(each, id, now);
+        else if (listener.leftBehind === 'slow') leftBehind.add(id);
+      }
+      if (each.listeners.size > 0) scheduler.after(this.timer, REVIEW_MS);
+      else if (each.lane.gossiped.last() <= poller.evicted) this.lanes.delete(each.lane);
+    }
+    for (const id of this.bystanders) if (!this.direct.audiences.get(id)) this.bystanders.delete(id);
+    if (leftBehind.size > poller.leftBehind.length) this.host.poll();
+    poller.leftBehind = [...leftBehind];
+    poller.unfollowed = new Set([...leftBehind, ...this.bystanders]);
+    if (queue.length > 0) pump.drainSoon();
+  }
+}

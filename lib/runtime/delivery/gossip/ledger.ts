@@ -1,0 +1,69 @@
+/** Entries are removed so many at a time. */
+const TRIM_EVENTS = 256;
+
+/** A lane's recent gossiped events. Turns a listener's sequence into the events and bytes that it lacks. */
+export class Ledger {
+  /** Of all events so far. */
+  events = 0;
+  bytes = 0;
+  /** Of the last event. */
+  lastSequence = 0;
+  newestBytes = 0;
+  newestSegments = 1;
+  private readonly sequences: number[] = [];
+  private readonly bytesBefore: number[] = [];
+
+  /** @param evicted events up to this sequence can be forgotten. */
+  add(sequence: number, bytes: number, evicted: number): void {
+    const { sequences, bytesBefore } = this;
+    const half = sequences.length >> 1;
+    if (half >= TRIM_EVENTS && sequences[half]! <= evicted)
+      for (const list of [sequences, bytesBefore]) list.splice(0, half);
+    sequences.push(sequence);
+    bytesBefore.push(this.bytes);
+    this.events++;
+    this.bytes += this.newestBytes = bytes;
+    this.newestSegments = Math.ceil((bytes + 1) / 1_100);
+    this.lastSequence = sequence;
+  }
+
+  /** The totals of the events that end at or before the sequence. */
+  totalsAt(sequence: number): { events: number; bytes: number } {
+    const { sequences } = this;
+    let [low, high] = [0, sequences.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (sequences[middle]! <= sequence) low = middle + 1;
+      else high = middle;
+    }
+    return { events: this.events - sequences.length + low, bytes: this.bytesBefore[low] ?? this.bytes };
+  }
+}
+
+/** The events of a ledger that one listener has not confirmed. */
+export class GossipBacklog {
+  confirmed = 0;
+  private totals: { events: number; bytes: number } | undefined;
+
+  constructor(private readonly ledger: Ledger) {}
+
+  get events(): number {
+    return this.ledger.events - this.totals!.events;
+  }
+
+  get bytes(): number {
+    return this.ledger.bytes - this.totals!.bytes;
+  }
+
+  get newestBytes(): number {
+    return this.ledger.newestBytes;
+  }
+
+  /** Must be called first. Returns the bytes that were confirmed since the last call. */
+  confirm(sequence: number): number {
+    const before = this.totals;
+    this.confirmed = Math.max(this.confirmed, sequence);
+    this.totals = this.ledger.totalsAt(this.confirmed);
+    return this.totals.bytes - (before ?? this.totals).bytes;
+  }
+}

@@ -1,0 +1,53 @@
+import { readUint } from '../../../engine/index.js';
+import type { GossipOrder } from './gossip-order.js';
+import type { Topic } from './topic.js';
+
+/** Before each payload. */
+export const LENGTH_BYTES = 4;
+
+/** Consecutive events of one audience. The log and the backlogs of its listeners share it. */
+export interface Batch {
+  /** Of the last event, and of each event if they differ. */
+  topic: Topic;
+  topics: Topic[] | undefined;
+  /** The sequence of the last event. 0 for gossiped events, which are kept only for queue groups. */
+  last: number;
+  /** The first event's sequence in queue groups, or 0 if they do not get it. */
+  readonly groupSequence: number;
+  /** The pattern that queue groups match, if it is not the topic's. */
+  readonly groupPattern: string | undefined;
+  count: number;
+  payloads: Uint8Array;
+  /** When the last event was emitted, monotonic ms. */
+  at: number;
+  readonly after: GossipOrder;
+  /** The backlogs that hold it, and those of them that have not sent it yet. */
+  holders: number;
+  unsent: number;
+  /** Whether a listener has confirmed it, or it was counted as undelivered. */
+  isSettled: boolean;
+  /** The memory of its payloads, if a later batch may reuse that. Unset when a unicast queue might outlast the backlogs. */
+  page: Uint8Array | undefined;
+}
+
+/** Views of a batch with one event each. */
+export function splitBatch(batch: Batch): Batch[] {
+  const { topic, topics, last, groupSequence, count, payloads } = batch;
+  let end = 0;
+  return Array.from({ length: count }, (_, i) => ({
+    ...batch,
+    topic: topics?.[i] ?? topic,
+    topics: undefined,
+    last: last && last - count + 1 + i,
+    groupSequence: groupSequence && groupSequence + i,
+    count: 1,
+    payloads: payloads.subarray(end, (end += LENGTH_BYTES + readUint(payloads, end, LENGTH_BYTES))),
+  }));
+}
+
+/** Visits the batch's topics, each with the sequence and number of the events that it stands for. */
+export function forEachTopic(batch: Batch, visit: (topic: Topic, last: number, count: number) => void): void {
+  const { topic, topics, last, count } = batch;
+  if (topics === undefined) visit(topic, last, count);
+  else for (let i = 0; i < count; i++) visit(topics[i]!, last - count + 1 + i, 1);
+}

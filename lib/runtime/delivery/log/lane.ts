@@ -1,0 +1,43 @@
+import type { LaneInterest } from '../../directory/interest.js';
+import { GossipOrder, type GossipRun } from './gossip-order.js';
+import { Positions, Topic } from './topic.js';
+
+/** This node's own events of one lane. */
+export class Lane {
+  /** Stands for the lane in messages without events. */
+  readonly topic: Topic;
+  /** How many events were sent directly. A gossiped event's sequence is raised by it, so that all of them ascend. */
+  offset = 0;
+  /** Sequence of the last batch. */
+  last = 0;
+  gossiped = new GossipOrder();
+  gossipedAt = -Infinity;
+  /** The values of `last` and `offset` that were announced in the broadcast stream. */
+  fence = { last: 0, offset: 0 };
+  readonly positions = new Positions();
+  /** The same for the batches that have left the log. */
+  readonly expired = new Positions();
+  private latest: { run: GossipRun; bystanders: object; offset: number } | undefined;
+
+  constructor(
+    readonly name: string,
+    readonly unicastLane: number,
+  ) {
+    this.topic = new Topic(name);
+  }
+
+  /** Whether the last event was gossiped. */
+  get followsGossip(): boolean {
+    return this.latest?.offset === this.offset;
+  }
+
+  /** The run that the next gossiped event belongs to. @param bystanders also identifies the audience, and so the zones. */
+  runFor(zones: readonly string[] | undefined, bystanders: ReadonlySet<LaneInterest>): GossipRun {
+    const { latest, offset } = this;
+    if (latest?.bystanders === bystanders && this.followsGossip) return latest.run;
+    const run = { sequence: 0, queued: 0 };
+    this.gossiped = this.gossiped.append(run, zones, bystanders);
+    this.latest = { run, bystanders, offset };
+    return run;
+  }
+}

@@ -1,0 +1,27 @@
+const MAX_FREE_BYTES = 2_097_152;
+
+/** Reuses the memory of batches. Allocating outside the heap makes the application run full garbage collections. */
+export class PagePool {
+  private readonly free = new Map<number, Uint8Array[]>();
+  private bytes = 0;
+
+  /** Returns at least so many bytes, and at most a quarter more. */
+  take(bytes: number): Uint8Array {
+    const step = 2 ** (29 - Math.clz32(bytes));
+    const size = step * Math.ceil(bytes / step);
+    const page = this.free.get(size)?.pop();
+    if (page !== undefined) this.bytes -= size;
+    return page ?? Buffer.allocUnsafe(size);
+  }
+
+  give(page: Uint8Array): void {
+    if (this.bytes > MAX_FREE_BYTES) this.clear();
+    this.bytes += page.length;
+    if (!this.free.get(page.length)?.push(page)) this.free.set(page.length, [page]);
+  }
+
+  clear(): void {
+    this.free.clear();
+    this.bytes = 0;
+  }
+}

@@ -1,0 +1,117 @@
+import type { NodeId } from '../../../engine/index.js';
+import type { LeftBehindReason } from '../../warnings/left-behind-warnings.js';
+import { Consumer } from './consumer.js';
+
+/** Emits wait this long for a listener that has stopped answering, ms. */
+export const SILENT_MS = 1_500;
+
+/** The high-water mark of a backlog is what the listener took in the last second, within these bounds. */
+const MIN_MARK_BYTES = 65_536;
+const MAX_MARK_BYTES = 4_194_304;
+const HALF_SECOND_MS = 500;
+
+/** What an idle listener may be sent in the first half second, before it has shown its rate. */
+export const INITIAL_BYTES = 262_144;
+
+/** What a listener reports about its handlers. As in `HandlerLoad`; `room` is absent for no limit. */
+export interface HandlerReport {
+  readonly waiting?: number | undefined;
+  readonly room?: number | undefined;
+  /** Whether handlers are still working through earlier events. */
+  readonly isBusy?: boolean | undefined;
+}
+
+export interface PacingHost {
+  nameOf(id: NodeId): string;
+  leftBehind(id: NodeId, reason: LeftBehindReason): void;
+}
+
+/** How far a listener is behind, whether its events are sent directly or gossiped. */
+export abstract class PacedListener extends Consumer {
+  /** Why emits no longer wait for it. */
+  leftBehind: LeftBehindReason | undefined;
+  abstract readonly member: { readonly id: NodeId; readonly isDown: boolean; readonly isVisitor: boolean };
+  /** The events that it has not confirmed, the size of the last, and the sequence before them. */
+  abstract readonly backlog: Readonly<Record<'events' | 'bytes' | 'newestBytes' | 'confirmed', number>>;
+  /** The sequence of the last event. */
+  protected abstract readonly head: number;
+  protected room = Infinity;
+  /** When its backlog was last empty. */
+  protected idleAt = -Infinity;
+  private waiting = 0;
+  private isBusy = false;
+  /** Bytes confirmed in the current half second, and in the one before. */
+  private recentBytes = 0;
+  private earlierBytes = 0;
+  private periodStart = 0;
+
+  constructor(private readonly pacing: PacingHost) {
+    super();
+  }
+
+  abstract isUnreachable(forMs: number, now: number): boolean;
+
+  /** Events whose handlers have not started. */
+  get pending(): number {
+    return this.backlog.events + this.waiting;
+  }
+
+  isBehind(share: number, unsent: number, now: number): boolean {
+    if (this.pending + unsent > share * (this.waiting + this.room)) return true;
+    // One event does not put a listener behind, however large it is.
+    const bytes = this.backlog.bytes - this.backlog.newestBytes;
+    const minBytes = now - this.idleAt < HALF_SECOND_MS ? INITIAL_BYTES : MIN_MARK_BYTES;
+    return bytes > share * minBytes && bytes > share * this.markAt(now);
+  }
+
+  isFollowed(now: number): boolean {
+    if (this.member.isDown) return false;
+    if (this.member.isVisitor) this.leaveBehind('slow');
+    else if (this.isUnreachable(SILENT_MS, now)) this.leaveBehind('silent');
+    return this.leftBehind === undefined;
+  }
+
+  override describe(): string {
+    return this.pacing.nameOf(this.member.id);
+  }
+
+  override watch(now: number): (() => boolean) | undefined {
+    if (this.member.isVisitor || this.isUnreachable(SILENT_MS, now)) return undefined;
+    const { head } = this;
+    return () => !this.isBusy && this.backlog.confirmed >= head;
+  }
+
+  override leaveBehind(reason: LeftBehindReason): void {
+    if (this.leftBehind !== undefined) return;
+    this.leftBehind = reason;
+    // A tool says so itself, and must not set off the application's alerts.
+    if (!this.member.isVisitor) this.pacing.leftBehind(this.member.id, reason);
+  }
+
+  protected recordReport(
+    { waiting = 0, room = Infinity, isBusy }: HandlerReport,
+    confirmedBytes: number,
+    now: number,
+  ): void {
+    this.waiting = waiting;
+    this.room = room;
+    this.isBusy = isBusy === true;
+    this.markAt(now);
+    this.recentBytes += confirmedBytes;
+    if (this.leftBehind !== 'silent') return;
+    this.leftBehind = undefined;
+    // What piled up during the silence is no reason to wait.
+    this.allow(2 * this.pending, true);
+  }
+
+  /** The high-water mark, bytes. */
+  protected markAt(now: number): number {
+    const periods = Math.floor((now - this.periodStart) / HALF_SECOND_MS);
+    if (periods > 0) {
+      this.earlierBytes = periods === 1 ? this.recentBytes : 0;
+      this.recentBytes = 0;
+      this.periodStart = now;
+    }
+    return Math.min(MAX_MARK_BYTES, Math.max(MIN_MARK_BYTES, this.recentBytes + this.earlierBytes));
+  }
+}

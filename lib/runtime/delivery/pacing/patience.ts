@@ -1,0 +1,64 @@
+/**
+ * For each ms in which the emitter or the median listener works, emits may wait this long for a slower one alone. A
+ * listener with a quarter of the median rate needs 3; the rest covers the error of the measurement.
+ */
+export const PATIENCE_RATIO = 4.5;
+
+/** What a listener can save up, ms: in general, and within one burst. */
+const MAX_SAVED_MS = 1_000;
+const MAX_BURST_MS = 30_000;
+
+export interface Surveyed {
+  /** Its recent events. */
+  readonly offered: number;
+  poll(now: number): void;
+  /** Returns a test of whether it has finished its present events. Undefined if its rate is no yardstick for others. */
+  watch(now: number): (() => boolean) | undefined;
+}
+
+/** Finds out when half of an event's listeners have finished all that was emitted so far. */
+export class Survey {
+  aloneSince = Infinity;
+  private readonly working = new Map<Surveyed, () => boolean>();
+  private readonly half: number;
+
+  constructor(slow: Surveyed, listeners: readonly Surveyed[], now: number) {
+    for (const listener of listeners) {
+      listener.poll(now);
+      // One that gets far fewer events finishes sooner without being faster.
+      const hasFinished = 2 * listener.offered < slow.offered ? undefined : listener.watch(now);
+      if (hasFinished !== undefined) this.working.set(listener, hasFinished);
+    }
+    this.half = this.working.size / 2;
+  }
+
+  update(listener: Surveyed, now: number): void {
+    if (!this.working.get(listener)?.()) return;
+    this.working.delete(listener);
+    if (this.working.size <= this.half) this.aloneSince = Math.min(this.aloneSince, now);
+  }
+}
+
+/** How much longer emits may wait for one listener alone. */
+export class Patience {
+  ratio = PATIENCE_RATIO;
+  private ms = MAX_SAVED_MS;
+  private chargedAt = -Infinity;
+
+  /**
+   * Accounts for a wait. Returns false if the listener is too slow.
+   * @param aloneSince undefined if the wait is no evidence either way.
+   * @param remainingMs after a timeout, how long it will at least need for the rest.
+   */
+  charge(since: number, aloneSince: number | undefined, now: number, remainingMs?: number): boolean {
+    this.ms = Math.max(this.ms, Math.min(MAX_SAVED_MS, this.ms + this.ratio * (since - this.chargedAt)));
+    this.chargedAt = now;
+    if (aloneSince === undefined) return true;
+    const aloneMs = Math.max(0, now - Math.max(since, aloneSince));
+    this.ms = Math.min(
+      remainingMs === undefined ? MAX_SAVED_MS : MAX_BURST_MS,
+      this.ms + this.ratio * (now - since - aloneMs) - aloneMs,
+    );
+    return this.ms >= (2 * aloneMs > now - since ? (remainingMs ?? 0) : 0);
+  }
+}
