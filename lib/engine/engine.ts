@@ -286,6 +286,11 @@ export class GwyhEngine {
     return Math.max(arrived, window.excused, retired, isBackfilling ? 0 : baseline) >= sequence;
   }
 
+  /** The origin's last sequence that is known to precede this node's join. */
+  baselineOf(origin: string): number | undefined {
+    return this.coordinator.dissemination.streams.positions.get(origin)?.baseline;
+  }
+
   /** Bytes that wait for the pacers of the links, or to be drained. */
   get waitingBytes(): number {
     return this.coordinator.peers.waitingBytes;

@@ -150,15 +150,16 @@ export class ListenerSender extends PacedListener {
     else this.poll(now);
   }
 
-  receive({ last, wish, since, epoch, gossiped, ...load }: Progress, now: number): void {
+  receive(progress: Progress, now: number): void {
+    const { last, wish, epoch } = progress;
     const { backlog, lane } = this;
     const { bytes } = backlog;
     backlog.confirm(Math.min(last, lane.last));
-    this.recordReport(load, bytes - backlog.bytes, now);
+    this.recordReport(progress, bytes - backlog.bytes, now);
     if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
     this.request.isOpen = false;
     if (this.path.state === 'probing' && !this.member.isDown) this.path = { state: 'gossip' };
-    if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(since ?? Infinity, gossiped);
+    if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
     else if (wish === 'gap') backlog.rewind();
     const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
     this.polledBase = backlog.base;
@@ -358,7 +359,7 @@ export class ListenerSender extends PacedListener {
   }
 
   /** Adds the events that were emitted since that time or gossiped event. Those that have left the log become a gap. */
-  private catchUp(since: number, gossiped = NaN): void {
+  private catchUp({ since = Infinity, gossiped = NaN, baseline = 0 }: Progress): void {
     const { backlog, lane, interest, member } = this;
     this.greeting = undefined;
     this.inStream = 0;
@@ -369,10 +370,10 @@ export class ListenerSender extends PacedListener {
       backlog.removeWhile(({ last, count }) => last - count < sequence, 'dropped');
       backlog.base = Math.max(backlog.base, sequence);
     }
-    const isOwed = ({ topic, topics, last, at, after }: Batch): boolean =>
+    const isOwed = ({ topic, topics, last, at, after, broadcastSequence }: Batch): boolean =>
       last > backlog.base &&
       topic.lane === lane.name &&
-      (at >= since || after.last(member.zone) >= gossiped) &&
+      ((at >= since && broadcastSequence >= baseline) || after.last(member.zone) >= gossiped) &&
       (topics ?? [topic]).some(each => each.isFor(interest, member.zone));
     backlog.merge(this.host.log.filter(isOwed));
   }

@@ -21,6 +21,8 @@ export interface Batch {
   /** When the last event was emitted, monotonic ms. */
   at: number;
   readonly after: GossipOrder;
+  /** This node's last broadcast sequence at that time, in any lane. */
+  readonly broadcastSequence: number;
   /** The backlogs that hold it, and those of them that have not sent it yet. */
   holders: number;
   unsent: number;

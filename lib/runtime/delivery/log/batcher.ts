@@ -67,6 +67,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       payloads: page,
       at: now,
       after: audience.lane.gossiped,
+      broadcastSequence: sequence - audience.lane.offset,
       holders: 0,
       unsent: 0,
       isSettled: false,

@@ -141,6 +141,8 @@ export interface Progress extends HandlerReport {
   readonly epoch?: number | undefined;
   /** Also answers it: the first gossiped event that a joining listener has delivered. It needs all later events. */
   readonly gossiped?: number | undefined;
+  /** Gossip up to this sequence precedes its join. A direct event before that would be followed by a gap. */
+  readonly baseline?: number | undefined;
 }
 
 /** How far an emitter's topics go. From the emitter, or from a listener after the emitter has failed. */
@@ -169,9 +171,11 @@ export function encodeProgress(progress: Progress): Uint8Array {
 /** Undefined if malformed. */
 export function decodeProgress(body: Uint8Array): Progress | undefined {
   const fields = parse(body);
-  const { lane, last, waiting, room, since, epoch, gossiped } = fields;
+  const { lane, last, waiting, room, since, epoch, gossiped, baseline } = fields;
   const isValid =
-    typeof lane === 'string' && isSequence(last) && [waiting, room, since, epoch, gossiped].every(isOptionalNumber);
+    typeof lane === 'string' &&
+    isSequence(last) &&
+    [waiting, room, since, epoch, gossiped, baseline].every(isOptionalNumber);
   return isValid ? (fields as unknown as Progress) : undefined;
 }
 

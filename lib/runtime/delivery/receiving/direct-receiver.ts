@@ -5,6 +5,7 @@ import {
   type NodeId,
   Timer,
   type UnicastEvent,
+  UNREACHABLE_MS,
 } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
@@ -220,17 +221,19 @@ export class DirectReceiver {
     for (const { kind, id, length, start } of this.parts.engine.unicast.incompleteFrom(origin)) {
       if (kind !== Kind.events) continue;
       const source = this.sourceOf(origin, peekTopic(start)?.lane ?? APPLICATION_LANE);
-      if (id <= source.received) continue;
-      this.parts.messageLost({
-        origin: source.origin,
-        sequence: id,
+      const sizes = {
         receivedBytes: start.length,
         segments: Math.ceil(length / SEGMENT_BYTES),
         missingSegments: Math.ceil((length - start.length) / SEGMENT_BYTES),
-        reason: 'stalled',
+      };
+      const timer = new Timer(() => {
+        if (id <= source.received || this.isLive(origin)) return;
+        this.parts.messageLost({ origin: source.origin, sequence: id, ...sizes, reason: 'stalled' });
+        source.owed = Math.max(source.owed, id);
+        this.changed(source);
       });
-      source.owed = Math.max(source.owed, id);
-      this.changed(source);
+      // Until then, an emitter that is only cut off may return with the event.
+      this.parts.scheduler.after(timer, Math.max(0, this.settings.repairCache.maxAgeMs - UNREACHABLE_MS));
     }
   }
 
@@ -250,7 +253,8 @@ export class DirectReceiver {
     const first = grownAt === interest.joinedAt ? source.firstGossiped : undefined;
     const since = Math.min(grownAt, first?.at ?? Infinity) + clockOffset;
     const epoch = interest.of(source.lane)?.epoch;
-    this.report(source, { epoch, since: since < Infinity ? since : undefined, gossiped: first?.sequence });
+    const baseline = this.parts.engine.baselineOf(source.id) || undefined;
+    this.report(source, { epoch, baseline, since: since < Infinity ? since : undefined, gossiped: first?.sequence });
   }
 
   private wanted({ lane, pattern, zones }: Topic, emittedAt: number, hasJoined: boolean): boolean {
