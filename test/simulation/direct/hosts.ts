@@ -1,6 +1,7 @@
 import 'reflect-metadata';
 import { lastValueFrom } from 'rxjs';
 import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
+import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Deployment } from '../../support/nodes/deployment.js';
 
 /** What a switch queues for a port before it drops, ms. */
@@ -10,12 +11,15 @@ const BUFFER_MS = 50;
 export class Hosts {
   readonly deployment: Deployment;
   readonly all = [];
+  /** The share of datagrams that is lost. */
+  loss = 0;
 
   constructor(seed = 1, latencyMs = 0.25) {
+    const random = new SeededRandom(seed);
     const arrival = (_from, to, bytes, now) => {
       const host = this.all[to];
       const start = Math.max(now, host?.freeAt ?? 0);
-      if (host === undefined || start - now > BUFFER_MS) return Infinity;
+      if (host === undefined || start - now > BUFFER_MS || random.unit() < this.loss) return Infinity;
       host.freeAt = start + (8 * bytes) / (1_000 * host.mbit);
       return host.freeAt + latencyMs;
     };

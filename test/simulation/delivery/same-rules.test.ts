@@ -1,0 +1,180 @@
+import { describe, expect, it } from 'vitest';
+import { alwaysGossip } from '../../support/nodes/gossip-only.js';
+import { Hosts, upTo } from '../direct/hosts.js';
+
+describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
+  async function start(handlerMs: number, server = {}, options = {}) {
+    const hosts = new Hosts();
+    const emitter = await hosts.add({}, options);
+    const handlers = { row: () => (handlerMs > 0 ? hosts.sleep(handlerMs) : undefined), other: null };
+    const listener = await hosts.add(handlers, { server: { queue: path === 'group' && 'workers', ...server } });
+    await hosts.join();
+    if (path === 'gossip') alwaysGossip(emitter.node);
+    return { hosts, emitter, listener };
+  }
+
+  it.each([
+    { handlerMs: 40, concurrency: 1, chunk: 1 },
+    { handlerMs: 1_500, concurrency: 50, chunk: 1 },
+    { handlerMs: 100, concurrency: 1, chunk: 50 },
+  ])('an awaited loop that exceeds all buffers loses nothing: %o', async ({ handlerMs, concurrency, chunk }) => {
+    const { hosts, emitter, listener } = await start(
+      handlerMs,
+      { concurrency, maxHandlerBacklogBytes: 2 ** 23 },
+      { maxSendQueueBytes: 2 ** 22 },
+    );
+    void (async () => {
+      for (let id = 0; id < 700; id += chunk)
+        await Promise.all(upTo(chunk).map(i => emitter.emit('row', id + i, 20_000)));
+    })();
+    for (let seconds = 0; seconds < 90 && listener.got.length < 700; seconds++) await hosts.pass(1_000, 20);
+    expect(listener.ids()).toEqual(upTo(700));
+  });
+
+  it('a large event to an idle listener does not wait', async () => {
+    const { hosts, emitter } = await start(0);
+    for (const bytes of [200_000, 900_000, 900_000])
+      await Promise.all([emitter.emit('row', 0, bytes), hosts.pass(1_000, 50)]);
+    expect(emitter.longestEmitMs).toBeLessThanOrEqual(50);
+    expect(emitter.node.metrics().backpressureMs).toBe(0);
+  });
+
+  it('callers that keep coming wait only when the backlog doubles', async () => {
+    const { hosts, emitter } = await start(100, { concurrency: 5 });
+    for (const id of upTo(3_000)) {
+      void emitter.emit('row', id);
+      if (id % 10 === 0) await hosts.pass(100, 100);
+    }
+    expect(emitter.node.metrics().backpressureMs).toBeGreaterThan(900);
+    expect(emitter.node.metrics().backpressureMs).toBeLessThan(5_000);
+  });
+
+  it('a backlog of one pattern does not keep slowing another', async () => {
+    const { hosts, emitter } = await start(1_000, { concurrency: 10 });
+    for (const id of upTo(500)) void emitter.emit('row', id);
+    await hosts.pass(3_000, 50);
+    expect(await hosts.loop(emitter, 'other', 200)).toBeGreaterThan(700);
+  });
+
+  it.each([{ zone: 'gwyh-visitor' }, { tags: { 'gwyh-visitor': 'watch' } }])(
+    'a slow tool is left behind and told: %o',
+    async place => {
+      const { hosts, emitter, listener } = await start(0);
+      const tool = await hosts.add({ row: null }, { ...place, mbit: 0.5 });
+      await hosts.join();
+      const sent = await hosts.loop(emitter, 'row', 1_000, 300);
+      await hosts.pass(10_000, 100);
+      expect(sent).toBeGreaterThan(3_900);
+      expect([listener.got.length, emitter.node.metrics().backpressureMs, emitter.warnings]).toEqual([sent, 0, []]);
+      expect(tool.warnings).toContainEqual(expect.stringContaining('has stopped waiting for this node'));
+    },
+  );
+});
+
+it.each([16, 17])('a burst to %i listeners delays only the listeners of both events', async size => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  const both = await hosts.add({ bulk: null, paid: null }, { mbit: 10 });
+  for (const _ of upTo(size - 1)) await hosts.add({ bulk: null }, { mbit: 10 });
+  const other = await hosts.add({ paid: null }, { mbit: 10 });
+  await hosts.join();
+  await Promise.all([emitter.emit('paid', 0), hosts.pass(2_000, 50)]);
+  for (let id = 1; id < 400; id++)
+    void emitter.emit(id % 100 === 99 ? 'paid' : 'bulk', id, id % 100 === 99 ? 0 : 2_000);
+  await hosts.pass(6_000, 50);
+  expect([other.ids(), both.ids(), hosts.deployment.missed]).toEqual([[0, 99, 199, 299, 399], upTo(400), []]);
+  expect(Math.max(...other.got.slice(1).map(({ delayMs }) => delayMs))).toBeLessThan(100);
+  expect(both.got.filter(({ sequence }, i) => sequence <= both.got[i - 1]?.sequence)).toEqual([]);
+});
+
+it('a tool does not count as the seventeenth listener, or as a handler', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  for (const _ of upTo(16)) await hosts.add({ row: null });
+  const tool = await hosts.add({ '>': null }, { zone: 'gwyh-visitor' });
+  await hosts.join();
+  await Promise.all([emitter.emit('row', 0), emitter.emit('misspelt', 1), hosts.pass(500, 50)]);
+  expect(tool.ids()).toEqual([0, 1]);
+  expect(emitter.node.metrics()).toMatchObject({ segmentsSent: 0, eventsUnhandled: 1 });
+});
+
+it.each([1, 2, 3])('a joining listener gets every event after its first, seed %i', async seed => {
+  const hosts = new Hosts(seed, 5);
+  const emitter = await hosts.add();
+  for (const _ of upTo(17)) await hosts.add({ wide: null });
+  await hosts.join();
+  const newcomer = await hosts.add({ wide: null, narrow: null });
+  for (const id of upTo(150)) await Promise.all([emitter.emit(id % 2 ? 'narrow' : 'wide', id), hosts.pass(2, 2)]);
+  await hosts.pass(3_000, 50);
+  expect([newcomer.ids(), newcomer.missed]).toEqual([upTo(150).slice(newcomer.ids()[0]), []]);
+});
+
+it('events of several patterns share batches', async () => {
+  const hosts = new Hosts();
+  const [emitter, listener] = [await hosts.add(), await hosts.add({ 'user.*': null })];
+  await hosts.join();
+  const costs = [];
+  for (const patterns of [1, 2, Infinity]) {
+    const before = emitter.node.metrics().bytesSent;
+    for (const id of upTo(2_000)) void emitter.emit(`user.${1e6 + (id % patterns)}`, id);
+    await hosts.pass(1_000, 50);
+    costs.push(emitter.node.metrics().bytesSent - before);
+  }
+  expect(listener.got).toHaveLength(6_000);
+  expect(Math.max(...costs)).toBeLessThan(1.1 * costs[0]);
+});
+
+describe('an emitter that starts while a group has no member', () => {
+  async function start(absentMs: number) {
+    const hosts = new Hosts();
+    const addWorker = () => hosts.add({ job: null }, { server: { queue: 'workers' } });
+    const [witness, worker] = [await hosts.add(), await addWorker()];
+    await hosts.join();
+    worker.instance.close();
+    await hosts.deployment.pass(absentMs / 2);
+    // The only member that saw the group is replaced too.
+    await hosts.add();
+    await hosts.join();
+    witness.instance.close();
+    await hosts.deployment.pass(absentMs / 2);
+    const emitter = await hosts.add();
+    for (const id of upTo(5)) void emitter.emit('job', id);
+    return { hosts, emitter, addWorker };
+  }
+
+  it('holds its events for the next member', async () => {
+    const { hosts, addWorker } = await start(2_000);
+    await hosts.pass(15_000, 100);
+    const worker = await addWorker();
+    await hosts.join();
+    expect(worker.ids()).toEqual(upTo(5));
+  });
+
+  it.each([
+    [9, 5],
+    [11, 0],
+  ])('and closes after an absence of %i minutes counts %i events as lost', async (minutes, lost) => {
+    const { hosts, emitter } = await start(60_000 * minutes);
+    emitter.instance.close();
+    await hosts.deployment.until(() => emitter.instance.isClosed);
+    expect(emitter.node.metrics().groupEventsLost).toBe(lost);
+  });
+});
+
+it.each([20, 36])('scripts hand over or count their group events under loss, among %i members', async size => {
+  const hosts = new Hosts();
+  const workers = [];
+  for (const i of upTo(size))
+    workers.push(await hosts.add({ [`job.${i}`]: null }, { server: { queue: `group-${i}` } }));
+  await hosts.join();
+  hosts.loss = 0.1;
+  for (const id of upTo(8)) {
+    const script = await hosts.add({}, { peers: [workers[0].instance.host] });
+    for (const i of upTo(size)) void script.emit(`job.${i}`, id);
+    script.instance.close();
+    await hosts.deployment.until(() => script.instance.isClosed);
+    const { groupEventsSent, groupEventsLost } = script.node.metrics();
+    expect(groupEventsSent).toBe(size);
+    expect(workers.filter(({ ids }) => !ids().includes(id)).length).toBeLessThanOrEqual(groupEventsLost);
+  }
+});
