@@ -3,6 +3,8 @@ import { runInNewContext } from 'node:vm';
 
 /** What the heap and the buffers hold after a collection, bytes. */
 export function heldBytes(): number {
+  // Dead buffers are freed in the background. The second collection waits for that.
+  collectGarbage();
   collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;

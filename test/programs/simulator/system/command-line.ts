@@ -15,6 +15,7 @@ Options:
   --loss <share>      share of all datagrams that is lost (0)
   --seed <n>          same seed, same run (1)
   --commit <commit>   run this commit instead of the working tree
+  --replacement       measure only what replacing one instance costs, which is quicker
   --json              one JSON object in place of a table
   --help
 
@@ -31,6 +32,7 @@ export interface SystemOptions {
 interface CommandLine {
   readonly options: SystemOptions;
   readonly commit?: string;
+  readonly replacement?: boolean;
   readonly json?: boolean;
   readonly help?: boolean;
 }
@@ -44,6 +46,7 @@ export function parseSystemCommandLine(args: string[]): CommandLine {
       loss: { type: 'string', default: '0' },
       seed: { type: 'string', default: '1' },
       commit: { type: 'string' },
+      replacement: { type: 'boolean' },
       json: { type: 'boolean' },
       help: { type: 'boolean' },
     },

@@ -8,13 +8,19 @@ import { HELP, parseSystemCommandLine } from './command-line.js';
 import { System } from './system.js';
 
 await runProgram(async () => {
-  const { options, commit, json = false, help } = parseSystemCommandLine(process.argv.slice(2));
+  const { options, commit, replacement, json = false, help } = parseSystemCommandLine(process.argv.slice(2));
   if (help) {
     process.stdout.write(HELP);
     return 0;
   }
   const library = await loadLibrary(pathToFileURL(`${buildOf(commit)}/lib/`));
-  const result = await new System(library, options).run(phase => {
+  const system = new System(library, options);
+  if (replacement) {
+    const result = await system.runReplacement();
+    print(result, json);
+    return result.failures.length === 0 ? 0 : 1;
+  }
+  const result = await system.run(phase => {
     process.stderr.write(`${process.uptime().toFixed(0)} s: ${phase}\n`);
   });
   print(result, json);

@@ -70,6 +70,18 @@ export class System {
     }));
   }
 
+  runReplacement(): Promise<Pick<SystemResult, 'idle' | 'replacementBytes' | 'failures'>> {
+    const bytesBefore = heldBytes();
+    return runInVirtualTime(this.cluster.network, async () => {
+      await this.join();
+      return {
+        idle: await this.stayIdle(bytesBefore),
+        replacementBytes: await this.replaceOne(),
+        failures: this.failures,
+      };
+    });
+  }
+
   private get listeners(): Instance[] {
     return this.cluster.running(this.services.at(-1));
   }
