@@ -2,7 +2,15 @@ export * from './runtime/index.js';
 
 export { gwyh } from './nest/module/gwyh.bootstrap.js';
 export { GwyhClientProxy } from './nest/client/gwyh.client.js';
-export type { DataArgument } from './nest/client/gwyh.client.js';
+export type { DataArgument, RequestArguments, ResponseOf } from './nest/client/message-maps.js';
+export { GwyhServiceClient } from './nest/client/gwyh.service-client.js';
+export type { GwyhServiceOptions } from './nest/client/gwyh.service-client.js';
+export { GwyhClientsModule } from './nest/module/service-clients.js';
+export type { GwyhAsyncClientRegistration, GwyhClientRegistration } from './nest/module/service-clients.js';
+export { GwyhDeliveryError } from './runtime/delivery/groups/delivery-error.js';
+export type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './runtime/delivery/groups/delivery-error.js';
+export { OnGwyhUndelivered } from './nest/module/on-gwyh-undelivered.decorator.js';
+export type { GwyhUndeliveredEvent } from './nest/module/on-gwyh-undelivered.decorator.js';
 export type { GwyhClientOptions } from './nest/client/gwyh.client-options.js';
 export { GWYH_TRANSPORT } from './nest/options/gwyh.constants.js';
 export { GwyhContext } from './nest/context/gwyh.context.js';

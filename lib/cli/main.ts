@@ -65,12 +65,12 @@ command('watch', 'print events as they arrive', async () => (await import('./com
   .argument('[pattern]', 'only matching events; * and > are wildcards', parsePattern)
   .option('--zone <name>', 'also receive the events sent to this zone')
   .option('--count <n>', 'exit after this many events', integerIn(1, 1e9));
-withMessage(command('emit', 'emit an event', async () => (await import('./commands/messages.js')).emit)).option(
-  '--require-handler',
-  'exit with 1 if no member handles the pattern',
-);
+withMessage(command('emit', 'emit an event', async () => (await import('./commands/messages.js')).emit))
+  .option('--require-handler', 'exit with 1 if no member handles the pattern')
+  .option('--service <name>', 'only this service, and wait until its handlers have finished');
 withMessage(command('send', 'send a request', async () => (await import('./commands/messages.js')).send))
   .option('--all', 'ask every member that serves the pattern')
+  .option('--service <name>', 'only members of this service')
   .option('--tag <name=value>', 'only members with this tag (repeatable)', collectPair)
   .option('--member <id>', 'only this member: its address, its host, or the start of its id');
 command('keys', 'show which keys each member holds and uses', async () => (await import('./commands/keys.js')).keys);

@@ -5,11 +5,17 @@ import { type GwyhClientProxy, GwyhRecord, type GwyhSendAllOptions, type GwyhSen
 import { MessagingSpan } from './messaging-span.js';
 
 export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
-  const start = (kind: SpanKind, pattern: unknown): MessagingSpan =>
-    new MessagingSpan(tracer, kind, String(client['normalizePattern'](pattern as string)), context.active());
+  const start = (kind: SpanKind, pattern: unknown, service: string | undefined): MessagingSpan =>
+    new MessagingSpan(
+      tracer,
+      kind,
+      String(client['normalizePattern'](pattern as string)),
+      context.active(),
+      service === undefined ? undefined : { 'messaging.gwyh.service': service },
+    );
 
-  client.interceptEmit((pattern, data, next) => {
-    const span = start(SpanKind.PRODUCER, pattern);
+  client.interceptEmit((pattern, data, next, service) => {
+    const span = start(SpanKind.PRODUCER, pattern, service);
     try {
       const sending = next(withContext(data, span));
       sending.then(span.end, span.fail);
@@ -21,19 +27,23 @@ export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
   });
 
   // Each subscription is a request of its own.
-  const request = <Value>(pattern: unknown, call: (span: MessagingSpan) => Observable<Value>): Observable<Value> =>
+  const request = <Value>(
+    pattern: unknown,
+    options: GwyhSendOptions | undefined,
+    call: (span: MessagingSpan) => Observable<Value>,
+  ): Observable<Value> =>
     defer(() => {
-      const span = start(SpanKind.CLIENT, pattern);
+      const span = start(SpanKind.CLIENT, pattern, options?.service);
       return span.follow(call(span));
     });
 
   const send = client.send.bind(client);
   client.send = <Value>(pattern: unknown, data?: unknown, options?: GwyhSendOptions) =>
-    request(pattern, span => send<Value>(pattern, withContext(data, span), options));
+    request(pattern, options, span => send<Value>(pattern, withContext(data, span), options));
 
   const sendAll = client.sendAll.bind(client);
   client.sendAll = <Value>(pattern: unknown, data?: unknown, options?: GwyhSendAllOptions) =>
-    request(pattern, span =>
+    request(pattern, options, span =>
       sendAll<Value>(pattern, withContext(data, span), options).pipe(
         tap(result => {
           if ('error' in result) span.setError(result.error);

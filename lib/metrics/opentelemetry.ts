@@ -22,8 +22,8 @@ const traced = new WeakSet<object>();
  *
  * @publicApi
  */
-export function traceGwyh<Events>(
-  { client, server }: { client?: GwyhClientProxy<Events>; server?: GwyhServer },
+export function traceGwyh<Events, Requests = unknown>(
+  { client, server }: { client?: GwyhClientProxy<Events, Requests>; server?: GwyhServer },
   { tracerProvider = trace.getTracerProvider() }: GwyhTracingOptions = {},
 ): void {
   if (client === undefined && server === undefined) {

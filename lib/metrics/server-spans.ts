@@ -46,6 +46,7 @@ function startSpan(tracer: Tracer, pattern: string, received: GwyhContext): Mess
     'messaging.destination.name': received.getPattern(),
     ...(pattern !== received.getPattern() && { 'messaging.destination.template': pattern }),
     ...(!isRequest && { 'messaging.message.id': `${origin}:${received.getSequence()}` }),
+    ...(received.getAttempt() > 1 && { 'messaging.gwyh.attempt': received.getAttempt() }),
     'messaging.gwyh.origin': origin,
     'messaging.gwyh.hops': received.getHops(),
   });

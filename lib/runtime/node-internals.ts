@@ -2,6 +2,10 @@ import type { BroadcastEvent, HandlerLoad, NodeId } from '../engine/index.js';
 import type { BroadcastOptions, GwyhNode } from './gwyh-node.js';
 import type { Patterns } from './directory/interest.js';
 import type { RequestHandler, ServeOptions } from './messaging/request-types.js';
+import { parseZones } from './config/zones.js';
+import type { Loss } from './delivery/groups/lost-events.js';
+import type { ServiceTarget } from './delivery/groups/service-emitter.js';
+import type { GroupListener } from './directory/own-groups.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 
@@ -38,4 +42,37 @@ export function internalsOf(node: GwyhNode): NodeInternals {
     serveReserved: (name, handler, options) => node.serve(name, handler, options),
     emitEvent: (_pattern, payload, options) => node.broadcast(payload, options),
   };
+}
+
+// The following are not methods, whose names a subclass of GwyhNode may have taken. They accept a test's mock.
+
+/** Like `emitEvent()`, for one service. Throws if the event is refused. */
+export function emitToService(
+  node: GwyhNode,
+  target: ServiceTarget,
+  pattern: string,
+  payload: Uint8Array,
+  options: BroadcastOptions | undefined,
+): Promise<void> {
+  if (!(node.meters instanceof Meters)) return node.broadcast(payload, options);
+  node['throwIfUnsendable'](payload, node.isRunning);
+  const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
+  return (
+    node['running']!.messaging.groups.services.emit(target, pattern, zones, payload) ??
+    node['parts'].queue.accepted(payload.length)
+  );
+}
+
+/** See `OwnGroups.listen()`. */
+export function listenAsService(node: GwyhNode, listener: GroupListener, patterns?: Patterns): void {
+  if (node.meters instanceof Meters && !node.isObserver) node['parts'].services.groups.listen(listener, patterns);
+}
+
+export function setLossListener(node: GwyhNode, listener: (loss: Loss) => void): void {
+  if (node.meters instanceof Meters) node['parts'].onLoss = listener;
+}
+
+/** See `Messaging.settleEvents()`. */
+export async function settleEvents(node: GwyhNode): Promise<void> {
+  if (node.meters instanceof Meters && node.isRunning) await node['running']!.messaging.settleEvents();
 }

@@ -11,7 +11,7 @@ export interface NodeScope {
 
 export interface HandlerActivity {
   readonly hasPendingEvents: boolean;
-  metrics(): Record<string, number>;
+  metrics?(): Record<string, number>;
 }
 
 export const nodeScope = new AsyncLocalStorage<NodeScope>();

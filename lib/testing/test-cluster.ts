@@ -107,14 +107,16 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
 
   /**
    * Skips time until each node sees exactly the members it can reach, events have arrived and their handlers have
-   * finished.
+   * finished, including further `attempts`.
    *
    * @param options.timeoutMs Rejects if handlers keep running for this many real milliseconds. Default: 4,000.
    */
   async settle({ timeoutMs = 4_000 }: { timeoutMs?: number } = {}): Promise<void> {
     const { network, handlers } = this;
     const isBusy = (): boolean => handlers.some(each => each.hasPendingEvents);
-    const handled = (): number => handlers.reduce((sum, each) => sum + each.metrics().eventsHandled!, 0);
+    const handled = (): number => handlers.reduce((sum, each) => sum + (each.metrics?.().eventsHandled ?? 0), 0);
+    const isRetrying = (): boolean =>
+      this.hosts.some(({ node }) => node.isRunning && node.metrics().groupEventsInBackoff! > 0);
     const giveUpAt = network.now() + MAX_SETTLE_MS;
     while (network.now() < giveUpAt) {
       const deadline = system.wallClock() + timeoutMs;
@@ -124,7 +126,7 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
         }
         await new Promise(resolve => void system.setTimeout(resolve, 1));
       }
-      const [wasConverged, before] = [this.isConverged(), handled()];
+      const [wasConverged, before] = [this.isConverged() && !isRetrying(), handled()];
       if (!(await network.runUntil(isBusy, QUIET_MS)) && wasConverged && handled() === before) return;
     }
     const cause = this.isConverged() ? 'events keep arriving' : 'the nodes disagree on membership';

@@ -1,4 +1,5 @@
 import { GwyhClientProxy, GwyhNoHandlerError, type GwyhNode, type GwyhRecord, GwyhRecordBuilder } from '../../index.js';
+import { nearestName } from '../../runtime/config/spelling.js';
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
 import { searchHandler } from '../handler-search.js';
@@ -6,6 +7,7 @@ import { messageOf, print, printError, shortId, toJson } from '../output.js';
 import { ASKING, BRIEF, join, visit } from '../visit.js';
 
 interface MessageFlags extends GlobalFlags {
+  readonly service?: string;
   readonly zones?: string;
   readonly header?: Record<string, string>;
 }
@@ -33,6 +35,12 @@ export function emit(pattern: unknown, data: unknown, flags: EmitFlags): Promise
     await join(node, flags);
     checkZones(node, record.zones);
     const client = new Client(node);
+    if (flags.service !== undefined) {
+      const service = client.forService(flags.service, { confirm: true, timeoutMs: flags.timeout });
+      await service.emit(pattern, record).forEach(() => undefined);
+      print(flags.json ? toJson({ emitted: pattern }) : `${toJson(flags.service)} has handled ${toJson(pattern)}.`);
+      return Exit.ok;
+    }
     const missing = await searchHandler(node, { kind: 'event', pattern: client.nameOf(pattern) }, record.zones);
     await client.emit(pattern, record).forEach(() => undefined);
     // Closing waits for a member to confirm the event.
@@ -63,13 +71,20 @@ export function send(pattern: unknown, data: unknown, flags: SendFlags): Promise
     await join(node, flags);
     const client = new Client(node, { requests: true });
     const explain = async (): Promise<string> => {
+      const services = node.members().flatMap(({ service }) => service ?? []);
+      if (flags.service !== undefined && !services.includes(flags.service)) {
+        const nearest = nearestName(flags.service, services);
+        return `There is no service ${toJson(flags.service)}. ${nearest ? `Did you mean ${toJson(nearest)}?` : 'Run "nestjs-gwyh services".'}`;
+      }
       const missing = await searchHandler(node, { kind: 'request', pattern: client.nameOf(pattern) }, record.zones);
-      if (missing === undefined) return 'Other members do. Check --tag and --member.';
+      if (missing === undefined)
+        return `Other members do. Check ${flags.service ? '--service, ' : ''}--tag and --member.`;
       return missing.hint ?? 'Check the pattern, and that the application sets "requests: true".';
     };
     const options = {
       timeoutMs: flags.timeout,
       tags: flags.tag,
+      service: flags.service,
       member: flags.member && findMember(node, flags.member),
     };
     if (!flags.all) {

@@ -2,6 +2,9 @@ import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
 import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
 import type { BroadcastOptions } from '../../runtime/gwyh-node.js';
+import { GwyhDeliveryError } from '../../runtime/delivery/groups/delivery-error.js';
+import type { ServiceTarget } from '../../runtime/delivery/groups/service-emitter.js';
+import { emitToService } from '../../runtime/node-internals.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
@@ -11,6 +14,10 @@ import { ThrottledWarning } from '../monitoring/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
 import { mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
+
+interface EmitOptions extends BroadcastOptions {
+  readonly target?: ServiceTarget;
+}
 
 /** Shared result of every emit that is accepted synchronously. */
 const ACCEPTED_EMIT: Observable<void> = of(undefined);
@@ -45,11 +52,17 @@ export class EventSender {
   }
 
   /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
-  send(pattern: unknown, data: unknown, hookMetadata: EventMetadata | undefined): Promise<void> {
+  send(
+    pattern: unknown,
+    data: unknown,
+    hookMetadata: EventMetadata | undefined,
+    target?: ServiceTarget,
+  ): Promise<void> {
     const record = data instanceof GwyhRecord ? data : undefined;
     const plainData: unknown = record === undefined ? data : record.data;
     const metadata = mergeMetadata(hookMetadata, record?.headers);
-    const options = record?.zones === undefined ? undefined : { zones: record.zones };
+    const zones = record?.zones;
+    const options = target !== undefined ? { zones, target } : zones === undefined ? undefined : { zones };
     if (this.serializer !== undefined) {
       return this.serialize(this.serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, options);
     }
@@ -58,11 +71,7 @@ export class EventSender {
   }
 
   /** Separate from `send`, where the closure would allocate a context for every event. */
-  private serialize(
-    serializer: ProducerSerializer,
-    plain: Packet,
-    options: BroadcastOptions | undefined,
-  ): Promise<void> {
+  private serialize(serializer: ProducerSerializer, plain: Packet, options: EmitOptions | undefined): Promise<void> {
     // As for requests, a serializer does not affect routing to queue groups.
     const route = String(this.encoder.normalizePattern(plain.pattern));
     const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
@@ -104,7 +113,7 @@ export class EventSender {
   private transmit(
     route: string,
     payload: Uint8Array,
-    options: BroadcastOptions | undefined,
+    options: EmitOptions | undefined,
     encodedRoute = route,
   ): Promise<void> {
     const { connection } = this;
@@ -130,9 +139,11 @@ export class EventSender {
   private emit(
     route: string,
     payload: Uint8Array,
-    options: BroadcastOptions | undefined,
+    options: EmitOptions | undefined,
     encodedRoute: string,
   ): Promise<void> {
+    if (options?.target !== undefined)
+      return emitToService(this.connection.node, options.target, route, payload, options);
     return this.connection.internals.emitEvent(route, payload, options, isRouted(payload, 0), encodedRoute);
   }
 
@@ -153,8 +164,9 @@ export class EventSender {
     if (isObserved) return;
     this.counters.emitsLost++;
     const reason = isError(error) ? error.message : String(error);
+    const outcome = error instanceof GwyhDeliveryError ? 'failed' : 'was not sent';
     this.lost.warn(
-      `Event ${describePattern(pattern)} was not sent (subscribe to emit() to handle this error): ${reason}`,
+      `Event ${describePattern(pattern)} ${outcome} (subscribe to emit() to handle this error): ${reason}`,
     );
   }
 }

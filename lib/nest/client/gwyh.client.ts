@@ -12,7 +12,10 @@ import { GWYH_LOG_CONTEXT } from '../options/gwyh.constants.js';
 import { GwyhEventsOnlyError } from '../errors/gwyh.errors.js';
 import { type GwyhEvents, type GwyhStatus, listenTo } from '../monitoring/gwyh.events.js';
 import type { GwyhClientMetricName } from '../monitoring/gwyh.metrics.js';
-import type { GwyhRecord } from './gwyh.record.js';
+import type { DataArgument, RequestArguments, ResponseOf } from './message-maps.js';
+import type { ServiceTarget } from '../../runtime/delivery/groups/service-emitter.js';
+import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import { GwyhServiceClient, type GwyhServiceOptions, parseTarget } from './gwyh.service-client.js';
 import {
   callAll,
   callOne,
@@ -31,21 +34,13 @@ import { EventSender } from './event-sender.js';
 import { RequestEncoder, type RequestPacket } from './request-encoder.js';
 
 /**
- * The data argument of `emit()` with an event map: a value or a `GwyhRecord`, optional if the value may be `undefined`.
- *
- * @publicApi
- */
-export type DataArgument<Data> = undefined extends Data
-  ? [data?: Data | GwyhRecord<Data>]
-  : [data: Data | GwyhRecord<Data | undefined>];
-
-/**
  * Emits events to all other nodes, and sends requests. Inject it by class wherever `GwyhModule` is imported.
  *
  * @typeParam Events Optional payload types by pattern, which `emit()` is checked against at compile time.
+ * @typeParam Requests Optional `{ request, response }` types by pattern, for `send()`.
  * @publicApi
  */
-export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, GwyhStatus> {
+export class GwyhClientProxy<Events = unknown, Requests = unknown> extends ClientProxy<GwyhEvents, GwyhStatus> {
   // oxlint-disable-next-line typescript/no-explicit-any, no-underscore-dangle -- keeps the class assignable to a plain ClientProxy
   declare protected _status$: ReplaySubject<any>;
   private readonly connection: ClientConnection;
@@ -114,6 +109,11 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     return this.events.observe(pattern, sending);
   }
 
+  /** Sends a request of the request map. */
+  override send<Pattern extends keyof Requests>(
+    pattern: Pattern,
+    ...rest: RequestArguments<Requests[Pattern]>
+  ): Observable<ResponseOf<Requests[Pattern]>>;
   /**
    * Asks one instance that serves the `@MessagePattern()`, possibly this one. Each subscription sends a request, and
    * unsubscribing cancels it. Starts the node if necessary.
@@ -122,12 +122,17 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
    * {@link emit}; without the `requests` option, with a {@link GwyhEventsOnlyError}.
    */
   override send<TResult = unknown, TInput = unknown>(
+    this: unknown extends Requests ? unknown : never,
     pattern: unknown,
     data?: TInput,
     options?: GwyhSendOptions,
-  ): Observable<TResult> {
+  ): Observable<TResult>;
+  override send(pattern: unknown, ...[data, options]: unknown[]): Observable<unknown> {
     return new Observable(subscriber =>
-      this.publish(this.requestPacket(pattern, data, options, SEND_OPTIONS), this.createObserver(subscriber)),
+      this.publish(
+        this.requestPacket(pattern, data, options as GwyhSendOptions, SEND_OPTIONS),
+        this.createObserver(subscriber),
+      ),
     );
   }
 
@@ -149,6 +154,24 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
           : { ...result, value: this.serializeResponse(result.value) },
       ),
     );
+  }
+
+  /**
+   * Returns a client whose events and requests reach only the members with this `service` option. It shares this client's
+   * node, options, interceptors and metrics. Throws a GwyhOptionsError for an invalid name or option.
+   */
+  forService<ServiceEvents = Events, ServiceRequests = Requests>(
+    service: string,
+    options: WithStrings<GwyhServiceOptions> = {},
+  ): GwyhServiceClient<ServiceEvents, ServiceRequests> {
+    const target = parseTarget(service, options);
+    return new GwyhServiceClient(this as GwyhClientProxy, target, (pattern, data) => {
+      try {
+        return this.events.observe(pattern, this.sendPacket(pattern, data, target));
+      } catch (error) {
+        return this.events.observe(pattern, Promise.reject(error));
+      }
+    });
   }
 
   /** Starts the node if necessary. Rejects with a `GwyhBindError` if the socket cannot be bound; may be retried. */
@@ -206,13 +229,20 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
   /**
    * Wraps every later {@link emit}, for instrumentation. The interceptor calls `next` with the data to send and returns
    * its promise. `next` throws or rejects if the emit fails. Unlike a subscriber, it does not mark a failure as handled.
+   * `service` is set for the events of a client from {@link forService}.
    */
   interceptEmit(
-    interceptor: (pattern: unknown, data: unknown, next: (data: unknown) => Promise<void>) => Promise<void>,
+    interceptor: (
+      pattern: unknown,
+      data: unknown,
+      next: (data: unknown) => Promise<void>,
+      service?: string,
+    ) => Promise<void>,
   ): void {
     // Replacing the method keeps emit() free of a check.
     const send = this.sendPacket.bind(this);
-    this.sendPacket = (pattern, data) => interceptor(pattern, data, changed => send(pattern, changed));
+    this.sendPacket = (pattern, data, target) =>
+      interceptor(pattern, data, changed => send(pattern, changed, target), target?.service);
   }
 
   /** The {@link GwyhNode}. */
@@ -264,11 +294,11 @@ export class GwyhClientProxy<Events = unknown> extends ClientProxy<GwyhEvents, G
     return this.requests.encode(packet);
   }
 
-  private sendPacket(pattern: unknown, data: unknown): Promise<void> {
+  private sendPacket(pattern: unknown, data: unknown, target?: ServiceTarget): Promise<void> {
     const { dispatchHook } = this;
-    if (dispatchHook === undefined) return this.events.send(pattern, data, undefined);
+    if (dispatchHook === undefined) return this.events.send(pattern, data, undefined, target);
     const packet: Packet = { pattern, data };
     dispatchHook(packet);
-    return this.events.send(packet.pattern, packet.data, packet.metadata);
+    return this.events.send(packet.pattern, packet.data, packet.metadata, target);
   }
 }

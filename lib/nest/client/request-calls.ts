@@ -6,11 +6,14 @@ import type { CallOptions } from '../../runtime/requests/query.js';
 import { decodeReply } from '../codec/request-codec.js';
 
 /**
- * Options of `send()`. A member must match all of `zones`, `tags` and `member`.
+ * Options of `send()`. A member must match all of `service`, `zones`, `tags` and `member`.
  *
  * @publicApi
  */
-export type GwyhSendOptions = Pick<RequestOptions, 'timeoutMs' | 'zones' | 'tags' | 'member' | 'idempotent'>;
+export type GwyhSendOptions = Pick<
+  RequestOptions,
+  'timeoutMs' | 'zones' | 'tags' | 'member' | 'idempotent' | 'service'
+>;
 
 /**
  * Options of `GwyhClientProxy.sendAll()`.
@@ -22,7 +25,7 @@ export interface GwyhSendAllOptions extends GwyhSendOptions {
   readonly includeSelf?: boolean;
 }
 
-export const SEND_OPTIONS = ['timeoutMs', 'zones', 'tags', 'member', 'idempotent'];
+export const SEND_OPTIONS = ['timeoutMs', 'zones', 'tags', 'member', 'idempotent', 'service'];
 export const SEND_ALL_OPTIONS = [...SEND_OPTIONS, 'includeSelf'];
 
 /**

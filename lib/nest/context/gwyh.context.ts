@@ -10,6 +10,15 @@ import type { EventMetadata } from '../codec/event-codec.js';
  */
 export type GwyhContextArgs = [pattern: string, meta: BroadcastMeta, metadata: EventMetadata];
 
+/** Of an event for a queue group or a service, which have a sequence of their own. */
+export interface AttemptMeta extends BroadcastMeta {
+  readonly attempt?: number;
+}
+
+export function groupEventId(origin: NodeId, sequence: number): string {
+  return `${origin}:g${sequence}`;
+}
+
 /** Placeholder for the arguments of the base class, which are never read. */
 const NO_ARGS = [] as unknown as GwyhContextArgs;
 
@@ -62,6 +71,17 @@ export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
   /** A number that increases with each event from the same origin, not always by one. */
   getSequence(): number {
     return this.meta.sequence;
+  }
+
+  /** Counts the runs of an event from 1. Only a handler with `attempts` sees a higher number. */
+  getAttempt(): number {
+    return (this.meta as AttemptMeta).attempt ?? 1;
+  }
+
+  /** An opaque id that is new for each `emit()`, and the same in every attempt. It does not identify a request. */
+  getEventId(): string {
+    const { origin, sequence, attempt }: AttemptMeta = this.meta;
+    return attempt === undefined ? `${origin.id}:${sequence}` : groupEventId(origin.id, sequence);
   }
 
   /** Headers of the {@link GwyhRecord} and metadata of the dispatch hook; an empty object when there are none. */

@@ -1,7 +1,7 @@
 import { MetadataScanner, ModuleRef, type ModulesContainer, type NestContainer } from '@nestjs/core';
 import { STATIC_CONTEXT } from '@nestjs/core/injector/constants.js';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
-import { PATTERN_EXTRAS_METADATA, TRANSPORT_METADATA } from '@nestjs/microservices/constants.js';
+import { PATTERN_EXTRAS_METADATA, PATTERN_METADATA, TRANSPORT_METADATA } from '@nestjs/microservices/constants.js';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
 
 /** Reads a protected member, because Nest 11 and 12 have no public access to the container. */
@@ -55,6 +55,16 @@ function* extrasOfBoundHandlers(modules: ModulesContainer): Iterable<object> {
       yield extras as object;
     }
   }
+}
+
+/** Whether a controller has an `@EventPattern()` or `@MessagePattern()`. Needs no instances. */
+export function hasPatternHandlers(modules: ModulesContainer): boolean {
+  const scanner = new MetadataScanner();
+  return [...modules.values()]
+    .flatMap(({ controllers }) => [...controllers.values()].map(({ metatype }) => metatype?.prototype))
+    .some(prototype =>
+      scanner.getAllMethodNames(prototype).some(name => Reflect.hasMetadata(PATTERN_METADATA, prototype[name])),
+    );
 }
 
 /** The providers and controllers of all modules, including those that are loaded later. */

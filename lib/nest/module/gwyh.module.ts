@@ -27,6 +27,11 @@ import { GwyhShutdownModule, LastShutdownHook } from './gwyh-shutdown.module.js'
 import { setHookOrder } from '../internals/container.js';
 import { MissedHooks } from './missed-hooks.js';
 import { ModuleBootstrap } from './module-bootstrap.js';
+import {
+  createClientsModule,
+  type GwyhAsyncClientRegistration,
+  type GwyhClientRegistration,
+} from './service-clients.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
@@ -80,7 +85,7 @@ export class GwyhModule
     lastHook: LastShutdownHook,
   ) {
     super();
-    this.bootstrap = new ModuleBootstrap(moduleRef, server, settings);
+    this.bootstrap = new ModuleBootstrap(moduleRef, server, settings, node);
     this.bootstrap.deferHandlers(lastHook, instance => instance === lastHook || instance instanceof GwyhModule);
     setHookOrder(moduleRef, 'stop-first');
     lastHook.add(() => this.leave());
@@ -103,6 +108,21 @@ export class GwyhModule
   /** Options from `useFactory` with `inject` and `imports`, or from `useClass` or `useExisting`, a {@link GwyhOptionsFactory}. */
   static override forRootAsync(options: GwyhModuleAsyncOptions): DynamicModule {
     return withProviders(concealKeys(super.forRootAsync(options)), options.name);
+  }
+
+  /** Provides a `GwyhServiceClient` under each name, in place of `ClientsModule.register()`. Requires {@link forRoot}. */
+  static registerClients(
+    clients: readonly GwyhClientRegistration[] | { clients: readonly GwyhClientRegistration[]; isGlobal?: boolean },
+  ): DynamicModule {
+    return createClientsModule(clients);
+  }
+
+  /** Like {@link registerClients}, with each client's service and options from a factory. */
+  static registerClientsAsync(
+    clients:
+      readonly GwyhAsyncClientRegistration[] | { clients: readonly GwyhAsyncClientRegistration[]; isGlobal?: boolean },
+  ): DynamicModule {
+    return createClientsModule(clients);
   }
 
   /** Registers the handlers and starts the node. */
@@ -137,6 +157,7 @@ export class GwyhModule
   async onApplicationShutdown(): Promise<void> {
     clearTimeout(this.leaveTimer);
     await this.server.close();
+    await this.bootstrap.undelivered.settleEvents();
     // In case a later hook hangs or throws, so that the last one is never reached.
     this.leaveTimer = setTimeout(() => void this.leave(), this.settings.gracePeriodMs).unref();
   }
@@ -152,6 +173,7 @@ export class GwyhModule
     await this.node.close();
     // Closing the node fails the emits that are still queued.
     client.flushWarnings?.();
+    await this.bootstrap.undelivered.finish();
   }
 
   /** Prefers the option, because a test may replace the node with a mock. */

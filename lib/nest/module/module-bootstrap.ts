@@ -3,7 +3,10 @@ import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { GwyhRequestContext } from '../context/gwyh.request-context.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
-import { containerOf, instancesWithStartupHooks } from '../internals/container.js';
+import { containerOf, hasPatternHandlers, Instances, instancesWithStartupHooks } from '../internals/container.js';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { expectInit } from './init-warning.js';
+import { UndeliveredHooks } from './undelivered-hooks.js';
 import type { LastShutdownHook } from './gwyh-shutdown.module.js';
 import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
 import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.js';
@@ -19,6 +22,8 @@ const MAX_LISTED_PATTERNS = 20;
 
 /** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
 export class ModuleBootstrap {
+  readonly undelivered: UndeliveredHooks;
+  private readonly cancelInitWarning: (() => void) | undefined;
   private listenTimer: NodeJS.Timeout | undefined;
   private initTimer: NodeJS.Timeout | undefined;
   private readonly logged = new Set<string>();
@@ -27,7 +32,13 @@ export class ModuleBootstrap {
     private readonly moduleRef: ModuleRef,
     private readonly server: GwyhServer,
     private readonly settings: ModuleSettings,
-  ) {}
+    node: GwyhNode,
+  ) {
+    const modules = containerOf(moduleRef).getModules();
+    this.undelivered = new UndeliveredHooks(node, new Instances(modules), settings);
+    if (settings.handlers !== 'none' && hasPatternHandlers(modules))
+      this.cancelInitWarning = expectInit(settings.logger);
+  }
 
   /**
    * `startAllMicroservices()` usually precedes the lifecycle hooks. Event handlers then wait for `start()`, unless no hook
@@ -49,6 +60,7 @@ export class ModuleBootstrap {
       this.listen().catch(error => this.settings.logger.error(`Handlers cannot start: ${String(error)}`));
     };
     registration.defersStart = () => {
+      this.cancelInitWarning?.();
       if (!registration.hasExplicitBootstrap || instancesWithStartupHooks(this.moduleRef).every(isOwn)) return false;
       this.initTimer ??= setTimeout(startAnyway, INIT_WITHIN_MS).unref();
       return true;
@@ -57,6 +69,8 @@ export class ModuleBootstrap {
 
   /** Nest runs the bootstrap hooks twice in some orders, so this may be called again. */
   async start(hasHttpServer: boolean): Promise<void> {
+    this.cancelInitWarning?.();
+    this.undelivered.checkScopes();
     const { server } = this;
     const { registration } = server;
     registration.defersStart = undefined;
@@ -71,6 +85,7 @@ export class ModuleBootstrap {
   }
 
   stop(): void {
+    this.cancelInitWarning?.();
     clearTimeout(this.listenTimer);
     clearTimeout(this.initTimer);
   }

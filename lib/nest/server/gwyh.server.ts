@@ -4,6 +4,8 @@ import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
 import { readOptions } from '../../runtime/config/option-reader.js';
 import { SERVER_OPTIONS } from '../../runtime/config/option-table.js';
 import { parseQueue } from '../../runtime/config/queue.js';
+import { integer } from '../../runtime/config/scalars.js';
+import { MAX_ATTEMPTS } from '../../runtime/directory/handling.js';
 import { GwyhOptionsError } from '../../runtime/base/errors.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { GwyhMetrics } from '../../runtime/statistics/node-metrics.js';
@@ -147,9 +149,12 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
     }
     const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
+    const attempts = group === false ? 1 : integer(1, MAX_ATTEMPTS)(extras.attempts ?? 1, 'attempts');
+    if (group === false && extras.attempts !== undefined)
+      this.logger.warn(`The handler of ${JSON.stringify(wanted)} runs each event once: "attempts" needs a "queue".`);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
-    this.events.add(wanted, isWildcard && this.wildcards, group, handler, extras);
+    this.events.add(wanted, isWildcard && this.wildcards, group, handler, extras, attempts);
   }
 
   /**

@@ -13,7 +13,7 @@ import type { Services } from '../directory/services.js';
 import { Kind } from '../messaging/messages.js';
 import { Emitter } from './emitter.js';
 import { GossipSender } from './gossip/gossip-sender.js';
-import type { SenderParts } from './groups/group-sender.js';
+import type { EmitterParts } from './groups/group-emitter.js';
 import { QueueGroups } from './groups/queue-groups.js';
 import { Pacer } from './pacing/pacer.js';
 import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
@@ -38,7 +38,7 @@ export class Delivery {
 
   constructor(
     settings: NodeSettings,
-    private readonly parts: DeliveryParts & Omit<SenderParts, 'pacer'>,
+    private readonly parts: DeliveryParts & Omit<EmitterParts, 'pacer' | 'log' | 'flush'>,
     services: Services,
   ) {
     const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;

@@ -1,4 +1,6 @@
 import { Capability, type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.js';
+import { describeValue } from '../base/errors.js';
+import { nearestName } from '../config/spelling.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
 import {
@@ -122,6 +124,15 @@ export class Directory {
   isServed(namespace: string, name: string): boolean {
     const service = { namespace, name, key: `${namespace}\0${name}`, prefix: NO_BYTES };
     return [this.messenger.self, ...this.engine.members].some(({ id }) => this.profileOf(id).catalog.serves(service));
+  }
+
+  /** Undefined if a live member, or this node, belongs to the service. */
+  explainAbsence(service: string): string | undefined {
+    const known = [this.messenger.self, ...this.engine.members].flatMap(({ id }) => this.nameOf(id)?.service ?? []);
+    if (known.includes(service)) return undefined;
+    const nearest = nearestName(service, [...new Set(known)]);
+    const fix = nearest ? `Did you mean ${describeValue(nearest)}?` : 'Start one, or check its "service" option.';
+    return `no member belongs to service ${describeValue(service)}. ${fix}`;
   }
 
   announceSoon(): void {

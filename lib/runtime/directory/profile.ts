@@ -2,6 +2,7 @@ import { NODE_ID_BYTES, type NodeId, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } f
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from '../messaging/messages.js';
 import { compilePattern } from '../messaging/wildcards.js';
+import { type Handling, parseHandling } from './handling.js';
 import { Interest, isStrings } from './interest.js';
 import type { MemberName } from '../members/member-info.js';
 
@@ -25,7 +26,8 @@ export class Catalog {
     private readonly patternKeys: readonly string[],
     /** Undefined for a member that gets events by gossip only. */
     readonly interest?: Interest,
-    readonly json = JSON.stringify({ names, patterns: patternKeys, interest }),
+    readonly handling: Handling = {},
+    readonly json = JSON.stringify({ names, patterns: patternKeys, interest, ...handling }),
   ) {
     this.names = new Set(names);
     this.patterns = patternKeys.map(compileKey);
@@ -155,9 +157,9 @@ export class ProfileDecoder {
   private catalogOf(json: string): Catalog | undefined {
     const known = this.catalogs.get(json);
     if (known !== undefined) return known;
-    const { names, patterns, interest } = (parse(json) ?? {}) as Record<string, unknown>;
+    const { names, patterns, interest, ...rest } = (parse(json) ?? {}) as Record<string, unknown>;
     if (!isStrings(names) || !isStrings(patterns)) return undefined;
-    const catalog = new Catalog(names, patterns, Interest.parse(interest), json);
+    const catalog = new Catalog(names, patterns, Interest.parse(interest), parseHandling(rest), json);
     if (this.catalogs.size >= MAX_SHARED_CATALOGS) this.catalogs.clear();
     this.catalogs.set(json, catalog);
     return catalog;

@@ -5,7 +5,8 @@ import { GwyhArgumentError } from '../base/errors.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Meters } from '../statistics/meters.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
-import { OwnInterest } from './interest.js';
+import type { Handling } from './handling.js';
+import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
 import { OwnGroups } from './own-groups.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { type ServiceName, serviceName } from '../messaging/messages.js';
@@ -65,24 +66,23 @@ export class Services {
         (matches === undefined ? names : patterns).push(key);
     }
     const interest = this.settings.observer ? undefined : this.interest.current;
-    const fits = this.advertisedBytes + Buffer.byteLength(JSON.stringify(interest ?? '')) <= MAX_ADVERTISED_BYTES;
-    return (this.cachedProfile = {
-      tags: this.tags,
-      catalog: new Catalog(names, patterns, fits ? interest : undefined),
-    });
+    const announced = this.fits(interest) ? interest : undefined;
+    const catalog = new Catalog(names, patterns, announced, this.describeHandling(announced));
+    return (this.cachedProfile = { tags: this.tags, catalog });
   }
 
   add(
     name: string,
     handler: RequestHandler,
     { namespace = '', wildcards, advertise = true, listWhileDraining = false }: ServeOptions,
+    extraBytes = 0,
   ): () => void {
     const { key } = serviceName(namespace, name);
     if (typeof handler !== 'function') throw new GwyhArgumentError('handler', handler, 'use a function.');
     if (this.byKey.has(key)) {
       throw new GwyhArgumentError('name', name, 'this node already serves it. Remove the other handler first.');
     }
-    const bytes = advertise ? Buffer.byteLength(JSON.stringify(key)) + 1 : 0;
+    const bytes = advertise ? Buffer.byteLength(JSON.stringify(key)) + 1 + extraBytes : 0;
     if (this.advertisedBytes + bytes > MAX_ADVERTISED_BYTES) {
       const fix = `a node advertises at most ${MAX_ADVERTISED_BYTES} bytes of names. Serve a wildcard pattern instead.`;
       throw new GwyhArgumentError('name', name, fix);
@@ -130,8 +130,23 @@ export class Services {
     this.changed();
   }
 
-  private changed(): void {
+  changed(): void {
     this.cachedProfile = undefined;
     this.onChange();
+  }
+
+  private describeHandling(interest: Interest | undefined): Handling {
+    const { plain, attempts, isEmpty } = this.groups;
+    const isListed = interest?.lanes.get(APPLICATION_LANE)?.patterns !== undefined;
+    const needsPlain = plain !== undefined && !isListed && (this.interest.isAnnounced || !isEmpty);
+    return {
+      ...(needsPlain && { plain: this.fits([interest, plain]) ? plain : { names: [], wildcards: ['>'] } }),
+      ...(attempts.length > 0 && { attempts }),
+      ...(this.isDraining && !isEmpty && { draining: true }),
+    };
+  }
+
+  private fits(value: unknown = ''): boolean {
+    return this.advertisedBytes + Buffer.byteLength(JSON.stringify(value)) <= MAX_ADVERTISED_BYTES;
   }
 }

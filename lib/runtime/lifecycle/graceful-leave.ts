@@ -6,7 +6,7 @@ import type { EnginePump } from '../pump/engine-pump.js';
 import type { Delivery } from '../delivery/delivery.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
-const MAX_TIMEOUTS = 5;
+export const MAX_TIMEOUTS = 5;
 
 /** Once one peer holds all events, the other links get this many ms: that peer may be about to close as well. */
 const FLUSH_MS = 1_000;

@@ -11,8 +11,10 @@ import { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { Scheduler } from '../messaging/scheduler.js';
 import type { EnginePump } from '../pump/engine-pump.js';
+import type { Loss } from '../delivery/groups/lost-events.js';
 import type { QueueGroups } from '../delivery/groups/queue-groups.js';
 import { Requests, type RequestsHost } from '../requests/requests.js';
+import { MAX_TIMEOUTS } from './graceful-leave.js';
 
 const DRAIN_POLL_MS = 5;
 
@@ -20,6 +22,7 @@ const DRAIN_POLL_MS = 5;
 interface MessagingHost
   extends RequestsHost, Omit<DeliveryParts, 'engine' | 'pump' | 'messenger' | 'scheduler' | 'directory' | 'join'> {
   tagsChanged(id: NodeId): void;
+  readonly onLoss: (loss: Loss) => void;
 }
 
 /** Connects the users of unicast on a running node: the directory, direct events, queue groups and requests. */
@@ -148,6 +151,19 @@ export class Messaging {
     await this.waitWhile(() => this.requests.hasUnfinishedCalls, deadline);
     this.requests.close();
     this.groups.beginHandover();
+  }
+
+  /** Hands the events for groups and services over ahead of `close()`, and gives up those that no member takes. */
+  async settleEvents(): Promise<void> {
+    const { groups, scheduler } = this;
+    const { closeTimeoutMs } = this.settings;
+    const limit = scheduler.now() + MAX_TIMEOUTS * closeTimeoutMs;
+    groups.beginHandover();
+    for (let pending = Infinity; groups.pending > 0 && groups.pending < pending;) {
+      pending = groups.pending;
+      await this.waitWhile(() => groups.pending >= pending, Math.min(limit, scheduler.now() + closeTimeoutMs));
+    }
+    groups.giveUpEvents();
   }
 
   stop(): void {

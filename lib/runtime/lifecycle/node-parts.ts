@@ -1,6 +1,7 @@
 import { type HandlerLoad, markInterest, type NodeId, randomNodeId } from '../../engine/index.js';
 import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
 import { BackpressureWarnings } from '../warnings/backpressure-warnings.js';
+import type { Loss } from '../delivery/groups/lost-events.js';
 import { Channels } from '../events/channel.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { NodeSettings } from '../config/node-settings.js';
@@ -41,6 +42,8 @@ export class NodeParts {
   readonly zoneSpellings: ZoneSpellings;
   /** Reads the backlog of a layer above the node. */
   handlerLoad: ((origin: NodeId) => HandlerLoad) | undefined;
+  /** Gets the events that were given up for a group or service. Must neither throw nor emit. */
+  onLoss: ((loss: Loss) => void) | undefined;
   /** The event that is passing through an overridden `broadcast()`, which may not hand further arguments on. */
   overriddenEvent: { pattern: string | undefined; readonly routedAs: string | undefined } | undefined;
 

@@ -67,6 +67,7 @@ export class RunningNode {
       backpressure: parts.backpressure,
       unhandled: parts.unhandled,
       meters: parts.meters,
+      onLoss: loss => parts.onLoss?.(loss),
       tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),

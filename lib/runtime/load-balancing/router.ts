@@ -3,6 +3,7 @@ import type { AvoidedMember } from '../statistics/statistics-types.js';
 import { Balancer } from './load-balancer.js';
 import type { Candidate } from './candidate.js';
 import type { Directory } from '../directory/directory.js';
+import type { Catalog } from '../directory/profile.js';
 import { type JoinProgress, PROPAGATION_MS } from '../directory/join-progress.js';
 import { STARTING_NAME, STATUS_NAMESPACE } from '../base/reserved-names.js';
 import { type ServiceName, serviceName } from '../messaging/messages.js';
@@ -32,6 +33,10 @@ export interface RouteQuery {
   readonly tags: readonly (readonly [string, string])[] | undefined;
   readonly member: NodeId | undefined;
   readonly mustAdvertise: boolean;
+  /** Only members with this `service` option. */
+  readonly application?: string | undefined;
+  /** Only members whose catalog passes. */
+  readonly accepts?: ((catalog: Catalog) => boolean) | undefined;
   /** Equal for queries with the same candidates. */
   readonly routeKey: string;
 }
@@ -177,7 +182,10 @@ export class Router {
   }
 
   private isInScope(query: RouteQuery, member: MemberIdentity): boolean {
-    const { tags } = this.directory.profileOf(member.id);
+    const { tags, catalog } = this.directory.profileOf(member.id);
+    if (query.application !== undefined && this.directory.nameOf(member.id)?.service !== query.application)
+      return false;
+    if (query.accepts?.(catalog) === false) return false;
     return isInZones(query, member) && (query.tags?.every(([name, value]) => tags[name] === value) ?? true);
   }
 }

@@ -10,6 +10,12 @@ export const ANSWER_LANE = -EVENT_LANE;
 /** The body of `groupDone` if a handler has failed. */
 export const FAILED: Uint8Array = Uint8Array.of(1);
 
+/** In place of a group's name, addresses a member's handlers outside groups. */
+export const NO_GROUP = '';
+
+/** Precedes a later attempt's number. No group's name contains it, so earlier releases refuse the event. */
+const ATTEMPT_MARK = '\x01';
+
 const AGE_BYTES = 6;
 
 /** The emitter's sequence number (6 bytes) and the key's length (4). */
@@ -18,6 +24,8 @@ const HEADER_BYTES = 10;
 export interface GroupMessage {
   readonly sequence: number;
   readonly group: string;
+  /** From 1. */
+  readonly attempt: number;
   readonly pattern: string;
   readonly payload: Uint8Array;
 }
@@ -28,8 +36,8 @@ export function groupService(group: string, pattern: string): ServiceName {
   return { namespace, name: pattern, key: `${namespace}\0${pattern}`, prefix: NO_BYTES };
 }
 
-export function encodeGroupMessage({ sequence, group, pattern, payload }: GroupMessage): Uint8Array {
-  const key = `${group}\0${pattern}`;
+export function encodeGroupMessage({ sequence, group, attempt, pattern, payload }: GroupMessage): Uint8Array {
+  const key = `${attempt > 1 ? group + ATTEMPT_MARK + attempt : group}\0${pattern}`;
   const keyBytes = Buffer.byteLength(key);
   const body = Buffer.allocUnsafe(HEADER_BYTES + keyBytes + payload.length);
   body.writeUIntBE(sequence, 0, 6);
@@ -61,7 +69,11 @@ export function decodeGroupMessage(body: Uint8Array): GroupMessage | undefined {
   const split = key.indexOf('\0');
   if (split < 0) return undefined;
   const sequence = bytes.readUIntBE(0, 6);
-  return { sequence, group: key.slice(0, split), pattern: key.slice(split + 1), payload: body.subarray(end) };
+  const mark = key.lastIndexOf(ATTEMPT_MARK, split);
+  const attempt = mark < 0 ? 1 : Number(key.slice(mark + 1, split));
+  if (!Number.isInteger(attempt)) return undefined;
+  const group = key.slice(0, mark < 0 ? split : mark);
+  return { sequence, group, attempt, pattern: key.slice(split + 1), payload: body.subarray(end) };
 }
 
 /** A pattern of a group that has no member in a zone. */

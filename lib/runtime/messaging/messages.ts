@@ -32,6 +32,7 @@ export const Kind = {
   groupRegister: 41,
   groupRegistered: 42,
   groupsVacant: 43,
+  groupWithdraw: 44,
   events: 48,
   eventProgress: 49,
   eventPositions: 50,

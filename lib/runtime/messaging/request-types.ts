@@ -83,6 +83,8 @@ export interface RequestOptions {
   readonly zones?: readonly string[];
   /** Only members that have all of these tags. */
   readonly tags?: Tags;
+  /** Only members with this `service` option. */
+  readonly service?: string;
   /** Only this member, whether or not it advertises the name. */
   readonly member?: NodeId;
   /** If false, every member is assumed to serve the name. Default: true. */

@@ -1,4 +1,5 @@
 import { type NodeId, Timer } from '../../engine/index.js';
+import { describeValue } from '../base/errors.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Attempt as AttemptOf } from '../load-balancing/attempts.js';
 import type { Query } from './query.js';
@@ -41,6 +42,7 @@ export interface CallHost {
   route(call: Call, now: number): number | undefined;
   timeOut(call: Call, now: number): void;
   describe(member: NodeId): string;
+  explainAbsence(service: string): string | undefined;
 }
 
 /** An open request of this node. */
@@ -82,6 +84,11 @@ export class Call implements Waiter {
   }
 
   errorOf(failure: Failure, member = this.query.member ?? this.excluded?.at(-1)): Error {
+    const { application, service } = this.query;
+    if (failure === 'none' && application !== undefined && member === undefined) {
+      const problem = `no matching member of service ${describeValue(application)} serves this name. Check the name, and that the service sets "requests".`;
+      return new GwyhNoHandlerError(service.name, undefined, this.host.explainAbsence(application) ?? problem);
+    }
     // The other failures promise that no handler ran.
     return failureError(
       this.lostAttempts > 0 ? 'lost' : failure,

@@ -1,3 +1,4 @@
+import { parseService } from '../config/application.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
@@ -55,7 +56,8 @@ export class QueryParser {
     signal?.throwIfAborted();
     const zones = options.zones === undefined ? undefined : [...parseZones(options.zones)];
     const tags = options.tags === undefined ? undefined : Object.entries(parseTags(options.tags, 'tags'));
-    const isPlain = advertised && zones === undefined && tags === undefined;
+    const application = options.service === undefined ? undefined : parseService(options.service, 'service');
+    const isPlain = advertised && application === undefined && zones === undefined && tags === undefined;
     return {
       service,
       pattern: service.pattern,
@@ -65,12 +67,13 @@ export class QueryParser {
       zones,
       tags,
       member,
+      application,
       mustAdvertise: advertised && member === undefined,
       isIdempotent: idempotent,
       isFailure: options.isFailure,
       overheadBytes: options.overheadBytes ?? 0,
       account: service,
-      routeKey: isPlain ? service.key : JSON.stringify([service.key, advertised, zones, tags]),
+      routeKey: isPlain ? service.key : JSON.stringify([service.key, advertised, zones, tags, application]),
     };
   }
 

@@ -16,6 +16,8 @@ import { GwyhRemoteError, GwyhTimeoutError } from './request-errors.js';
 import type { MemberIdentity, ReplyObserver } from '../messaging/request-types.js';
 import type { Router } from '../load-balancing/router.js';
 import type { Scheduler } from '../messaging/scheduler.js';
+import type { Directory } from '../directory/directory.js';
+import type { SharedPatterns } from './shared-patterns.js';
 import type { WaitList } from './wait-list.js';
 
 export interface ClientParts {
@@ -25,6 +27,8 @@ export interface ClientParts {
   readonly reachability: Reachability;
   readonly waitList: WaitList;
   readonly statistics: CallStatistics;
+  readonly directory: Directory;
+  readonly sharedPatterns: SharedPatterns;
   /** A member's id, with its service and host if they are known. */
   describe(id: NodeId): string;
   /** The error of a request that needs a cluster which this node has not joined. */
@@ -204,12 +208,17 @@ export class RequestClient implements CallHost {
       return this.wait(call, now, now);
     this.stopWaiting(call);
     this.parts.statistics.moved(call, choice.member.id);
+    if (choice.balancer !== undefined) this.parts.sharedPatterns.check(query, choice.balancer);
     this.attempts.begin(call, choice, now);
     return undefined;
   }
 
   describe(member: NodeId): string {
     return this.parts.describe(member);
+  }
+
+  explainAbsence(service: string): string | undefined {
+    return this.parts.directory.explainAbsence(service);
   }
 
   timeOut(call: Call, now: number): void {

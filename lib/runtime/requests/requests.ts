@@ -18,6 +18,7 @@ import type { Query } from './query.js';
 import { type ClientParts, RequestClient } from './request-client.js';
 import { GwyhTimeoutError } from './request-errors.js';
 import { RequestServer } from './request-server.js';
+import { SharedPatterns } from './shared-patterns.js';
 import { WaitList } from './wait-list.js';
 
 /** What requests need from their node. */
@@ -58,6 +59,8 @@ export class Requests {
       ),
       waitList: new WaitList(scheduler, now => Number(join.isJoining(now)) + 2 * Number(join.knowsAllMembers(now))),
       statistics: new CallStatistics(services.meters, directory),
+      directory,
+      sharedPatterns: new SharedPatterns(directory, settings.logger),
       describe: id => host.labels.labelOf(id),
       joinError: ({ service }) =>
         new GwyhTimeoutError(service.name, undefined, `this node has not joined a cluster. ${host.explainIsolation()}`),
@@ -113,6 +116,7 @@ export class Requests {
 
   routesChanged(): void {
     this.parts.router.invalidate();
+    this.parts.sharedPatterns.invalidate();
     this.parts.waitList.wake();
   }
 

@@ -4,6 +4,7 @@ import { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import type { GwyhMetrics } from '../../../runtime/statistics/node-metrics.js';
+import type { GroupListener } from '../../../runtime/directory/own-groups.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import {
   type EventMetadata,
@@ -24,7 +25,7 @@ import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { GroupHandlers } from './group-handlers.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
-import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
+import { internalsOf, listenAsService, type NodeInternals } from '../../../runtime/node-internals.js';
 
 /** Limits on logging unhandled patterns, which come from other nodes: how many, and how many characters of each. */
 const MAX_LOGGED_PATTERNS = 100;
@@ -125,7 +126,14 @@ export class EventDispatcher implements EventRouteHost {
   }
 
   /** @param method Identifies the decorated method. */
-  add(pattern: string, wildcards: boolean, group: string | false, handler: MessageHandler, method: object): void {
+  add(
+    pattern: string,
+    wildcards: boolean,
+    group: string | false,
+    handler: MessageHandler,
+    method: object,
+    attempts: number,
+  ): void {
     const queue =
       this.router.first(pattern)?.queue ??
       this.backlog.createQueue(`the handler of "${pattern}"`, this.host.concurrency);
@@ -136,7 +144,7 @@ export class EventDispatcher implements EventRouteHost {
     const route = new EventRoute(pattern, handler, this, queue, listing);
     this.router.add(pattern, wildcards, route, method);
     if (group === false) this.plainRouter.add(pattern, wildcards, route, method);
-    else this.groups.add(group, pattern, wildcards, route, method);
+    else this.groups.add({ group, pattern, wildcards, attempts }, route, method);
   }
 
   routesOf(pattern: string): EventRoute[] | undefined {
@@ -164,10 +172,12 @@ export class EventDispatcher implements EventRouteHost {
     if (this.ignoreEvents === undefined) return;
     const patterns = this.deserializer === undefined ? this.plainRouter.interest : undefined;
     this.withdrawInterest = this.internals.announceInterest(this, patterns);
+    listenAsService(this.node, this.receiveForService, this.plainRouter.interest);
   }
 
   stopIntake(): void {
     this.withdrawInterest();
+    listenAsService(this.node, this.receiveForService);
     this.ignoreEvents?.();
     this.ignoreEvents = undefined;
   }
@@ -206,6 +216,14 @@ export class EventDispatcher implements EventRouteHost {
     if (this.startupQueue.isBusy) this.hold(this.startupQueue, broadcast);
     else this.decode(broadcast, undefined);
   }
+
+  /** Shares the queue of the pattern's broadcasts, so that `concurrency` holds for both together. */
+  private readonly receiveForService: GroupListener = (message, event) => {
+    const routes = this.plainRouter.find(message.pattern);
+    return (
+      routes !== undefined && this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks)
+    );
+  };
 
   /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
   private hold(queue: HandlerQueue, { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent): void {

@@ -1,4 +1,5 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
+import { describeValue } from '../../../runtime/base/errors.js';
 import type { GwyhNode } from '../../../runtime/gwyh-node.js';
 import type { GwyhLogger } from '../../../runtime/logging/logger.js';
 import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
@@ -47,11 +48,20 @@ export class GroupHandlers {
     return this.leave !== undefined;
   }
 
-  add(group: string, pattern: string, wildcards: boolean, route: EventRoute, method: object): void {
+  add(wanted: GroupPattern, route: EventRoute, method: object): void {
+    const { group, pattern, wildcards } = wanted;
     const router = this.routers.get(group) ?? new EventRouter();
     this.routers.set(group, router);
     router.add(pattern, wildcards, route, method);
-    this.patterns.set(`${group}\0${pattern}`, { group, pattern, wildcards });
+    const key = `${group}\0${pattern}`;
+    const { attempts } = this.patterns.get(key) ?? wanted;
+    if (attempts !== wanted.attempts) {
+      this.host.logger.warn(
+        `The handlers of ${describeValue(pattern)} in queue group ${describeValue(group)} differ in "attempts", ` +
+          'and the lowest counts. Give each a group of its own.',
+      );
+    }
+    this.patterns.set(key, { ...wanted, attempts: Math.min(attempts, wanted.attempts) });
   }
 
   clear(): void {
@@ -74,6 +84,25 @@ export class GroupHandlers {
   /** Directs emitters to other members, and waits up to `timeoutMs` for the events that this node has taken. */
   async drain(timeoutMs: number): Promise<void> {
     if (this.isServing) await (this.draining ??= this.finish(timeoutMs));
+  }
+
+  /** Runs the event, or adds it to the backlog. Returns false if that is full. */
+  take(
+    queue: HandlerQueue,
+    routes: EventRoute[],
+    message: GroupMessage,
+    event: IncomingGroupEvent,
+    backlog: HandlerBacklog,
+    running: InFlight,
+  ): boolean {
+    if (!queue.isBusy) {
+      this.start(queue, routes, message, event, running);
+      return true;
+    }
+    // A copy, because the payload may be a view of a much larger buffer.
+    const copy = { ...message, payload: new Uint8Array(message.payload) };
+    const start = (): void => this.start(queue, routes, copy, event, running);
+    return backlog.offer(queue, event, copy.payload.length + copy.pattern.length, () => runInCleanContext(start));
   }
 
   private async finish(timeoutMs: number): Promise<void> {
@@ -107,19 +136,9 @@ export class GroupHandlers {
     const routes = this.routers.get(message.group)?.find(message.pattern);
     if (routes === undefined || this.isDrained) return false;
     const queue = this.queueOf(routes[0]!, message.group);
-    if (!queue.isBusy) {
-      this.start(queue, routes, message, event);
-      return true;
-    }
-    if (this.isHandingBack) return false;
-    // A copy, because the payload may be a view of a much larger buffer.
-    return this.hold(queue, routes, { ...message, payload: new Uint8Array(message.payload) }, event);
-  }
-
-  private hold(queue: HandlerQueue, routes: EventRoute[], message: GroupMessage, event: IncomingGroupEvent): boolean {
-    const bytes = message.payload.length + message.pattern.length;
-    const start = (): void => this.start(queue, routes, message, event);
-    return this.backlog.offer(queue, event, bytes, () => runInCleanContext(start));
+    return (
+      !(queue.isBusy && this.isHandingBack) && this.take(queue, routes, message, event, this.backlog, this.running)
+    );
   }
 
   private queueOf(route: EventRoute, group: string): HandlerQueue {
@@ -133,22 +152,29 @@ export class GroupHandlers {
   }
 
   /** Requires a clean async context, such as the one in which the node calls its listener. */
-  private start(queue: HandlerQueue, routes: EventRoute[], message: GroupMessage, event: IncomingGroupEvent): void {
+  private start(
+    queue: HandlerQueue,
+    routes: EventRoute[],
+    message: GroupMessage,
+    event: IncomingGroupEvent,
+    running: InFlight,
+  ): void {
+    if (!event.begin()) return;
     const { from } = event;
     const meta = {
       origin: from,
       sequence: message.sequence,
       hops: from.id === this.node.id ? 0 : 1,
       receivedFrom: from.id,
+      attempt: message.attempt,
     };
     queue.begin();
-    event.begin();
-    this.running.begin();
+    running.begin();
     void runGroupEvent(this.host, routes, message, meta).then(outcome => {
       if (outcome === 'dropped') event.drop();
       else event.end(outcome === 'failed');
       queue.end();
-      this.running.end();
+      running.end();
     });
   }
 }

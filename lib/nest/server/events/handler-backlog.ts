@@ -104,7 +104,7 @@ export class HandlerBacklog {
   }
 
   private release(queue: HandlerQueue, event: WaitingEvent): void {
-    this.shares.remove(queue, event);
+    if (event.group === undefined) this.shares.remove(queue, event);
     this.bytes -= event.bytes;
     this.waiting.end();
   }

@@ -1,7 +1,6 @@
 import { announcesInterest, type GwyhEngine, isLive, type NodeId, Timer } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
-import type { Directory } from '../../directory/directory.js';
 import { PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import type { Vacancy } from '../../messaging/group-messages.js';
@@ -11,8 +10,8 @@ import type { EventLog } from '../log/event-log.js';
 import type { Topic } from '../log/topic.js';
 import { afterBoth } from '../pacing/pacer.js';
 import type { GroupSender, SenderParts } from './group-sender.js';
-import { type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
-import type { LostEvents } from './lost-events.js';
+import { FORGET_MS, type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
+import type { Loss, LostEvents } from './lost-events.js';
 
 /** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */
 const CATCH_UP_MS = 2_000;
@@ -30,9 +29,6 @@ const VACANCIES_PER_MESSAGE = 64;
 const JOIN_MS = 5_000;
 
 const SURVEY_POLL_MS = 25;
-
-/** A group that has had no member for this long is taken for removed, ms. */
-const FORGET_MS = 600_000;
 
 /** A node that emits right after its join asks up to this many members for their profiles. Each costs a handshake. */
 const MAX_MEMBERS_ASKED = 32;
@@ -56,10 +52,10 @@ interface AskedMember {
 
 export interface EmitterParts extends SenderParts {
   readonly engine: GwyhEngine;
-  readonly directory: Directory;
   readonly log: EventLog;
   /** Appends the latest events to the log. */
   flush(): void;
+  readonly onLoss: (loss: Loss) => void;
 }
 
 /**
@@ -99,6 +95,12 @@ export class GroupEmitter {
     for (const destination of destinations)
       pressure = afterBoth(pressure, this.sender.send(destination, topic, sequence, payload, now));
     return pressure;
+  }
+
+  /** Numbers an event that stays out of the log. */
+  takeSequence(): number {
+    if (!this.hasEmitted) this.parts.scheduler.after(this.surveyTimer, 0);
+    return ++this.parts.log.groupSequence;
   }
 
   /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
@@ -195,8 +197,12 @@ export class GroupEmitter {
 
   /** Whether events were emitted for groups that this node may be about to learn. If so, asks for the profiles. */
   fetchMissingGroups(now: number): boolean {
+    return this.asked.size > 0 || this.fetchMissingProfiles(now);
+  }
+
+  /** The same for the members that were there at this node's join. */
+  fetchMissingProfiles(now: number): boolean {
     const { engine, directory, join } = this.parts;
-    if (this.asked.size > 0) return true;
     if (!this.hasEmitted || !this.isNew(now)) return false;
     const { members } = engine;
     if (join.isJoining(now) || (members.length > 0 && !join.hasMemberList(now))) return true;
@@ -279,7 +285,8 @@ export class GroupEmitter {
     for (const pattern of log.discarded.patterns) {
       for (const { destination, until } of gapsOf(pattern)) {
         const count = log.discarded.count(pattern, since, until);
-        if (count > 0) this.lost.add(destination.group, pattern, 'unknown', count);
+        if (count > 0)
+          this.lost.add({ group: destination.group, pattern, reason: 'discarded', mayHaveRun: false, count });
       }
     }
     for (const each of behind) each.since = [...skipped].some(each.matches) ? since : -Infinity;

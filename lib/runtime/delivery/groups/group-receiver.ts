@@ -4,14 +4,14 @@ import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Messenger } from '../../messaging/messenger.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
-import { ANSWER_LANE, decodeGroupMessage, encodeAge, FAILED } from '../../messaging/group-messages.js';
+import { ANSWER_LANE, decodeGroupMessage, encodeAge, FAILED, NO_GROUP } from '../../messaging/group-messages.js';
 import type { IncomingGroupEvent, OwnGroups } from '../../directory/own-groups.js';
 
 /** A member that has registered or sent events. */
 interface Emitter {
   readonly identity: MemberIdentity;
-  /** The open events, and whether the emitter still follows each. */
-  readonly events: Map<number, boolean>;
+  /** The open events. Only a followed one is answered. */
+  readonly events: Map<number, 'followed' | 'released' | 'withdrawn'>;
   /** When the last answer was queued, on the engine's clock. */
   answeredAt: number;
   /** Set from the loss of its stream until its next message. */
@@ -21,7 +21,7 @@ interface Emitter {
 /** Takes the events that emitters have chosen this node for, and tells them the outcome. */
 export class GroupReceiver {
   readonly counters = { groupEventsReceived: 0 };
-  /** Number of open events. */
+  /** Number of open events of groups. The others keep coming during a drain. */
   size = 0;
   /** When this node joined its groups. */
   joinedAt = 0;
@@ -66,8 +66,9 @@ export class GroupReceiver {
     }
     if (kind === Kind.groupEvent) return this.accept(emitter, id, body);
     if (!emitter.events.has(id)) this.answer(emitter, Kind.groupUnknown, id);
+    else if (kind === Kind.groupWithdraw) emitter.events.set(id, 'withdrawn');
     else if (kind === Kind.groupRelease) {
-      emitter.events.set(id, false);
+      emitter.events.set(id, 'released');
       this.answer(emitter, Kind.groupDone, id);
     }
   }
@@ -115,37 +116,42 @@ export class GroupReceiver {
     let hasBegun = false;
     const end = (kind: number, outcome?: Uint8Array): void => {
       if (hasBegun) this.running.set(group, this.countRunning(group) - 1);
+      if (group !== NO_GROUP && emitter.events.has(id)) this.size--;
       this.end(emitter, id, kind, outcome);
     };
     const event: IncomingGroupEvent = {
       from: emitter.identity,
       begin: () => {
-        hasBegun = true;
-        this.running.set(group, this.countRunning(group) + 1);
+        if (hasBegun) return true;
+        hasBegun = (emitter.events.get(id) ?? 'withdrawn') !== 'withdrawn';
+        if (hasBegun) this.running.set(group, this.countRunning(group) + 1);
+        else end(Kind.groupDropped);
+        return hasBegun;
       },
       end: hasFailed => end(Kind.groupDone, hasFailed ? FAILED : NO_BYTES),
       drop: () => end(Kind.groupDropped),
-      handBack: () => this.handBack(emitter, id),
+      handBack: () => {
+        if (!this.canHandBack(emitter, id)) return false;
+        end(Kind.groupRefused);
+        return true;
+      },
     };
-    emitter.events.set(id, true);
-    this.size++;
-    const listener = this.isClosed ? undefined : this.groups.listenerOf(group);
+    emitter.events.set(id, 'followed');
+    if (group !== NO_GROUP) this.size++;
+    const listener = this.isClosed ? undefined : this.groups.listenerOf(message);
     if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
-    else this.end(emitter, id, Kind.groupRefused);
+    else end(Kind.groupRefused);
   }
 
-  private handBack(emitter: Emitter, id: number): boolean {
+  private canHandBack(emitter: Emitter, id: number): boolean {
     const from = emitter.identity.id;
     const isUp = from === this.messenger.self.id || this.engine.member(from)?.state === 'up';
-    if (!isUp || emitter.isGone || emitter.events.get(id) !== true) return false;
-    this.end(emitter, id, Kind.groupRefused);
-    return true;
+    return isUp && !emitter.isGone && emitter.events.get(id) === 'followed';
   }
 
   private end(emitter: Emitter, id: number, kind: number, body = NO_BYTES): void {
-    const isFollowed = emitter.events.get(id);
+    const isFollowed = emitter.events.get(id) === 'followed';
     if (!emitter.events.delete(id)) return;
-    this.size--;
     if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id, body);
     if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(emitter.identity.id);
   }

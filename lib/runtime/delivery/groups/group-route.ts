@@ -1,4 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
+import type { Attempt } from '../../load-balancing/attempts.js';
+import type { Loss } from './lost-events.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
 import { groupService } from '../../messaging/group-messages.js';
@@ -15,12 +17,27 @@ const LIMIT_GAIN = 1 / 8;
 
 /** An event on its way to a group. */
 export interface OutgoingEvent {
-  readonly route: GroupRoute;
+  route: GroupRoute;
   readonly sequence: number;
   readonly pattern: string;
-  readonly body: Uint8Array;
+  body: Uint8Array;
   /** When it began to wait for a member. */
   since: number;
+  /** Set while a member has it. */
+  sent: Attempt<OutgoingEvent> | undefined;
+  /** The attempts that may have run, and the member of the last one. */
+  runs: number;
+  ranAt: NodeId | undefined;
+  readonly owner: EventOwner | undefined;
+}
+
+/** Follows the copies of an event for one service. */
+export interface EventOwner {
+  readonly confirm: boolean;
+  /** The unfinished ones. */
+  readonly copies: Set<OutgoingEvent>;
+  /** A copy has run, or was given up. */
+  settle(loss?: Loss): void;
 }
 
 /** A route's unfinished events at one member. */
@@ -44,6 +61,8 @@ export interface RouteHost {
 export class GroupRoute extends Consumer implements Account {
   bytes = 0;
   readonly group: string;
+  /** Routes with the same value send their events in one order. */
+  readonly order: string;
   readonly query: RouteQuery & { startedAt: number };
   /** Events that were sent and have not ended. */
   open = 0;
@@ -61,11 +80,13 @@ export class GroupRoute extends Consumer implements Account {
   private readonly loads = new Map<NodeId, Load>();
 
   constructor(
-    { key, group, pattern, zones }: Destination,
+    readonly destination: Destination,
     private readonly host: RouteHost,
   ) {
     super();
+    const { key, group, pattern, zones, service: application, member, accepts } = destination;
     this.group = group;
+    this.order = application === undefined ? group : `\0${application}`;
     const service = groupService(group, pattern);
     this.query = {
       service,
@@ -73,8 +94,10 @@ export class GroupRoute extends Consumer implements Account {
       routeKey: key,
       startedAt: 0,
       tags: undefined,
-      member: undefined,
-      mustAdvertise: true,
+      member,
+      mustAdvertise: member === undefined,
+      application,
+      accepts,
     };
   }
 
@@ -107,6 +130,11 @@ export class GroupRoute extends Consumer implements Account {
     const event = this.peek()!;
     if (++this.head >= this.waiting) this.compact();
     return event;
+  }
+
+  remove(event: OutgoingEvent): void {
+    if (event === this.peek()) this.shift();
+    else this.queue.splice(this.queue.indexOf(event, this.head), 1);
   }
 
   sent(event: OutgoingEvent, to: NodeId): void {
@@ -159,6 +187,7 @@ export class GroupRoute extends Consumer implements Account {
   }
 
   override describe(): string {
+    if (this.query.member !== undefined) return this.host.nameOf(this.query.member);
     return `queue group ${describeValue(this.group)} at ${this.host.nameOf(this.awaited)}`;
   }
 

@@ -1,6 +1,8 @@
 import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
+import type { Directory } from '../../directory/directory.js';
+import { countAttempts } from '../../directory/handling.js';
 import type { JoinProgress } from '../../directory/join-progress.js';
 import { MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
@@ -8,18 +10,19 @@ import type { Messenger } from '../../messaging/messenger.js';
 import type { Reachability } from '../../load-balancing/reachability.js';
 import type { Router, Target } from '../../load-balancing/router.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
-import { encodeGroupMessage, EVENT_LANE } from '../../messaging/group-messages.js';
+import { decodeGroupMessage, encodeGroupMessage, EVENT_LANE } from '../../messaging/group-messages.js';
 import type { MemberLabels } from '../../warnings/member-labels.js';
 import type { Topic } from '../log/topic.js';
 import { MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Pacer } from '../pacing/pacer.js';
-import { GroupRoute, type OutgoingEvent } from './group-route.js';
+import { type EventOwner, GroupRoute, type OutgoingEvent } from './group-route.js';
 import type { Destination } from './known-groups.js';
-import type { LossReason, LostEvents } from './lost-events.js';
+import type { LostEvents } from './lost-events.js';
+import type { GwyhUndeliveredReason } from './delivery-error.js';
 import { Registrations } from './registrations.js';
 
 /** Estimated memory of an unfinished event besides its body. */
-const EVENT_OVERHEAD_BYTES = 512;
+export const EVENT_OVERHEAD_BYTES = 512;
 
 /** Interval at which routes are reviewed while events wait for a member, ms. */
 const REVIEW_MS = 50;
@@ -30,7 +33,12 @@ const MAX_ROUTES = 256;
 /** Emits do not wait for a group that has finished nothing for this long, ms. */
 const STUCK_MS = 5_000;
 
+/** The pause before an event's second attempt, ms. It doubles with each further one. */
+const BACKOFF_MS = 250;
+const MAX_BACKOFF_MS = 30_000;
+
 export interface SenderParts {
+  readonly directory: Directory;
   readonly messenger: Messenger;
   readonly scheduler: Scheduler;
   readonly router: Router;
@@ -42,17 +50,19 @@ export interface SenderParts {
 
 /**
  * Sends each event to one member of a group, and follows it until its handlers have ended. An event goes to a second
- * member only if the first cannot have run it.
+ * member only if the first cannot have run it, or its handlers allow further attempts.
  */
 export class GroupSender extends Attempts<OutgoingEvent> {
-  readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0 };
+  readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0, groupEventsRetried: 0 };
   readonly registrations: Registrations;
   /** Number of unfinished events. */
   size = 0;
+  readonly budget: MemoryBudget;
+  /** The events that pause before their next attempt. */
+  readonly backoffs = new Map<OutgoingEvent, Timer>();
   private readonly routes = new Map<string, GroupRoute>();
   /** The routes that have waiting events. */
   private readonly blocked = new Set<GroupRoute>();
-  private readonly budget: MemoryBudget;
   private isClosing = false;
   private readonly reviewTimer = new Timer(now => this.review(now));
   private readonly flushTimer = new Timer(now => void this.flush(now));
@@ -69,25 +79,26 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     this.registrations = new Registrations(parts.messenger, parts.scheduler);
   }
 
-  /** Copies the payload. Returns a promise if the emitter should wait before its next event. */
+  /** Copies the payload. Returns a promise if the emitter should wait before its next event, but never without a topic. */
   send(
     destination: Destination,
-    topic: Topic,
+    topic: Topic | undefined,
     sequence: number,
     payload: Uint8Array,
     now: number,
+    owner?: EventOwner,
   ): Promise<void> | undefined {
-    const event = this.admit(destination, sequence, payload, now);
+    const event = this.admit(destination, sequence, payload, now, owner);
     if (event === undefined) return undefined;
     const { route } = event;
     // Older events of other patterns go first.
-    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, route.group));
+    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, route.order));
     const choice = isNext ? this.choose(event, now) : undefined;
     const target = choice === 'soon' ? undefined : choice;
     if (target === undefined) this.enqueue(event);
     else this.begin(event, target, now);
     route.member = target?.member.id;
-    return this.parts.pacer.check(topic, [route], 0, now);
+    return topic && this.parts.pacer.check(topic, [route], 0, now);
   }
 
   /**
@@ -109,8 +120,13 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     const now = this.scheduler.now();
     this.end(attempt, kind === Kind.groupDone && length === 0 ? 'replied' : 'failed', kind === Kind.groupRefused);
     if (kind === Kind.groupRefused) return this.reroute(event);
-    if (kind !== Kind.groupDone) return this.lose(event, kind === Kind.groupDropped ? 'dropped' : 'memberLost');
-    this.finish(event);
+    if (kind === Kind.groupDropped) return this.lose(event, 'dropped', from);
+    if (kind !== Kind.groupDone) return this.fail(attempt, 'memberLost');
+    if (length > 0) this.fail(attempt, 'failed');
+    else {
+      this.finish(event);
+      event.owner?.settle();
+    }
     route.progressAt = now;
     if (route.waiting > 0) this.wake();
     route.member = from;
@@ -134,29 +150,66 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const attempt of this.to(member)) this.move(attempt);
   }
 
+  /** The member is down. Events with attempts left do not wait to see whether it returns. */
+  retryFrom(member: NodeId): void {
+    for (const attempt of this.to(member)) {
+      if (attempt.call.runs + 1 >= this.countAttempts(attempt)) continue;
+      this.revoke(attempt);
+      this.fail(attempt, 'memberLost');
+    }
+  }
+
+  /** Gives an event up wherever it is. */
+  giveUp(event: OutgoingEvent, reason: 'timeout' | 'closed'): void {
+    const { sent, route } = event;
+    const backoff = this.backoffs.get(event);
+    if (backoff !== undefined) {
+      this.scheduler.cancel(backoff);
+      this.backoffs.delete(event);
+    } else if (sent === undefined) {
+      route.remove(event);
+      if (route.waiting === 0) this.blocked.delete(route);
+    } else if (!this.withdraw(sent, 'unanswered')) {
+      if (reason === 'timeout') this.revoke(sent);
+      else this.end(sent, 'unanswered');
+      event.runs++;
+    }
+    this.lose(event, reason, sent?.member.id);
+  }
+
+  /** Ends, without a report, the waiting events for single members that no longer take them. */
+  *takeStranded(isStranded: (destination: Destination) => boolean): Iterable<OutgoingEvent> {
+    for (const route of this.blocked) {
+      if (route.query.member === undefined || !isStranded(route.destination)) continue;
+      while (route.waiting > 0) {
+        this.finish(route.peek()!);
+        yield this.dequeue(route);
+      }
+    }
+  }
+
   /** The stream to the member was discarded. */
   abandoned(member: NodeId): void {
     this.registrations.remove(member);
     for (const attempt of this.to(member)) {
       this.end(attempt, 'unanswered');
-      if (isWritten(attempt)) this.lose(attempt.call, 'memberLost');
+      if (isWritten(attempt)) this.fail(attempt, 'memberLost');
       else this.reroute(attempt.call);
     }
   }
 
-  /** From now on, an event counts as finished when a member has it. */
+  /** From now on, an event counts as finished when a member has it, unless its outcome is needed. */
   beginHandover(): void {
+    if (this.isClosing) return;
     this.isClosing = true;
-    for (const attempt of this.all()) this.tell(attempt, Kind.groupRelease);
+    for (const attempt of this.all()) this.release(attempt);
     this.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   /** Gives up the unfinished events. */
   stop(): void {
-    for (const attempt of this.all()) {
-      this.end(attempt, 'unanswered');
-      this.lose(attempt.call, 'closed');
-    }
+    for (const { call } of this.all()) this.giveUp(call, 'closed');
+    for (const event of this.backoffs.keys()) this.giveUp(event, 'closed');
     for (const route of this.blocked) while (route.waiting > 0) this.lose(this.dequeue(route), 'closed');
   }
 
@@ -168,6 +221,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   findWorker({ member, query, progressAt, isMemoryShort }: GroupRoute, now: number): NodeId | undefined {
     // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
     if (now - progressAt >= Math.min(this.timeoutMs, isMemoryShort ? Infinity : STUCK_MS)) return undefined;
+    if (query.member !== undefined)
+      return isMemoryShort || this.reachability.pathOf(query.member) === 'responsive' ? query.member : undefined;
     return (
       member ??
       this.parts.router.candidatesOf(query).find(({ health }) => isMemoryShort || health.path === 'responsive')?.member
@@ -180,14 +235,15 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   }
 
   override begin(event: OutgoingEvent, target: Target, now: number): Attempt<OutgoingEvent> {
-    const attempt = super.begin(event, target, now);
+    const attempt = (event.sent = super.begin(event, target, now));
     event.route.sent(event, target.member.id);
-    if (this.isClosing) this.tell(attempt, Kind.groupRelease);
+    if (this.isClosing) this.release(attempt);
     return attempt;
   }
 
   override end(attempt: Attempt<OutgoingEvent>, outcome: Outcome, isRefused = false): void {
     super.end(attempt, outcome);
+    attempt.call.sent = undefined;
     attempt.call.route.ended(attempt.call, attempt.member.id, isRefused);
   }
 
@@ -201,16 +257,33 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
   }
 
-  private admit(to: Destination, sequence: number, payload: Uint8Array, now: number): OutgoingEvent | undefined {
+  private admit(
+    to: Destination,
+    sequence: number,
+    payload: Uint8Array,
+    now: number,
+    owner?: EventOwner,
+  ): OutgoingEvent | undefined {
     const { group, pattern } = to;
     const route = this.routes.get(to.key) ?? this.addRoute(to);
-    const body = encodeGroupMessage({ sequence, group, pattern, payload });
-    const event: OutgoingEvent = { route, sequence, pattern, body, since: now };
+    const body = encodeGroupMessage({ sequence, group, attempt: 1, pattern, payload });
+    const event: OutgoingEvent = {
+      route,
+      sequence,
+      pattern,
+      body,
+      since: now,
+      sent: undefined,
+      runs: 0,
+      ranAt: undefined,
+      owner,
+    };
     this.counters.groupEventsSent++;
-    if (!this.budget.admits(route, bytesOf(event))) return void this.lost.add(group, pattern, 'full');
+    if (!this.budget.admits(route, bytesOf(event))) return void this.report(event, 'full');
     if (route.bytes === 0) [route.progressAt, route.allowed] = [now, 0];
     this.budget.charge(route, bytesOf(event));
     this.size++;
+    owner?.copies.add(event);
     return event;
   }
 
@@ -223,12 +296,15 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   }
 
   /** `soon`: there is a member, but the event must wait a moment. So must the group's later events, to stay in order. */
-  private choose({ route, since }: OutgoingEvent, now: number): Target | 'soon' | undefined {
+  private choose({ route, since, ranAt }: OutgoingEvent, now: number): Target | 'soon' | undefined {
     const { router, join } = this.parts;
     const isJoining = join.isJoining(now);
     // For an old query the router would search all members for missing profiles. Their arrival wakes this sender anyway.
     route.query.startedAt = isJoining ? since : now;
-    const choice = router.choose(route.query, this.registrations.addOverdue(route.fullMembers, now), now);
+    const excluded = this.registrations.addOverdue(route.fullMembers, now);
+    if (excluded?.includes(route.query.member!)) return undefined;
+    const other = ranAt && router.choose(route.query, [ranAt, ...(excluded ?? [])], now);
+    const choice = typeof other === 'object' ? other : router.choose(route.query, excluded, now);
     if (typeof choice === 'string') return isJoining && choice === 'unknown' ? 'soon' : undefined;
     if (this.registrations.has(choice.member.id)) return choice;
     this.registrations.request(choice, now);
@@ -236,14 +312,14 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   }
 
   /** Sends waiting events in the order in which they were emitted. Returns false if later ones must wait behind them. */
-  private flush(now: number, group?: string): boolean {
-    let routes = [...this.blocked].filter(route => group === undefined || route.group === group);
+  private flush(now: number, order?: string): boolean {
+    let routes = [...this.blocked].filter(route => order === undefined || route.order === order);
     let isOpen = true;
     while (routes.length > 0) {
       const route = routes.reduce((a, b) => (b.peek()!.sequence < a.peek()!.sequence ? b : a));
       const target = this.choose(route.peek()!, now);
       if (target === 'soon') {
-        routes = routes.filter(other => other.group !== route.group);
+        routes = routes.filter(other => other.order !== route.order);
         isOpen = false;
         continue;
       }
@@ -258,7 +334,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const route of this.routes.values()) {
       route.review();
       hasLimits ||= route.hasLimits;
-      const hasExpired = (): boolean => now - Math.max(route.peek()!.since, route.progressAt) >= this.timeoutMs;
+      const { timeoutMs = this.timeoutMs } = route.destination;
+      const hasExpired = (): boolean => now - Math.max(route.peek()!.since, route.progressAt) >= timeoutMs;
       while (route.open === 0 && route.waiting > 0 && hasExpired()) this.lose(this.dequeue(route), 'noMember');
     }
     // A closing node cannot wait until a member is declared down.
@@ -296,12 +373,67 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     return route.shift();
   }
 
-  private lose(event: OutgoingEvent, reason: LossReason): void {
+  private countAttempts({ call, member }: Attempt<OutgoingEvent>): number {
+    return countAttempts(this.parts.directory.profileOf(member.id).catalog.handling, call.route.group, call.pattern);
+  }
+
+  private release(attempt: Attempt<OutgoingEvent>): void {
+    if (!attempt.call.owner?.confirm && this.countAttempts(attempt) === 1) this.tell(attempt, Kind.groupRelease);
+  }
+
+  /** The member skips the event unless its handlers have started. */
+  private revoke(attempt: Attempt<OutgoingEvent>): void {
+    this.end(attempt, 'unanswered');
+    this.tell(attempt, Kind.groupWithdraw);
+  }
+
+  /** The attempt has ended, and may have run. Later ones have a route of their own, so that they hold up no new event. */
+  private fail(attempt: Attempt<OutgoingEvent>, reason: 'failed' | 'memberLost'): void {
+    const event = attempt.call;
+    event.ranAt = attempt.member.id;
+    if (++event.runs >= this.countAttempts(attempt)) return this.lose(event, reason);
+    this.counters.groupEventsRetried++;
+    this.budget.charge(event.route, -bytesOf(event));
+    if (event.runs === 1) event.route = this.findRetryRoute(event.route.destination);
+    event.body = encodeGroupMessage({ ...decodeGroupMessage(event.body)!, attempt: event.runs + 1 });
+    this.budget.charge(event.route, bytesOf(event));
+    const timer = new Timer(now => {
+      this.backoffs.delete(event);
+      event.since = now;
+      this.enqueue(event);
+      this.wake();
+    });
+    this.backoffs.set(event, timer);
+    this.scheduler.after(timer, Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** (event.runs - 1)));
+  }
+
+  /** During a deployment, the handlers of some members may not be safe to repeat. */
+  private findRetryRoute(to: Destination): GroupRoute {
+    const key = `retry ${to.key}`;
+    return (
+      this.routes.get(key) ??
+      this.addRoute({ ...to, key, accepts: ({ handling }) => countAttempts(handling, to.group, to.pattern) > 1 })
+    );
+  }
+
+  private lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
     this.finish(event);
-    this.lost.add(event.route.group, event.pattern, reason);
+    this.report(event, reason, member);
+  }
+
+  private report(
+    { route, sequence, pattern, body, runs, ranAt, owner }: OutgoingEvent,
+    reason: GwyhUndeliveredReason,
+    member = ranAt ?? route.query.member,
+  ): void {
+    const { payload } = decodeGroupMessage(body)!;
+    const loss = { pattern, sequence, payload, group: route.group || undefined, member, reason, mayHaveRun: runs > 0 };
+    if (owner === undefined) this.lost.add(loss);
+    else owner.settle(loss);
   }
 
   private finish(event: OutgoingEvent): void {
+    event.owner?.copies.delete(event);
     this.size--;
     this.budget.charge(event.route, -bytesOf(event));
   }

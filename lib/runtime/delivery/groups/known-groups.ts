@@ -11,6 +11,9 @@ const MAX_VACANT = 4_096;
 const MAX_CACHED = 1_024;
 const MAX_CACHED_LENGTH = 256;
 
+/** A group that has had no member for this long is taken for removed, ms. */
+export const FORGET_MS = 600_000;
+
 const NONE: readonly never[] = [];
 
 /** A pattern that a group handles in a zone. */
@@ -25,13 +28,19 @@ export interface Subscription {
   since: number;
 }
 
-/** A group that must get an event. */
+/** A group, or one member's handlers outside groups, that must get an event. */
 export interface Destination {
   /** Equal for events that the same members can handle. */
   readonly key: string;
   readonly group: string;
   readonly pattern: string;
   readonly zones: readonly string[] | undefined;
+  /** Only members of this service, and how many ms events wait for one. */
+  readonly service?: string;
+  readonly timeoutMs?: number;
+  /** Set for `NO_GROUP`. */
+  readonly member?: NodeId;
+  readonly accepts?: (catalog: Catalog) => boolean;
 }
 
 /** The earlier events that a group has not got. */

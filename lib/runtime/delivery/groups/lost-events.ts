@@ -1,5 +1,6 @@
 import { Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
+import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
 import type { GwyhLogger } from '../../logging/logger.js';
 import type { Meters } from '../../statistics/meters.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
@@ -9,24 +10,42 @@ const LOG_INTERVAL_MS = 10_000;
 /** Lines per interval. Further groups are only counted. */
 const MAX_LINES = 32;
 
-const REASONS = {
-  memberLost: 'may not have run: the chosen member died, left or became unreachable before it confirmed them.',
+const REASONS: Record<GwyhUndeliveredReason, string> = {
+  failed: "a handler failed. See the member's log.",
+  memberLost: 'the chosen member died, left or became unreachable before it confirmed them.',
   noMember:
-    'did not run: the group has no member left that takes them. Start one. If the group was removed, this warning ends by itself.',
-  full: 'did not run: too many are unfinished. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',
-  dropped: 'did not run: the chosen member dropped them. See its log, and compare "maxMessageBytes".',
-  unknown:
-    'did not run: they were discarded before this node could reach the group. Await ready() before emitting, and check its members.',
-  closed:
-    'may not have run: this node closed before a member confirmed them. Start a member, or raise "closeTimeoutMs".',
-} as const;
+    'the group has no member left that takes them. Start one. If the group was removed, this warning ends by itself.',
+  timeout: 'the handlers have not finished in time. Check the members, or raise "timeoutMs".',
+  full: 'too many are unfinished. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',
+  dropped: 'the chosen member dropped them. See its log, and compare "maxMessageBytes".',
+  discarded:
+    'they were discarded before this node could reach the group. Await ready() before emitting, and check its members.',
+  unsupported: 'up to release 0.4.0, only queue groups get the events for one service. Upgrade the service.',
+  closed: 'this node closed before a member confirmed them. Start a member, or raise "closeTimeoutMs".',
+};
 
-export type LossReason = keyof typeof REASONS;
+/** An event that was given up for one group, replica or service. */
+export interface Loss extends GwyhDeliveryFailure {
+  readonly pattern: string;
+  readonly service?: string;
+  /** Whether the caller of `emit()` gets an error for it. */
+  readonly confirm?: boolean;
+  /** Discarded events have only a count. */
+  readonly sequence?: number;
+  readonly payload?: Uint8Array;
+  readonly count?: number;
+  /** Replaces the usual text of the reason. */
+  readonly explanation?: string | undefined;
+}
 
-/** Counts this node's events that may not have run in a group, and logs them at most every 10 s. */
+export function explainLoss({ reason, explanation }: Loss): string {
+  return explanation ?? REASONS[reason];
+}
+
+/** Reports and counts this node's events that may not have run in a group or service, and logs them at most every 10 s. */
 export class LostEvents {
-  count = 0;
-  private readonly unlogged = new Map<string, { group: string; reason: LossReason; pattern: string; count: number }>();
+  readonly counters = { groupEventsLost: 0, groupEventsFailed: 0 };
+  private readonly unlogged = new Map<string, Loss & { count: number }>();
   private quietUntil = -Infinity;
   private readonly timer = new Timer(() => this.flush());
 
@@ -34,15 +53,21 @@ export class LostEvents {
     private readonly logger: GwyhLogger,
     private readonly scheduler: Scheduler,
     private readonly meters: Meters,
+    private readonly onLoss: (loss: Loss) => void,
   ) {}
 
-  add(group: string, pattern: string, reason: LossReason, count = 1): void {
-    this.count += count;
+  add(loss: Loss): void {
+    const { service, group, pattern, reason, count = 1 } = loss;
+    this.onLoss(loss);
+    // The member has logged the handler's error.
+    if (reason === 'failed') return void this.counters.groupEventsFailed++;
+    if (loss.confirm) return;
+    this.counters.groupEventsLost += count;
     this.meters.emitted(pattern).errors += count;
-    const key = `${reason} ${group}`;
+    const key = `${reason} ${group}\0${service}`;
     const entry = this.unlogged.get(key);
     if (entry !== undefined) entry.count += count;
-    else if (this.unlogged.size < MAX_LINES) this.unlogged.set(key, { group, reason, pattern, count });
+    else if (this.unlogged.size < MAX_LINES) this.unlogged.set(key, { ...loss, payload: undefined, count });
     if (!this.timer.isSet) this.scheduler.at(this.timer, Math.max(this.scheduler.now(), this.quietUntil));
   }
 
@@ -50,10 +75,17 @@ export class LostEvents {
     const entries = [...this.unlogged.values()];
     this.unlogged.clear();
     this.quietUntil = this.scheduler.now() + LOG_INTERVAL_MS;
-    for (const { group, reason, pattern, count } of entries) {
+    for (const loss of entries) {
+      const { service, group, reason, pattern, count } = loss;
       const events =
         count === 1 ? `1 event (${describeValue(pattern)})` : `${count} events (first ${describeValue(pattern)})`;
-      this.logger.warn(`Queue group ${describeValue(group)}: ${events} ${REASONS[reason]}`);
+      const ofService = service === undefined ? '' : ` of service ${describeValue(service)}`;
+      const subject =
+        group === undefined ? `Service ${describeValue(service)}` : `Queue group ${describeValue(group)}${ofService}`;
+      const isUncertain = loss.mayHaveRun || reason === 'closed' || reason === 'memberLost';
+      this.logger.warn(
+        `${subject}: ${events} ${isUncertain ? 'may not have run' : 'did not run'}: ${explainLoss(loss)}`,
+      );
     }
   }
 }

@@ -7,10 +7,12 @@ import { decodeAge, decodeVacancies, EVENT_LANE } from '../../messaging/group-me
 import { GroupReceiver } from './group-receiver.js';
 import { GroupSender } from './group-sender.js';
 import { LostEvents } from './lost-events.js';
+import { ServiceEmitter } from './service-emitter.js';
 
 /** Connects the parts that implement queue groups on a running node. See docs/internals/protocol/queue-groups.md. */
 export class QueueGroups {
   readonly emitter: GroupEmitter;
+  readonly services: ServiceEmitter;
   private readonly sender: GroupSender;
   readonly receiver: GroupReceiver;
   private readonly lost: LostEvents;
@@ -21,12 +23,21 @@ export class QueueGroups {
     { groups: own, meters }: Services,
   ) {
     const { engine, messenger, scheduler } = parts;
-    this.lost = new LostEvents(settings.logger, scheduler, meters);
+    this.lost = new LostEvents(settings.logger, scheduler, meters, parts.onLoss);
     this.sender = new GroupSender(parts, this.lost, settings.requestTimeoutMs, group =>
       this.receiver.countRunning(group),
     );
     this.emitter = new GroupEmitter(settings, parts, this.sender, this.lost);
     this.receiver = new GroupReceiver(engine, messenger, scheduler, own, settings.maxMessageBytes);
+    this.services = new ServiceEmitter(
+      settings.requestTimeoutMs,
+      parts,
+      { groups: own, meters },
+      this.emitter,
+      this.sender,
+      this.lost,
+    );
+    own.onPlainChange = () => this.services.memberChanged(messenger.self.id);
     own.onChange = () => {
       this.receiver.joinedAt = scheduler.now();
       this.profileChanged(messenger.self.id);
@@ -36,7 +47,18 @@ export class QueueGroups {
 
   get metrics(): Record<string, number> {
     const { sender, receiver, lost } = this;
-    return { ...sender.counters, ...receiver.counters, groupEventsLost: lost.count, groupEventsPending: sender.size };
+    return {
+      ...sender.counters,
+      ...receiver.counters,
+      ...lost.counters,
+      groupEventsPending: this.pending,
+      groupEventsInBackoff: sender.backoffs.size,
+    };
+  }
+
+  /** The number of this node's unfinished events. */
+  get pending(): number {
+    return this.sender.size + this.services.waiting;
   }
 
   /** Whether a drain still has to wait for events or their handlers. */
@@ -51,6 +73,7 @@ export class QueueGroups {
       case Kind.groupEvent:
       case Kind.groupCheck:
       case Kind.groupRelease:
+      case Kind.groupWithdraw:
       case Kind.groupLeavingAck:
         this.receiver.receive(message);
         return true;
@@ -64,6 +87,7 @@ export class QueueGroups {
       case Kind.groupDropped:
       case Kind.groupUnknown:
         this.sender.receive(message);
+        if (message.kind === Kind.groupRefused) this.services.wake();
         return true;
       case Kind.groupsVacant:
         this.emitter.learnVacancies(decodeVacancies(message.body), this.parts.scheduler.now());
@@ -81,12 +105,15 @@ export class QueueGroups {
   /** Must be called after the router was invalidated for a member's profile, or this node's. */
   profileChanged(id: NodeId): void {
     this.emitter.memberChanged(id);
+    this.services.memberChanged(id);
     this.sender.wake();
   }
 
   memberChanged({ type, member }: MemberEvent): void {
     this.profileChanged(member.id);
-    if (type === 'down') this.sender.withdrawFrom(member.id);
+    if (type !== 'down') return;
+    this.sender.withdrawFrom(member.id);
+    this.sender.retryFrom(member.id);
   }
 
   pathChanged(id: NodeId, state: PathState): void {
@@ -100,6 +127,7 @@ export class QueueGroups {
   abandoned(id: NodeId): void {
     this.receiver.abandoned(id);
     this.sender.abandoned(id);
+    this.services.wake();
     this.emitter.learnAge(id);
   }
 
@@ -121,12 +149,17 @@ export class QueueGroups {
 
   /** What a closing node still waits for: its events, its answers, and the profiles that name the groups. */
   countUnconfirmed(now: number): number {
-    return this.sender.size + this.receiver.unackedEmitters + Number(this.emitter.fetchMissingGroups(now));
+    return this.pending + this.receiver.unackedEmitters + Number(this.emitter.fetchMissingGroups(now));
   }
 
   /** Counts and logs the events that no member has confirmed. */
   stop(): void {
     this.emitter.stop();
+    this.giveUpEvents();
+  }
+
+  giveUpEvents(): void {
+    this.services.stop();
     this.sender.stop();
     this.lost.flush();
   }

@@ -1,0 +1,24 @@
+import type { GwyhLogger } from '../../runtime/logging/logger.js';
+
+/** Holds no application, since tests create many that they never initialise. */
+const pending = new Set<{ logger: GwyhLogger }>();
+
+/** Warns if the process runs out of work before the returned function is called. */
+export function expectInit(logger: GwyhLogger): () => void {
+  const entry = { logger };
+  if (pending.size === 0) process.once('beforeExit', warn);
+  pending.add(entry);
+  return () => {
+    if (pending.delete(entry) && pending.size === 0) process.off('beforeExit', warn);
+  };
+}
+
+function warn(): void {
+  [...pending]
+    .at(-1)
+    ?.logger.warn(
+      'The process ends, and its message handlers never ran: the application was not initialised. ' +
+        'Call app.init() or app.listen() in main.ts.',
+    );
+  pending.clear();
+}

@@ -1,0 +1,38 @@
+import type { GwyhDeliveryFailure } from '../../runtime/delivery/groups/delivery-error.js';
+import type { EventMetadata } from '../codec/event-codec.js';
+import { MethodHook } from './method-hook.js';
+
+export const ON_UNDELIVERED = new MethodHook('@OnGwyhUndelivered()', 'gwyh:on-undelivered');
+
+/**
+ * An event that this instance has given up for one queue group, replica or service.
+ *
+ * @publicApi
+ */
+export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailure {
+  /** An object pattern is given as JSON. */
+  readonly pattern: string;
+  /** As it was sent, after any serializer. Undefined for the reason `discarded`. */
+  readonly data: Data;
+  /** Empty if there are none. */
+  readonly headers: EventMetadata;
+  /** What handlers get from `getEventId()`. Undefined for the reason `discarded`. */
+  readonly eventId: string | undefined;
+  /** Set if the event was for one service. */
+  readonly service: string | undefined;
+  /** Whether the client has `confirm`, so that its `emit()` fails too. */
+  readonly confirm: boolean;
+  /** 1, or for the reason `discarded` an estimate of how many events this stands for. */
+  readonly count: number;
+}
+
+/**
+ * Calls a method of a singleton provider or controller with a {@link GwyhUndeliveredEvent} whenever this instance gives up
+ * one of its events for a queue group or a service. The method may be async; its errors are logged, and shutdown waits for
+ * it within `gracePeriodMs`. Requires `GwyhModule`.
+ *
+ * @publicApi
+ */
+export function OnGwyhUndelivered(): MethodDecorator {
+  return ON_UNDELIVERED.decorate;
+}

@@ -1,0 +1,85 @@
+import type { Loss } from '../../runtime/delivery/groups/lost-events.js';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { InFlight } from '../../runtime/lifecycle/in-flight.js';
+import { setLossListener, settleEvents } from '../../runtime/node-internals.js';
+import { nodeScope } from '../../runtime/node-scope.js';
+import { decodeEvent } from '../codec/event-codec.js';
+import { groupEventId } from '../context/gwyh.context.js';
+import type { Instances } from '../internals/container.js';
+import type { ModuleSettings } from '../options/gwyh.module-options.js';
+import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
+
+/** Calls the application's `@OnGwyhUndelivered()` methods, in a later turn, since they may emit. */
+export class UndeliveredHooks {
+  private readonly losses: Loss[] = [];
+  private readonly running = new InFlight();
+  /** Set from a turn's first loss until the methods are called. */
+  private methods: ReturnType<typeof ON_UNDELIVERED.find> | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly instances: Instances,
+    private readonly settings: ModuleSettings,
+  ) {
+    setLossListener(node, loss => this.add(loss));
+    nodeScope.getStore()?.watch?.(this);
+  }
+
+  get hasPendingEvents(): boolean {
+    return this.running.size > 0;
+  }
+
+  checkScopes(): void {
+    ON_UNDELIVERED.checkScopes(this.instances);
+  }
+
+  /** The node closes after all shutdown hooks, when a method would find its database closed. This reports earlier. */
+  async settleEvents(): Promise<void> {
+    if (ON_UNDELIVERED.find(this.instances, this.settings.logger).length === 0) return;
+    await settleEvents(this.node);
+    await this.finish();
+  }
+
+  async finish(): Promise<void> {
+    const { gracePeriodMs, logger } = this.settings;
+    this.flush();
+    if (await this.running.settled(gracePeriodMs)) return;
+    logger.warn(
+      `${this.running.size} calls of @OnGwyhUndelivered() are still running after ${gracePeriodMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
+    );
+  }
+
+  private add(loss: Loss): void {
+    const { clock } = this.node;
+    if (this.methods === undefined) clock.schedule(clock.now(), () => this.flush());
+    this.methods ??= ON_UNDELIVERED.find(this.instances, this.settings.logger);
+    if (this.methods.length > 0) this.losses.push(loss);
+  }
+
+  private flush(): void {
+    const { methods = [], running } = this;
+    this.methods = undefined;
+    for (const loss of this.losses.splice(0)) {
+      for (const call of methods) {
+        running.begin();
+        void call(this.describe(loss)).then(() => running.end());
+      }
+    }
+  }
+
+  private describe(loss: Loss): GwyhUndeliveredEvent {
+    const { pattern, sequence, service, group, member, reason, mayHaveRun, confirm = false, count = 1 } = loss;
+    const eventId = sequence === undefined ? undefined : groupEventId(this.node.id, sequence);
+    return { pattern, ...decode(loss), eventId, service, group, member, reason, mayHaveRun, confirm, count };
+  }
+}
+
+function decode({ payload }: Loss): Pick<GwyhUndeliveredEvent, 'data' | 'headers'> {
+  try {
+    const event = payload && decodeEvent(payload);
+    return { data: event?.data, headers: event?.metadata ?? {} };
+  } catch {
+    // An override of broadcast() may have changed the bytes.
+    return { data: payload, headers: {} };
+  }
+}

@@ -1,0 +1,51 @@
+import type { NodeId } from '../../../engine/index.js';
+import { describeValue, GwyhError } from '../../base/errors.js';
+
+/**
+ * Why an emitter gave an event up. See docs/guides/services.md.
+ *
+ * @publicApi
+ */
+export type GwyhUndeliveredReason =
+  'failed' | 'memberLost' | 'noMember' | 'timeout' | 'full' | 'dropped' | 'discarded' | 'unsupported' | 'closed';
+
+/**
+ * A queue group, replica or whole service that has not handled an event.
+ *
+ * @publicApi
+ */
+export interface GwyhDeliveryFailure {
+  /** Undefined for handlers outside queue groups, and if the whole service was absent. */
+  readonly group?: string | undefined;
+  /** The member that was tried last, if any. */
+  readonly member?: NodeId | undefined;
+  /** Why the emitter gave up. */
+  readonly reason: GwyhUndeliveredReason;
+  /** If false, these handlers have not run and never will. */
+  readonly mayHaveRun: boolean;
+}
+
+/**
+ * A service has not confirmed an event of a client with `confirm`.
+ *
+ * @publicApi
+ */
+export class GwyhDeliveryError extends GwyhError {
+  override readonly name = 'GwyhDeliveryError';
+
+  constructor(
+    /** The event's pattern. */
+    readonly pattern: string,
+    /** The client's service. */
+    readonly service: string,
+    /** The groups and replicas that failed. The others have handled the event. */
+    readonly failures: readonly GwyhDeliveryFailure[],
+    /** If false, no handler has run the event, and none will. */
+    readonly mayHaveRun: boolean,
+    problem: string,
+  ) {
+    super(
+      `Service ${describeValue(service)} has not confirmed event ${describeValue(pattern)}, which ${mayHaveRun ? 'may have run' : 'did not run'}: ${problem}`,
+    );
+  }
+}

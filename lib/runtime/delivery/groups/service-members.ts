@@ -1,0 +1,135 @@
+import { announcesInterest, isLive, type NodeId } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { NEST_NAMESPACE } from '../../base/reserved-names.js';
+import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
+import type { OwnGroups } from '../../directory/own-groups.js';
+import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
+import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
+import { Topic } from '../log/topic.js';
+import type { EmitterParts } from './group-emitter.js';
+import { type Destination, FORGET_MS, KnownGroups } from './known-groups.js';
+
+const MAX_CACHED = 256;
+
+interface Replica {
+  readonly id: NodeId;
+  readonly zone: string;
+  readonly catalog: Catalog;
+  /** Its handlers outside groups, as far as it tells. */
+  readonly plain: LaneInterest | undefined;
+  /** Up to release 0.4.0, only groups take events for one service. */
+  readonly isOld: boolean;
+  readonly mayHidePlain: boolean;
+}
+
+/** Who gets an event. */
+export interface Recipients {
+  readonly topic: Topic;
+  readonly destinations: readonly Destination[];
+  /** The members that should get it, and cannot. */
+  readonly unsupported: readonly NodeId[];
+}
+
+/** The live members of one service, and its groups, including those that have lately lost their members. */
+export class ServiceMembers {
+  private readonly replicas = new Map<NodeId, Replica>();
+  private readonly groups = new KnownGroups();
+  private readonly cached = new Map<string, Recipients | undefined>();
+  private hasWarned = false;
+  private absence: { until: number; text: string | undefined } | undefined;
+
+  constructor(
+    private readonly service: string,
+    private readonly parts: EmitterParts,
+    private readonly own: OwnGroups,
+  ) {
+    for (const { id } of [parts.messenger.self, ...parts.engine.members]) this.update(id);
+  }
+
+  /** Returns whether the member belongs to the service. */
+  update(id: NodeId): boolean {
+    const { engine, directory, messenger, scheduler } = this.parts;
+    // A member of release 0.3.0 that advertises nothing tells its service only when asked.
+    if (!announcesInterest(id)) directory.fetch(id);
+    if (directory.nameOf(id)?.service !== this.service) return false;
+    const isSelf = id === messenger.self.id;
+    const member = engine.member(id);
+    const isPresent = isSelf || isLive(member?.state ?? 'down');
+    const { zone } = member ?? messenger.self;
+    const { catalog } = isPresent ? directory.profileOf(id) : EMPTY_PROFILE;
+    const { interest, handling } = catalog;
+    const lane = interest?.lanes.get(APPLICATION_LANE);
+    const patterns = isSelf ? this.own.plain : (handling.plain ?? lane?.patterns);
+    const isOld = !announcesInterest(id) || interest?.revision === 0;
+    const mayHidePlain = isOld && patterns === undefined && (interest === undefined || lane !== undefined);
+    const plain = patterns && new LaneInterest(0, patterns);
+    if (isPresent) this.replicas.set(id, { id, zone, catalog, plain, isOld, mayHidePlain });
+    else this.replicas.delete(id);
+    this.groups.update(id, zone, catalog, scheduler.now());
+    this.cached.clear();
+    return true;
+  }
+
+  hasPlainHandler(id: NodeId, pattern: string): boolean {
+    return this.replicas.get(id)?.plain?.matches(pattern) === true;
+  }
+
+  /** Undefined while no member handles the pattern. */
+  find(pattern: string, zones: readonly string[] | undefined, timeoutMs: number, now: number): Recipients | undefined {
+    const { cached, groups } = this;
+    const hasForgotten = groups.vacantSince < Infinity && groups.forget(now - FORGET_MS).length > 0;
+    if (hasForgotten || cached.size >= MAX_CACHED) cached.clear();
+    const key = `${timeoutMs} ${zones && JSON.stringify(zones)} ${pattern}`;
+    if (!cached.has(key)) cached.set(key, this.match(pattern, zones, timeoutMs));
+    return cached.get(key);
+  }
+
+  /** Why `find()` has no result. */
+  explain(pattern: string, now: number): string {
+    // Many events expire together, and the search for a similar name walks all members.
+    if (now >= (this.absence?.until ?? 0))
+      this.absence = { until: now + 100, text: this.parts.directory.explainAbsence(this.service) };
+    const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+    if ([...this.replicas.values()].some(({ catalog }) => catalog.serves(request)))
+      return 'the service has a @MessagePattern() for it. Use @EventPattern(), or send().';
+    return this.absence?.text ?? 'no member of the service handles the pattern. Check the pattern, and any zones.';
+  }
+
+  private match(pattern: string, zones: readonly string[] | undefined, timeoutMs: number): Recipients | undefined {
+    const { service } = this;
+    const replicas = [...this.replicas.values()].filter(({ zone }) => zones?.includes(zone) !== false);
+    const groups = this.groups.find(pattern, zones);
+    const listeners = replicas.filter(
+      each => each.plain?.matches(pattern) ?? (each.mayHidePlain && groups.length === 0),
+    );
+    const hasWorker = groups.some(({ group }) =>
+      replicas.some(({ catalog }) => catalog.serves(groupService(group, pattern))),
+    );
+    // A draining member no longer tells which groups the service has.
+    if (!hasWorker && listeners.every(({ catalog }) => catalog.handling.draining)) return undefined;
+    if (hasWorker && !this.hasWarned && replicas.some(each => each.mayHidePlain)) {
+      this.hasWarned = true;
+      this.parts.labels.warn(
+        `Service ${describeValue(service)} has members of an earlier release that do not list their handlers. ` +
+          'Events for that service reach only their queue groups. Upgrade them.',
+      );
+    }
+    const pinned = listeners
+      .filter(({ isOld }) => !isOld)
+      .map(({ id, plain }) => {
+        // Patterns that a wildcard matches may contain ids, so they share a route.
+        const key = `${id} ${plain!.patterns!.names.includes(pattern) ? pattern : '>'}`;
+        return { key, group: NO_GROUP, pattern, zones: undefined, member: id };
+      });
+    return {
+      topic: new Topic(APPLICATION_LANE, pattern),
+      destinations: [...groups, ...pinned].map(each => ({
+        ...each,
+        key: JSON.stringify([service, timeoutMs, each.key]),
+        service,
+        timeoutMs,
+      })),
+      unsupported: listeners.filter(({ isOld }) => isOld).map(({ id }) => id),
+    };
+  }
+}

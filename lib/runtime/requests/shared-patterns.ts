@@ -1,0 +1,38 @@
+import { describeValue } from '../base/errors.js';
+import { NEST_NAMESPACE } from '../base/reserved-names.js';
+import type { Directory } from '../directory/directory.js';
+import type { Balancer } from '../load-balancing/load-balancer.js';
+import type { GwyhLogger } from '../logging/logger.js';
+import type { Query } from './query.js';
+
+const MAX_WARNINGS = 32;
+
+/** Warns once per pattern if several services could answer a `send()`. */
+export class SharedPatterns {
+  private checked: WeakSet<Balancer> | undefined;
+  private readonly warned = new Set<string>();
+
+  constructor(
+    private readonly directory: Directory,
+    private readonly logger: GwyhLogger,
+  ) {}
+
+  /** Must be called when the members or a profile change. */
+  invalidate(): void {
+    this.checked = undefined;
+  }
+
+  check({ service: { namespace, name }, tags }: Query, balancer: Balancer): void {
+    if (namespace !== NEST_NAMESPACE || tags !== undefined || this.checked?.has(balancer)) return;
+    (this.checked ??= new WeakSet()).add(balancer);
+    const services = new Set(
+      balancer.candidates.flatMap(({ member }) => this.directory.nameOf(member.id)?.service ?? []),
+    );
+    if (services.size < 2 || this.warned.has(name) || this.warned.size >= MAX_WARNINGS) return;
+    this.warned.add(name);
+    this.logger.warn(
+      `Several services answer ${describeValue(name)}, and send() may ask any of them: ${[...services].sort().map(describeValue).join(', ')}. ` +
+        'To ask one, use GwyhModule.registerClients() or client.forService().',
+    );
+  }
+}
