@@ -6,12 +6,16 @@ const INTERVAL_MS = 10_000;
 export class ErrorLog {
   private loggedAt = -Infinity;
 
-  constructor(private readonly node: GwyhNode) {}
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly level: 'log' | 'warn' | 'error' = 'error',
+    private readonly subject = 'errors of this adapter',
+  ) {}
 
   add(message: string): void {
     const now = this.node.clock.now();
     if (now < this.loggedAt + INTERVAL_MS) return;
     this.loggedAt = now;
-    this.node.logger.error(`${message} (Further errors of this adapter are not logged for ${INTERVAL_MS / 1_000} s.)`);
+    this.node.logger[this.level](`${message} (Further ${this.subject} are not logged for ${INTERVAL_MS / 1_000} s.)`);
   }
 }

@@ -6,3 +6,4 @@ export type { GwyhEmitter, GwyhEmitterOptions } from './emitter.js';
 export { GwyhIoAdapter } from './gwyh-io.adapter.js';
 export type { GwyhIoAdapterOptions } from './gwyh-io.adapter.js';
 export type { GwyhAdapter, Packet } from './namespace-adapter.js';
+export type { GwyhRecoveryStats } from './recovery-stats.js';

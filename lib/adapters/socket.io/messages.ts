@@ -17,7 +17,8 @@ export type OperationName =
   | 'serverSideEmitWithAck'
   | 'restoreSession'
   | 'forgetSession'
-  | 'handOver';
+  | 'handOver'
+  | 'notSent';
 
 /** Which sockets an operation applies to. */
 export type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefined];
@@ -38,6 +39,15 @@ export type AnswerName = 'count' | 'item' | 'error';
 export interface Answer {
   count(count: number): void;
   item(value: unknown): void;
+}
+
+/** Whom an operation concerns in connection state recovery. Undefined if recovery ignores the operation. */
+export function recoverySelection(name: OperationName, args: unknown[]): Selection | undefined {
+  const [selection, packet] = args as [Selection, { type: number; id?: number }];
+  if (name === 'socketsJoin' || name === 'socketsLeave' || name === 'disconnectSockets') return selection;
+  const isReplayed =
+    name === 'emit' && packet.type === EVENT_PACKET && packet.id === undefined && !selection[2]?.volatile;
+  return isReplayed ? selection : undefined;
 }
 
 export function encodeMessage(name: OperationName | AnswerName, data: unknown[], maxBytes: number): Uint8Array {

@@ -1,5 +1,6 @@
 import { Adapter, type BroadcastOptions, type Room, type Session } from 'socket.io-adapter';
 import { type Answer, describeFailure, EVENT_PACKET, type OperationName, type Selection } from './messages.js';
+import { type GwyhRecoveryStats, NO_ATTEMPTS } from './recovery-stats.js';
 import type { ServerLink } from './server-link.js';
 import { batchWrites } from './write-batching.js';
 
@@ -45,6 +46,9 @@ export class GwyhAdapter extends Adapter {
     this.requestsTimeout = requestsTimeout;
     const durationMs: number | undefined = this.nsp.server.opts?.connectionStateRecovery?.maxDisconnectionDuration;
     link.add(this, durationMs ? { durationMs, maxBytes: maxRecoveryBytes, timeoutMs: requestsTimeout } : undefined);
+    // These run before the application's listeners, which may emit.
+    for (const event of durationMs ? ['join-room', 'leave-room'] : [])
+      this.on(event, (room: Room, id: string) => link.recovery?.recordRoomChange(id, room));
   }
 
   /** @internal */
@@ -86,7 +90,12 @@ export class GwyhAdapter extends Adapter {
 
   /** Resolves with null unless the session and all packets after the offset are available, on any instance. */
   override async restoreSession(pid: string, offset: string): Promise<Session> {
-    return (await this.link.recovery?.restore(this.nsp.name, pid, offset)) ?? null!;
+    return (await this.link.recovery?.restore(this.nsp, pid, offset)) ?? null!;
+  }
+
+  /** Counts the outcomes of connection state recovery on this server. All are 0 without recovery, and once it has closed. */
+  recoveryStats(): GwyhRecoveryStats {
+    return { ...(this.link.recovery?.stats ?? NO_ATTEMPTS) };
   }
 
   /** Counts the servers with this adapter's key. Never rejects, because socket.io would not handle that. */

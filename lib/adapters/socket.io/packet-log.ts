@@ -1,6 +1,6 @@
-import type { Room } from 'socket.io-adapter';
 import type { GwyhNode } from '../../index.js';
 import type { MemberId } from './messages.js';
+import { type Entry, PacketIndex } from './packet-index.js';
 
 /** No packet is expected to reach one server more than this many ms after another. */
 const MAX_LAG_MS = 60_000;
@@ -11,19 +11,8 @@ const MAX_ORIGINS = 100;
 /** Estimated memory of an entry or a session, without its data. */
 export const RECORD_BYTES = 500;
 
-/** A packet, or a gap. One without `bytes` cannot be replayed, so the clients that it selects cannot recover. */
-export interface Entry {
-  /** The offset that clients get. For a packet that was sent to all servers, it is the same on each. */
-  readonly key: string;
-  /** Set unless only this server has the entry. */
-  readonly origin?: string;
-  readonly id?: number;
-  /** A gap has none, and selects every client. */
-  readonly namespace?: string;
-  readonly rooms?: Room[];
-  readonly except?: Room[];
-  bytes?: Uint8Array;
-}
+/** A full log shrinks to this share of its limit, because each eviction visits every session. */
+const KEPT_SHARE = 7 / 8;
 
 /** A version vector: the id of the last operation of each origin. */
 export type Vector = Map<string, number>;
@@ -50,14 +39,11 @@ export function covers(vector: Vector, key: string): boolean {
 }
 
 /** The recent packets of all namespaces, in the order in which this server delivered them. Other servers have other orders. */
-export class PacketLog {
-  /** The positions of the first entry, and after the last. */
-  start = 0;
-  end = 0;
+export class PacketLog extends PacketIndex {
+  firstUnexpired = 0;
   private readonly slots = new Map<number, Slot>();
   private readonly byKey = new Map<string, Entry>();
   private readonly origins = new Map<string, Origin>();
-  private firstUnexpired = 0;
   private bytes = 0;
   /** Since when `origins` is complete. */
   private startedAt = Infinity;
@@ -65,19 +51,26 @@ export class PacketLog {
   constructor(
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
-  ) {}
+    private readonly beforeEviction: (newStart: number) => void,
+  ) {
+    super();
+  }
 
   /** For how many ms an origin that is missing from `vector()` has been silent, at least. */
   get silenceMs(): number {
     return Math.max(0, this.node.clock.now() - this.startedAt);
   }
 
-  at(position: number): Entry | undefined {
-    return this.slots.get(position)?.entry;
-  }
-
   get(key: string): Entry | undefined {
     return this.byKey.get(key);
+  }
+
+  /** The estimated memory for a list of entries, beyond what the log spends on them. */
+  costOfKeeping(entries: readonly Entry[]): number {
+    return entries.reduce(
+      (sum, entry) => sum + (this.get(entry.key) === entry ? 32 : sizeOf(entry) - RECORD_BYTES / 2),
+      0,
+    );
   }
 
   isActive(member: MemberId): boolean {
@@ -110,9 +103,9 @@ export class PacketLog {
     this.slots.set(this.end, { entry, at: this.node.clock.now(), previous: origin?.position ?? -1 });
     this.byKey.set(entry.key, entry);
     if (origin !== undefined) origin.position = this.end;
-    this.end++;
+    this.push(entry);
     this.bytes += sizeOf(entry);
-    while (this.bytes > this.maxBytes) this.removeFirst();
+    if (this.bytes > this.maxBytes) this.evict();
     return entry;
   }
 
@@ -131,14 +124,14 @@ export class PacketLog {
         position = previous;
       }
     }
-    return positions.sort((a, b) => a - b).map(position => this.at(position)!);
+    return positions.sort((a, b) => a - b).map(position => this.at(position));
   }
 
   /** Frees the data of old packets. Their entries stay, as the offsets of clients that have got nothing since. */
   expire(maxAgeMs: number): void {
     const now = this.node.clock.now();
     if (this.node.isReady) this.startedAt = Math.min(this.startedAt, now);
-    for (this.firstUnexpired = Math.max(this.firstUnexpired, this.start); this.firstUnexpired < this.end;) {
+    while (this.firstUnexpired < this.end) {
       const { entry, at } = this.slots.get(this.firstUnexpired)!;
       if (now - at <= maxAgeMs) break;
       this.bytes -= entry.bytes?.length ?? 0;
@@ -157,14 +150,20 @@ export class PacketLog {
     return this.node.clock.now() - at > 2 * MAX_LAG_MS;
   }
 
-  private removeFirst(): void {
-    const entry = this.at(this.start)!;
-    this.slots.delete(this.start++);
-    this.byKey.delete(entry.key);
-    this.bytes -= sizeOf(entry);
-    entry.bytes = undefined;
-    const origin = this.origins.get(entry.origin!);
-    if (origin !== undefined) origin.floor = Math.max(origin.floor, entry.id!);
+  private evict(): void {
+    let position = this.start;
+    for (; this.bytes > KEPT_SHARE * this.maxBytes; position++) {
+      this.bytes -= sizeOf(this.at(position));
+      this.slots.delete(position);
+    }
+    this.beforeEviction(position);
+    this.firstUnexpired = Math.max(this.firstUnexpired, position);
+    for (const entry of this.removeBefore(position)) {
+      this.byKey.delete(entry.key);
+      entry.bytes = undefined;
+      const origin = this.origins.get(entry.origin!);
+      if (origin !== undefined) origin.floor = Math.max(origin.floor, entry.id!);
+    }
   }
 }
 

@@ -1,29 +1,20 @@
-import type { Session } from 'socket.io-adapter';
+/* oxlint-disable no-underscore-dangle -- the names are socket.io's */
+import type { Room, Session } from 'socket.io-adapter';
 import { decodeEvent, type GwyhNode } from '../../index.js';
-import {
-  type Answer,
-  encodeMessage,
-  EVENT_PACKET,
-  type MemberId,
-  type OperationName,
-  type Selection,
-} from './messages.js';
+import { ErrorLog } from '../error-log.js';
+import { type History, recordRoomChange, truncate } from './client-history.js';
+import { type Answer, encodeMessage, type MemberId, type OperationName, recoverySelection } from './messages.js';
+import type { Entry } from './packet-index.js';
 import { covers, PacketLog } from './packet-log.js';
-import type { QuestionObserver } from './question.js';
-import { type Cursor, selects, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
+import { EXPLANATIONS, type Failure, NO_ATTEMPTS } from './recovery-stats.js';
+import { applyRemoval, continuesSource, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
+import { type Link, NO_NAMESPACE, SessionTransfer } from './session-transfer.js';
+import { Snapshots } from './snapshots.js';
 
 const EXPIRY_INTERVAL_MS = 1_000;
 
 /** Longer than any session id or offset. Clients choose what they send. */
 const MAX_ID_LENGTH = 64;
-
-/** Room in a message for everything but a part of a snapshot, bytes. */
-const PART_OVERHEAD = 200;
-
-/** The operations of recovery have no namespace, so that servers without recovery ignore them. */
-export const NO_NAMESPACE = '';
-
-type Part = [index: number, count: number, bytes: Uint8Array];
 
 export interface RecoverySettings {
   readonly durationMs: number;
@@ -31,42 +22,49 @@ export interface RecoverySettings {
   readonly timeoutMs: number;
 }
 
-interface Link {
-  tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): unknown;
-  ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void;
-  readonly errors: { add(message: string): void };
+/** What recovery uses of a socket.io namespace. */
+interface RecoverableNamespace {
+  readonly name: string;
+  /** The sockets whose middlewares are running. */
+  readonly _preConnectSockets?: Map<string, RecoverableSocket>;
 }
 
 /** What recovery uses of a socket.io socket. */
 export interface RecoverableSocket {
   readonly id: string;
   readonly pid: string;
-  readonly nsp: { readonly name: string };
+  readonly recovered: boolean;
+  readonly rooms: Set<Room>;
+  readonly nsp: RecoverableNamespace;
   readonly handshake: { readonly auth: { readonly offset?: unknown } };
-  readonly conn: { close(): unknown };
+  readonly conn: { close(): unknown; write(): unknown };
   _onclose(reason: string): void;
+  _cleanup(): void;
 }
 
-interface Client extends Cursor {
+interface Client extends History {
   readonly socket: RecoverableSocket;
+  readonly generation: number;
 }
 
-/**
- * Connection state recovery for one server. A session stays on its client's last server until another asks for it, or
- * until that server closes and hands it to all others. It travels with a version vector, so that the next server adds
- * exactly the packets that the last one had not got.
- */
+/** Connection state recovery for one server. See docs/internals/protocol/socket-io-recovery.md. */
 export class Recovery {
   readonly log: PacketLog;
+  readonly stats = { ...NO_ATTEMPTS };
   private readonly sessions: SessionStore;
+  private readonly snapshots: Snapshots;
+  private readonly transfer: SessionTransfer;
   /** Connected clients by private session id. */
   private readonly clients = new Map<string, Client>();
   private readonly pids = new Map<string, string>();
-  /** By origin, the clients that have packets of it which this server has yet to get. */
+  private readonly attached = new WeakSet<RecoverableSocket>();
+  /** By origin, the clients that have operations of it which this server has yet to get. */
   private readonly clientsAhead = new Map<string, Set<Client>>();
-  /** Restored sessions by socket id, while middlewares run. */
-  private readonly returning = new Map<string, [Stored, offset: string]>();
-  private readonly handovers = new Map<MemberId, Uint8Array[]>();
+  /** The latest search for each session, by private id. */
+  private readonly searches = new Map<string, Promise<void>>();
+  /** The clients whose middlewares are running, by socket id. Their sessions stay in the store. */
+  private readonly returning = new Map<string, { nsp: RecoverableNamespace; offset: string; generation: number }>();
+  private readonly failureLogs: Partial<Record<Failure, ErrorLog>> = {};
   private cancelTimer!: () => void;
 
   constructor(
@@ -74,51 +72,56 @@ export class Recovery {
     private readonly link: Link,
     private readonly settings: RecoverySettings,
   ) {
-    this.log = new PacketLog(node, settings.maxBytes);
-    this.sessions = new SessionStore(node, this.log, settings.maxBytes);
+    this.log = new PacketLog(node, settings.maxBytes, position => {
+      for (const client of this.clients.values()) truncate(client, this.log, position);
+      this.sessions.truncate(position);
+    });
+    this.sessions = new SessionStore(this.log, settings.maxBytes);
+    this.snapshots = new Snapshots(node, this.log, this.sessions, settings.maxBytes);
+    this.transfer = new SessionTransfer(node, link, settings.timeoutMs, snapshot =>
+      this.snapshots.import(snapshot, pid => this.clients.has(pid)),
+    );
     this.expire();
   }
 
   /** Records an operation that is about to run here, and returns the arguments to run it with. A local one has no id. */
   record(name: OperationName, namespace: string, args: unknown[], from: MemberId, id: number | undefined): unknown[] {
-    if (name === 'socketsJoin' || name === 'socketsLeave' || name === 'disconnectSockets') {
-      const [[rooms, except]] = args as [Selection];
-      // Otherwise a client could return to a room that it was removed from.
-      this.sessions.deleteIf(stored => selects({ namespace, rooms, except }, stored));
-    }
-    if (name !== 'emit') return args;
-    const [[rooms, except, flags], packet] = args as [Selection, { type: number; id?: number; data: unknown[] }];
-    if (packet.type !== EVENT_PACKET || packet.id !== undefined || flags?.volatile) return args;
-    const { key, origin } = this.log.add({ namespace, rooms, except, bytes: this.encode(packet.data) }, from, id);
+    const selection = recoverySelection(name, args);
+    if (selection === undefined) return args;
+    const [rooms, except, flags] = selection;
+    const packet = name === 'emit' ? (args[1] as { data: unknown[] }) : undefined;
+    // One packet must not evict all others.
+    const bytes = packet && tryEncode(packet.data, Math.min(this.node.maxMessageBytes, this.settings.maxBytes >> 1));
+    const entry = this.log.add(
+      { namespace, rooms, except, ...(packet ? { bytes } : { removesBelow: Infinity }) },
+      from,
+      id,
+    );
+    if (packet === undefined) this.removeSessions(entry);
     const skipped = [...except];
-    const ahead = this.clientsAhead.get(origin!);
+    const ahead = this.clientsAhead.get(entry.origin!);
     for (const client of ahead ?? []) {
-      if (covers(client.ahead, key)) skipped.push(client.socket.id);
+      if (covers(client.ahead, entry.key)) skipped.push(client.socket.id);
       else ahead!.delete(client);
     }
-    return [[rooms, skipped, flags], { ...packet, data: [...packet.data, key] }];
+    return [[rooms, skipped, flags], packet ? { ...packet, data: [...packet.data, entry.key] } : args[1]];
   }
 
-  /** Call it when a socket joins a room. The first time, it returns the data of the packets that the client missed. */
+  recordRoomChange(sid: string, room: Room): void {
+    const client = this.clients.get(this.pids.get(sid)!);
+    if (client !== undefined) recordRoomChange(client, this.log, room);
+  }
+
+  /** Call it before a socket joins a room. The first time, it returns the data of the packets that the client missed. */
   attach(socket: RecoverableSocket): unknown[][] {
-    if (this.pids.has(socket.id)) return [];
-    const [stored, offset = socket.handshake.auth.offset] = this.returning.get(socket.id) ?? [];
-    this.returning.delete(socket.id);
-    // Only now, because packets may have come while middlewares ran.
-    const missed = stored ? this.sessions.missedBy(stored, offset as string) : [];
-    const own = stored && this.log.vector();
-    const ahead = new Map<string, number>();
-    for (const [origin, id] of [...(stored?.ahead ?? []), ...(stored?.source?.vector ?? [])])
-      if (id > (ahead.get(origin) ?? own!.get(origin) ?? 0)) ahead.set(origin, id);
-    const last = missed && (missed.at(-1)?.key ?? offset);
-    const client = { socket, position: this.log.end, offset: isId(last) ? last : undefined, ahead };
-    this.clients.set(socket.pid, client);
-    this.pids.set(socket.id, socket.pid);
-    for (const origin of ahead.keys())
-      this.clientsAhead.set(origin, (this.clientsAhead.get(origin) ?? new Set()).add(client));
-    // The client reconnects, and is then not recovered.
-    if (missed === undefined) queueMicrotask(() => socket.conn.close());
-    return (missed ?? []).map(({ bytes, key }) => [...(decodeEvent(bytes!).data as unknown[]), key]);
+    if (this.attached.has(socket)) return [];
+    this.attached.add(socket);
+    if (socket.recovered)
+      return this.resume(socket).map(({ bytes, key }) => [...(decodeEvent(bytes!).data as unknown[]), key]);
+    // A client keeps the offset of its previous session until it gets an event.
+    const { offset } = socket.handshake.auth;
+    this.addClient(socket, isId(offset) ? [{ key: offset }] : []);
+    return [];
   }
 
   detach(sid: string): void {
@@ -133,114 +136,176 @@ export class Recovery {
   persist(session: SessionToPersist): void {
     const client = this.clients.get(session.pid);
     if (client === undefined) return;
-    const { socket, ...cursor } = client;
+    const { socket, ...history } = client;
+    // The socket leaves its rooms next, but the session keeps them.
+    this.detach(socket.id);
     const expiresAt = this.node.clock.now() + this.settings.durationMs;
-    this.sessions.add({ ...cursor, session, namespace: socket.nsp.name, expiresAt });
+    const bytes = tryEncode([session, history.changes, history.ahead], this.settings.maxBytes)?.length ?? 0;
+    this.sessions.add({ ...history, session, expiresAt, isShared: false }, bytes);
   }
 
   /** Resolves with undefined unless the session and all its packets are available. */
-  async restore(namespace: string, pid: string, offset: string): Promise<Session | undefined> {
-    if (!isId(pid) || !isId(offset)) return undefined;
-    let stored = this.take(namespace, pid);
-    let missed = stored && this.sessions.missedBy(stored, offset);
-    if (missed && stored!.source) this.link.tell('forgetSession', NO_NAMESPACE, [pid], () => undefined);
-    else if (stored === undefined || stored.source) {
-      await this.fetch(namespace, pid, offset);
-      stored = this.take(namespace, pid);
-      missed = stored && this.sessions.missedBy(stored, offset);
-    }
-    if (missed === undefined) return undefined;
-    this.returning.set(stored!.session.sid, [stored!, offset]);
-    return { ...stored!.session, missedPackets: [] };
+  async restore(nsp: RecoverableNamespace, pid: string, offset: string): Promise<Session | undefined> {
+    if (!isId(pid) || !isId(offset)) return this.countFailure(isId(pid) ? 'unknownOffset' : 'unknownSession');
+    const search = this.search(nsp.name, pid, offset);
+    this.searches.set(pid, search);
+    await search;
+    // The client has given up this attempt for another.
+    if (this.searches.get(pid) !== search) return undefined;
+    this.searches.delete(pid);
+    const stored = this.claim(nsp.name, pid);
+    if (stored === undefined) return this.countFailure('unknownSession');
+    const missed = this.sessions.missedBy(stored, offset);
+    if (typeof missed === 'string') return this.countFailure(missed);
+    this.returning.set(stored.session.sid, { nsp, offset, generation: stored.generation });
+    return { ...stored.session, missedPackets: [] };
   }
 
   /** Runs another server's operation. */
-  run(name: OperationName, args: unknown[], from: MemberId, answer: Answer | undefined): void {
-    let parts: Part[] = [];
-    if (name === 'handOver') this.receivePart(this.handovers, from, args as Part);
-    else if (name === 'forgetSession' && this.sessions.get(args[0] as string)?.source) {
-      this.sessions.delete(args[0] as string);
-    } else if (name === 'restoreSession') {
-      const [namespace, pid, offset] = args as [string, string, string];
-      const stored = this.take(namespace, pid);
-      parts = this.split(stored && this.sessions.exportOne(stored, offset));
-    }
-    answer?.count(parts.length);
-    for (const part of parts) answer?.item(part);
+  run(name: OperationName, args: unknown[], from: MemberId, id: number, answer: Answer | undefined): void {
+    if (name === 'restoreSession')
+      return this.transfer.answer(answer!, this.share(...(args as [string, string, string])));
+    if (name === 'handOver') this.transfer.receiveHandover(from, args);
+    else if (name === 'forgetSession') this.forget(args, from, id);
+    answer?.count(0);
   }
 
   /** Hands the sessions to the other servers. */
   close(): void {
     this.cancelTimer();
-    for (const part of this.split(this.sessions.exportAll())) {
-      this.link.tell('handOver', NO_NAMESPACE, part, ({ message }) =>
-        this.link.errors.add(`The sessions of this server's clients did not reach the other instances. ${message}`),
-      );
+    for (const snapshot of this.snapshots.exportAll()) this.transfer.handOver(snapshot);
+  }
+
+  private removeSessions(entry: Entry): void {
+    for (const stored of this.sessions.all) {
+      const isLocalClient = entry.origin === undefined && this.returning.has(stored.session.sid);
+      if (stored.failure || (stored.source && !isLocalClient && !continuesSource(entry, stored.source))) continue;
+      applyRemoval(entry, stored);
+      // The others do not see a local operation.
+      if (stored.failure && entry.origin === undefined) this.revokeCopies(stored);
     }
   }
 
-  private take(namespace: string, pid: string): Stored | undefined {
-    const socket = this.clients.get(pid)?.socket;
-    // A client may notice that its connection is dead long before the server does. This persists the session.
-    // oxlint-disable-next-line no-underscore-dangle -- the name is socket.io's
-    if (socket?.nsp.name === namespace) socket._onclose('transport close');
+  /** Looks at the session again, because packets and removals may have come while middlewares ran. */
+  private resume(socket: RecoverableSocket): Entry[] {
+    const { offset = '', generation } = this.returning.get(socket.id) ?? {};
+    this.returning.delete(socket.id);
+    const stored = this.sessions.get(socket.pid);
+    const missed = stored && stored.generation === generation && this.sessions.missedBy(stored, offset);
+    if (!Array.isArray(missed)) {
+      // It is too late to refuse the session. The client gets nothing and reconnects, and that attempt is counted.
+      socket.conn.write = () => undefined;
+      queueMicrotask(() => socket.conn.close());
+      return [];
+    }
+    const earlier = [{ key: offset }, ...missed];
+    if (missed.length > 0) this.sessions.trackReplay(earlier, this.node.clock.now() + this.settings.durationMs);
+    this.sessions.delete(socket.pid);
+    this.addClient(socket, earlier, stored);
+    this.stats.recovered++;
+    // Later, because an entry that this adds to a full log could evict the missed packets.
+    queueMicrotask(() => this.revokeCopies(stored!));
+    return missed;
+  }
+
+  private addClient(socket: RecoverableSocket, earlier: Entry[], stored?: Stored): void {
+    const own = stored && this.log.vector();
+    const ahead = new Map<string, number>();
+    for (const [origin, id] of [...(stored?.ahead ?? []), ...(stored?.source?.vector ?? [])])
+      if (id > (ahead.get(origin) ?? own!.get(origin) ?? 0)) ahead.set(origin, id);
+    const history = { earlier, position: this.log.end, rooms: new Set(socket.rooms), changes: [], ahead };
+    const client = { ...history, namespace: socket.nsp.name, socket, generation: stored ? stored.generation + 1 : 0 };
+    this.clients.set(socket.pid, client);
+    this.pids.set(socket.id, socket.pid);
+    for (const origin of ahead.keys())
+      this.clientsAhead.set(origin, (this.clientsAhead.get(origin) ?? new Set()).add(client));
+  }
+
+  private revokeCopies({ session, generation, namespace, isShared }: Stored): void {
+    if (!isShared) return;
+    const args = [session.pid, generation + 1, namespace, session.sid];
+    this.forget(
+      args,
+      this.node.id,
+      this.link.tell('forgetSession', NO_NAMESPACE, args, () => undefined),
+    );
+  }
+
+  /** Release 0.4.0 sends only the private id. */
+  private forget(args: unknown[], from: MemberId, id: number): void {
+    const [pid, removesBelow = Infinity, namespace, sid] = args as [string, number?, string?, string?];
     const stored = this.sessions.get(pid);
-    if (stored?.namespace !== namespace) return undefined;
-    this.sessions.delete(pid);
-    return stored.expiresAt < this.node.clock.now() ? undefined : stored;
+    if (stored?.isShared && stored.generation < removesBelow && from !== this.node.id) this.sessions.delete(pid);
+    // For a copy that is still on its way here.
+    if (sid !== undefined) this.log.add({ namespace, rooms: [sid], removesBelow }, from, id);
   }
 
-  /** Resolves when a server has sent the session, or none has it. */
-  private fetch(namespace: string, pid: string, offset: string): Promise<void> {
-    let answers: Map<MemberId, Uint8Array[]> | undefined = new Map();
-    return new Promise(resolve => {
-      this.link.ask('restoreSession', NO_NAMESPACE, [namespace, pid, offset], this.settings.timeoutMs, {
-        item: (part, from) => {
-          if (answers === undefined || !this.receivePart(answers, from, part as Part) || !this.sessions.get(pid))
-            return;
-          answers = undefined;
-          resolve();
-        },
-        end: () => resolve(),
-      });
-    });
-  }
-
-  private split(snapshot: Uint8Array = new Uint8Array()): Part[] {
-    const size = this.node.maxMessageBytes - PART_OVERHEAD;
-    const count = Math.ceil(snapshot.length / size);
-    return Array.from({ length: count }, (_, i) => [i, count, snapshot.subarray(i * size, (i + 1) * size)]);
-  }
-
-  /** Returns whether the part completed a snapshot. */
-  private receivePart(
-    partsBySender: Map<MemberId, Uint8Array[]>,
-    from: MemberId,
-    [index, count, bytes]: Part,
-  ): boolean {
-    const parts = (index > 0 && partsBySender.get(from)) || [];
-    partsBySender.delete(from);
-    if (parts.length !== index) return false;
-    if (parts.push(bytes) < count) partsBySender.set(from, parts);
-    else this.sessions.import(Buffer.concat(parts));
-    return parts.length === count;
-  }
-
-  private encode(data: unknown[]): Uint8Array | undefined {
-    try {
-      return encodeMessage('item', data, this.node.maxMessageBytes);
-    } catch {
-      return undefined;
+  /** Returns the session, and ends its client's earlier connection, which the client may have given up long ago. */
+  private claim(namespace: string, pid: string): Stored | undefined {
+    const connected = this.clients.get(pid)?.socket;
+    if (connected?.nsp.name === namespace) {
+      // This persists the session.
+      connected._onclose('transport close');
+      connected.conn.close();
     }
+    const stored = this.sessions.get(pid);
+    if (stored?.namespace !== namespace || stored.expiresAt < this.node.clock.now()) return undefined;
+    const pending = this.returning.get(stored.session.sid)?.nsp._preConnectSockets?.get(stored.session.sid);
+    if (pending !== undefined) {
+      pending.conn.close();
+      // socket.io cleans up by id when the middlewares end, which would hit the client's next socket.
+      pending._cleanup();
+      pending._cleanup = () => undefined;
+    }
+    return stored;
+  }
+
+  /** Resolves when the store has the session's latest state, if any server has it. */
+  private async search(namespace: string, pid: string, offset: string): Promise<void> {
+    const known = this.claim(namespace, pid);
+    if (known?.isShared === false) return;
+    const missed = known && this.sessions.missedBy(known, offset);
+    // Another server's copy may be complete.
+    if (typeof missed === 'string') known!.failure = missed;
+    const usableGeneration = (stored = this.sessions.get(pid)): number =>
+      stored && !stored.failure ? stored.generation : -1;
+    await this.transfer.fetch([namespace, pid, offset, usableGeneration()], () => usableGeneration() >= 0);
+  }
+
+  /** @param generation of the asker's own copy, or -1. Release 0.4.0 sends none, and does not revoke what it has fetched. */
+  private share(namespace: string, pid: string, offset: string, generation?: number): Uint8Array | undefined {
+    const stored = this.claim(namespace, pid);
+    if (stored === undefined || (stored.source && stored.generation <= (generation ?? -1))) return undefined;
+    const snapshot = this.snapshots.exportOne(stored, offset, generation === undefined);
+    stored.isShared = true;
+    if (generation === undefined) this.sessions.delete(pid);
+    return snapshot;
+  }
+
+  private countFailure(reason: Failure): undefined {
+    // These two are part of normal operation.
+    const level = reason === 'unknownSession' || reason === 'removed' ? 'log' : 'warn';
+    const log = (this.failureLogs[reason] ??= new ErrorLog(this.node, level, 'clients with this reason'));
+    log.add(
+      `A socket.io client was not recovered (${reason}, ${++this.stats[reason]} so far). ${EXPLANATIONS[reason]}`,
+    );
   }
 
   private expire(): void {
     const now = this.node.clock.now();
     this.log.expire(this.settings.durationMs);
-    this.sessions.deleteIf(({ expiresAt }) => expiresAt < now);
+    this.sessions.expire(now);
+    this.transfer.dropAbandoned(from => this.log.isActive(from));
     for (const [origin, clients] of this.clientsAhead) if (clients.size === 0) this.clientsAhead.delete(origin);
-    for (const from of this.handovers.keys()) if (!this.log.isActive(from)) this.handovers.delete(from);
     this.cancelTimer = this.node.clock.schedule(now + EXPIRY_INTERVAL_MS, () => this.node.isClosed || this.expire());
+  }
+}
+
+function tryEncode(data: unknown[], maxBytes: number): Uint8Array | undefined {
+  try {
+    return encodeMessage('item', data, maxBytes);
+  } catch {
+    return undefined;
   }
 }
 

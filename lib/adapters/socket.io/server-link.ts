@@ -15,10 +15,13 @@ import {
   type MemberId,
   type OperationData,
   type OperationName,
+  recoverySelection,
+  type Selection,
 } from './messages.js';
 import { Newcomers } from './newcomers.js';
 import { Question, type QuestionObserver } from './question.js';
-import { NO_NAMESPACE, Recovery, type RecoverySettings } from './recovery.js';
+import { Recovery, type RecoverySettings } from './recovery.js';
+import { NO_NAMESPACE } from './session-transfer.js';
 
 const NAMESPACE = 'gwyh:socket.io';
 
@@ -126,7 +129,7 @@ export class ServerLink {
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number {
     const [id, idleMs] = this.nextId();
     try {
-      this.channel.broadcast(this.encode(name, [id, false, namespace, args, idleMs])).catch(onError);
+      this.channel.broadcast(this.encodeOperation(name, [id, false, namespace, args, idleMs])).catch(onError);
     } catch (error) {
       onError(error as Error);
     }
@@ -146,7 +149,7 @@ export class ServerLink {
     const fail = (error: Error): void => question.end(error);
     try {
       if (this.questions.size >= MAX_QUESTIONS) throw new GwyhQueueFullError('request');
-      const payload = this.encode(name, [id, true, namespace, args, idleMs]);
+      const payload = this.encodeOperation(name, [id, true, namespace, args, idleMs]);
       this.questions.set(id, question);
       this.channel.broadcast(payload).catch(fail);
       this.findServers().then(servers => {
@@ -212,7 +215,12 @@ export class ServerLink {
 
   private receiveBroadcast(payload: Uint8Array, from: MemberId): void {
     const { pattern, data } = decodeEvent(payload);
-    const [id, isQuestion, , , idleMs] = data as OperationData;
+    const [id, isQuestion, , args, idleMs] = data as OperationData;
+    if (pattern === 'notSent') {
+      const [namespace, selection, earlierIdleMs] = args as [string, Selection | null, number];
+      this.recovery?.log.countOperation(from, id - 1, earlierIdleMs);
+      if (selection) this.recovery?.log.add({ namespace, rooms: selection[0], except: selection[1] }, from, id - 1);
+    }
     this.recovery?.log.countOperation(from, id, idleMs);
     if (this.newcomers.acceptBroadcast(from, id, isQuestion))
       this.run(pattern as OperationName, data as OperationData, from);
@@ -237,7 +245,7 @@ export class ServerLink {
           item: (value: unknown) => this.answer(from, id, 'item', value),
         }
       : undefined;
-    if (namespace === NO_NAMESPACE && this.recovery) return this.recovery.run(name, args, from, answer);
+    if (namespace === NO_NAMESPACE && this.recovery) return this.recovery.run(name, args, from, id, answer);
     // Also for a dynamic namespace that does not exist here yet.
     const recorded = this.recovery?.record(name, namespace, args, from, id) ?? args;
     const target = this.namespaces.get(namespace);
@@ -261,6 +269,18 @@ export class ServerLink {
       if (error instanceof GwyhQueueFullError)
         this.errors.add(`An answer to node ${to} was not sent. ${error.message}`);
     });
+  }
+
+  /** After a failure, tells the others whom the operation concerned. A skipped id alone would end every client's recovery. */
+  private encodeOperation(name: OperationName, data: OperationData): Uint8Array {
+    try {
+      return this.encode(name, data);
+    } catch (error) {
+      const [, , namespace, args, idleMs] = data;
+      if (name !== 'notSent')
+        this.tell('notSent', NO_NAMESPACE, [namespace, recoverySelection(name, args), idleMs], () => undefined);
+      throw error;
+    }
   }
 
   private encode(name: OperationName | AnswerName, data: unknown[]): Uint8Array {

@@ -25,6 +25,10 @@ export class Client {
 
   constructor(private readonly namespace = '/') {}
 
+  get isOpen() {
+    return this.connection.readyState === 'open';
+  }
+
   connect({ io }) {
     const connection = Object.assign(new EventEmitter(), {
       protocol: 4,
@@ -33,12 +37,14 @@ export class Client {
       request: { headers: {}, connection: {} },
       write: text => this.connection === connection && this.hears && this.receive(text),
       close() {
+        if (connection.readyState === 'closed') return;
         connection.readyState = 'closed';
         connection.emit('close', 'transport close');
       },
     });
     Object.assign(this, { connection, hears: true, isConnected: false });
     connection.on('close', () => this.connection === connection && (this.isConnected = false));
+    io.engine.connections.push(connection);
     io.onconnection(connection);
     connection.emit('data', `0${this.namespace},${JSON.stringify(this.auth)}`);
   }
@@ -48,12 +54,14 @@ export class Client {
   }
 
   private receive(text: string) {
+    // Disconnected by the server, or refused by a middleware.
+    if (text[0] === '1' || text[0] === '4') return queueMicrotask(this.connection.close);
     const data = JSON.parse(text.replace(/^\d(\/[^,]*,)?/, ''));
     if (text[0] === '2') {
       this.auth.offset = data.at(-1);
       if (data[0] === 'news') this.news.push(data[1]);
     } else {
-      Object.assign(this, { isConnected: true, sid: data.sid, recovered: data.pid === this.auth.pid });
+      Object.assign(this, { isConnected: true, sid: data.sid, recovered: !!data.pid && data.pid === this.auth.pid });
       this.auth.pid = data.pid;
     }
   }
@@ -69,7 +77,7 @@ export async function startRecoveryLab(
   async function addServer(connectionStateRecovery: object | false = recovery) {
     const host = labNode(cluster, { serves: false, ...node });
     const io = new Server({ ...server, adapter: createAdapter(host.node, adapter), connectionStateRecovery });
-    io.engine = { close() {} };
+    io.engine = { connections: [], close: () => io.engine.connections.forEach(each => each.close()) };
     io.on('connection', welcome);
     io.of(/^\/tenant-/).on('connection', welcome);
     await host.node.start();

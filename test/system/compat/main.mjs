@@ -9,6 +9,7 @@ import { mixedCluster } from './scenarios/mixed-cluster.mjs';
 import { publicNames } from './scenarios/public-names.mjs';
 import { knownChanges, publishedTypes } from './scenarios/published-types.mjs';
 import { queueGroups } from './scenarios/queue-groups.mjs';
+import { recovery } from './scenarios/recovery.mjs';
 import { requestsAcrossOldNodes } from './scenarios/requests-across-old-nodes.mjs';
 import { requests } from './scenarios/requests.mjs';
 import { rollingUpgrade } from './scenarios/rolling-upgrade.mjs';
@@ -89,6 +90,7 @@ const SCENARIOS = [
   },
   { name: 'queue groups beside releases that ignore them', releases: ['0.1.0', '0.2.0'], run: queueGroups },
   { name: 'cache invalidations', releases: since('0.2.0'), run: cache },
+  { name: 'socket.io recovery', releases: since('0.3.0'), run: recovery },
   // Each release has every option and variable of the earlier ones.
   { name: 'options and variables', releases: ALL.slice(-1), run: settings },
 ];

@@ -1,0 +1,181 @@
+import { decodeEvent, type GwyhNode } from '../../index.js';
+import { ErrorLog } from '../error-log.js';
+import { encodeMessage } from './messages.js';
+import { countBelow, type Entry, PacketIndex } from './packet-index.js';
+import type { PacketLog, Vector } from './packet-log.js';
+import { applyRemoval, continuesSource, type SessionStore, type Source, type Stored } from './session-store.js';
+
+/** The share of `maxRecoveryBytes` that a handover spends on the data of packets that other servers have got too. */
+const HANDOVER_SHARE = 1 / 4;
+
+/** Sessions with the entries that their histories point into. Release 0.4.0 sends most entries as keys, and no `earlier`. */
+type Snapshot = [
+  sessions: Uint8Array[],
+  entries: (Entry | string)[],
+  start: number,
+  vector: Vector,
+  silenceMs: number,
+  earlier?: Entry[],
+];
+
+/** Release 0.4.0 knows the first two elements. */
+type SessionRecord = [
+  base: Pick<Stored, 'session' | 'namespace' | 'position' | 'ahead'> & { offset?: string },
+  usableMs: number,
+  details?: Pick<Stored, 'changes' | 'generation' | 'isShared' | 'failure'> & {
+    /** Indexes into the snapshot's list. */
+    earlier: number[];
+    remainingMs: number;
+    isRelayed: boolean;
+  },
+];
+
+/** Encodes sessions for other servers, and adds theirs to the store. */
+export class Snapshots {
+  private readonly errors: ErrorLog;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly log: PacketLog,
+    private readonly sessions: SessionStore,
+    private readonly maxBytes: number,
+  ) {
+    this.errors = new ErrorLog(node, 'error', 'errors of this kind');
+  }
+
+  /** One session with the packets that it missed, for the server that its client has returned to. */
+  exportOne(stored: Stored, offset: string, isLegacy: boolean): Uint8Array | undefined {
+    const missed = this.sessions.missedBy(stored, offset);
+    const cut = { ...stored, position: 0, changes: [], earlier: [{ key: offset }] };
+    if (typeof missed === 'string') return isLegacy ? undefined : this.encode([{ ...cut, failure: missed }], []);
+    // Release 0.4.0 would filter the packets again, by the last rooms.
+    const packets = missed.map(entry => ({ ...entry, rooms: [], except: [] }));
+    return isLegacy
+      ? this.encode([cut], packets)
+      : this.encode([{ ...cut, earlier: [...cut.earlier, ...packets] }], []);
+  }
+
+  /** All sessions with their whole histories, since the offsets are not known yet. One snapshot for each source. */
+  *exportAll(): Iterable<Uint8Array> {
+    this.sessions.truncate(this.log.firstUnexpired);
+    const groups = new Map<Source | undefined, Stored[]>();
+    // Newest first: the clients that this shutdown has disconnected are about to return.
+    for (const stored of this.sessions.all.toReversed())
+      if (!groups.get(stored.source)?.push(stored)) groups.set(stored.source, [stored]);
+    let budget = HANDOVER_SHARE * this.maxBytes;
+    const fit = (entry: Entry): Entry =>
+      entry.origin === undefined || (budget -= entry.bytes?.length ?? 0) >= 0 ? entry : { ...entry, bytes: undefined };
+    for (const [source, group] of groups) {
+      const log = source?.log ?? this.log;
+      const positions = positionsFor(
+        group,
+        log,
+        group.reduce((min, { position }) => Math.min(min, position), Infinity),
+      );
+      const entries = positions.map(position => log.at(position));
+      for (const position of source ? positionsFor(group, this.log, source.position) : [])
+        if (continuesSource(this.log.at(position), source!)) entries.push(this.log.at(position));
+      const renumbered = group.toReversed().map((stored): Stored => ({
+        ...stored,
+        position: countBelow(positions, stored.position),
+        changes: stored.changes.map(([position, room]) => [countBelow(positions, position), room]),
+      }));
+      yield this.encode(renumbered, entries.toReversed().map(fit).toReversed());
+    }
+  }
+
+  /** Adds the sessions that another server exported. Returns whether no other server can have a later state of them. */
+  import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): boolean {
+    const [records, items, start, vector, silenceMs, earlierItems = []] = decodeEvent(snapshot).data as Snapshot;
+    const further = this.log.beyond(vector, silenceMs);
+    const removals = further?.filter(entry => entry.removesBelow !== undefined) ?? [];
+    const entries = [...items.map(item => this.resolve(item)), ...(further ?? [])];
+    const earlier = earlierItems.map(item => this.resolve(item));
+    const bytes = this.log.costOfKeeping([...entries, ...earlier]);
+    const source = { log: new PacketIndex(), vector, position: this.log.end, bytes, sessions: 0 };
+    for (const entry of entries) source.log.push(entry);
+    let isLatest = true;
+    for (const record of records) {
+      const [{ offset, ...base }, usableMs, details] = decodeEvent(record).data as SessionRecord;
+      const known = this.sessions.get(base.session.pid);
+      const stored: Stored = {
+        ...base,
+        earlier: details?.earlier.map(i => earlier[i]!) ?? (offset && base.position >= start ? [{ key: offset }] : []),
+        position: Math.max(0, base.position - start),
+        rooms: new Set(base.session.rooms),
+        changes: details?.changes ?? [],
+        expiresAt: this.node.clock.now() + (details?.remainingMs ?? usableMs),
+        generation: details?.generation ?? known?.generation ?? 0,
+        isShared: true,
+        failure: details?.failure ?? (further ? undefined : 'missingEvents'),
+        source,
+      };
+      for (const removal of removals) applyRemoval(removal, stored);
+      isLatest &&= !details?.isShared;
+      if (!isConnected(base.session.pid) && replaces(stored, known, details?.isRelayed))
+        this.sessions.add(stored, record.length);
+    }
+    return isLatest;
+  }
+
+  /** Prefers this server's own entry, which costs no further memory. */
+  private resolve(item: Entry | string): Entry {
+    if (typeof item === 'string') return this.log.get(item) ?? { key: item };
+    const own = this.log.get(item.key);
+    return own?.bytes ? own : item;
+  }
+
+  /** The sessions must have the same source. */
+  private encode(group: Stored[], entries: Entry[]): Uint8Array {
+    const vector = this.log.vector();
+    // The log does not know origins from before its time, and may forget silent ones.
+    group[0]!.source?.vector.forEach((id, origin) => vector.set(origin, Math.max(id, vector.get(origin) ?? 0)));
+    const earlier: Entry[] = [];
+    const indexes = new Map<string, number>();
+    const indexOf = (entry: Entry): number => {
+      const index = indexes.get(entry.key) ?? earlier.length;
+      indexes.set(entry.key, index);
+      if (!earlier[index]?.bytes) earlier[index] = entry;
+      return index;
+    };
+    const records = group.flatMap(stored => this.encodeSession(stored, stored.earlier.map(indexOf)));
+    return encodeMessage(
+      'item',
+      [records, entries, 0, vector, this.log.silenceMs, earlier] satisfies Snapshot,
+      Infinity,
+    );
+  }
+
+  private encodeSession(stored: Stored, earlier: number[]): Uint8Array[] {
+    const { session, namespace, position, ahead, changes, generation, isShared, failure } = stored;
+    const remainingMs = stored.expiresAt - this.node.clock.now();
+    const record: SessionRecord = [
+      { session, namespace, position, ahead, offset: stored.earlier.at(-1)?.key },
+      failure ? -1 : remainingMs,
+      { changes, generation, isShared, failure, earlier, remainingMs, isRelayed: stored.source !== undefined },
+    ];
+    try {
+      return [encodeMessage('item', record, this.maxBytes)];
+    } catch (error) {
+      this.errors.add(
+        `A client cannot recover on another instance, because its socket.data cannot be sent. ${(error as Error).message}`,
+      );
+      if (failure === 'invalidData') return [];
+      return this.encodeSession({ ...stored, session: { ...session, data: {} }, failure: 'invalidData' }, []);
+    }
+  }
+}
+
+/** Within a generation, the client's last server knows best, but nothing undoes a removal. */
+function replaces(stored: Stored, known: Stored | undefined, isRelayed = false): boolean {
+  if (known?.generation !== stored.generation) return stored.generation > (known?.generation ?? -1);
+  return known.failure === undefined ? !isRelayed : known.failure !== 'removed';
+}
+
+/** The ascending positions of the entries for any room that one of the sessions has had. */
+function positionsFor(group: Stored[], log: PacketIndex, from: number): number[] {
+  const lists = group.flatMap(({ namespace, rooms, changes }) =>
+    log.listsOf(namespace, [...rooms, ...changes.map(([, room]) => room)]),
+  );
+  return [...new Set([...new Set(lists)].flatMap(list => list.slice(countBelow(list, from))))].sort((a, b) => a - b);
+}
