@@ -9,6 +9,7 @@ import { EVENT_ROWS, FAULT_SECONDS } from './faults/events/rows.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
+import { recovery } from './recovery/recovery.js';
 import { requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
@@ -30,6 +31,7 @@ const BENCHES = {
   faults,
   engine,
   websockets,
+  recovery,
   guard,
 } as unknown as Record<string, Bench>;
 

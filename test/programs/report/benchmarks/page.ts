@@ -3,6 +3,7 @@ import { paragraphs } from '../text.js';
 import { bottleneck } from './bottleneck.js';
 import { bareEvents, events } from './events.js';
 import { eventFaults, requestFaults } from './faults.js';
+import { recovery } from './recovery.js';
 import { requests } from './requests.js';
 import type { Section } from './section.js';
 import { services } from './services.js';
@@ -17,6 +18,7 @@ const SECTIONS: readonly Section<unknown>[] = [
   requests,
   requestFaults,
   websockets,
+  recovery,
   zones,
   bottleneck,
 ];
@@ -38,7 +40,7 @@ for run in 1 2 3 4 5; do npm run --silent bench -- bare --json; done > ${RESULTS
 npm run report
 \`\`\`
 
-\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop.`;
+\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`recovery\` always does five runs.`;
 
 export function benchmarksPage(saved: SavedRuns): string {
   const sections = SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {
