@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { createEmitter } from '../../../lib/adapters/socket.io/index.js';
 import { Client, startRecoveryLab } from '../../support/nodes/recovery-lab.js';
+import { limitRate } from '../../support/nodes/request-lab.js';
 
 it.each([
   ['the same server', 0, false],
@@ -246,11 +247,11 @@ it('follows thousands of room changes', async () => {
 it('waits for a handover that is still arriving', async () => {
   const { network, servers, connect } = await startRecoveryLab(2);
   const client = await connect(new Client(), servers[0]);
-  network.conditions = () => ({ latencyMs: 20 });
+  limitRate(network, 6e6);
   client.disconnect();
   servers[0].io.local.emit('news', 'x'.repeat(500_000));
   void servers[0].close();
-  await network.run(50);
+  await network.run(300);
   await connect(client, servers[1]);
   expect([client.recovered, client.news.length]).toEqual([true, 1]);
 });
@@ -305,4 +306,40 @@ it.each([
   client.hears = hears;
   await network.run(ms);
   expect(await connect(client, servers[1])).toMatchObject({ recovered, news: recovered ? [1] : [] });
+});
+
+it('keeps a client connected when the middleware of its earlier attempt ends', async () => {
+  const { network, servers, connect } = await startRecoveryLab(1, { recovery: { skipMiddlewares: false } });
+  const client = await connect(new Client(), servers[0]);
+  const delaysMs = [500, 10];
+  servers[0].io.use((_socket, next) => network.schedule(network.now() + delaysMs.shift(), () => next()));
+  client.connect(servers[0]);
+  await network.run(100);
+  await connect(client, servers[0]);
+  await network.run(1_000);
+  servers[0].io.to('room').emit('news', 1);
+  expect(client).toMatchObject({ recovered: true, news: [1] });
+});
+
+/** A client has just moved to the second server, and the first does not know yet. */
+async function startWithOutdatedCopy() {
+  const lab = await startRecoveryLab(2);
+  const client = await lab.connect(new Client(), lab.servers[0]);
+  lab.network.conditions = () => ({ latencyMs: 50 });
+  await lab.connect(client, lab.servers[1]);
+  return { ...lab, client, socket: lab.servers[1].io.sockets.sockets.get(client.sid) };
+}
+
+it('prefers the latest state of a session to an outdated copy', async () => {
+  const { servers, connect, client, socket } = await startWithOutdatedCopy();
+  socket.leave('room');
+  expect((await connect(client, servers[0])).recovered).toBe(true);
+  expect(servers[0].io.sockets.sockets.get(client.sid).rooms).toEqual(new Set([client.sid]));
+});
+
+it('does not revive an ended session from an outdated handover', async () => {
+  const { cluster, servers, connect, client, socket } = await startWithOutdatedCopy();
+  socket.disconnect();
+  await cluster.outcome(servers[0].close());
+  expect((await connect(client, servers[1])).recovered).toBe(false);
 });
