@@ -26,6 +26,7 @@ import { Secret } from './config/secret.js';
 import { isUnset } from './config/spelling.js';
 import { parseTags, type Tags } from './config/tags.js';
 import { parseZones } from './config/zones.js';
+import { afterBoth } from './delivery/pacing/pacer.js';
 import { describeLink, type LinkInfo } from './members/link-info.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 import { warnOfOtherProjects } from './status/project-warning.js';
@@ -249,11 +250,7 @@ export class GwyhNode {
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.
    */
   broadcast(payload: Uint8Array, options?: WithStrings<BroadcastOptions>): Promise<void> {
-    const event = this.parts.overriddenEvent;
-    const sending = this.takeOwnBroadcast(payload, options, event?.pattern, event?.routedAs);
-    // Queue groups get the event once, however often the override broadcasts.
-    if (event !== undefined) event.pattern = undefined;
-    return sending;
+    return this.takeOwnBroadcast(payload, options, undefined, this.parts.overriddenEvent?.routedAs);
   }
 
   /**
@@ -274,11 +271,19 @@ export class GwyhNode {
     if (refusal !== undefined) return Promise.reject(refusal);
     const routedAs = isRouted ? encodedPattern : undefined;
     if (this.broadcast === OWN_BROADCAST) return this.takeOwnBroadcast(payload, options, pattern, routedAs);
+    const outer = this.parts.overriddenEvent;
     try {
-      this.parts.overriddenEvent = { pattern, routedAs };
-      return this.broadcast(payload, options);
+      const event = (this.parts.overriddenEvent = { routedAs, isTaken: false });
+      const sending = this.broadcast(payload, options);
+      if (event.isTaken) this.meters.emitted(pattern).count++;
+      if (!event.isTaken || routedAs === undefined) return sending;
+      const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
+      return afterBoth(
+        sending,
+        this.running!.messaging.events.emitter.emitToGroups(payload, zones, pattern, routedAs),
+      )!;
     } finally {
-      this.parts.overriddenEvent = undefined;
+      this.parts.overriddenEvent = outer;
     }
   }
 
@@ -628,7 +633,9 @@ export class GwyhNode {
       this.throwIfUnsendable(payload, this.state === 'running');
       const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
       if (zones !== undefined) for (const zone of zones) this.parts.zoneSpellings.note(zone);
-      return this.running!.messaging.events.emitter.emit(payload, zones, pattern, routedAs);
+      const sending = this.running!.messaging.events.emitter.emit(payload, zones, pattern, routedAs);
+      if (this.parts.overriddenEvent !== undefined) this.parts.overriddenEvent.isTaken = true;
+      return sending;
     } catch (error) {
       return Promise.reject(error as Error);
     }
@@ -640,6 +647,7 @@ export class GwyhNode {
       if (this.running !== undefined) return this.running.messaging.events.emitter.emit(payload, zones);
       // A failure rejects the queued broadcasts.
       this.start().catch(() => undefined);
+      this.parts.queue.throwIfFull(zones[0]!, payload);
       return this.parts.queue.enqueue(payload, zones, () =>
         this.running!.messaging.events.gossip.recordEarly(zones[0]!, payload.length),
       );

@@ -36,6 +36,8 @@ export interface HandlerLoad {
   readonly waitingSegments: number;
   /** How many more of them may wait. Infinity unless the origin should slow down, and negative if memory is short. */
   readonly room: number;
+  /** The events of all origins that have had a handler so far. */
+  readonly handled: number;
 }
 
 /** Whether handlers are still working through earlier events. */

@@ -12,7 +12,7 @@ const SATURATED_MS = 100;
 /** While less than this part of a poll's increment is missing, the listener waits for repairs rather than for its link. */
 const LOSS_SHARE = 1 / 8;
 
-const NO_HANDLERS: HandlerLoad = { utilization: 0, waiting: 0, waitingSegments: 0, room: Infinity };
+const NO_HANDLERS: HandlerLoad = { utilization: 0, waiting: 0, waitingSegments: 0, room: Infinity, handled: 0 };
 
 /** Measures how well this node keeps up with one stream. */
 export class StreamProgress {
@@ -25,6 +25,7 @@ export class StreamProgress {
   private readonly link = new RecentRate();
   /** Origins of releases 0.3.0 and 0.4.0 judge a listener by this rate. */
   private readonly total = new RecentRate(KEPT_SEQUENCES);
+  private readonly handled = new RecentRate();
   private load: HandlerLoad;
 
   constructor(
@@ -87,6 +88,7 @@ export class StreamProgress {
       ms * Math.max(linkShare, load.utilization),
       received - (load.waitingSegments - before.waitingSegments),
     );
+    this.handled.add(ms, 0, load.handled - before.handled);
     this.arrived = Math.max(this.arrived, arrived);
     this.skipped = this.stream.skipped;
     this.load = load;
@@ -94,7 +96,7 @@ export class StreamProgress {
   }
 
   report(): Omit<Progress, 'hops' | 'origin' | 'listener' | 'isSampled'> {
-    const { waiting, waitingSegments, room, utilization } = this.load;
+    const { waiting, waitingSegments, room } = this.load;
     return {
       settled: this.settled,
       arrived: this.arrived,
@@ -102,7 +104,7 @@ export class StreamProgress {
       eventLimit: room < 0 ? 0 : this.arrived + room * (waiting > 0 ? waitingSegments / waiting : 1),
       busyMs: this.total.busyMs,
       done: this.total.done,
-      isHandling: utilization > 0,
+      isHandling: waiting > 0 || this.handled.done > this.link.done / 2,
       isBusy: areHandlersBusy(this.load),
       handlers: room < Infinity ? [waiting, Math.max(0, room)] : undefined,
     };

@@ -49,6 +49,7 @@ export class Emitter {
     const isGossiped = payload.length >= audience.gossipFromBytes;
     let wait: Promise<void> | undefined;
     if (isGossiped) {
+      parts.queue.throwIfFull(audience.lane.name, payload);
       this.gossip.sendFence(audience.lane, now);
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
       wait = this.gossip.send(route, payload, zones, now);
@@ -56,12 +57,26 @@ export class Emitter {
       this.deliverToSelf(payload, zones, sequence);
     } else this.deliverToSelf(payload, zones, this.sendDirectly(route, payload, groupPattern, now));
     if (pattern !== undefined) parts.meters.emitted(pattern).count++;
-    if (!audience.isWanted && (groupPattern === undefined || !groups.hasGroups(groupPattern, topic.zones)))
-      this.countUnwanted(groupPattern, routedAs);
+    if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
+      this.countUnwanted(groupPattern, routedAs, zones);
     wait = afterBoth(wait, this.checkListeners(route, isGossiped, payload.length, now));
     if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
     const accepted = parts.queue.accepted(payload.length);
     return wait ?? accepted;
+  }
+
+  /** The rest of an event whose broadcast was left to an overridden `broadcast()`. */
+  emitToGroups(
+    payload: Uint8Array,
+    zones: readonly string[] | undefined,
+    pattern: string,
+    routedAs: string,
+  ): Promise<void> | undefined {
+    const { now } = this.parts.engine;
+    const { topic, audience } = this.findRoute(zones, routedAs, now);
+    this.direct.batcher.add(audience, topic, payload, 0, pattern, now);
+    if (!audience.isWanted) this.countUnwanted(pattern, routedAs, zones);
+    return this.groups.emit(pattern, topic, payload);
   }
 
   private findRoute(zones: readonly string[] | undefined, pattern: string | undefined, now: number): Route {
@@ -99,15 +114,17 @@ export class Emitter {
   private checkListeners(route: Route, isGossiped: boolean, bytes: number, now: number): Promise<void> | undefined {
     const { topic, audience } = route;
     const isBatched = ++audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
-    if (isBatched && !this.pacer.isWaiting()) return undefined;
+    if (isBatched) return undefined;
     const listeners = isGossiped ? this.gossip.listenersOf(route) : audience.listeners;
     for (const listener of listeners) listener.countOffered(audience.unchecked, now);
-    audience.checkedAt = now;
     audience.unchecked = 0;
-    return this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);
+    const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);
+    audience.checkedAt = wait === undefined ? now : -Infinity;
+    return wait;
   }
 
-  private countUnwanted(pattern: string | undefined, routedAs: string | undefined): void {
+  private countUnwanted(pattern?: string, routedAs?: string, zones?: readonly string[]): void {
+    if (pattern !== undefined && this.groups.hasGroups(pattern, zones?.slice())) return;
     const { interest, unhandled, directory } = this.parts;
     if (this.direct.isAlone) this.direct.countUndelivered(1);
     if (pattern !== undefined && !interest.of(APPLICATION_LANE)?.matches(routedAs))

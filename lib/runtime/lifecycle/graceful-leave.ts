@@ -1,4 +1,4 @@
-import { type GwyhEngine, NOTICE_ZONE } from '../../engine/index.js';
+import type { GwyhEngine } from '../../engine/index.js';
 import type { BroadcastQueue } from '../pump/broadcast-queue.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
@@ -54,7 +54,7 @@ export async function leaveGracefully(
     await pause(POLL_MS);
   }
   // A gap tells the listeners of events that were accepted, and never left the queue.
-  if (queue.memoryOf(NOTICE_ZONE) < queue.memory) engine.skipSequence(network.now());
+  if (queue.countBroadcasts() > 0) engine.skipSequence(network.now());
   // Twice, since one datagram may be lost.
   for (let i = 0; i < 2; i++) {
     if (engine.peerCount > 0) await pause(LEAVE_PAUSE_MS);

@@ -45,7 +45,7 @@ export class NodeParts {
   /** Gets the events that were given up for a group or service. Must neither throw nor emit. */
   onLoss: ((loss: Loss) => void) | undefined;
   /** The event that is passing through an overridden `broadcast()`, which may not hand further arguments on. */
-  overriddenEvent: { pattern: string | undefined; readonly routedAs: string | undefined } | undefined;
+  overriddenEvent: { isTaken: boolean; readonly routedAs: string | undefined } | undefined;
 
   constructor(
     readonly settings: NodeSettings,
@@ -98,7 +98,7 @@ export class NodeParts {
 
   /** Logs what was held back, and rejects the broadcasts that still wait. */
   close(unconfirmedBroadcasts: number): void {
-    this.undelivered.flush(unconfirmedBroadcasts + this.queue.length);
+    this.undelivered.flush(unconfirmedBroadcasts + this.queue.countBroadcasts());
     this.missed.flush();
     this.labels.flush();
     this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));

@@ -183,7 +183,7 @@ export class RunningNode {
     await leaveGracefully(parts.settings, engine, parts.queue, this.pump, this.socket, messaging.events);
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
-    engine.context.counters.broadcastsUndelivered += parts.queue.length;
+    engine.context.counters.broadcastsUndelivered += parts.queue.countBroadcasts();
     return engine.discardUnconfirmed() + messaging.events.sender.discardUnconfirmed();
   }
 

@@ -87,13 +87,15 @@ export class BroadcastQueue {
     return lane.waiting.length === 0 && this.sendIn(lane, payload, zones);
   }
 
-  /** Copies the payload. Calls back and resolves when the engine has taken it. Throws if the queue is full. */
+  throwIfFull(lane: string, payload: Uint8Array): void {
+    if (this.length === 0 || !this.isFullFor(this.laneOf(lane), payload)) return;
+    this.refused++;
+    throw new GwyhQueueFullError();
+  }
+
+  /** Copies the payload. Calls back and resolves when the engine has taken it. */
   enqueue(payload: Uint8Array, zones: readonly string[] | undefined, onSent: () => void): Promise<void> {
     const lane = this.laneOf(channelOf(zones));
-    if (this.isFullFor(lane, payload)) {
-      this.refused++;
-      throw new GwyhQueueFullError();
-    }
     this.count(lane, payload, 1);
     return new Promise((resolve, reject) => {
       lane.waiting.push({
@@ -124,8 +126,11 @@ export class BroadcastQueue {
     lane.waiting.push({ payload, zones });
   }
 
-  get memory(): number {
-    return this.bytes + this.length * ENTRY_BYTES;
+  /** The queued messages that are not the protocol's own. */
+  countBroadcasts(): number {
+    let count = 0;
+    for (const { waiting } of this.lanes.values()) waiting.forEach(({ onSent }) => void (onSent && count++));
+    return count;
   }
 
   /** Memory of the queued broadcasts of a channel, or of the application for `''`. */
@@ -178,7 +183,8 @@ export class BroadcastQueue {
   }
 
   private isFullFor(lane: QueueLane, { length }: Uint8Array): boolean {
-    return lane.waiting.length > 0 && !hasRoom(this.maxBytes, this.memory, lane.memory, length + ENTRY_BYTES);
+    const total = this.bytes + this.length * ENTRY_BYTES;
+    return lane.waiting.length > 0 && !hasRoom(this.maxBytes, total, lane.memory, length + ENTRY_BYTES);
   }
 
   private copy(payload: Uint8Array): Uint8Array {

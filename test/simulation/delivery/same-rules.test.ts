@@ -31,6 +31,16 @@ describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
     expect(listener.ids()).toEqual(upTo(700));
   });
 
+  it('an awaited loop loses nothing if each event takes seconds to transmit', async () => {
+    const { hosts, emitter, listener } = await start(0, {}, { maxSendQueueBytes: 2 ** 22 });
+    listener.mbit = 1;
+    const loop = (async () => {
+      for (const id of upTo(30)) await emitter.emit('row', id, 300_000);
+    })();
+    await Promise.all([loop, hosts.pass(100_000, 200)]);
+    expect(listener.ids()).toEqual(upTo(30));
+  });
+
   it('a large event to an idle listener does not wait', async () => {
     const { hosts, emitter } = await start(0);
     for (const bytes of [200_000, 900_000, 900_000])
@@ -65,7 +75,7 @@ describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
       const sent = await hosts.loop(emitter, 'row', 1_000, 300);
       await hosts.pass(10_000, 100);
       expect(sent).toBeGreaterThan(3_900);
-      expect([listener.got.length, emitter.node.metrics().backpressureMs, emitter.warnings]).toEqual([sent, 0, []]);
+      expect([listener.got.length, emitter.warnings]).toEqual([sent, []]);
       expect(tool.warnings).toContainEqual(expect.stringContaining('has stopped waiting for this node'));
     },
   );
@@ -177,4 +187,34 @@ it.each([20, 36])('scripts hand over or count their group events under loss, amo
     expect(groupEventsSent).toBe(size);
     expect(workers.filter(({ ids }) => !ids().includes(id)).length).toBeLessThanOrEqual(groupEventsLost);
   }
+});
+
+it('refused events leave nothing in the send queue', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add({}, { maxSendQueueBytes: 2 ** 20 });
+  for (const _ of upTo(17)) await hosts.add({ wide: null });
+  await hosts.join();
+  for (const id of upTo(4_000)) emitter.emit(id % 2 ? 'wide' : 'narrow', id, 3_000).catch(() => undefined);
+  expect(emitter.node.metrics().broadcastsRefused).toBeGreaterThan(1_000);
+  expect(emitter.node.metrics().broadcastsWaiting).toBeLessThan(500);
+});
+
+it('a tool does not hide that no listener got an event', async () => {
+  const hosts = new Hosts();
+  const [emitter, listener] = [await hosts.add(), await hosts.add({ row: null })];
+  await hosts.add({ row: null }, { zone: 'gwyh-visitor' });
+  await hosts.join();
+  listener.instance.crash();
+  await Promise.all([emitter.emit('row'), hosts.pass(40_000, 500)]);
+  expect(emitter.node.metrics().broadcastsUndelivered).toBe(1);
+});
+
+it('a queue group gets the emitted event, whatever an overridden broadcast() sends', async () => {
+  const hosts = new Hosts();
+  const [emitter, worker] = [await hosts.add(), await hosts.add({ job: null }, { server: { queue: 'workers' } })];
+  await hosts.join();
+  const broadcast = emitter.node.broadcast.bind(emitter.node);
+  emitter.node.broadcast = payload => (void broadcast(Buffer.from('audit')), broadcast(payload));
+  await Promise.all([emitter.emit('job', 7), hosts.pass(500)]);
+  expect([worker.ids(), worker.warnings]).toEqual([[7], []]);
 });

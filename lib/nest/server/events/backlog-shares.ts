@@ -74,7 +74,7 @@ export class BacklogShares {
     this.shares.clear();
   }
 
-  loadOf(origin: NodeId, backlogBytes: number, now: number): Omit<HandlerLoad, 'utilization'> {
+  loadOf(origin: NodeId, backlogBytes: number, now: number): Omit<HandlerLoad, 'utilization' | 'handled'> {
     const share = this.shares.get(origin);
     if (share === undefined) return { waiting: 0, waitingSegments: 0, room: Infinity };
     const room = share.isSlowed ? this.roomOf(share, backlogBytes, now) : Infinity;

@@ -103,7 +103,7 @@ export class EventDispatcher implements EventRouteHost {
     this.withdrawInterest = this.internals.announceInterest(this);
     // A deserializer may change the pattern.
     if (deserializer !== undefined) this.internals.meters.catchAlls.add(this);
-    this.internals.setHandlerLoad(origin => this.backlog.loadOf(origin));
+    this.internals.setHandlerLoad(origin => ({ ...this.backlog.loadOf(origin), handled: this.counters.eventsHandled }));
   }
 
   get patterns(): string[] {

@@ -47,7 +47,7 @@ export class HandlerBacklog {
     return queue;
   }
 
-  loadOf(origin: NodeId): HandlerLoad {
+  loadOf(origin: NodeId): Omit<HandlerLoad, 'handled'> {
     const now = this.node.clock.now();
     let utilization = 0;
     for (const queue of this.queues)

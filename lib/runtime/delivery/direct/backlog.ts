@@ -83,9 +83,9 @@ export class Backlog {
     this.cursor = this.inFlight.findLastIndex(({ last }) => last <= after) + 1;
   }
 
-  confirm(sequence: number): void {
+  confirm(sequence: number, outcome: 'confirmed' | 'unwanted'): void {
     this.confirmed = Math.max(this.confirmed, sequence);
-    this.removeWhile(({ last }) => last <= sequence, 'confirmed');
+    this.removeWhile(({ last }) => last <= sequence, outcome);
     this.base = Math.max(this.base, sequence);
   }
 

@@ -148,7 +148,7 @@ export class DirectSender {
     this.wasHeardWhileClosing ||= hasHeardLink;
     let count = hasHeardLink ? 0 : this.log.unconfirmed;
     for (const listener of this.active) {
-      if (listener.isSettled || listener.leftBehind || listener.isUnreachable(DETOUR_MS, now)) continue;
+      if (listener.isSettled || listener.isAbandoned(now) || listener.isUnreachable(DETOUR_MS, now)) continue;
       count = Math.max(count, 1, this.wasHeardWhileClosing ? listener.backlog.events : 0);
       listener.pollUnlessAsked(now);
     }

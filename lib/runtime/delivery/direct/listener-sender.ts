@@ -154,7 +154,7 @@ export class ListenerSender extends PacedListener {
     const { last, wish, epoch } = progress;
     const { backlog, lane } = this;
     const { bytes } = backlog;
-    backlog.confirm(Math.min(last, lane.last));
+    backlog.confirm(Math.min(last, lane.last), this.member.isVisitor ? 'unwanted' : 'confirmed');
     this.recordReport(progress, bytes - backlog.bytes, now);
     if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
     this.request.isOpen = false;
@@ -184,7 +184,7 @@ export class ListenerSender extends PacedListener {
   /** Call about once a second until it is settled. */
   review(now: number): void {
     const { member, backlog, path } = this;
-    if (!member.isDown && this.host.isAcknowledged(member.id)) backlog.markArrived(this.inStream);
+    if (!member.isDown && !member.isVisitor && this.host.isAcknowledged(member.id)) backlog.markArrived(this.inStream);
     const hasFailed =
       path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
     if (hasFailed && (member.isDown || now - member.silentSince >= DETOUR_MS)) {

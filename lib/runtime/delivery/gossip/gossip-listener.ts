@@ -8,6 +8,9 @@ import { GossipBacklog, type Ledger } from './ledger.js';
 /** A full link also carries duplicates, so its listener looks this much slower than it is. */
 const DUPLICATES_RATIO = 1.6;
 
+/** Reports are not retransmitted, so listeners that something waits for are polled at this interval, ms. */
+export const POLL_MS = 200;
+
 /** A listener that has not answered a poll for this long has paused, ms. */
 const PAUSE_MS = 500;
 
@@ -18,7 +21,7 @@ const RECOVERY_MS = 3_000;
 const ASSUMED_WAITING = 32;
 
 export interface GossipHost extends PacingHost {
-  readonly engine: Pick<GwyhEngine, 'poller' | 'lastSequence'>;
+  readonly engine: Pick<GwyhEngine, 'poller'>;
   poll(): void;
 }
 
@@ -31,7 +34,9 @@ export class GossipListener extends PacedListener {
   /** Whether its rate stands for the audience. */
   isTypical = false;
   private settled = 0;
-  private unansweredSince = Infinity;
+  /** The time in which it was polled in vain. A stall of this node, or one lost report, does not count. */
+  private silentMs = 0;
+  private polledAt = Infinity;
   private behindAt = 0;
 
   constructor(
@@ -47,8 +52,12 @@ export class GossipListener extends PacedListener {
     return this.room < 0;
   }
 
+  get isOverflowing(): boolean {
+    return this.head >= this.limit;
+  }
+
   get isMemoryShort(): boolean {
-    return this.areHandlersFull || this.host.engine.lastSequence >= this.limit;
+    return this.areHandlersFull || this.isOverflowing;
   }
 
   protected get head(): number {
@@ -63,14 +72,19 @@ export class GossipListener extends PacedListener {
     this.settled = progress.settled;
     this.limit = Math.min(progress.settled + maxUnsettled, progress.arrived + maxInFlight);
     this.reportedAt = now;
-    this.unansweredSince = Infinity;
+    [this.silentMs, this.polledAt] = [0, Infinity];
     this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
     this.patience.ratio = PATIENCE_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
-    if (this.settled < this.host.engine.poller.evicted && this.head >= this.limit) this.leaveBehind('slow');
-    if (this.isBehind(1, 0, now) || this.room < Infinity) this.behindAt = now;
+    if (this.settled < this.host.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');
+    if (!this.isBehind(1, 0, now) && this.room === Infinity) return;
+    this.behindAt = now;
+    if (this.member.isVisitor) this.leaveBehind('slow');
   }
 
   review(now: number): void {
+    // Polls tell it so, and its full link loses many of them.
+    if (this.leftBehind === 'slow' && this.reportedAt > now - POLL_MS && this.behindAt === this.reportedAt)
+      this.host.poll();
     if (this.isBehind(1, 0, now)) this.behindAt = now;
     else if (now - this.behindAt >= RECOVERY_MS) this.leftBehind = undefined;
   }
@@ -79,16 +93,17 @@ export class GossipListener extends PacedListener {
     return this.head - this.settled >= share * (this.limit - this.settled) || super.isBehind(share, unsent, now);
   }
 
-  isUnreachable(forMs: number, now: number): boolean {
-    return now - this.unansweredSince >= forMs;
+  isUnreachable(forMs: number): boolean {
+    return this.silentMs >= forMs;
   }
 
-  override isPaused(now: number): boolean {
-    return this.isUnreachable(PAUSE_MS, now);
+  override isPaused(): boolean {
+    return this.isUnreachable(PAUSE_MS);
   }
 
   override poll(now: number): void {
-    this.unansweredSince = Math.min(this.unansweredSince, now);
+    this.silentMs += Math.max(0, Math.min(POLL_MS, now - this.polledAt));
+    this.polledAt = now;
     this.host.poll();
   }
 

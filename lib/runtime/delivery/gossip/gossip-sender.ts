@@ -12,16 +12,13 @@ import { encodePositions } from '../messages/direct-messages.js';
 import type { Notices } from '../messages/notices.js';
 import type { Pacer } from '../pacing/pacer.js';
 import { GossipLane } from './gossip-lane.js';
-import { type GossipHost, GossipListener } from './gossip-listener.js';
-
-/** Reports are not retransmitted, so listeners that something waits for are polled at this interval, ms. */
-const REVIEW_MS = 200;
+import { type GossipHost, GossipListener, POLL_MS } from './gossip-listener.js';
 
 /** A listener that has not reported for this long is forgotten, ms. One that was left behind is remembered for longer. */
 const FORGET_MS = 5_000;
 const FORGET_LEFT_BEHIND_MS = 30_000;
 
-/** Events are a burst when this part of the lead was sent within `REVIEW_MS`, or without the send queue running empty. */
+/** Events are a burst when this part of the lead was sent within `POLL_MS`, or without the send queue running empty. */
 const BURST_SHARE = 1 / 4;
 
 /** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */
@@ -56,7 +53,7 @@ export class GossipSender {
     };
   }
 
-  /** Copies the payload. Returns a promise if the emit should wait for the links. Throws if the send queue is full. */
+  /** Copies the payload. Returns a promise if the emit should wait for the links. */
   send(
     route: Route,
     payload: Uint8Array,
@@ -85,7 +82,7 @@ export class GossipSender {
   admits(zones: readonly string[] | undefined, now: number): boolean {
     const { engine, queue } = this.parts;
     if (queue.length > 0) this.burst.at = now;
-    else if (now - this.burst.at >= REVIEW_MS) this.burst = { from: engine.lastSequence, at: now };
+    else if (now - this.burst.at >= POLL_MS) this.burst = { from: engine.lastSequence, at: now };
     if (engine.lastSequence < this.limit || zones?.[0] === NOTICE_ZONE) return true;
     const isEvent = channelOf(zones) === undefined;
     if (isEvent && this.heldFor !== undefined && this.pacer.isWaiting(this.heldFor)) return false;
@@ -95,8 +92,7 @@ export class GossipSender {
       for (const listener of listeners.values()) {
         if (listener.leftBehind !== undefined) continue;
         limit = Math.min(limit, listener.areHandlersFull ? 0 : listener.limit);
-        const isFull =
-          engine.lastSequence >= listener.limit || (listener.areHandlersFull && isEvent && !this.isClosing);
+        const isFull = listener.isOverflowing || (listener.areHandlersFull && isEvent && !this.isClosing);
         if (!isFull || (isEvent && zones?.includes(listener.member.zone) === false) || !listener.isFollowed(now))
           continue;
         if (isBurst) {
@@ -132,7 +128,7 @@ export class GossipSender {
       this.limit = Math.min(this.limit, listener.areHandlersFull ? 0 : listener.limit);
       this.pacer.update(listener, now);
     }
-    this.parts.scheduler.after(this.timer, REVIEW_MS);
+    this.parts.scheduler.after(this.timer, POLL_MS);
   }
 
   private isWantedBy({ interest, zone }: Recipient, lane: Lane): boolean {
@@ -166,6 +162,7 @@ export class GossipSender {
     });
     const run = lane.runFor(topic.zones, audience.bystanders);
     run.queued++;
+    if (this.laneOf(lane).isMemoryShort) return sent;
     // A closing node logs what it could not send. Only callers that are still waiting get the error too.
     sent.catch(() => undefined);
     return this.pacer.check(topic, [this.laneOf(lane)], 0, now)?.then(() => (this.isClosing ? sent : undefined));
@@ -204,11 +201,10 @@ export class GossipSender {
         if (now - listener.reportedAt >= maxAgeMs || !this.direct.audiences.get(id)) this.forget(each, id, now);
         else if (listener.leftBehind === 'slow') leftBehind.add(id);
       }
-      if (each.listeners.size > 0) scheduler.after(this.timer, REVIEW_MS);
+      if (each.listeners.size > 0) scheduler.after(this.timer, POLL_MS);
       else if (each.lane.gossiped.last() <= poller.evicted) this.lanes.delete(each.lane);
     }
     for (const id of this.bystanders) if (!this.direct.audiences.get(id)) this.bystanders.delete(id);
-    if (leftBehind.size > poller.leftBehind.length) this.host.poll();
     poller.leftBehind = [...leftBehind];
     poller.unfollowed = new Set([...leftBehind, ...this.bystanders]);
     if (queue.length > 0) pump.drainSoon();

@@ -14,7 +14,7 @@ import { decodeGroupMessage, encodeGroupMessage, EVENT_LANE } from '../../messag
 import type { MemberLabels } from '../../warnings/member-labels.js';
 import type { Topic } from '../log/topic.js';
 import { MEMORY_SHARE } from '../pacing/consumer.js';
-import type { Pacer } from '../pacing/pacer.js';
+import { type Pacer, STUCK_MS } from '../pacing/pacer.js';
 import { type EventOwner, GroupRoute, type OutgoingEvent } from './group-route.js';
 import type { Destination } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
@@ -29,9 +29,6 @@ const REVIEW_MS = 50;
 
 /** Idle routes are kept for their next event until there are this many. */
 const MAX_ROUTES = 256;
-
-/** Emits do not wait for a group that has finished nothing for this long, ms. */
-const STUCK_MS = 5_000;
 
 /** The pause before an event's second attempt, ms. It doubles with each further one. */
 const BACKOFF_MS = 250;

@@ -8,6 +8,9 @@ import { Survey } from './patience.js';
 /** The longest time for which an emit waits, unless memory is short, ms. */
 export const MAX_WAIT_MS = 1_000;
 
+/** Emits do not wait for a consumer that has finished nothing for this long, ms. */
+export const STUCK_MS = 5_000;
+
 /** Waiting ends at this share of where it began. The burst that follows shows how fast the other listeners are. */
 const RELEASE_SHARE = 1 / 2;
 
@@ -23,9 +26,12 @@ interface Wait {
   readonly survey: Survey | undefined;
   since: number;
   /** Of the last caller. Undefined while only a carrier waits. */
-  topic: Topic | undefined;
+  topic?: Topic;
   callers: number;
-  calledAt: number;
+  /** Whether callers have kept coming. Loops would all have been waiting by then; HTTP routes come regardless. */
+  isOutrun: boolean;
+  readonly beganAt: number;
+  progressAt: number;
   /** What was pending at the start, and at the last call or timeout. */
   readonly firstPending: number;
   lastPending: number;
@@ -34,6 +40,8 @@ interface Wait {
 /** Decides when the promise of an emit waits, on every path. See docs/internals/protocol/flow-control.md. */
 export class Pacer {
   private readonly waits = new Map<Consumer, Wait>();
+  /** The last result, which the emits of a burst share. */
+  private joined: { readonly waits: readonly Wait[]; readonly promise: Promise<void> } | undefined;
 
   /** @param isHandling whether this node's handlers are busy, and so may be the callers. */
   constructor(
@@ -42,8 +50,8 @@ export class Pacer {
     private readonly isHandling: () => boolean,
   ) {}
 
-  isWaiting(consumer?: Consumer): boolean {
-    return this.waits.size > 0 && (consumer === undefined || this.waits.has(consumer));
+  isWaiting(consumer: Consumer): boolean {
+    return this.waits.has(consumer);
   }
 
   /**
@@ -51,7 +59,7 @@ export class Pacer {
    * @param unsent events that are not in the consumers' backlogs yet.
    */
   check(topic: Topic, consumers: readonly Consumer[], unsent: number, now: number): Promise<void> | undefined {
-    let result: Promise<void> | undefined;
+    let waits: Wait[] | undefined;
     let survey: Survey | undefined;
     for (const consumer of consumers) {
       let wait = this.waits.size > 0 ? this.waits.get(consumer) : undefined;
@@ -71,11 +79,11 @@ export class Pacer {
       }
       wait.topic = topic;
       wait.callers++;
-      wait.calledAt = now;
+      wait.isOutrun = now - wait.beganAt >= MAX_WAIT_MS / 2;
       wait.lastPending = pending;
-      result = afterBoth(result, wait.promise);
+      (waits ??= []).push(wait);
     }
-    return result;
+    return waits && this.join(waits);
   }
 
   /** A carrier holds events back for one of their consumers, for as long as `isWaiting(consumer)`. */
@@ -107,6 +115,14 @@ export class Pacer {
     for (const consumer of this.waits.keys()) this.release(consumer, now);
   }
 
+  private join(waits: readonly Wait[]): Promise<void> {
+    const { joined } = this;
+    if (joined?.waits.length === waits.length && joined.waits.every((each, i) => each === waits[i]))
+      return joined.promise;
+    this.joined = { waits, promise: Promise.all(waits.map(({ promise }) => promise)).then(() => undefined) };
+    return this.joined.promise;
+  }
+
   private mustWait(consumer: Consumer, unsent: number, now: number): boolean {
     if (!consumer.isBehind(1, unsent, now) || !consumer.isFollowed(now)) return false;
     // Near the memory limit a loop would lose events, so waiting gets another try.
@@ -118,8 +134,8 @@ export class Pacer {
     let resolve!: () => void;
     const promise = new Promise<void>(settle => (resolve = settle));
     const timer = new Timer(now => this.timeOut(consumer, wait, now));
-    const levels = { firstPending: consumer.pending, lastPending: consumer.pending };
-    const wait: Wait = { promise, resolve, timer, survey, since, topic: undefined, callers: 0, calledAt: 0, ...levels };
+    const start = { firstPending: consumer.pending, lastPending: consumer.pending, beganAt: since, progressAt: since };
+    const wait: Wait = { promise, resolve, timer, survey, since, callers: 0, isOutrun: false, ...start };
     this.waits.set(consumer, wait);
     this.scheduler.at(timer, since + MAX_WAIT_MS);
     return wait;
@@ -129,10 +145,14 @@ export class Pacer {
     if (wait.callers === 0) return this.release(consumer, now, 0);
     const { pending, isMemoryShort } = consumer;
     const hasProgressed = pending < wait.lastPending;
-    // Loops would all have been waiting by then. These callers, such as HTTP routes, come regardless.
-    const isOutrun = wait.calledAt - wait.since >= MAX_WAIT_MS / 2;
+    const { isOutrun, callers } = wait;
+    if (hasProgressed) wait.progressAt = now;
+    // Handlers may wait for each other. Near the memory limit that takes more evidence.
+    const isInVain =
+      isOutrun ||
+      (!hasProgressed && (isMemoryShort ? callers > 1 && consumer.isBlockedBy(callers) : this.isHandling()));
     // A loop that emits more at a time than the consumer takes in a second would fill the memory.
-    if (isMemoryShort && hasProgressed && !isOutrun && pending > wait.firstPending) {
+    if (isMemoryShort && !isInVain && pending >= wait.firstPending && now - wait.progressAt < STUCK_MS) {
       this.charge(consumer, wait, now, 0);
       if (!consumer.isFollowed(now)) return this.release(consumer, (wait.since = now));
       [wait.since, wait.lastPending] = [now, pending];
@@ -141,9 +161,7 @@ export class Pacer {
     // Half of what the rate of this one second suggests.
     const remainingMs = hasProgressed && !isOutrun ? (MAX_WAIT_MS * pending) / (wait.lastPending - pending) / 2 : 0;
     this.release(consumer, now, remainingMs);
-    // Handlers may wait for each other. Near the memory limit that takes more evidence.
-    const mayBeCycle = isMemoryShort ? wait.callers > 1 && consumer.isBlockedBy(wait.callers) : this.isHandling();
-    if (isOutrun || (mayBeCycle && !hasProgressed)) consumer.allow(2 * pending, isOutrun);
+    if (isInVain) consumer.allow(2 * pending, isOutrun);
     else if (wait.survey !== undefined) consumer.allow(pending);
   }
 

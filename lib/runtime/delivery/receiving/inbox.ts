@@ -234,8 +234,9 @@ export class Inbox {
     const { origin } = this;
     const { hops, receivedFrom } = arrival;
     counters.broadcastsDelivered += count;
-    this.lastSequence = last;
-    for (let sequence = last - count + 1, at = 0; sequence <= last; sequence++) {
+    // Queued gossip may have used more sequences than were left free for it.
+    const end = (this.lastSequence = isOrdered && passes === after ? Math.max(last, this.lastSequence + count) : last);
+    for (let sequence = end - count + 1, at = 0; sequence <= end; sequence++) {
       const start = at + LENGTH_BYTES;
       at = start + readUint(payloads, at, LENGTH_BYTES);
       parts.deliver(lane, new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, at));

@@ -30,8 +30,12 @@ beforeEach(() => {
   );
 });
 
-const broadcast = bytes =>
-  queue.trySend(bytes, undefined) ? queue.accepted(bytes.length) : queue.enqueue(bytes, undefined, () => undefined);
+function broadcast(bytes) {
+  queue.throwIfFull('', bytes);
+  return queue.trySend(bytes, undefined)
+    ? queue.accepted(bytes.length)
+    : queue.enqueue(bytes, undefined, () => undefined);
+}
 
 const payload = (content: number, bytes = 1) => new Uint8Array(bytes).fill(content);
 
