@@ -1,8 +1,9 @@
 import type { HandlerLoad, NodeId } from '../../../engine/index.js';
 import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
 
-/** An origin is slowed once this many of its events wait, until none has had to for `RELEASE_MS`. */
+/** An origin is slowed once this many of its events or their segments wait, until none has had to for `RELEASE_MS`. */
 const BURST_EVENTS = 128;
+const BURST_SEGMENTS = 1_024;
 const RELEASE_MS = 2_000;
 
 /** An origin that has added nothing to a queue for this many ms is emitting other patterns. Exceeds two waits. */
@@ -51,7 +52,10 @@ export class BacklogShares {
     share.queuedAt.set(queue, now);
     share.waitedAt = now;
     count(share, queue, event, 1);
-    const isMany = share.waitingEvents >= BURST_EVENTS || backlogBytes >= this.maxBytes / 8;
+    const isMany =
+      share.waitingEvents >= BURST_EVENTS ||
+      share.waitingSegments >= BURST_SEGMENTS ||
+      backlogBytes >= this.maxBytes / 8;
     if (wasLimited || !isMany || queue.isStuck(now, STUCK_MS)) return false;
     return (share.isSlowed = true);
   }

@@ -37,7 +37,8 @@ export class GossipListener extends PacedListener {
   /** The time in which it was polled in vain. A stall of this node, or one lost report, does not count. */
   private silentMs = 0;
   private polledAt = Infinity;
-  private behindAt = 0;
+  /** Since when its reports have shown that it keeps up. */
+  private caughtUpAt = Infinity;
 
   constructor(
     readonly member: Recipient,
@@ -76,17 +77,21 @@ export class GossipListener extends PacedListener {
     this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
     this.patience.ratio = PATIENCE_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
     if (this.settled < this.host.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');
-    if (!this.isBehind(1, 0, now) && this.room === Infinity) return;
-    this.behindAt = now;
-    if (this.member.isVisitor) this.leaveBehind('slow');
+    const isBehind = this.isBehind(1, 0, now) || this.room < Infinity;
+    this.caughtUpAt = isBehind ? Infinity : Math.min(this.caughtUpAt, now);
+    if (isBehind && this.member.isVisitor) this.leaveBehind('slow');
   }
 
   review(now: number): void {
-    // Polls tell it so, and its full link loses many of them.
-    if (this.leftBehind === 'slow' && this.reportedAt > now - POLL_MS && this.behindAt === this.reportedAt)
-      this.host.poll();
-    if (this.isBehind(1, 0, now)) this.behindAt = now;
-    else if (now - this.behindAt >= RECOVERY_MS) this.leftBehind = undefined;
+    if (this.leftBehind !== 'slow') return;
+    if (now - this.caughtUpAt >= RECOVERY_MS) this.leftBehind = undefined;
+    // Polls tell it that it was left behind, and its full link loses many of them.
+    else if (this.caughtUpAt === Infinity && this.reportedAt > now - POLL_MS) this.host.poll();
+  }
+
+  /** Its reports come only with the polls, so its backlog looks larger than it is. */
+  protected override markAt(now: number): number {
+    return 1.5 * super.markAt(now);
   }
 
   override isBehind(share: number, unsent: number, now: number): boolean {
