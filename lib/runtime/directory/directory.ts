@@ -4,8 +4,10 @@ import { nearestName } from '../config/spelling.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
 import {
+  type Base,
   decodeReferences,
   EMPTY_PROFILE,
+  encodeEdited,
   encodeProfiles,
   encodeReferences,
   type Profile,
@@ -13,6 +15,7 @@ import {
   type ProfileRecord,
   profileRecord,
   type ProfileReference,
+  WHOLE,
 } from './profile.js';
 import type { Scheduler } from '../messaging/scheduler.js';
 import type { Services } from './services.js';
@@ -41,8 +44,16 @@ const MAX_OWNERS_ASKED = 16;
 /** Profiles are not sent to a member for which this much gossip is queued. It asks again. */
 const MAX_QUEUED_BYTES = 4_194_304;
 
+/** Replaced catalogs that are kept as bases for edits, of all members together. */
+const MAX_REPLACED = 32;
+
+/** A member that asks for more unknown profiles than this is joining, and has no replica's catalog either. */
+const MAX_EDITED = 8;
+
 interface Entry {
   readonly record: ProfileRecord;
+  /** The catalog's line for a member that has this version of the profile. */
+  edited?: { readonly version: number; readonly line: string };
   /** The value of `changes` when the entry last had to be announced. */
   change: number;
   /** The member that sent the profile, and so needs no announcement. */
@@ -68,7 +79,8 @@ export class Directory {
   private readonly announced = new Map<NodeId, number>();
   private changes = 0;
   private pausedUntil = 0;
-  private readonly decoder = new ProfileDecoder();
+  private readonly replaced: Base[] = [];
+  private readonly decoder = new ProfileDecoder(reference => this.findBase(reference));
   private readonly batchTimer = new Timer(now => this.announce(now));
   private readonly retryTimer = new Timer(now => this.retry(now));
 
@@ -111,13 +123,15 @@ export class Directory {
   /** Asks a member for its profile, even an empty one. Returns false if it is known, or no answer is to be expected. */
   fetch(id: NodeId): boolean {
     if (this.entries.has(id) || this.isUnsupported(id) || this.engine.member(id)?.state !== 'up') return false;
-    if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ owner: id, version: 0 }]));
+    if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ owner: id, version: WHOLE }]));
     this.queried.add(id);
     return true;
   }
 
   sendOwnProfile(to: NodeId): void {
-    this.sendProfiles(to, [{ owner: this.messenger.self.id, version: 0 }]);
+    this.updateOwnEntry();
+    const { owner, version } = this.entries.get(this.messenger.self.id)!.record;
+    this.sendProfiles(to, [{ owner, version: version - 1 }]);
   }
 
   /** Whether a live member, or this node, serves the name. */
@@ -167,14 +181,25 @@ export class Directory {
     const references = decodeReferences(body);
     if (references === undefined) return false;
     if (kind === Kind.want) this.sendProfiles(from, references);
-    else this.send(from, Kind.want, encodeReferences(references.filter(each => this.want(from, each))));
+    else
+      this.request(
+        from,
+        references.filter(each => this.want(from, each)),
+      );
     return true;
   }
 
   private receiveProfiles(from: NodeId, body: Uint8Array): boolean {
     const records = this.decoder.decode(body);
     if (records === undefined) return false;
-    for (const record of records) if (this.isNew(record)) this.store(record, from);
+    for (const record of records) {
+      if (!this.isNew(record)) continue;
+      if (record.catalog !== EMPTY_PROFILE.catalog) this.store(record, from);
+      else {
+        this.want(from, record);
+        this.send(from, Kind.want, encodeReferences([{ owner: record.owner, version: WHOLE }]));
+      }
+    }
     // A long download is not a reason to ask others for the same profiles.
     const now = this.scheduler.now();
     for (const wanted of this.wanted.values()) if (wanted.asked === from) wanted.askedAt = now;
@@ -198,6 +223,12 @@ export class Directory {
     return true;
   }
 
+  /** Names the versions that this node has, so that the answer can be edits of those. */
+  private request(to: NodeId, references: readonly ProfileReference[]): void {
+    const held = references.map(({ owner }) => ({ owner, version: this.entries.get(owner)?.record.version ?? 0 }));
+    this.send(to, Kind.want, encodeReferences(held));
+  }
+
   private retry(now: number): void {
     const bySource = new Map<NodeId, Wanted[]>();
     let ownersAsked = 0;
@@ -213,7 +244,7 @@ export class Directory {
         bySource.get(source)!.push(wanted);
       }
     }
-    for (const [source, references] of bySource) this.send(source, Kind.want, encodeReferences(references));
+    for (const [source, references] of bySource) this.request(source, references);
     if (this.wanted.size > 0) this.scheduler.after(this.retryTimer, RETRY_MS);
     this.announceSoon();
   }
@@ -221,12 +252,39 @@ export class Directory {
   private store(record: ProfileRecord, source: NodeId): void {
     const { owner, version } = record;
     const { tags } = this.profileOf(owner);
-    this.entries.set(owner, { record, change: version > 0 ? ++this.changes : 0, source });
+    this.replace({ record, change: version > 0 ? ++this.changes : 0, source });
     if (version >= (this.wanted.get(owner)?.version ?? 0)) this.wanted.delete(owner);
     if (this.isLive(owner)) {
       this.announceSoon();
       this.onChange(owner, JSON.stringify(tags) !== JSON.stringify(record.tags));
     } else this.markAbsent(owner);
+  }
+
+  private replace(entry: Entry): void {
+    const before = this.entries.get(entry.record.owner)?.record;
+    if (before !== undefined && this.replaced.push(baseOf(before)) > MAX_REPLACED) this.replaced.shift();
+    this.entries.set(entry.record.owner, entry);
+  }
+
+  private findBase({ owner, version }: ProfileReference): Base | undefined {
+    const current = this.entries.get(owner)?.record;
+    return current?.version === version
+      ? baseOf(current)
+      : this.replaced.find(each => each.owner === owner && each.version === version);
+  }
+
+  /** Edits of the version that the receiver has, or of an earlier replica's catalog, whichever is shorter. */
+  private editedLineOf({ owner, catalog }: ProfileRecord, version: number): string {
+    const entry = this.entries.get(owner)!;
+    if (entry.edited?.version === version) return entry.edited.line;
+    const replica = [...this.entries.values()].find(
+      ({ record, change }) =>
+        change < entry.change && record.catalog.json === catalog.json && !this.absent.has(record.owner),
+    );
+    const bases = [this.findBase({ owner, version }), replica && baseOf(replica.record)];
+    const [own, shared] = bases.map(base => (base === undefined ? catalog.json : encodeEdited(catalog, base)));
+    entry.edited = { version, line: shared!.length < own!.length ? shared! : own! };
+    return entry.edited.line;
   }
 
   private markAbsent(id: NodeId): void {
@@ -242,7 +300,7 @@ export class Directory {
     const { profile } = this.services;
     const { version, tags, catalog } = this.entries.get(id)!.record;
     if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
-    this.entries.set(id, {
+    this.replace({
       record: profileRecord(id, version + 1, profile, this.services.name),
       change: ++this.changes,
       source: undefined,
@@ -254,7 +312,14 @@ export class Directory {
     if (this.messenger.queuedInLane(to, 0) >= MAX_QUEUED_BYTES) return;
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
     this.beforeProfiles(to);
-    this.send(to, Kind.profiles, encodeProfiles(records));
+    const versions = new Map(references.map(({ owner, version }) => [owner, version]));
+    const isJoining = references.filter(({ version }) => version === 0).length > MAX_EDITED;
+    const takesEdits = !isJoining && Boolean(this.profileOf(to).catalog.interest?.revision);
+    const lineOf = (record: ProfileRecord): string => {
+      const version = versions.get(record.owner)!;
+      return takesEdits && version !== WHOLE ? this.editedLineOf(record, version) : record.catalog.json;
+    };
+    this.send(to, Kind.profiles, encodeProfiles(records, lineOf));
   }
 
   private send(to: NodeId, kind: number, bodies: Iterable<Uint8Array>): void {
@@ -274,7 +339,8 @@ export class Directory {
     );
     for (const { to, announced } of neighbours) {
       // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
-      if (own.change > announced) this.sendProfiles(to, [own.record]);
+      if (own.change > announced)
+        this.sendProfiles(to, [{ owner: own.record.owner, version: announced > 0 ? own.record.version - 1 : WHOLE }]);
       const unannounced = changed.filter(
         ({ change, source, record }) => change > announced && source !== to && record.owner !== to,
       );
@@ -301,4 +367,8 @@ export class Directory {
   private isLive(id: NodeId): boolean {
     return isLive(this.engine.member(id)?.state ?? 'down');
   }
+}
+
+function baseOf({ owner, version, catalog }: ProfileRecord): Base {
+  return { owner, version, text: catalog.json };
 }

@@ -3,6 +3,7 @@ import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from '../messaging/messages.js';
 import { compilePattern } from '../messaging/wildcards.js';
 import { type Handling, parseHandling } from './handling.js';
+import { applyEdits, findEdits } from './catalog-edits.js';
 import { Interest, isStrings } from './interest.js';
 import type { MemberName } from '../members/member-info.js';
 
@@ -11,6 +12,9 @@ const REFERENCE_BYTES = NODE_ID_BYTES + VERSION_BYTES;
 
 /** Nobody asks again for a `have`, so it must be small enough that a receiver never skips it. */
 const MAX_REFERENCES = Math.floor(UNICAST_KEPT_BYTES / REFERENCE_BYTES);
+
+/** As the version in a `want`: the catalog is needed whole. */
+export const WHOLE = 256 ** VERSION_BYTES - 1;
 
 const MAX_SHARED_CATALOGS = 64;
 const NEWLINE = 10;
@@ -108,12 +112,26 @@ export function decodeReferences(body: Uint8Array): ProfileReference[] | undefin
   return references;
 }
 
+/** One version of a member's catalog, as JSON. */
+export interface Base extends ProfileReference {
+  readonly text: string;
+}
+
+/** The line for a catalog if the receiver has the base. */
+export function encodeEdited({ json }: Catalog, { owner, version, text }: Base): string {
+  const edited = JSON.stringify({ base: [owner, version], edits: findEdits(text, json) });
+  return edited.length < json.length ? edited : json;
+}
+
 /** The bodies of `profiles` messages: lines of JSON, in which each catalog is followed by the members that have it. */
-export function* encodeProfiles(records: readonly ProfileRecord[]): Iterable<Uint8Array> {
+export function* encodeProfiles(
+  records: readonly ProfileRecord[],
+  lineOf = (record: ProfileRecord): string => record.catalog.json,
+): Iterable<Uint8Array> {
   const byCatalog = new Map<string, string[]>();
-  for (const { catalog, json } of records) {
-    if (!byCatalog.has(catalog.json)) byCatalog.set(catalog.json, []);
-    byCatalog.get(catalog.json)!.push(json);
+  for (const record of records) {
+    const line = lineOf(record);
+    if (!byCatalog.get(line)?.push(record.json)) byCatalog.set(line, [record.json]);
   }
   let text = '';
   let bytes = 0;
@@ -135,7 +153,9 @@ export function* encodeProfiles(records: readonly ProfileRecord[]): Iterable<Uin
 export class ProfileDecoder {
   private readonly catalogs = new Map<string, Catalog>();
 
-  /** Undefined if malformed. */
+  constructor(private readonly findBase?: (reference: ProfileReference) => Base | undefined) {}
+
+  /** Undefined if malformed. A record whose base is unknown has the catalog of `EMPTY_PROFILE`. */
   decode(body: Uint8Array): ProfileRecord[] | undefined {
     const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
     const records: ProfileRecord[] = [];
@@ -144,7 +164,8 @@ export class ProfileDecoder {
       end = bytes.indexOf(NEWLINE, start);
       if (end < 0) return undefined;
       const json = bytes.toString('utf8', start, end);
-      if (json.startsWith('{')) catalog = this.catalogOf(json);
+      if (json.startsWith('{"base":[')) catalog = this.editedCatalogOf(json);
+      else if (json.startsWith('{')) catalog = this.catalogOf(json);
       else {
         const record = catalog && decodeRecord(json, catalog);
         if (record === undefined) return undefined;
@@ -152,6 +173,15 @@ export class ProfileDecoder {
       }
     }
     return records;
+  }
+
+  private editedCatalogOf(line: string): Catalog | undefined {
+    const { base: reference, edits } = (parse(line) ?? {}) as Record<string, unknown>;
+    if (!Array.isArray(reference)) return undefined;
+    const base = this.findBase?.({ owner: reference[0], version: reference[1] });
+    if (base === undefined) return EMPTY_PROFILE.catalog;
+    const json = applyEdits(base.text, edits, UNICAST_EXTRA_BYTES);
+    return json === undefined || json.includes('\n') ? undefined : this.catalogOf(json);
   }
 
   private catalogOf(json: string): Catalog | undefined {

@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { Hosts, upTo } from './hosts.js';
+
+const bytesOf = hosts => hosts.all.reduce((sum, { node }) => sum + node.metrics().bytesSent, 0);
+
+it.each([0, 0.1])('opening a channel beside 500 others costs less than one catalog (loss: %f)', async loss => {
+  const hosts = new Hosts();
+  for (const _ of upTo(6)) await hosts.add();
+  const [gateway, sender] = hosts.all;
+  const nameOf = user => `user:${String(user).padStart(36, '0')}`;
+  const arrived = new Set();
+  const open = user => gateway.node.channel(nameOf(user)).onBroadcast(() => arrived.add(user));
+  const stops = upTo(500).map(open);
+  await hosts.join();
+  hosts.loss = loss;
+  const before = bytesOf(hosts);
+  for (const i of upTo(30)) {
+    stops[7 * i]();
+    open(500 + i);
+    await hosts.pass(50);
+    void sender.node.channel(nameOf(500 + i)).broadcast(Uint8Array.of(1));
+  }
+  await hosts.pass(3_000, 50);
+  expect(arrived.size).toBe(30);
+  expect((bytesOf(hosts) - before) / 30).toBeLessThan(25_000);
+});
+
+it('members do not download the catalog of a new replica again', async () => {
+  const hosts = new Hosts();
+  const handlers = Object.fromEntries(upTo(400).map(i => [`${'x'.repeat(100)}.${i}`, null]));
+  await hosts.add(handlers);
+  for (const _ of upTo(29)) await hosts.add();
+  await hosts.join();
+  const others = hosts.all.map(({ node }) => ({ node, before: node.metrics().bytesReceived }));
+  const replica = await hosts.add(handlers);
+  await hosts.join();
+  expect(others.filter(({ node, before }) => node.metrics().bytesReceived - before > 40_000).length).toBeLessThan(15);
+  for (const host of hosts.all.slice(0, 30)) void host.emit(Object.keys(handlers)[399]);
+  await hosts.pass(3_000, 50);
+  expect(replica.got).toHaveLength(30);
+});
