@@ -52,7 +52,7 @@ export { FRAGMENT_BYTES, UNICAST_KEPT_BYTES } from './unicast/message-framing.js
 export type { QueuedMessage } from './unicast/message-queue.js';
 export { UNICAST_EXTRA_BYTES, UNREACHABLE_MS } from './unicast/connection.js';
 export { decodeEndpoint, encodeEndpoint } from './wire/endpoint-codec.js';
-export { BYSTANDER_POSITION, type Progress as GossipProgress } from './wire/flow-frames.js';
+export { BYSTANDER_POSITION, TYPICAL_SEGMENT_BYTES, type Progress as GossipProgress } from './wire/flow-frames.js';
 export { Capability } from './wire/hello-payload.js';
 export { MAX_ZONE_BYTES } from './wire/member-codec.js';
 export { MAX_SCOPE_ZONES } from './wire/segment-frame.js';

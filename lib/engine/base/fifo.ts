@@ -20,6 +20,15 @@ export class Fifo<T> {
     return this.ring[this.head];
   }
 
+  at(index: number): T | undefined {
+    return index >= 0 && index < this.count ? this.ring[(this.head + index) & (this.ring.length - 1)] : undefined;
+  }
+
+  /** The oldest values, by default all. */
+  toArray(length = this.count): T[] {
+    return Array.from({ length }, (_, i) => this.at(i)!);
+  }
+
   peekLast(): T | undefined {
     return this.ring[(this.head + this.count - 1) & (this.ring.length - 1)];
   }

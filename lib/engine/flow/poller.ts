@@ -55,7 +55,6 @@ export class Poller {
   /** Call for each accepted message. */
   sent(bytes: number, now: number): void {
     this.unpolledBytes += bytes + HEADER_BYTES;
-    if (this.unpolledBytes < SLOW_POLL_BYTES && this.maxLeadBytes > POLLS_PER_LEAD * SLOW_POLL_BYTES) return;
     const isDue =
       this.unpolledBytes * POLLS_PER_LEAD >= this.maxLeadBytes ||
       (this.dissemination.lastSequence - this.polledSequence) * POLLS_PER_LEAD >= LEAD_SHARE * CACHE_SEGMENTS ||

@@ -1,9 +1,6 @@
 /** Weight of the past falls by a factor of e in this time, ms. */
 const DECAY_MS = 2_000;
 
-/** A cost is remembered for this many sequences, however slowly a stream goes. */
-export const KEPT_SEQUENCES = 8;
-
 /** Work done and the time spent on it, with the recent past counting most. Idle time leaves their ratio as it is. */
 export class RecentRate {
   busyMs = 0;

@@ -1,7 +1,7 @@
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import { areHandlersBusy, type HandlerLoad } from '../context/engine-options.js';
 import type { Progress } from '../wire/flow-frames.js';
-import { KEPT_SEQUENCES, RecentRate } from './recent-rate.js';
+import { RecentRate } from './recent-rate.js';
 
 /** Busy time after which the listener counts as behind, ms. */
 const BEHIND_MS = 200;
@@ -11,6 +11,9 @@ const SATURATED_MS = 100;
 
 /** While less than this part of a poll's increment is missing, the listener waits for repairs rather than for its link. */
 const LOSS_SHARE = 1 / 8;
+
+/** A cost is remembered for this many sequences, however slowly a stream goes. */
+const KEPT_SEQUENCES = 8;
 
 const NO_HANDLERS: HandlerLoad = { utilization: 0, waiting: 0, waitingSegments: 0, room: Infinity, handled: 0 };
 

@@ -10,6 +10,9 @@ export const MAX_LEFT_BEHIND = 16;
 /** The position that a node of release 0.4.0 reports if it has no use for a stream. */
 export const BYSTANDER_POSITION = Number.MAX_SAFE_INTEGER;
 
+/** About what a segment carries. Converts between the sizes of events and sequences. */
+export const TYPICAL_SEGMENT_BYTES = 1_100;
+
 const FLAGS = { isSampled: 1, isHandling: 2, isBusy: 4 } as const;
 
 /** An origin's position. It overtakes queued segments, and so shows each listener how far behind it is. */
@@ -106,29 +109,14 @@ export function writeProgress(writer: MessagePackWriter, progress: Progress): Ui
 /** Reads the elements after the type. Undefined if they are malformed. */
 export function readProgress(reader: MessagePackReader, length: number): Progress | undefined {
   const readLimit = (): number => (reader.nil() ? Infinity : reader.uint());
-  const [hops, origin, listener] = [reader.uint(), readId(reader), readId(reader)];
-  const [settled, arrived, limit, eventLimit] = [reader.uint(), reader.uint(), readLimit(), readLimit()];
+  const route = { hops: reader.uint(), origin: readId(reader), listener: readId(reader) };
+  const position = { settled: reader.uint(), arrived: reader.uint(), limit: readLimit(), eventLimit: readLimit() };
   const [busyMs, done, flags] = [reader.uint() / 1_000, reader.uint(), reader.uint()];
   const handlers = length < 13 ? undefined : ([reader.uint(), reader.uint()] as const);
   for (let i = handlers === undefined ? 11 : 13; i < length; i++) reader.skip();
-  if (reader.failed) return undefined;
-  const isBusy = (flags & FLAGS.isBusy) !== 0;
-  const [isSampled, isHandling] = [(flags & FLAGS.isSampled) !== 0, (flags & FLAGS.isHandling) !== 0];
-  return {
-    hops,
-    origin,
-    listener,
-    settled,
-    arrived,
-    limit,
-    eventLimit,
-    busyMs,
-    done,
-    isSampled,
-    isHandling,
-    isBusy,
-    handlers,
-  };
+  const has = (flag: number): boolean => (flags & flag) !== 0;
+  const state = { isSampled: has(FLAGS.isSampled), isHandling: has(FLAGS.isHandling), isBusy: has(FLAGS.isBusy) };
+  return reader.failed ? undefined : { ...route, ...position, ...state, busyMs, done, handlers };
 }
 
 function readId(reader: MessagePackReader): NodeId {

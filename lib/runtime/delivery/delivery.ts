@@ -97,13 +97,15 @@ export class Delivery {
   }
 
   profileChanged(id: NodeId): void {
-    this.sender.profileChanged(id, this.parts.scheduler.now());
+    this.sender.flush();
+    this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
     this.failedEmitters.tell(id);
   }
 
   /** @param state undefined if the stream to the member was discarded. */
   pathChanged(id: NodeId, state: PathState | undefined): void {
-    this.sender.pathChanged(id, state && state !== 'responsive', this.parts.scheduler.now());
+    this.sender.flush();
+    this.sender.audiences.pathChanged(id, state && state !== 'responsive', this.parts.scheduler.now());
     if (state === undefined && this.parts.engine.member(id)?.state === 'up') this.failedEmitters.tell(id);
   }
 

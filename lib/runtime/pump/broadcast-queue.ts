@@ -56,8 +56,7 @@ export class BroadcastQueue {
   bytes = 0;
   /** Number of broadcasts refused because the queue was full. */
   refused = 0;
-  private readonly events = new QueueLane();
-  private readonly lanes = new Map<string, QueueLane>([['', this.events]]);
+  private readonly lanes = new Map<string, QueueLane>([['', new QueueLane()]]);
   /** The highest `sent` of all lanes. */
   private leadingSent = 0;
   private broadcastsOfTurn = 0;
@@ -83,7 +82,7 @@ export class BroadcastQueue {
 
   /** Returns false if the message has to wait. Requires that it is within `maxMessageBytes`. */
   trySend(payload: Uint8Array, zones: readonly string[] | undefined): boolean {
-    const lane = zones === undefined ? this.events : this.laneOf(channelOf(zones));
+    const lane = this.laneOf(channelOf(zones));
     return lane.waiting.length === 0 && this.sendIn(lane, payload, zones);
   }
 
@@ -112,7 +111,7 @@ export class BroadcastQueue {
     if (this.length === 0) return;
     const open = [...this.lanes.values()].filter(({ waiting }) => waiting.length > 0);
     while (open.length > 0) {
-      const lane = open.length === 1 ? open[0]! : open.reduce((a, b) => (b.sent < a.sent ? b : a));
+      const lane = open.reduce((a, b) => (b.sent < a.sent ? b : a));
       if (!this.sendNext(lane) || lane.waiting.length === 0) open.splice(open.indexOf(lane), 1);
     }
   };
@@ -128,9 +127,7 @@ export class BroadcastQueue {
 
   /** The queued messages that are not the protocol's own. */
   countBroadcasts(): number {
-    let count = 0;
-    for (const { waiting } of this.lanes.values()) waiting.forEach(({ onSent }) => void (onSent && count++));
-    return count;
+    return [...this.lanes.values()].flatMap(({ waiting }) => waiting.toArray()).filter(({ onSent }) => onSent).length;
   }
 
   /** Memory of the queued broadcasts of a channel, or of the application for `''`. */
@@ -171,7 +168,7 @@ export class BroadcastQueue {
     this.count(lane, next.payload, -1);
     if (next.payload.length <= MAX_SPARE_BYTES) this.spare = next.payload;
     // Earlier broadcasts resolve first.
-    if (this.turnEnd !== undefined) this.endTurn();
+    this.endTurn();
     next.onSent?.();
     return true;
   }

@@ -1,4 +1,4 @@
-import type { HandlerLoad, NodeId } from '../../../engine/index.js';
+import { type HandlerLoad, type NodeId, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
 import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
 
 /** An origin is slowed once this many of its events or their segments wait, until none has had to for `RELEASE_MS`. */
@@ -14,9 +14,6 @@ const SPARE_EVENTS = 32;
 
 /** A queue whose handlers finish nothing for this many ms no longer slows anyone. That would only hurt other patterns. */
 export const STUCK_MS = 5_000;
-
-/** Payload bytes of a segment, about. */
-const SEGMENT_BYTES = 1_100;
 
 const MAX_ORIGINS = 4_096;
 
@@ -95,10 +92,8 @@ export class BacklogShares {
     const fed = queues.filter(queue => isFed(share, queue, now));
     const byTime = Math.min(...fed.map(queue => SPARE_EVENTS + queue.finishedPerSecond - queue.length)) / origins;
     // What stuck queues hold is dropped first when memory runs out.
-    const stuckBytes = [...share.events.keys()].reduce(
-      (sum, queue) => sum + (queues.includes(queue) ? 0 : queue.bytes),
-      0,
-    );
+    let stuckBytes = 0;
+    for (const queue of share.events.keys()) if (!queues.includes(queue)) stuckBytes += queue.bytes;
     const byMemory = Math.ceil((this.maxBytes / 2 - backlogBytes + stuckBytes) / share.eventBytes / origins);
     if (byMemory <= 0) return share.waitingEvents === 0 ? 1 : -1;
     return Math.max(0, Math.min(byMemory, Math.ceil(byTime)));
@@ -135,5 +130,5 @@ function count(share: Share, queue: HandlerQueue, event: WaitingEvent, sign: 1 |
 }
 
 function segmentsOf({ bytes }: WaitingEvent): number {
-  return Math.max(1, Math.floor(bytes / SEGMENT_BYTES));
+  return Math.max(1, Math.floor(bytes / TYPICAL_SEGMENT_BYTES));
 }

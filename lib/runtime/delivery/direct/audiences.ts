@@ -116,7 +116,7 @@ export class Audiences {
     });
   }
 
-  memberChanged({ type, member: { id, zone } }: MemberEvent, lanes: Iterable<Lane>, now: number): void {
+  memberChanged({ type, member: { id, zone } }: MemberEvent, now: number): void {
     if (isObserverId(id) || (type === 'down' && !this.members.has(id))) return;
     this.invalidate();
     if (type === 'left') return this.forget(id);
@@ -137,18 +137,16 @@ export class Audiences {
         this.host.activate(listener);
       }
     }
-    this.profileChanged(id, lanes, now);
+    this.profileChanged(id, now);
   }
 
-  profileChanged(id: NodeId, lanes: Iterable<Lane>, now: number): void {
+  profileChanged(id: NodeId, now: number): void {
     const member = this.members.get(id);
     if (member === undefined || member.isDown) return;
     const { tags, catalog } = this.directory.profileOf(id);
     const { interest } = catalog;
     member.isVisitor = isVisitor({ zone: member.zone, tags });
-    if (interest === member.interest) return;
-    this.invalidate();
-    this.updateInterest(member, interest, lanes, now);
+    if (interest !== member.interest) this.updateInterest(member, interest, now);
   }
 
   get(id: NodeId): Recipient | undefined {
@@ -173,12 +171,13 @@ export class Audiences {
     return member;
   }
 
-  private updateInterest(member: Member, interest: Interest | undefined, lanes: Iterable<Lane>, now: number): void {
+  private updateInterest(member: Member, interest: Interest | undefined, now: number): void {
+    this.invalidate();
     const before = member.interest;
     member.interest = interest;
     if (interest === undefined) this.unknown.add(member);
     else this.unknown.delete(member);
-    for (const lane of lanes) {
+    for (const lane of this.host.log.lanes.values()) {
       const wanted = interest?.lanes.get(lane.name);
       const existing = member.listeners.get(lane.name);
       if (wanted === undefined) {
@@ -233,16 +232,9 @@ export class Audiences {
     return audience;
   }
 
-  private gossiped({ lane }: Topic, bystanders: ReadonlySet<LaneInterest>): Audience {
-    return {
-      lane: this.host.log.laneOf(lane),
-      listeners: [],
-      gossipFromBytes: 0,
-      bystanders,
-      isWanted: true,
-      checkedAt: 0,
-      unchecked: 0,
-    };
+  private gossiped(topic: Topic, bystanders: ReadonlySet<LaneInterest>): Audience {
+    const lane = this.host.log.laneOf(topic.lane);
+    return { lane, listeners: [], gossipFromBytes: 0, bystanders, isWanted: true, checkedAt: 0, unchecked: 0 };
   }
 
   private match(topic: Topic): Audience {

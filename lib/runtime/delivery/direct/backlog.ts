@@ -14,10 +14,10 @@ export class Backlog {
   eventsInFlight = 0;
   bytesInFlight = 0;
   newestBytes = 0;
-  private inFlight: Batch[] = [];
-  /** The batches in flight from this index on are to be retransmitted. */
+  private readonly batches = new Fifo<Batch>();
+  /** The number of batches in flight. Those from the cursor on are to be retransmitted. */
+  private inFlight = 0;
   private cursor = 0;
-  private readonly waiting = new Fifo<Batch>();
 
   constructor(private readonly log: EventLog) {}
 
@@ -27,12 +27,12 @@ export class Backlog {
   }
 
   get oldest(): Batch | undefined {
-    return this.inFlight[0] ?? this.waiting.peek();
+    return this.batches.peek();
   }
 
   /** The batch to transmit next. */
   get next(): Batch | undefined {
-    return this.inFlight[this.cursor] ?? this.waiting.peek();
+    return this.batches.at(this.cursor);
   }
 
   get isAtStart(): boolean {
@@ -40,12 +40,12 @@ export class Backlog {
   }
 
   get isRetransmitting(): boolean {
-    return this.cursor < this.inFlight.length;
+    return this.cursor < this.inFlight;
   }
 
   /** The sequence before `next`. */
   get previous(): number {
-    return this.cursor === 0 ? this.base : this.inFlight[this.cursor - 1]!.last;
+    return this.batches.at(this.cursor - 1)?.last ?? this.base;
   }
 
   get waitingMemory(): number {
@@ -53,14 +53,11 @@ export class Backlog {
   }
 
   has(sequence: number): boolean {
-    const holds = ({ last, count }: Batch): boolean => last >= sequence && last - count < sequence;
-    let isFound = this.inFlight.some(holds);
-    this.waiting.forEach(batch => void (isFound ||= holds(batch)));
-    return isFound;
+    return this.batches.toArray().some(({ last, count }) => last >= sequence && last - count < sequence);
   }
 
   push(batch: Batch): void {
-    this.waiting.push(batch);
+    this.batches.push(batch);
     this.events += batch.count;
     this.newestBytes = batch.payloads.length;
     this.bytes += this.newestBytes;
@@ -69,18 +66,15 @@ export class Backlog {
 
   /** Moves past `next`. */
   advance(): void {
-    if (this.cursor++ < this.inFlight.length) return;
-    const batch = this.waiting.shift()!;
-    this.inFlight.push(batch);
-    this.eventsInFlight += batch.count;
-    this.bytesInFlight += batch.payloads.length;
-    this.log.countUnsent(batch, -1);
+    if (!this.isRetransmitting) this.countInFlight(this.next!, 1);
+    this.cursor++;
   }
 
   /** Has the batches in flight after that sequence retransmitted. */
   rewind(after = 0): void {
-    for (const batch of this.inFlight) batch.page = undefined;
-    this.cursor = this.inFlight.findLastIndex(({ last }) => last <= after) + 1;
+    const sent = this.batches.toArray(this.inFlight);
+    for (const batch of sent) batch.page = undefined;
+    this.cursor = sent.findLastIndex(({ last }) => last <= after) + 1;
   }
 
   confirm(sequence: number, outcome: 'confirmed' | 'unwanted'): void {
@@ -91,42 +85,38 @@ export class Backlog {
 
   /** The batches up to the sequence have reached the member, although the listener has not said so yet. */
   markArrived(sequence: number): void {
-    for (const batch of this.inFlight) if (batch.last <= sequence) this.log.settle(batch);
+    for (const batch of this.batches.toArray(this.inFlight)) if (batch.last <= sequence) this.log.settle(batch);
   }
 
   /** Removes the oldest batches. The listener learns of the gap from the next message. */
   removeWhile(test: (batch: Batch) => boolean, outcome: 'confirmed' | 'unwanted' | 'dropped'): void {
-    let count = 0;
-    for (
-      let batch = this.oldest;
-      batch !== undefined && test(batch);
-      batch = this.inFlight[count] ?? this.waiting.peek()
-    ) {
-      if (count < this.inFlight.length) {
-        count++;
-        this.eventsInFlight -= batch.count;
-        this.bytesInFlight -= batch.payloads.length;
-      } else this.log.countUnsent(this.waiting.shift()!, -1);
+    while (this.oldest !== undefined && test(this.oldest)) {
+      const batch = this.batches.shift()!;
+      if (this.inFlight > 0) this.countInFlight(batch, -1);
+      this.log.countUnsent(batch, -1);
+      this.cursor = Math.max(0, this.cursor - 1);
       this.base = Math.max(this.base, batch.last);
       this.events -= batch.count;
       this.bytes -= batch.payloads.length;
       this.log.release(batch, outcome);
     }
-    this.inFlight.splice(0, count);
-    this.cursor = Math.max(0, this.cursor - count);
   }
 
   /** Adds batches that belong between those that it holds, and starts over. */
   merge(batches: readonly Batch[]): void {
     this.rewind();
-    const held = new Set(this.inFlight);
-    for (const batch of held) this.log.countUnsent(batch, 1);
-    this.waiting.forEach(batch => void held.add(batch));
+    for (const batch of this.batches.toArray(this.inFlight)) this.countInFlight(batch, -1);
+    const held = new Set(this.batches.toArray());
     for (const batch of batches) if (!held.has(batch)) this.push(batch);
-    const all = [...new Set([...held, ...batches])].sort((a, b) => a.last - b.last);
-    this.inFlight = [];
-    this.eventsInFlight = this.bytesInFlight = 0;
-    this.waiting.clear();
-    for (const batch of all) this.waiting.push(batch);
+    const all = this.batches.toArray().sort((a, b) => a.last - b.last);
+    this.batches.clear();
+    for (const batch of all) this.batches.push(batch);
+  }
+
+  private countInFlight(batch: Batch, sign: 1 | -1): void {
+    this.inFlight += sign;
+    this.eventsInFlight += sign * batch.count;
+    this.bytesInFlight += sign * batch.payloads.length;
+    this.log.countUnsent(batch, -sign as 1 | -1);
   }
 }

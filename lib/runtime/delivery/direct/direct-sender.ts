@@ -14,7 +14,6 @@ import { APPLICATION_LANE } from '../../directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
-import type { LeftBehindReason } from '../../warnings/left-behind-warnings.js';
 import { MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Pacer } from '../pacing/pacer.js';
 import type { Progress } from '../messages/direct-messages.js';
@@ -52,7 +51,7 @@ export class DirectSender {
 
   constructor(
     private readonly settings: NodeSettings,
-    private readonly parts: DeliveryParts,
+    readonly parts: DeliveryParts,
     private readonly notices: Notices,
     private readonly pacer: Pacer,
   ) {
@@ -109,26 +108,15 @@ export class DirectSender {
     this.pacer.update(listener, now);
   }
 
-  profileChanged(id: NodeId, now: number): void {
-    this.flush();
-    this.audiences.profileChanged(id, this.log.lanes.values(), now);
-  }
-
   memberChanged(event: MemberEvent, now: number): void {
     const { id } = event.member;
     this.flush();
     this.audiences.forgetDown(now);
     if (event.type === 'up' && !this.audiences.get(id)) this.tellEarlierRelease(event.member, now);
-    this.audiences.memberChanged(event, this.log.lanes.values(), now);
+    this.audiences.memberChanged(event, now);
     // A newcomer needs the offset, so the next gossiped event gets a fence.
     for (const lane of this.log.lanes.values()) lane.fence.offset = 0;
     for (const listener of this.active) if (listener.member.id === id) this.pacer.update(listener, now);
-  }
-
-  /** @param isSilent undefined if the stream to the member was discarded. */
-  pathChanged(id: NodeId, isSilent: boolean | undefined, now: number): void {
-    this.flush();
-    this.audiences.pathChanged(id, isSilent, now);
   }
 
   /** Asks all listeners to confirm what they have. */
@@ -160,10 +148,7 @@ export class DirectSender {
     this.hasSaidFarewell = true;
     this.flush();
     const lanes = [...this.log.lanes.values()].filter(({ last }) => last > 0);
-    const { zone } = this.settings;
-    const emptyZone = this.engine.members.some(member => member.zone === zone) ? undefined : zone;
-    for (const lane of lanes)
-      gossipFarewell(this.self, lane, this.audiences.settledIn(lane.name), emptyZone, this.log, this.notices, now);
+    for (const lane of lanes) gossipFarewell(this, lane, this.audiences.settledIn(lane.name), this.notices, now);
     return lanes.length > 0 && this.hasHeardLink;
   }
 
@@ -174,15 +159,6 @@ export class DirectSender {
   }
 
   // AudiencesHost
-
-  nameOf(id: NodeId): string {
-    return this.parts.labels.nameOf(id);
-  }
-
-  leftBehind(id: NodeId, reason: LeftBehindReason): void {
-    this.engine.context.counters.listenersLeftBehind++;
-    this.parts.leftBehind.listenerLeftBehind(id, reason);
-  }
 
   isMemoryShort(heldBytes: number): boolean {
     const limit = this.settings.maxSendQueueBytes;

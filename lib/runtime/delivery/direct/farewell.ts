@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../engine/index.js';
 import { Kind } from '../../messaging/messages.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeEvents, encodePositions, Flag } from '../messages/direct-messages.js';
 import { forEachTopic, splitBatch } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
@@ -17,17 +17,24 @@ const UNCONFIRMED_BYTES = 1_048_576;
 /**
  * A closing emitter leaves a lane's last events in the repair caches, for the listeners that it has not reached or not
  * heard of. Positions stand in for the earlier events, so that a listener that lacks one raises `missed`.
- * @param emptyZone the emitter's zone, if it has no other member. Events for just that zone go nowhere, as with gossip.
  */
 export function gossipFarewell(
-  origin: NodeId,
+  { parts, log }: { readonly parts: DeliveryParts; readonly log: EventLog },
   lane: Lane,
   settled: readonly string[],
-  emptyZone: string | undefined,
-  log: EventLog,
   notices: Notices,
   now: number,
 ): void {
+  const { id: origin, zone } = parts.messenger.self;
+  // Events for just a zone without another member go nowhere, as with gossip.
+  const emptyZone = parts.engine.members.some(member => member.zone === zone) ? undefined : zone;
+  const announce = ({ all: positions }: Positions): void =>
+    notices.send(
+      undefined,
+      Kind.eventPositions,
+      0,
+      encodePositions({ origin, lane: lane.name, positions, settled }, now),
+    );
   const batches = log.filter(({ topic, last }) => last > 0 && topic.lane === lane.name);
   let first = batches.length;
   for (let i = first - 1, bytes = 0; i >= 0; i--) {
@@ -35,31 +42,15 @@ export function gossipFarewell(
     // An event behind queued gossip has no place in the order yet.
     if ((bytes += payloads.length) > UNCONFIRMED_BYTES || after.last() === Infinity) break;
     const isRecent = bytes <= RECENT_BYTES && now - at < RECENT_MS;
-    if (holders > 0 || (isRecent && !topic.zones?.every(zone => zone === emptyZone))) first = i;
+    if (holders > 0 || (isRecent && !topic.zones?.every(each => each === emptyZone))) first = i;
   }
   const earlier = new Positions();
   for (const { topic, sequence, at } of lane.expired.all) earlier.record(topic, sequence, at);
   for (const batch of batches.slice(0, first))
     forEachTopic(batch, (topic, last) => earlier.record(topic, last, batch.at));
-  notices.send(
-    undefined,
-    Kind.eventPositions,
-    0,
-    encodePositions({ origin, lane: lane.name, positions: earlier.all, settled }, now),
-  );
-  const repeated = batches.slice(first).flatMap(batch => (batch.topics === undefined ? batch : splitBatch(batch)));
-  for (const { topic, last, count, payloads, at, after } of repeated) {
-    const message = {
-      flags: Flag.farewell,
-      epoch: 0,
-      previous: 0,
-      last,
-      after: after.last(),
-      ageMs: now - at,
-      count,
-      topic,
-      payloads,
-    };
-    notices.send(undefined, Kind.events, last, encodeEvents(message));
+  announce(earlier);
+  for (const batch of batches.slice(first).flatMap(each => (each.topics === undefined ? each : splitBatch(each)))) {
+    const header = { flags: Flag.farewell, epoch: 0, previous: 0, after: batch.after.last(), ageMs: now - batch.at };
+    notices.send(undefined, Kind.events, batch.last, encodeEvents({ ...batch, ...header }));
   }
 }

@@ -1,6 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
-import type { Route } from '../direct/audiences.js';
 import type { Lane } from '../log/lane.js';
 import { Consumer } from '../pacing/consumer.js';
 import type { GossipListener } from './gossip-listener.js';
@@ -35,13 +34,5 @@ export class GossipLane extends Consumer {
 
   isFollowed(): boolean {
     return true;
-  }
-
-  listenersOf({ topic, audience }: Route): GossipListener[] {
-    return [...this.listeners.values()].filter(
-      ({ member }) =>
-        topic.zones?.includes(member.zone) !== false &&
-        !audience.bystanders.has(member.interest?.lanes.get(topic.lane) as never),
-    );
   }
 }

@@ -1,9 +1,10 @@
-import type { GossipProgress, GwyhEngine } from '../../../engine/index.js';
+import { type GossipProgress, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { Recipient } from '../direct/listener-sender.js';
-import { type HandlerReport, PacedListener, type PacingHost } from '../pacing/paced-listener.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { type HandlerReport, PacedListener } from '../pacing/paced-listener.js';
 import { PATIENCE_RATIO } from '../pacing/patience.js';
-import { GossipBacklog, type Ledger } from './ledger.js';
+import type { Ledger } from './ledger.js';
 
 /** A full link also carries duplicates, so its listener looks this much slower than it is. */
 const DUPLICATES_RATIO = 1.6;
@@ -20,20 +21,17 @@ const RECOVERY_MS = 3_000;
 /** Earlier releases do not say how many events wait for handlers. They keep at least so many. */
 const ASSUMED_WAITING = 32;
 
-export interface GossipHost extends PacingHost {
-  readonly engine: Pick<GwyhEngine, 'poller'>;
-  poll(): void;
-}
-
 /** A listener of one lane's gossiped events, as far as its reports show. Times are monotonic ms. */
 export class GossipListener extends PacedListener {
-  readonly backlog: GossipBacklog;
   /** The sequence from which its backlog could overflow an outbox or the repair caches. */
   limit = Infinity;
   reportedAt = 0;
   /** Whether its rate stands for the audience. */
   isTypical = false;
   private settled = 0;
+  /** The highest sequence that has arrived, and the ledger's totals there. */
+  private confirmed = 0;
+  private totals = { events: 0, bytes: 0 };
   /** The time in which it was polled in vain. A stall of this node, or one lost report, does not count. */
   private silentMs = 0;
   private polledAt = Infinity;
@@ -43,10 +41,15 @@ export class GossipListener extends PacedListener {
   constructor(
     readonly member: Recipient,
     private readonly ledger: Ledger,
-    private readonly host: GossipHost,
+    private readonly parts: DeliveryParts,
   ) {
-    super(host);
-    this.backlog = new GossipBacklog(ledger);
+    super({ parts });
+  }
+
+  get backlog(): PacedListener['backlog'] {
+    const { events, bytes, newestBytes } = this.ledger;
+    const { totals, confirmed } = this;
+    return { events: events - totals.events, bytes: bytes - totals.bytes, newestBytes, confirmed };
   }
 
   get areHandlersFull(): boolean {
@@ -66,17 +69,19 @@ export class GossipListener extends PacedListener {
   }
 
   receive(progress: GossipProgress, lane: string, now: number): void {
-    const { maxUnsettled, maxInFlight } = this.host.engine.poller.lead;
-    const { backlog } = this;
-    const confirmedBytes = backlog.confirm(progress.arrived);
-    if (backlog.events === 0 || this.reportedAt === 0) this.idleAt = now;
+    const { maxUnsettled, maxInFlight } = this.parts.engine.poller.lead;
+    const { bytes } = this.totals;
+    this.confirmed = Math.max(this.confirmed, progress.arrived);
+    this.totals = this.ledger.totalsAt(this.confirmed);
+    const confirmedBytes = this.reportedAt === 0 ? 0 : this.totals.bytes - bytes;
+    if (this.backlog.events === 0 || this.reportedAt === 0) this.idleAt = now;
     this.settled = progress.settled;
     this.limit = Math.min(progress.settled + maxUnsettled, progress.arrived + maxInFlight);
     this.reportedAt = now;
     [this.silentMs, this.polledAt] = [0, Infinity];
     this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
     this.patience.ratio = PATIENCE_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
-    if (this.settled < this.host.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');
+    if (this.settled < this.parts.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');
     const isBehind = this.isBehind(1, 0, now) || this.room < Infinity;
     this.caughtUpAt = isBehind ? Infinity : Math.min(this.caughtUpAt, now);
     if (isBehind && this.member.isVisitor) this.leaveBehind('slow');
@@ -86,7 +91,7 @@ export class GossipListener extends PacedListener {
     if (this.leftBehind !== 'slow') return;
     if (now - this.caughtUpAt >= RECOVERY_MS) this.leftBehind = undefined;
     // Polls tell it that it was left behind, and its full link loses many of them.
-    else if (this.caughtUpAt === Infinity && this.reportedAt > now - POLL_MS) this.host.poll();
+    else if (this.caughtUpAt === Infinity && this.reportedAt > now - POLL_MS) this.requestPoll();
   }
 
   /** Its reports come only with the polls, so its backlog looks larger than it is. */
@@ -109,19 +114,22 @@ export class GossipListener extends PacedListener {
   override poll(now: number): void {
     this.silentMs += Math.max(0, Math.min(POLL_MS, now - this.polledAt));
     this.polledAt = now;
-    this.host.poll();
+    this.requestPoll();
   }
 
   override watch(now: number): (() => boolean) | undefined {
     return this.isTypical ? super.watch(now) : undefined;
   }
 
+  private requestPoll(): void {
+    this.parts.engine.poller.isRequested = true;
+    this.parts.pump.drainSoon();
+  }
+
   private readHandlers({ handlers, eventLimit, arrived, isBusy }: GossipProgress): HandlerReport {
     if (eventLimit === Infinity) return { isBusy };
-    const [waiting, room] = handlers ?? [
-      ASSUMED_WAITING,
-      Math.floor((eventLimit - arrived) / this.ledger.newestSegments),
-    ];
+    const segments = Math.ceil((this.ledger.newestBytes + 1) / TYPICAL_SEGMENT_BYTES);
+    const [waiting, room] = handlers ?? [ASSUMED_WAITING, Math.floor((eventLimit - arrived) / segments)];
     return { waiting, room: eventLimit === 0 ? -1 : room, isBusy: isBusy || handlers === undefined };
   }
 }

@@ -12,7 +12,7 @@ import { encodePositions } from '../messages/direct-messages.js';
 import type { Notices } from '../messages/notices.js';
 import type { Pacer } from '../pacing/pacer.js';
 import { GossipLane } from './gossip-lane.js';
-import { type GossipHost, GossipListener, POLL_MS } from './gossip-listener.js';
+import { GossipListener, POLL_MS } from './gossip-listener.js';
 
 /** A listener that has not reported for this long is forgotten, ms. One that was left behind is remembered for longer. */
 const FORGET_MS = 5_000;
@@ -29,7 +29,6 @@ export class GossipSender {
   private readonly lanes = new Map<Lane, GossipLane>();
   /** Members that have reported, and want none of these events. */
   private readonly bystanders = new Set<NodeId>();
-  private readonly host: GossipHost;
   private readonly timer = new Timer(now => this.review(now));
   /** No followed listener's backlog is full before this sequence. */
   private limit = Infinity;
@@ -41,28 +40,30 @@ export class GossipSender {
     private readonly direct: DirectSender,
     private readonly notices: Notices,
     private readonly pacer: Pacer,
-  ) {
-    this.host = {
-      engine: parts.engine,
-      nameOf: id => direct.nameOf(id),
-      leftBehind: (id, reason) => direct.leftBehind(id, reason),
-      poll() {
-        parts.engine.poller.isRequested = true;
-        parts.pump.drainSoon();
-      },
-    };
-  }
+  ) {}
 
   /** Copies the payload. Returns a promise if the emit should wait for the links. */
   send(
-    route: Route,
+    { topic, audience }: Route,
     payload: Uint8Array,
     zones: readonly string[] | undefined,
     now: number,
   ): Promise<void> | undefined {
-    const { lane, bystanders } = route.audience;
-    if (!this.parts.queue.trySend(payload, zones)) return this.enqueue(route, payload, zones, now);
-    return void this.recordSent(lane, lane.runFor(route.topic.zones, bystanders), payload.length);
+    const { lane, bystanders } = audience;
+    const { length } = payload;
+    const isSent = this.parts.queue.trySend(payload, zones);
+    const run = lane.runFor(topic.zones, bystanders);
+    if (isSent) return void this.recordSent(lane, run, length);
+    const sent = this.parts.queue.enqueue(payload, zones, () => {
+      this.recordSent(lane, run, length);
+      if (--run.queued === 0) this.direct.resume(this.parts.engine.now);
+      this.pacer.update(this.laneOf(lane), this.parts.engine.now);
+    });
+    run.queued++;
+    if (this.laneOf(lane).isMemoryShort) return sent;
+    // A closing node logs what it could not send. Only callers that are still waiting get the error too.
+    sent.catch(() => undefined);
+    return this.pacer.check(topic, [this.laneOf(lane)], 0, now)?.then(() => (this.isClosing ? sent : undefined));
   }
 
   /** The engine has taken a channel's message from before the start. */
@@ -71,8 +72,12 @@ export class GossipSender {
     this.recordSent(lane, lane.runFor(undefined, bystanders), bytes);
   }
 
-  listenersOf(route: Route): GossipListener[] {
-    return this.laneOf(route.audience.lane).listenersOf(route);
+  listenersOf({ topic, audience }: Route): GossipListener[] {
+    return [...this.laneOf(audience.lane).listeners.values()].filter(
+      ({ member }) =>
+        topic.zones?.includes(member.zone) !== false &&
+        !audience.bystanders.has(member.interest?.lanes.get(topic.lane) as never),
+    );
   }
 
   /**
@@ -117,7 +122,7 @@ export class GossipSender {
         this.forget(each, member.id, now);
         continue;
       }
-      const listener = listeners.get(member.id) ?? new GossipListener(member, ledger, this.host);
+      const listener = listeners.get(member.id) ?? new GossipListener(member, ledger, this.parts);
       listeners.set(member.id, listener);
       if (!member.isVisitor) this.bystanders.delete(member.id);
       // A member of release 0.3.0 may ignore the events, which would make every handler look slow.
@@ -145,27 +150,6 @@ export class GossipSender {
     const body = encodePositions({ origin: this.direct.self, lane: lane.name, positions, offset }, now);
     this.notices.send(undefined, Kind.eventPositions, 0, body, lane.name);
     lane.fence = { last: lane.last, offset };
-  }
-
-  private enqueue(
-    { topic, audience }: Route,
-    payload: Uint8Array,
-    zones: readonly string[] | undefined,
-    now: number,
-  ): Promise<void> | undefined {
-    const { lane } = audience;
-    const { length } = payload;
-    const sent = this.parts.queue.enqueue(payload, zones, () => {
-      this.recordSent(lane, run, length);
-      if (--run.queued === 0) this.direct.resume(this.parts.engine.now);
-      this.pacer.update(this.laneOf(lane), this.parts.engine.now);
-    });
-    const run = lane.runFor(topic.zones, audience.bystanders);
-    run.queued++;
-    if (this.laneOf(lane).isMemoryShort) return sent;
-    // A closing node logs what it could not send. Only callers that are still waiting get the error too.
-    sent.catch(() => undefined);
-    return this.pacer.check(topic, [this.laneOf(lane)], 0, now)?.then(() => (this.isClosing ? sent : undefined));
   }
 
   private recordSent(lane: Lane, run: GossipRun, bytes: number): void {

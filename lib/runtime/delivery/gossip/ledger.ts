@@ -9,7 +9,6 @@ export class Ledger {
   /** Of the last event. */
   lastSequence = 0;
   newestBytes = 0;
-  newestSegments = 1;
   private readonly sequences: number[] = [];
   private readonly bytesBefore: number[] = [];
 
@@ -23,7 +22,6 @@ export class Ledger {
     bytesBefore.push(this.bytes);
     this.events++;
     this.bytes += this.newestBytes = bytes;
-    this.newestSegments = Math.ceil((bytes + 1) / 1_100);
     this.lastSequence = sequence;
   }
 
@@ -37,33 +35,5 @@ export class Ledger {
       else high = middle;
     }
     return { events: this.events - sequences.length + low, bytes: this.bytesBefore[low] ?? this.bytes };
-  }
-}
-
-/** The events of a ledger that one listener has not confirmed. */
-export class GossipBacklog {
-  confirmed = 0;
-  private totals: { events: number; bytes: number } | undefined;
-
-  constructor(private readonly ledger: Ledger) {}
-
-  get events(): number {
-    return this.ledger.events - this.totals!.events;
-  }
-
-  get bytes(): number {
-    return this.ledger.bytes - this.totals!.bytes;
-  }
-
-  get newestBytes(): number {
-    return this.ledger.newestBytes;
-  }
-
-  /** Must be called first. Returns the bytes that were confirmed since the last call. */
-  confirm(sequence: number): number {
-    const before = this.totals;
-    this.confirmed = Math.max(this.confirmed, sequence);
-    this.totals = this.ledger.totalsAt(this.confirmed);
-    return this.totals.bytes - (before ?? this.totals).bytes;
   }
 }

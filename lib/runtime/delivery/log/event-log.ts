@@ -58,9 +58,7 @@ export class EventLog {
   }
 
   filter(test: (batch: Batch) => boolean): Batch[] {
-    const found: Batch[] = [];
-    this.batches.forEach(batch => void (test(batch) && found.push(batch)));
-    return found;
+    return this.batches.toArray().filter(test);
   }
 
   /** A backlog has taken the batch. */

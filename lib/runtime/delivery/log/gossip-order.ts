@@ -3,8 +3,6 @@ import type { LaneInterest } from '../../directory/interest.js';
 /** Audiences that are told apart for each zone. The events of earlier ones count as wanted by all. */
 const MAX_AUDIENCES = 8;
 
-export const NO_BYSTANDERS: ReadonlySet<LaneInterest> = new Set();
-
 /** Consecutive gossiped events of one audience. */
 export interface GossipRun {
   /** The last segment that was sent, and how many events still wait for the links. */
@@ -28,7 +26,7 @@ export class GossipOrder {
     let { entries } = this;
     for (const zone of zones ?? [undefined]) {
       const same = entries.filter(each => each.zone === zone && each.bystanders !== bystanders);
-      if (same.length >= MAX_AUDIENCES) same.splice(0, 2, { ...same[1]!, bystanders: NO_BYSTANDERS });
+      if (same.length >= MAX_AUDIENCES) same.splice(0, 2, { ...same[1]!, bystanders: new Set() });
       entries = [...entries.filter(each => each.zone !== zone), ...same, { run, zone, bystanders }];
     }
     return new GossipOrder(entries);

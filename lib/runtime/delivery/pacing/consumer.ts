@@ -1,5 +1,5 @@
 import type { LeftBehindReason } from '../../warnings/left-behind-warnings.js';
-import { Patience, type Surveyed } from './patience.js';
+import { Patience } from './patience.js';
 
 /** While half of the send queue is in use, a consumer that holds more than this part of it is short of memory. */
 export const MEMORY_SHARE = 1 / 32;
@@ -8,7 +8,7 @@ export const MEMORY_SHARE = 1 / 32;
 const HALF_LIFE_MS = 5_000;
 
 /** What an emit may wait for: a listener, a queue group, or the links that carry gossip. */
-export abstract class Consumer implements Surveyed {
+export abstract class Consumer {
   /** Emits do not wait while no more than this is pending. */
   allowed = 0;
   /** How long emits have waited at that level, ms, and whether memory was short when it was set. */
@@ -17,6 +17,7 @@ export abstract class Consumer implements Surveyed {
   /** Whether callers keep coming, so that waiting cannot bound the backlog. */
   isOutrun = false;
   readonly patience = new Patience();
+  /** Its recent events. */
   offered = 0;
   private period = 0;
 
@@ -59,6 +60,7 @@ export abstract class Consumer implements Surveyed {
   /** Requests a progress report. */
   poll(_now: number): void {}
 
+  /** Returns a test of whether it has finished its present events. Undefined if its rate is no yardstick for others. */
   watch(_now: number): (() => boolean) | undefined {
     return undefined;
   }

@@ -1,5 +1,6 @@
-import type { NodeId } from '../../../engine/index.js';
-import type { LeftBehindReason } from '../../warnings/left-behind-warnings.js';
+import type { GwyhEngine, NodeId } from '../../../engine/index.js';
+import type { LeftBehindReason, LeftBehindWarnings } from '../../warnings/left-behind-warnings.js';
+import type { MemberLabels } from '../../warnings/member-labels.js';
 import { Consumer } from './consumer.js';
 
 /** Emits wait this long for a listener that has stopped answering, ms. */
@@ -22,8 +23,7 @@ export interface HandlerReport {
 }
 
 export interface PacingHost {
-  nameOf(id: NodeId): string;
-  leftBehind(id: NodeId, reason: LeftBehindReason): void;
+  readonly parts: Readonly<{ engine: GwyhEngine; labels: MemberLabels; leftBehind: LeftBehindWarnings }>;
 }
 
 /** How far a listener is behind, whether its events are sent directly or gossiped. */
@@ -72,7 +72,7 @@ export abstract class PacedListener extends Consumer {
   }
 
   override describe(): string {
-    return this.pacing.nameOf(this.member.id);
+    return this.pacing.parts.labels.nameOf(this.member.id);
   }
 
   override watch(now: number): (() => boolean) | undefined {
@@ -85,7 +85,9 @@ export abstract class PacedListener extends Consumer {
     if (this.leftBehind !== undefined) return;
     this.leftBehind = reason;
     // A tool says so itself, and must not set off the application's alerts.
-    if (!this.member.isVisitor) this.pacing.leftBehind(this.member.id, reason);
+    if (this.member.isVisitor) return;
+    this.pacing.parts.engine.context.counters.listenersLeftBehind++;
+    this.pacing.parts.leftBehind.listenerLeftBehind(this.member.id, reason);
   }
 
   protected recordReport(

@@ -3,7 +3,7 @@ import type { Scheduler } from '../../messaging/scheduler.js';
 import type { BackpressureWarnings } from '../../warnings/backpressure-warnings.js';
 import type { Topic } from '../log/topic.js';
 import type { Consumer } from './consumer.js';
-import { Survey } from './patience.js';
+import { Survey } from './survey.js';
 
 /** The longest time for which an emit waits, unless memory is short, ms. */
 export const MAX_WAIT_MS = 1_000;
@@ -62,7 +62,7 @@ export class Pacer {
     let waits: Wait[] | undefined;
     let survey: Survey | undefined;
     for (const consumer of consumers) {
-      let wait = this.waits.size > 0 ? this.waits.get(consumer) : undefined;
+      let wait = this.waits.get(consumer);
       if (wait?.topic === undefined && !this.mustWait(consumer, unsent, now)) continue;
       const pending = consumer.pending + unsent;
       if (consumer.isBlockedBy((wait?.callers ?? 0) + 1) && !consumer.isMemoryShort) {

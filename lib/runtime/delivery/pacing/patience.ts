@@ -8,37 +8,6 @@ export const PATIENCE_RATIO = 4.5;
 const MAX_SAVED_MS = 1_000;
 const MAX_BURST_MS = 30_000;
 
-export interface Surveyed {
-  /** Its recent events. */
-  readonly offered: number;
-  poll(now: number): void;
-  /** Returns a test of whether it has finished its present events. Undefined if its rate is no yardstick for others. */
-  watch(now: number): (() => boolean) | undefined;
-}
-
-/** Finds out when half of an event's listeners have finished all that was emitted so far. */
-export class Survey {
-  aloneSince = Infinity;
-  private readonly working = new Map<Surveyed, () => boolean>();
-  private readonly half: number;
-
-  constructor(slow: Surveyed, listeners: readonly Surveyed[], now: number) {
-    for (const listener of listeners) {
-      listener.poll(now);
-      // One that gets far fewer events finishes sooner without being faster.
-      const hasFinished = 2 * listener.offered < slow.offered ? undefined : listener.watch(now);
-      if (hasFinished !== undefined) this.working.set(listener, hasFinished);
-    }
-    this.half = this.working.size / 2;
-  }
-
-  update(listener: Surveyed, now: number): void {
-    if (!this.working.get(listener)?.()) return;
-    this.working.delete(listener);
-    if (this.working.size <= this.half) this.aloneSince = Math.min(this.aloneSince, now);
-  }
-}
-
 /** How much longer emits may wait for one listener alone. */
 export class Patience {
   ratio = PATIENCE_RATIO;

@@ -4,6 +4,7 @@ import {
   isLive,
   type NodeId,
   Timer,
+  TYPICAL_SEGMENT_BYTES,
   type UnicastEvent,
   UNREACHABLE_MS,
 } from '../../../engine/index.js';
@@ -48,9 +49,6 @@ const REPORT_TICKS = 100 / TICK_MS;
 
 /** After a poll, the end of the handlers' work is reported if it comes within this time. */
 const BUSY_TICKS = 2_000 / TICK_MS;
-
-/** `messageLost` gives sizes in segments, which hold about this much. */
-const SEGMENT_BYTES = 1_100;
 
 /** Departed emitters whose sequences are kept, so that nothing is delivered twice if one returns. */
 const MAX_DEPARTED = 4_096;
@@ -202,7 +200,7 @@ export class DirectReceiver {
 
   /** Holds a request while earlier events of its caller are held. Returns false if it may run at once. */
   holdRequest(message: UnicastEvent, serve: (message: UnicastEvent) => void): boolean {
-    const source = this.watched.size === 0 ? undefined : this.sources.get(message.from)?.get(APPLICATION_LANE);
+    const source = this.sources.get(message.from)?.get(APPLICATION_LANE);
     if (source === undefined || !source.isBehind || source.requestTicks >= REQUEST_TICKS) return false;
     if (source.requests.push(() => serve(message)) >= MAX_HELD_REQUESTS) source.requestTicks = REQUEST_TICKS;
     this.changed(source);
@@ -212,7 +210,7 @@ export class DirectReceiver {
   /** The emitter's events have begun to wait for handlers. */
   handlersBehind(origin: NodeId): void {
     const source = this.sources.get(origin)?.get(APPLICATION_LANE);
-    if (source !== undefined && source.received > 0) this.report(source);
+    if (source?.received) this.report(source);
   }
 
   /** Call before a member's stream is discarded. If the member has departed, its partly received events are lost. */
@@ -223,8 +221,8 @@ export class DirectReceiver {
       const source = this.sourceOf(origin, peekTopic(start)?.lane ?? APPLICATION_LANE);
       const sizes = {
         receivedBytes: start.length,
-        segments: Math.ceil(length / SEGMENT_BYTES),
-        missingSegments: Math.ceil((length - start.length) / SEGMENT_BYTES),
+        segments: Math.ceil(length / TYPICAL_SEGMENT_BYTES),
+        missingSegments: Math.ceil((length - start.length) / TYPICAL_SEGMENT_BYTES),
       };
       const timer = new Timer(() => {
         if (id <= source.received || this.isLive(origin)) return;
@@ -285,12 +283,11 @@ export class DirectReceiver {
   private changed(source: Source): void {
     if (source.greeting !== undefined && source.isDue(source.greeting)) this.answerGreeting(source);
     if (source.reported < source.askedAbout && source.delivered >= source.askedAbout) this.report(source);
-    if (source.requests.length > 0 && (!source.isBehind || source.requestTicks >= REQUEST_TICKS))
-      for (const run of source.requests.splice(0)) run();
+    if (!source.isBehind || source.requestTicks >= REQUEST_TICKS)
+      while (source.requests.length > 0) source.requests.shift()!();
     if (!source.isWaiting && !source.isLimiting && source.busyTicks === 0) {
       source.stalledTicks = source.requestTicks = 0;
-      if (this.watched.size > 0) this.watched.delete(source);
-      return;
+      return void this.watched.delete(source);
     }
     this.watched.add(source);
     this.parts.scheduler.after(this.timer, TICK_MS);
@@ -331,8 +328,9 @@ export class DirectReceiver {
     const body = encodeProgress({ lane, last: delivered, ...load, ...more });
     if (source.isDetoured) this.notices.send(id, Kind.eventProgress, 0, body);
     else this.parts.messenger.send(id, Kind.eventProgress, 0, body);
-    if (source.isLimiting) this.watched.add(source);
-    if (source.isLimiting) this.parts.scheduler.after(this.timer, TICK_MS);
+    if (!source.isLimiting) return;
+    this.watched.add(source);
+    this.parts.scheduler.after(this.timer, TICK_MS);
   }
 
   private loadOf({ id, lane }: Source): Pick<Progress, 'waiting' | 'room' | 'isBusy'> {

@@ -41,7 +41,7 @@ export class FailedEmitters {
 
   /** Call for each `events` message of an emitter. */
   heard(origin: NodeId, hasEvents: boolean, now: number): void {
-    if (this.failed.size > 0 && hasEvents) this.failed.delete(origin);
+    if (hasEvents) this.failed.delete(origin);
     if (hasEvents) this.expect(origin, now + UNPOLLED_MS);
     else if (this.parts.engine.member(origin)?.state !== 'suspect') this.deadlines.delete(origin);
   }
@@ -82,7 +82,7 @@ export class FailedEmitters {
 
   private expect(origin: NodeId, at: number): void {
     this.deadlines.set(origin, at);
-    if (at < this.timer.at) this.parts.scheduler.at(this.timer, at);
+    this.parts.scheduler.at(this.timer, at);
   }
 
   private expire(now: number): void {
