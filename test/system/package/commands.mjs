@@ -58,7 +58,7 @@ export async function npx(directory, specifier, ...parameters) {
 }
 
 export async function installWithPnpm(directory, packages = []) {
-  await npx(directory, 'pnpm@10.34.10', packages.length > 0 ? 'add' : 'install', ...packages);
+  await npx(directory, 'pnpm@12.31.0', packages.length > 0 ? 'add' : 'install', ...packages);
 }
 
 function explainUnreachable(error) {

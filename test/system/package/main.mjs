@@ -82,11 +82,19 @@ async function checkMatrix(tarball, example) {
   const [modern, oldest] = ['modern', 'oldest'].map(folder => join(temporary, folder));
 
   console.log('The newest peers, ES modules: pnpm, tarball');
-  await createApplication(modern, { ...common, ...NEWEST, install: installWithPnpm });
+  const [, settings] = /```yaml\n(allowBuilds:.*?)```/s.exec(
+    readFileSync(join(ROOT, 'docs/guides/installation.md'), 'utf8'),
+  );
+  // The last line is for the GraphQL server of the adapters' check.
+  const workspace = `${settings.replace(/git\+file:[^"]+/, gitUrl)}  "@apollo/protobufjs": false\n`;
+  const installAsDocumented = (directory, packages) => {
+    writeFileSync(join(directory, 'pnpm-workspace.yaml'), workspace);
+    return installWithPnpm(directory, packages);
+  };
+  await createApplication(modern, { ...common, ...NEWEST, install: installAsDocumented });
   for (const node of NODES) await check(modern, node);
 
   console.log('The same with the optional peers and TypeScript 7: pnpm, git URL');
-  writeFileSync(join(modern, 'pnpm-workspace.yaml'), `onlyBuiltDependencies:\n  - "${name}@${gitUrl}"\n`);
   const additions = { ...NEWEST.peers.optional, [name]: gitUrl, typescript: own['@typescript/native'] };
   await installWithPnpm(modern, [...specifiers(additions), ...CACHE_PACKAGES]);
   await check(modern);
