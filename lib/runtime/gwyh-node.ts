@@ -27,6 +27,7 @@ import { isUnset } from './config/spelling.js';
 import { parseTags, type Tags } from './config/tags.js';
 import { parseZones } from './config/zones.js';
 import { afterBoth } from './delivery/pacing/pacer.js';
+import { needsIpv6 } from './discovery/default-host.js';
 import { describeLink, type LinkInfo } from './members/link-info.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 import { warnOfOtherProjects } from './status/project-warning.js';
@@ -585,8 +586,9 @@ export class GwyhNode {
         keySummary = describeKeyring(keyring);
         this.statusService.keysChanged(keyring);
       }
+      const isIpv6 = settings.isFamilyFlexible && (await needsIpv6(settings.network, settings.peers));
       const socket = await bindSocket(
-        settings,
+        isIpv6 ? { ...settings, bind: { ...settings.bind, host: '::' } } : settings,
         (from, datagram) => this.running?.pump.receive(from, datagram),
         () => this.running?.portMoveDelayMs ?? Infinity,
         to => this.running?.pump.portClosed(to),

@@ -41,6 +41,8 @@ export interface NodeSettings extends ValuesOf<typeof NODE_OPTIONS> {
   readonly bind: HostPort;
   /** Whether the node may use another port when this one is taken. */
   readonly isBindFlexible: boolean;
+  /** Whether the node binds all interfaces of this machine by default, and so may choose the address family. */
+  readonly isFamilyFlexible: boolean;
   readonly keys: Secret<readonly string[]> | undefined;
   /** The absolute path of the file that the keys came from. */
   readonly keyFile: string | undefined;
@@ -84,6 +86,10 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
     ...scalars,
     bind: resolveBind(bind, keys !== undefined),
     isBindFlexible: bind === undefined,
+    isFamilyFlexible:
+      keys !== undefined &&
+      options.network === undefined &&
+      (bind === undefined || parseBind(bind.value, bind.source, '::').host === '::'),
     keys: keys && new Secret(keys),
     keyFile: keyFilePath(options.keys, environment),
     peers: peers === undefined ? [{ host: '127.0.0.1', port: DEFAULT_PORT }] : parsePeers(peers.value, peers.source),

@@ -1,0 +1,43 @@
+import { networkInterfaces } from 'node:os';
+import type { DatagramNetwork } from '../network/datagram-network.js';
+import { isProvider, type Seed } from './seed-provider.js';
+
+/** The start waits this long for the seeds' addresses, ms. */
+const LOOKUP_MS = 2_000;
+
+/** Whether the default bind must be `::`: the seeds have only IPv6 addresses, or none yet and this machine has only those. */
+export async function needsIpv6(
+  network: DatagramNetwork,
+  seeds: readonly Seed[],
+  own = ownAddresses(),
+): Promise<boolean> {
+  // Machines without IPv6 start without a lookup.
+  if (!own.some(isIpv6)) return false;
+  const found: string[] = [];
+  const lookup = new AbortController();
+  const ended = new Promise(resolve => lookup.signal.addEventListener('abort', resolve));
+  const resolveSeed = async (seed: Seed): Promise<unknown> => {
+    if (isProvider(seed)) return Promise.allSettled((await seed.list(network, lookup.signal)).map(resolveSeed));
+    found.push(...(await network.resolve(seed.host, lookup.signal)));
+    return found.every(isIpv6) || lookup.abort();
+  };
+  const cancel = network.schedule(network.now() + LOOKUP_MS, () => lookup.abort());
+  await Promise.race([ended, Promise.allSettled(seeds.map(resolveSeed))]);
+  cancel();
+  return (found.length > 0 ? found : own).every(isIpv6);
+}
+
+/** Without loopback and link-local addresses. */
+function ownAddresses(): string[] {
+  try {
+    const all = Object.values(networkInterfaces()).flatMap(list => list ?? []);
+    return all.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address);
+  } catch {
+    // Some sandboxes refuse the call.
+    return [];
+  }
+}
+
+function isIpv6(address: string): boolean {
+  return address.includes(':');
+}
