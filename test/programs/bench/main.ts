@@ -13,7 +13,7 @@ import { recovery } from './recovery/recovery.js';
 import { requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
-import { ordering } from './transports/ordering.js';
+import { ordering, patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
 import { crossings } from './zones/crossings.js';
@@ -23,6 +23,7 @@ const BENCHES = {
   services,
   transports,
   ordering,
+  patterns,
   bare,
   jumbo,
   zones,

@@ -1,4 +1,5 @@
 /** A Nest application in a process of its own, which emits events on a schedule, times those it handles, and misbehaves on command. */
+import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks';
 import { lastValueFrom } from 'rxjs';
 import { nowUs, pauseUntil } from '../clock.js';
 import { pause, serveQuestions } from '../processes.js';
@@ -16,6 +17,7 @@ export type MemberCommand =
     }
   | { readonly type: 'slowDown'; readonly handlerMs: number }
   | { readonly type: 'stall'; readonly stallMs: number; readonly periodMs: number }
+  | { readonly type: 'collections' }
   | { readonly type: 'report' };
 
 export interface MemberReport {
@@ -30,8 +32,12 @@ export interface MemberReport {
 interface TimedEvent {
   readonly id: number;
   readonly sentAtUs: number;
-  readonly text: string;
+  readonly text?: string;
+  readonly items?: readonly object[];
 }
+
+/** A larger event is a list of small records, as in an application. */
+const MAX_TEXT_BYTES = 4_000;
 
 const setup = JSON.parse(process.argv[2]!) as MemberSetup;
 const arrivals: Arrival[] = [];
@@ -39,6 +45,16 @@ const unfinishedEmits = new Set<TimedEvent>();
 let warnings = 0;
 let longestEmitUs = 0;
 let handlerMs = 0;
+let fullCollections = 0;
+
+new PerformanceObserver(list => {
+  for (const { detail } of list.getEntries() as { detail?: NodeGCPerformanceDetail }[])
+    if (detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR) fullCollections++;
+}).observe({ entryTypes: ['gc'] });
+
+function itemOf(index: number): object {
+  return { id: 1_000 + index, name: `Product ${1_000 + index}`, price: 19.99, isAvailable: true };
+}
 
 /** Writes to stderr, because stdout is for the result. */
 function warn(message: unknown): void {
@@ -56,9 +72,11 @@ async function emitAll(startUs: number, events: readonly PlannedEvent[], bytes: 
   const text = 'x'.repeat(
     bytes - JSON.stringify({ id: events.at(-1)?.id, sentAtUs: Math.round(startUs), text: '' }).length,
   );
+  const items = Array.from({ length: bytes / (JSON.stringify(itemOf(0)).length + 1) }, (_, i) => itemOf(i));
   for (const { id, dueMs } of events) {
     await pauseUntil(startUs + dueMs * 1_000);
-    void emit({ id, sentAtUs: Math.round(nowUs()), text });
+    const sentAtUs = Math.round(nowUs());
+    void emit(bytes > MAX_TEXT_BYTES ? { id, sentAtUs, items } : { id, sentAtUs, text });
   }
 }
 
@@ -96,6 +114,8 @@ serveQuestions<MemberCommand>('ready', command => {
       return void (handlerMs = command.handlerMs);
     case 'stall':
       return void setImmediate(stall, command.stallMs, command.periodMs);
+    case 'collections':
+      return fullCollections;
     case 'report':
       return report();
   }

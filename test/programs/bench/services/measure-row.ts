@@ -12,6 +12,8 @@ import { EVENT_BYTES, type Row } from './rows.js';
 export interface Load extends Durations {
   readonly schedule: readonly PlannedEvent[];
   readonly logsWarnings: boolean;
+  /** Resolves when the processes of all transports have started. */
+  whenAllStarted(): Promise<void>;
 }
 
 const NAMESPACE = 'services';
@@ -32,7 +34,7 @@ export async function measureRow(
     namespaces.add(NAMESPACE);
     namespaces.ip(NAMESPACE, 'link set lo mtu 1500');
     namespaces.ip(NAMESPACE, `address add ${ADDRESS}/32 dev lo`);
-    await members.start();
+    await members.start().finally(load.whenAllStarted);
     return { figures: roundedAll(await runLoad(members, row, load)), brokerVersion: members.broker?.version };
   } finally {
     await members.close();
@@ -40,13 +42,23 @@ export async function measureRow(
   }
 }
 
-async function runLoad(members: Members, { roles }: Row, { schedule, warmUpSeconds, seconds }: Load): Promise<Figures> {
+async function runLoad(
+  members: Members,
+  { roles, bytes = EVENT_BYTES }: Row,
+  { schedule, warmUpSeconds, seconds }: Load,
+): Promise<Figures> {
   const startUs = nowUs();
-  await members.startLoad(startUs, schedule, EVENT_BYTES);
+  const firstSeconds = Math.min(seconds, warmUpSeconds);
+  await members.startLoad(startUs, schedule, bytes);
+  const atStart = readCounters(members.pids);
+  await pauseUntil(startUs + firstSeconds * 1e6);
+  const firstCpuMs = readCounters(members.pids).cpuMs - atStart.cpuMs;
   await pauseUntil(startUs + warmUpSeconds * 1e6);
   const before = readCounters(members.pids);
+  const collectedBefore = await countCollections(members);
   await pauseUntil(startUs + (warmUpSeconds + seconds) * 1e6);
   const atEnd = readCounters(members.pids);
+  const collected = (await countCollections(members)) - collectedBefore;
   const { arrivals, warnings } = await members.finishLoad(schedule);
   // An overloaded transport would look cheap if the work that it has put off did not count.
   const isBehind = schedule.length > 0 && nowUs() > startUs + (warmUpSeconds + seconds + 1) * 1e6;
@@ -57,7 +69,11 @@ async function runLoad(members: Members, { roles }: Row, { schedule, warmUpSecon
   const events = schedule.filter(({ dueMs }) => dueMs >= warmUpSeconds * 1_000);
   if (events.length === 0) return { idleCpuMs: spent('cpuMs') / seconds / roles.length, lost, warnings };
   const { latenciesMs } = deliveriesOf(events, roles, arrivals);
+  const first = schedule.filter(({ dueMs }) => dueMs < firstSeconds * 1_000);
   return {
+    firstCpuMs: firstCpuMs / first.length,
+    firstP50Ms: percentile(deliveriesOf(first, roles, arrivals).latenciesMs, 0.5),
+    collections: (60 * collected) / seconds / roles.length,
     cpuMs: spent('cpuMs') / events.length,
     bytes: spent('bytes') / events.length,
     packets: spent('packets') / events.length,
@@ -65,6 +81,11 @@ async function runLoad(members: Members, { roles }: Row, { schedule, warmUpSecon
     lost,
     warnings,
   };
+}
+
+async function countCollections(members: Members): Promise<number> {
+  const counts = await Promise.all(members.workers.map((_, i) => members.ask<number>(i, { type: 'collections' })));
+  return counts.reduce((a, b) => a + b);
 }
 
 /** The CPU time of these processes, and the traffic of the interface that they share. */

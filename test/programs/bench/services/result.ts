@@ -8,6 +8,11 @@ export interface Figures {
   readonly packets?: number;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
+  /** The same at the start of the load, before V8 has optimized the code. */
+  readonly firstCpuMs?: number;
+  readonly firstP50Ms?: number;
+  /** Full garbage collections per minute and process. */
+  readonly collections?: number;
   /** In the idle row: the CPU of all processes and the broker per second, divided by the number of Nest processes. */
   readonly idleCpuMs?: number;
   readonly lost: number;
@@ -26,6 +31,8 @@ export interface Durations {
 }
 
 export interface ServicesResult extends Durations {
+  /** Whether both transports ran at the same time. Otherwise they took turns. */
+  readonly isConcurrent?: boolean;
   /** Absent if only gwyh was measured. */
   readonly natsVersion?: string;
   readonly rows: readonly RowResult[];

@@ -6,7 +6,17 @@ import { figuresOf, ratiosOf, type RowResult, type ServicesResult } from './resu
 import { EVENT_BYTES, EVENTS_PER_SECOND, REPLICAS, SERVICES } from './rows.js';
 import { judgeRow } from './targets.js';
 
-const FIGURES = ['cpuMs', 'bytes', 'packets', 'p50Ms', 'p99Ms', 'idleCpuMs'] as const;
+const FIGURES = [
+  'cpuMs',
+  'bytes',
+  'packets',
+  'p50Ms',
+  'p99Ms',
+  'firstCpuMs',
+  'firstP50Ms',
+  'collections',
+  'idleCpuMs',
+] as const;
 const TOTALS = ['lost', 'warnings'] as const;
 
 export const SERVICES_HEAD = [
@@ -17,6 +27,9 @@ export const SERVICES_HEAD = [
   'Packets',
   'p50, ms',
   'p99, ms',
+  'CPU at first, ms',
+  'p50 at first, ms',
+  'Full GCs/min',
   'Idle CPU, ms/s',
   'Lost',
   'Warnings',

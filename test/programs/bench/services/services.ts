@@ -9,7 +9,7 @@ import { ROWS } from './rows.js';
 import { servicesTable } from './services-table.js';
 import { judgeRow } from './targets.js';
 
-export const DEFAULTS = { runs: 5, warmUpSeconds: 8, seconds: 8 };
+export const DEFAULTS = { runs: 5, warmUpSeconds: 90, seconds: 30 };
 const QUICK = { runs: 1, warmUpSeconds: 2, seconds: 2 };
 
 export const services: Bench<ServicesResult> = {
@@ -35,10 +35,17 @@ export const services: Bench<ServicesResult> = {
     for (let run = 1; run <= runs; run++) {
       for (const [i, row] of chosen.entries()) {
         const schedule = poissonSchedule(row.roles, row.perSecond, warmUpSeconds + seconds);
-        const load = { schedule, warmUpSeconds, seconds, logsWarnings: args.includes('--verbose') };
+        const load = {
+          schedule,
+          warmUpSeconds,
+          seconds,
+          whenAllStarted: barrier(transports.length),
+          logsWarnings: args.includes('--verbose'),
+        };
         const pair: RowResult['runs'][number] = {};
-        for (const transport of run % 2 === 1 ? transports : transports.toReversed()) {
-          const { figures, brokerVersion } = await measureRow(row, transport, load);
+        const results = await Promise.all(transports.map(transport => measureRow(row, transport, load)));
+        for (const [index, transport] of transports.entries()) {
+          const { figures, brokerVersion } = results[index]!;
           pair[transport] = figures;
           natsVersion ??= brokerVersion;
           progress(`run ${run} of ${runs}, ${row.name}, ${transport}: ${JSON.stringify(figures)}`);
@@ -46,9 +53,19 @@ export const services: Bench<ServicesResult> = {
         rows[i]!.runs.push(pair);
       }
     }
-    return { natsVersion, warmUpSeconds, seconds, rows };
+    return { isConcurrent: true, natsVersion, warmUpSeconds, seconds, rows };
   },
 
   table: servicesTable,
   isFailed: ({ rows }) => rows.flatMap(judgeRow).some(({ isMet }) => !isMet),
 };
+
+/** The function's promise resolves when it has been called so many times. */
+function barrier(count: number): () => Promise<void> {
+  let open!: () => void;
+  const opened = new Promise<void>(resolve => (open = resolve));
+  return () => {
+    if (--count === 0) open();
+    return opened;
+  };
+}

@@ -4,14 +4,19 @@ import { type Figures, figuresOf, ratiosOf, type RowResult } from './result.js';
 
 type Limit = readonly [figure: keyof Figures, title: string, limit: number];
 
-const STEADY: readonly Limit[] = [
-  ['bytes', 'bytes', 1],
-  ['cpuMs', 'CPU', 2.2],
-  ['p50Ms', 'p50', 1.1],
-];
+const CPU: Limit = ['cpuMs', 'CPU', 1.2];
+const SMALL: readonly Limit[] = [CPU, ['p50Ms', 'p50', 0.85]];
+const STEADY: readonly Limit[] = [['bytes', 'bytes', 1], ...SMALL];
 
 /** The highest ratios to NATS, by row. */
-const RATIOS: Record<string, readonly Limit[]> = { plain: STEADY, groups: STEADY, busy: [['p99Ms', 'p99', 3]] };
+const RATIOS: Record<string, readonly Limit[]> = {
+  plain: STEADY,
+  groups: STEADY,
+  busy: [...SMALL, ['p99Ms', 'p99', 3]],
+  everyone: SMALL,
+  '5kB': SMALL,
+  '50kB': [CPU, ['p50Ms', 'p50', 1]],
+};
 
 /** Comparisons with NATS use the median of the runs' ratios. What must never happen is judged by the worst run. */
 export function judgeRow(row: RowResult): Verdict[] {
@@ -23,5 +28,7 @@ export function judgeRow(row: RowResult): Verdict[] {
     const values = figuresOf(row, 'gwyh', figure);
     return values.length === 0 ? [] : atMost(row.name, figure, Math.max(...values), 0);
   });
+  const collections = figuresOf(row, 'gwyh', 'collections');
+  if (collections.length > 0) counts.push(atMost(row.name, 'full collections a minute', median(collections), 2));
   return [...ratios, ...counts];
 }

@@ -55,7 +55,7 @@ describe('a row of the services benchmark', () => {
 
   it('is judged by the median ratio and the worst loss', () => {
     expect(judgeRow(row).filter(({ isMet }) => !isMet)).toMatchObject([
-      { measured: 3, limit: 2.2 },
+      { measured: 3, limit: 1.2 },
       { target: 'lost' },
     ]);
   });

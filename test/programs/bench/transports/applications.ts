@@ -26,6 +26,10 @@ import {
 const LOGGING = { logger: ['error', 'warn'] as ('error' | 'warn')[] };
 const CLIENT = 'BENCH_CLIENT';
 
+/** How many patterns take turns. Infinity gives each event its own. */
+const PATTERNS = Number(process.env.BENCH_PATTERNS ?? 1);
+const NAMES = PATTERNS === 1 ? [BENCH_PATTERN] : Array.from({ length: 8 }, (_, i) => `bench.${1_000 + i}`);
+
 /** Options of Nest's own transports, as an application would write them: address and nothing else. */
 function nestOptions(transport: Exclude<TransportName, 'gwyh' | 'pipeline'>, { host, port }: Addresses) {
   switch (transport) {
@@ -77,7 +81,7 @@ function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
   let last: Observable<unknown> = EMPTY;
   return {
     emit(run, version, sentAtUs) {
-      last = client.emit(BENCH_PATTERN, eventOf(run, version, sentAtUs));
+      last = client.emit(NAMES[version % PATTERNS] ?? `bench.${version}`, eventOf(run, version, sentAtUs));
     },
     accepted: () => lastValueFrom(last, { defaultValue: undefined }),
   };
@@ -113,7 +117,7 @@ export async function createListener(
 ): Promise<ReadMetrics> {
   @Controller()
   class BenchController {
-    @EventPattern(BENCH_PATTERN)
+    @EventPattern(PATTERNS === 1 ? BENCH_PATTERN : 'bench.*')
     load(@Payload() event: BenchEvent): void {
       onEvent(event.run, event.version, event.sentAtUs);
     }

@@ -13,15 +13,18 @@ const FIRST_EVENTS = 5_000;
 const UNLOADED_EVENTS = 150;
 const UNLOADED_PER_SECOND = 500;
 
-/** Ordered divided by unordered, for each run. */
-export interface OrderingResult {
+/** The first variant divided by the second, for each run. */
+export interface Ratios {
   readonly throughput: number[];
   readonly latencyP50: number[];
 }
 
-export const ordering: Bench<OrderingResult> = {
+export const ordering: Bench<Ratios> = {
   summary: 'gwyh with and without "ordered": throughput and unloaded latency',
-  run: options => withHosts(LISTENERS + 2, options.args, hosts => run(hosts, options)),
+  run: options =>
+    withHosts(LISTENERS + 2, options.args, hosts =>
+      run(hosts, options, { GWYH_ORDERED: 'true' }, { GWYH_ORDERED: 'false' }),
+    ),
   table: ({ throughput, latencyP50 }) =>
     textTable(
       ['ordered / unordered', 'median', 'lowest', 'highest'],
@@ -29,15 +32,32 @@ export const ordering: Bench<OrderingResult> = {
     ),
 };
 
+export const patterns: Bench<Record<'eight' | 'ids', Ratios>> = {
+  summary: 'gwyh at full speed with eight patterns in turn, and with ids in patterns, beside one pattern',
+  run: options =>
+    withHosts(LISTENERS + 2, options.args, async hosts => {
+      const compare = (count: number) =>
+        run(hosts, options, { BENCH_PATTERNS: String(count), GWYH_WILDCARDS: 'true' }, {});
+      return { eight: await compare(8), ids: await compare(Infinity) };
+    }),
+  table: ({ eight, ids }) =>
+    textTable(
+      ['events/s over one pattern', 'median', 'lowest', 'highest'],
+      [row('eight patterns', eight.throughput), row('ids in patterns', ids.throughput)],
+    ),
+};
+
+type Variables = Record<string, string>;
+
 function row(name: string, ratios: readonly number[]): string[] {
   return [name, ...[median(ratios), Math.min(...ratios), Math.max(...ratios)].map(ratio => ratio.toFixed(2))];
 }
 
 /** Each run has new processes, because two processes of the same code can differ by several percent. */
-async function run(hosts: Hosts, options: BenchOptions): Promise<OrderingResult> {
-  const result: OrderingResult = { throughput: [], latencyP50: [] };
+async function run(hosts: Hosts, options: BenchOptions, first: Variables, second: Variables): Promise<Ratios> {
+  const result: Ratios = { throughput: [], latencyP50: [] };
   for (let i = 0; i < (options.isQuick ? 1 : RUNS); i++) {
-    const pair = [await start(hosts, true), await start(hosts, false)] as const;
+    const pair = [await start(hosts, first), await start(hosts, second)] as const;
     const rounds: { throughput: number; latencyP50: number }[] = [];
     for (let round = 0; round < ROUNDS; round++) {
       for (const side of (i + round) % 2 === 0 ? pair : pair.toReversed()) await measure(side);
@@ -46,7 +66,7 @@ async function run(hosts: Hosts, options: BenchOptions): Promise<OrderingResult>
     await Promise.all(pair.map(({ cluster }) => cluster.end()));
     result.throughput.push(median(rounds.map(({ throughput }) => throughput)));
     result.latencyP50.push(median(rounds.map(({ latencyP50 }) => latencyP50)));
-    options.progress(`run ${i + 1}: ${Math.round(pair[0].rate)} events/s with ordering`);
+    options.progress(`run ${i + 1}: ${Math.round(pair[0].rate)} and ${Math.round(pair[1].rate)} events/s`);
   }
   return result;
 }
@@ -57,8 +77,8 @@ interface Side {
   p50: number;
 }
 
-async function start(hosts: Hosts, isOrdered: boolean): Promise<Side> {
-  const cluster = await Cluster.start('gwyh', LISTENERS, hosts, true, { GWYH_ORDERED: String(isOrdered) });
+async function start(hosts: Hosts, variables: Variables): Promise<Side> {
+  const cluster = await Cluster.start('gwyh', LISTENERS, hosts, true, variables);
   const side = { cluster, rate: 0, p50: 0 };
   for (const until = performance.now() + 1_000 * WARM_UP_SECONDS; performance.now() < until;) {
     side.rate = (await cluster.emit(Math.ceil(side.rate / 2) || FIRST_EVENTS)).receivedPerSecond;
