@@ -17,11 +17,12 @@ export const services: Section<ServicesResult> = {
 With plain handlers, both replicas of that service handle each event. In a queue group, one does. In the case of six
 replicas, there is a single service, and every replica handles every event.`,
       `Each replica is a Nest process. All share a network namespace, on a non-loopback address with an MTU of 1,500 and no
-delay. NATS is Nest's NATS transport with nats-server ${all('natsVersion')}, and is not encrypted. The transports take turns, with
+delay. NATS is Nest's NATS transport with nats-server ${all('natsVersion')}, and is not encrypted. The transports ${results[0]?.isConcurrent ? 'run at the same time in two namespaces' : 'take turns'}, with
 new processes and the same Poisson arrivals. Each measurement lasts ${all('seconds')} s and follows ${all('warmUpSeconds')} s of warm-up.
 If a transport is more than a second behind at the end, its CPU and traffic count until it has caught up.`,
       `- **CPU**, **bytes** and **packets** are per emitted event, for all processes and the broker. Traffic includes headers.
 - **Latency** is the time from \`emit()\` to a handler in another process.
+- **At first** is a period of the same length at the start of the load. **Full GCs** are per process.
 - **Idle CPU** is per Nest process, when nothing is emitted. It includes a share of the broker's.
 - **Lost** counts the handler calls that are missing when no event has arrived for ${SILENCE_SECONDS} s. **Warnings** counts the warnings and
   errors logged under load. Both are totals over all runs.

@@ -46,10 +46,9 @@ describe('the performance pages', () => {
 
   it('give the median and range of a figure, and the total of losses', () => {
     const runs = [2_000, 9_000, 1_000].map((rate, lost) => bareRun({ gwyh: { receivedPerSecond: rate, lost } }));
-    const { page, readme } = renderBare(...runs);
+    const { page } = renderBare(...runs);
     expect(page).toContain('| 3 | gwyh | 2,000 (1,000 to 9,000) | 3 |');
     expect(page).toContain('3 runs of `npm run bench -- bare`');
-    expect(readme).toContain('| No Nest, 3 listeners | events/s | 2,000 |');
   });
 
   it('show any transport, and mark the figures that it lacks', () => {
@@ -63,12 +62,13 @@ describe('the performance pages', () => {
     expect(renderBare().page).not.toContain('## Without Nest');
   });
 
-  it('lead the README with the services, and show the cold start', () => {
+  it('name the better transport in the README', () => {
     const { readme } = renderRuns({
       services: [servicesLine(3, 9, 4)],
-      bare: [bareRun({ gwyh: { coldPerSecond: 7 } })],
+      bare: [bareRun({ gwyh: { receivedPerSecond: 7 }, nats: { receivedPerSecond: 5 } })],
     });
-    expect(readme).toMatch(/\| Plain \| 4 \/ 2 \|.* 3 \/ 0 \|\n[^]*\| events\/s, cold start \| 7 \|/);
+    expect(readme).toContain('CPU per event, ms | 4 | 2 | NATS |');
+    expect(readme).toContain('events a second | 7 | 5 | gwyh |');
   });
 
   it('join and count the runs of a benchmark that was saved in parts', () => {
