@@ -9,12 +9,15 @@ import type { Instances } from '../internals/container.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
+/** Modules can be loaded lazily, but searching all providers for each event would be slow, ms. */
+const SEARCH_INTERVAL_MS = 100;
+
 /** Calls the application's `@OnGwyhUndelivered()` methods, in a later turn, since they may emit. */
 export class UndeliveredHooks {
   private readonly losses: Loss[] = [];
   private readonly running = new InFlight();
-  /** Set from a turn's first loss until the methods are called. */
-  private methods: ReturnType<typeof ON_UNDELIVERED.find> | undefined;
+  private methods: ReturnType<typeof ON_UNDELIVERED.find> = [];
+  private searchedAt = -Infinity;
 
   constructor(
     private readonly node: GwyhNode,
@@ -51,14 +54,14 @@ export class UndeliveredHooks {
 
   private add(loss: Loss): void {
     const { clock } = this.node;
-    if (this.methods === undefined) clock.schedule(clock.now(), () => this.flush());
-    this.methods ??= ON_UNDELIVERED.find(this.instances, this.settings.logger);
-    if (this.methods.length > 0) this.losses.push(loss);
+    const now = clock.now();
+    if (now - this.searchedAt >= SEARCH_INTERVAL_MS)
+      [this.methods, this.searchedAt] = [ON_UNDELIVERED.find(this.instances, this.settings.logger), now];
+    if (this.methods.length > 0 && this.losses.push(loss) === 1) clock.schedule(now, () => this.flush());
   }
 
   private flush(): void {
-    const { methods = [], running } = this;
-    this.methods = undefined;
+    const { methods, running } = this;
     for (const loss of this.losses.splice(0)) {
       for (const call of methods) {
         running.begin();

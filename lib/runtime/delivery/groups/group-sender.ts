@@ -166,6 +166,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     } else if (sent === undefined) {
       route.remove(event);
       if (route.waiting === 0) this.blocked.delete(route);
+      if (reason === 'timeout' && this.parts.router.candidatesOf(route.query).length === 0)
+        return this.lose(event, 'noMember');
     } else if (!this.withdraw(sent, 'unanswered')) {
       if (reason === 'timeout') this.revoke(sent);
       else this.end(sent, 'unanswered');
@@ -333,7 +335,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
       hasLimits ||= route.hasLimits;
       const { timeoutMs = this.timeoutMs } = route.destination;
       const hasExpired = (): boolean => now - Math.max(route.peek()!.since, route.progressAt) >= timeoutMs;
-      while (route.open === 0 && route.waiting > 0 && hasExpired()) this.lose(this.dequeue(route), 'noMember');
+      while (route.open === 0 && route.waiting > 0 && hasExpired())
+        this.lose(this.dequeue(route), route.query.member === undefined ? 'noMember' : 'memberLost');
     }
     // A closing node cannot wait until a member is declared down.
     for (const attempt of this.isClosing ? this.all() : []) {
