@@ -11,7 +11,7 @@ const QUICK = [
   'repository/docs/{api-reference,commands,links,options,protocol-*}',
   'simulation/{wire-digests,direct/cost,membership/idle}',
   // Property tests, with their first seed.
-  'simulation/{cache/coherence,delivery/paths,delivery/promise,delivery/no-false-alarm,direct/isolation,groups/random-groups,requests/bad-member}',
+  'simulation/{cache/coherence,delivery/paths,delivery/promise,delivery/services,delivery/no-false-alarm,direct/isolation,groups/random-groups,requests/bad-member}',
   'integration/sockets/{entry-points,fake-timers,offload,request-context}',
 ].map(pattern => `test/${pattern}.test.ts`);
 

@@ -10,7 +10,7 @@ import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
 import { recovery } from './recovery/recovery.js';
-import { requests } from './requests/requests.js';
+import { confirm, requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
 import { ordering, patterns } from './transports/variants.js';
@@ -29,6 +29,7 @@ const BENCHES = {
   zones,
   crossings,
   requests,
+  confirm,
   faults,
   engine,
   websockets,

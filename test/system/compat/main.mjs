@@ -10,6 +10,7 @@ import { publicNames } from './scenarios/public-names.mjs';
 import { knownChanges, publishedTypes } from './scenarios/published-types.mjs';
 import { queueGroups } from './scenarios/queue-groups.mjs';
 import { recovery } from './scenarios/recovery.mjs';
+import { serviceClients } from './scenarios/service-clients.mjs';
 import { requestsAcrossOldNodes } from './scenarios/requests-across-old-nodes.mjs';
 import { requests } from './scenarios/requests.mjs';
 import { rollingUpgrade } from './scenarios/rolling-upgrade.mjs';
@@ -89,6 +90,7 @@ const SCENARIOS = [
     options: { keys: ['Grüße from 2 Versions'], cluster: 'Shop' },
   },
   { name: 'queue groups beside releases that ignore them', releases: ['0.1.0', '0.2.0'], run: queueGroups },
+  { name: 'clients for one service', releases: since('0.1.0'), run: serviceClients },
   { name: 'cache invalidations', releases: since('0.2.0'), run: cache },
   { name: 'socket.io recovery', releases: since('0.3.0'), run: recovery },
   // Each release has every option and variable of the earlier ones.

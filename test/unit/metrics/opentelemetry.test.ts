@@ -24,6 +24,11 @@ class Handlers {
   @EventPattern('mail', { queue: 'mailers' })
   mail() {}
 
+  @EventPattern('bill', { queue: 'billers', attempts: 2 })
+  bill() {
+    throw new RpcException('refused');
+  }
+
   @MessagePattern({ cmd: 'watch' })
   watch() {
     return concat(
@@ -126,4 +131,13 @@ it('traces an event of a queue group, once', async () => {
   client.emit('mail', 1);
   const [producer, consumer] = await spansOf('PRODUCER', 'CONSUMER');
   expect(consumer.parentSpanContext.spanId).toBe(idOf(producer));
+});
+
+it('traces a confirmed event until its last attempt', async () => {
+  const { service } = client.unwrap().instance;
+  client.forService(service, { confirm: true }).emit('bill');
+  const spans = await spansOf('PRODUCER', 'CONSUMER', 'CONSUMER');
+  expect(spans[0].attributes).toMatchObject({ 'messaging.gwyh.service': service, 'error.type': 'GwyhDeliveryError' });
+  expect(spans[2].attributes['messaging.gwyh.attempt']).toBe(2);
+  expect(spans[2].parentSpanContext.spanId).toBe(idOf(spans[0]));
 });

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { ClientProxyFactory, MessagePattern, Payload, Transport } from '@nestjs/microservices';
+import { ClientProxyFactory, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { GwyhClientProxy, GwyhServer } from '../../../../lib/index.js';
 import { serveQuestions } from '../processes.js';
@@ -30,16 +30,25 @@ class EchoController {
   }
 }
 
-@Module({ controllers: [EchoController] })
+@Controller()
+class WorkController {
+  @EventPattern(PATTERN, { queue: 'workers' })
+  work(@Payload() _data: object): void {}
+}
+
+const [role, transport, host, natsPort, call] = process.argv.slice(2);
+const isConfirmed = transport === 'gwyh' && call === 'confirm';
+
+@Module({ controllers: [isConfirmed ? WorkController : EchoController] })
 class ServerModule {}
 
-const [role, transport, host, natsPort] = process.argv.slice(2);
 const nats = { transport: Transport.NATS as const, options: { servers: [`nats://${host}:${natsPort}`] } };
 const logger = { log() {}, warn: console.error, error: console.error };
 const gwyh = { requests: true, keys: [`hex:${'0123456789abcdef'.repeat(4)}`], logger };
 
 if (role === 'server') {
-  const options = transport === 'nats' ? nats : { strategy: new GwyhServer({ ...gwyh, bind: host, peers: [] }) };
+  const options =
+    transport === 'nats' ? nats : { strategy: new GwyhServer({ ...gwyh, service: 'server', bind: host, peers: [] }) };
   const app = await NestFactory.createMicroservice(ServerModule, { ...options, logger });
   await app.listen();
   serveQuestions('ready', () => undefined);
@@ -49,12 +58,19 @@ if (role === 'server') {
       ? ClientProxyFactory.create(nats)
       : new GwyhClientProxy({ ...gwyh, bind: `${host}:0`, peers: [host] });
   let nextId = 0;
-  const roundTrip = async (): Promise<number> => {
+  const request = async (): Promise<number> => {
     const [id, sentAt] = [nextId++, performance.now()];
     const reply = await lastValueFrom(client.send<{ id: number }>(PATTERN, { id, text: TEXT }));
     if (reply.id !== id) throw new Error(`Request ${id} got the reply to ${reply.id}.`);
     return performance.now() - sentAt;
   };
+  const service = isConfirmed ? (client as GwyhClientProxy).forService('server', { confirm: true }) : undefined;
+  const confirm = async (): Promise<number> => {
+    const [id, sentAt] = [nextId++, performance.now()];
+    await lastValueFrom(service!.emit(PATTERN, { id, text: TEXT }));
+    return performance.now() - sentAt;
+  };
+  const roundTrip = isConfirmed ? confirm : request;
   await roundTrip();
   serveQuestions<Load>('ready', async ({ inFlight, ms }): Promise<Timing> => {
     const times: number[] = [];

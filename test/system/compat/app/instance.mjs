@@ -105,6 +105,13 @@ const COMMANDS = {
     await (pattern === 'chat' ? gateway.chat(data) : lastValueFrom(client.emit(pattern, data)));
   },
 
+  /** Resolves to the reasons for which the service has not confirmed the event. Expected failures stay out of `metrics`. */
+  confirm: (service, pattern, id) =>
+    lastValueFrom(new GwyhClientProxy(node).forService(service, { confirm: true }).emit(pattern, { id })).then(
+      () => [],
+      error => error.failures.map(({ reason }) => reason),
+    ),
+
   askGateways: () => gateway.askAll(),
 
   metrics,
