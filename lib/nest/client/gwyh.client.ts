@@ -109,8 +109,9 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
     return this.events.observe(pattern, sending);
   }
 
+  // Unless both overloads have the same type parameters, a stub `send: (pattern, data) => ...` needs annotations.
   /** Sends a request of the request map. */
-  override send<Pattern extends keyof Requests>(
+  override send<_Result = unknown, _Input = unknown, Pattern extends keyof Requests = never>(
     pattern: Pattern,
     ...rest: RequestArguments<Requests[Pattern]>
   ): Observable<ResponseOf<Requests[Pattern]>>;
@@ -121,7 +122,7 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
    * @returns The handler's values, in order. Fails with the handler's error, a `GwyhRequestError` or an error of
    * {@link emit}; without the `requests` option, with a {@link GwyhEventsOnlyError}.
    */
-  override send<TResult = unknown, TInput = unknown>(
+  override send<TResult = unknown, TInput = unknown, _Pattern extends keyof Requests = never>(
     this: unknown extends Requests ? unknown : never,
     pattern: unknown,
     data?: TInput,

@@ -82,7 +82,7 @@ export class LostEvents {
       const ofService = service === undefined ? '' : ` of service ${describeValue(service)}`;
       const subject =
         group === undefined ? `Service ${describeValue(service)}` : `Queue group ${describeValue(group)}${ofService}`;
-      const isUncertain = loss.mayHaveRun || reason === 'closed' || reason === 'memberLost';
+      const isUncertain = loss.mayHaveRun || reason === 'memberLost' || (reason === 'closed' && !loss.explanation);
       this.logger.warn(
         `${subject}: ${events} ${isUncertain ? 'may not have run' : 'did not run'}: ${explainLoss(loss)}`,
       );
