@@ -1,11 +1,11 @@
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeEvents, encodePositions, Flag } from '../messages/direct-messages.js';
-import { forEachTopic, splitBatch } from '../log/batch.js';
+import { type Batch, forEachTopic, splitBatch } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
 import type { Notices } from '../messages/notices.js';
-import { Positions } from '../log/topic.js';
+import { type Position, Positions } from '../log/topic.js';
 
 /** Events of this last time are repeated for members that have joined unnoticed, up to these bytes. */
 const RECENT_MS = 3_000;
@@ -28,27 +28,25 @@ export function gossipFarewell(
   const { id: origin, zone } = parts.messenger.self;
   // Events for just a zone without another member go nowhere, as with gossip.
   const emptyZone = parts.engine.members.some(member => member.zone === zone) ? undefined : zone;
-  const announce = ({ all: positions }: Positions): void =>
-    notices.send(
-      undefined,
-      Kind.eventPositions,
-      0,
-      encodePositions({ origin, lane: lane.name, positions, settled }, now),
-    );
+  const announce = (named: readonly Batch[], expired: readonly Position[] = []): void => {
+    const table = new Positions();
+    for (const { topic, sequence, at } of expired) table.record(topic, sequence, at);
+    for (const batch of named) forEachTopic(batch, (topic, last) => table.record(topic, last, batch.at));
+    const body = encodePositions({ origin, lane: lane.name, positions: table.all, settled }, now);
+    notices.send(undefined, Kind.eventPositions, 0, body);
+  };
   const batches = log.filter(({ topic, last }) => last > 0 && topic.lane === lane.name);
+  // Events behind queued gossip have no place in the order. They are named first: repeated events follow the last positions.
+  const unplaced = batches.findIndex(({ after }) => after.last() === Infinity);
+  if (unplaced >= 0) announce(batches.splice(unplaced));
   let first = batches.length;
   for (let i = first - 1, bytes = 0; i >= 0; i--) {
-    const { topic, payloads, holders, at, after } = batches[i]!;
-    // An event behind queued gossip has no place in the order yet.
-    if ((bytes += payloads.length) > UNCONFIRMED_BYTES || after.last() === Infinity) break;
+    const { topic, payloads, holders, at } = batches[i]!;
+    if ((bytes += payloads.length) > UNCONFIRMED_BYTES) break;
     const isRecent = bytes <= RECENT_BYTES && now - at < RECENT_MS;
     if (holders > 0 || (isRecent && !topic.zones?.every(each => each === emptyZone))) first = i;
   }
-  const earlier = new Positions();
-  for (const { topic, sequence, at } of lane.expired.all) earlier.record(topic, sequence, at);
-  for (const batch of batches.slice(0, first))
-    forEachTopic(batch, (topic, last) => earlier.record(topic, last, batch.at));
-  announce(earlier);
+  announce(batches.slice(0, first), lane.expired.all);
   for (const batch of batches.slice(first).flatMap(each => (each.topics === undefined ? each : splitBatch(each)))) {
     const header = { flags: Flag.farewell, epoch: 0, previous: 0, after: batch.after.last(), ageMs: now - batch.at };
     notices.send(undefined, Kind.events, batch.last, encodeEvents({ ...batch, ...header }));
