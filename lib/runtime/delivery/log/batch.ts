@@ -28,6 +28,8 @@ export interface Batch {
   unsent: number;
   /** Whether a listener has confirmed it, or it was counted as undelivered. */
   isSettled: boolean;
+  /** Whether a backlog has dropped it although its listener wanted it. */
+  isDropped: boolean;
   /** The memory of its payloads, if a later batch may reuse that. Unset when a unicast queue might outlast the backlogs. */
   page: Uint8Array | undefined;
 }

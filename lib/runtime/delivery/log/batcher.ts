@@ -71,6 +71,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       holders: 0,
       unsent: 0,
       isSettled: false,
+      isDropped: false,
       page,
     });
     if (topic !== batch.topic) batch.topics ??= Array<Topic>(batch.count).fill(batch.topic);

@@ -77,10 +77,11 @@ export class EventLog {
   /** A backlog has let go of the batch. `unwanted`: its listener has left, or stopped listening. */
   release(batch: Batch, outcome: 'confirmed' | 'unwanted' | 'dropped'): void {
     batch.holders--;
+    batch.isDropped ||= outcome === 'dropped';
     if (outcome !== 'confirmed') batch.page = undefined;
     if (batch.isSettled || (outcome !== 'confirmed' && batch.holders > 0)) return;
     this.settle(batch);
-    if (outcome === 'dropped') this.onUndelivered(batch.count);
+    if (batch.isDropped && outcome !== 'confirmed') this.onUndelivered(batch.count);
   }
 
   /** Requires that a backlog holds the batch, or just did. */
