@@ -1,0 +1,228 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { NEST_NAMESPACE } from '../../../../lib/runtime/base/reserved-names.js';
+import { Catalog } from '../../../../lib/runtime/directory/profile.js';
+import { encodeAge, FAILED } from '../../../../lib/runtime/messaging/group-messages.js';
+import { Kind } from '../../../../lib/runtime/messaging/messages.js';
+import { isPending, Lab, times } from './lab.js';
+
+const WORKER = { names: null, groups: ['g a'] };
+let lab;
+beforeEach(() => {
+  lab = new Lab();
+});
+
+const emit = ({ pattern = 'a', zones, bytes = 1, ...target } = {}) =>
+  lab.groups.services.emit({ service: 'shop', timeoutMs: 1_000, ...target }, pattern, zones, Buffer.alloc(bytes));
+/** Resolves with the error, if any. */
+const confirm = target => emit({ confirm: true, ...target }).catch(error => error);
+const reasons = () => lab.losses.map(({ reason }) => reason);
+
+/** Has the members register the emitter, and returns the number of events that each then has. */
+function transmit() {
+  lab.pass(0);
+  times(lab.members.size, () => {
+    for (const each of lab.members.values())
+      for (const { id } of each.take('groupRegister')) each.send('groupRegistered', id, encodeAge(0));
+    lab.pass(0);
+  });
+  return [...lab.members.values()].map(({ inbox }) => inbox.filter(({ kind }) => kind === Kind.groupEvent).length);
+}
+
+function finish(member, body) {
+  for (const { id } of member.take('groupEvent')) member.send('groupDone', id, body);
+}
+
+describe('an event for one service', () => {
+  it('goes to one member of each group, and to each replica that handles it in its zones', () => {
+    for (const member of [
+      [WORKER],
+      [WORKER],
+      [],
+      [{ names: [], wildcards: ['*'] }],
+      [{ names: ['b'] }],
+      [{}, { zone: 'us' }],
+      [{}, { service: 'mail' }],
+    ])
+      lab.add(...member);
+    expect([emit({ zones: ['eu'] }), transmit()]).toEqual([undefined, [1, 0, 1, 1, 0, 0, 0]]);
+    lab.pass(2_000);
+    expect([reasons(), lab.logs, lab.meter.count, lab.fetched.size]).toEqual([[], [], 1, 0]);
+  });
+
+  it('goes to the handlers of this node', () => {
+    lab.self.setProfile({ names: null });
+    lab.ownGroups.listen(() => true, { names: ['a'], wildcards: [] });
+    emit();
+    expect(lab.groups.metrics.groupEventsSent).toBe(1);
+  });
+
+  it('waits for a handler, and keeps its place', () => {
+    emit();
+    emit({ pattern: 'b' });
+    const member = lab.add();
+    emit();
+    transmit();
+    lab.pass(1_000);
+    expect([member.take('groupEvent').map(({ sequence }) => sequence), reasons()]).toEqual([[1, 3], ['noMember']]);
+  });
+
+  it('waits while the only replica drains', () => {
+    lab.add({ handling: { draining: true } });
+    emit();
+    expect(transmit()).toEqual([0]);
+  });
+
+  it('waits for the join, and slows the emitter above 1 MiB', async () => {
+    lab = new Lab({ isReady: false });
+    lab.isJoining = true;
+    lab.add();
+    const waits = [emit(), emit({ bytes: 2 ** 20 })];
+    expect(await Promise.all(waits.map(isPending))).toEqual([false, true]);
+    lab.pass(50);
+    expect([transmit(), await isPending(waits[1])]).toEqual([[0], false]);
+    lab.isJoining = false;
+    lab.pass(25);
+    expect([transmit(), emit({ pattern: 'b', bytes: 2 ** 21 })]).toEqual([[2], undefined]);
+  });
+
+  it('is given up when memory is full or the node stops, however many services there are', () => {
+    lab = new Lab({ maxSendQueueBytes: 10_000 });
+    times(300, i => emit({ bytes: 6_000, service: `s${i}` }));
+    lab.groups.stop();
+    expect(reasons()).toEqual([...times(299, () => 'full'), 'closed']);
+  });
+
+  it('waits for the successor of its only replica', () => {
+    const member = lab.add();
+    emit();
+    member.become('left');
+    lab.pass(100);
+    lab.add();
+    expect([transmit(), reasons()]).toEqual([[0, 1], []]);
+  });
+
+  it.each([
+    ['release 0.4.0', [{ revision: 0 }], ['unsupported'], 0],
+    ['release 0.3.0', [{ hasInterest: false }, { isOld: true }], ['unsupported'], 0],
+    ['a group of release 0.3.0', [{ ...WORKER, hasInterest: false }, { isOld: true }], [], 1],
+    ['a group of release 0.4.0', [{ ...WORKER, revision: 0 }], [], 0],
+    ['a group and other handlers of release 0.4.0', [{ ...WORKER, names: ['b'], revision: 0 }], [], 0],
+    ['a group that is starting', [{ ...WORKER, hasInterest: false }], [], 0],
+  ])('to %s is reported as far as it cannot arrive', (_, member, lost, warnings) => {
+    lab.add(...member);
+    emit();
+    expect([reasons(), lab.fetched.size]).toEqual([lost, member.length - 1]);
+    emit({ timeoutMs: 5 });
+    expect(lab.logs).toHaveLength(warnings);
+  });
+
+  it.each([
+    ['responsive', 2 ** 27, true],
+    ['silent', 2 ** 27, false],
+    ['silent', 5e6, true],
+  ])('to a %s replica, with %i bytes of memory, slows the emitter: %s', (path, maxSendQueueBytes, waits) => {
+    lab = new Lab({ maxSendQueueBytes });
+    const { id } = lab.add({}, { path });
+    emit({ bytes: 2 ** 22 });
+    lab.delivery.stop();
+    expect(lab.waits).toEqual(waits ? [`"a" for ${id}`] : []);
+  });
+});
+
+describe('a confirmed event', () => {
+  it('resolves when all recipients have run it, even at a closing emitter', async () => {
+    const members = [lab.add(), lab.add(WORKER)];
+    const outcome = confirm();
+    transmit();
+    lab.groups.beginHandover();
+    finish(members[0]);
+    expect([await isPending(outcome), members[1].take('groupRelease')]).toEqual([true, []]);
+    finish(members[1]);
+    expect([await outcome, lab.meter.count]).toEqual([undefined, 1]);
+  });
+
+  it('names the recipient that failed', async () => {
+    const member = lab.add(WORKER);
+    const outcome = confirm({ bytes: 2 ** 22 });
+    transmit();
+    finish(member, FAILED);
+    expect((await outcome).message).toContain(`may have run: in queue group "g", at ${member.id}, a handler failed`);
+  });
+
+  it('is withdrawn from its member at the timeout', async () => {
+    const outcome = confirm();
+    const member = lab.add();
+    transmit();
+    lab.pass(1_000);
+    expect([reasons(), member.take('groupWithdraw').length, (await outcome).mayHaveRun]).toEqual([
+      ['timeout'],
+      1,
+      true,
+    ]);
+  });
+
+  it.each([
+    [2, [1]],
+    [1, [0]],
+  ])('is withdrawn from a queue of %i at the timeout', async (count, left) => {
+    lab.add(WORKER);
+    times(count, () => [confirm(), lab.pass(1_000 / count)]);
+    expect([reasons(), transmit()]).toEqual([['timeout'], left]);
+  });
+
+  it.each([
+    ['has left', undefined, member => member.become('left')],
+    ['no longer handles it', undefined, member => member.announce({ names: null })],
+    ['is down', true, member => member.become('down')],
+  ])('that has run elsewhere, if a replica %s, fails: %s', async (_, fails, act) => {
+    const [member, silent] = [lab.add(), lab.add({}, { path: 'silent' })];
+    const outcome = confirm();
+    transmit();
+    finish(member);
+    act(silent);
+    lab.pass(0);
+    expect([await isPending(outcome), (await outcome)?.mayHaveRun]).toEqual([false, fails]);
+  });
+
+  it.each([false, true])('does not run again when another replica leaves (failed before: %s)', async hasFailed => {
+    const [member, silent] = [lab.add(), lab.add({}, { path: 'silent' })];
+    const outcome = confirm();
+    transmit();
+    if (hasFailed) finish(member, FAILED);
+    silent.become('left');
+    expect([transmit(), await isPending(outcome)]).toEqual([[hasFailed ? 0 : 1, 0], !hasFailed]);
+  });
+
+  it.each([
+    [0, ['noMember']],
+    [600_000, []],
+  ])('%i ms after a group has lost its members fails with %j', (ms, lost) => {
+    const [member, worker] = [lab.add(), lab.add(WORKER)];
+    const run = () => {
+      confirm();
+      transmit();
+      finish(member);
+      finish(worker);
+      lab.pass(1_000);
+    };
+    run();
+    worker.become('left');
+    run();
+    lab.pass(ms);
+    lab.losses.length = 0;
+    run();
+    expect(reasons()).toEqual(lost);
+  });
+
+  it.each([
+    ['no member of the service handles', () => lab.add({ names: ['b'] })],
+    ['this node has not joined', () => (lab.isJoining = true)],
+    ['no such service', () => (lab.absence = 'no such service')],
+    ['the service has a @MessagePattern()', () => (lab.add().catalog = new Catalog([`${NEST_NAMESPACE}\0a`], []))],
+  ])('that finds nobody explains: %s', async (text, act) => {
+    act();
+    const outcome = confirm();
+    lab.pass(1_000);
+    expect((await outcome).message).toContain(`did not run: ${text}`);
+  });
+});
