@@ -249,7 +249,7 @@ export class DirectSender {
   makeRoom({ listeners }: Audience, payloadBytes: number, now: number): void {
     const bytes = payloadBytes + ENTRY_BYTES;
     const limit = this.settings.maxSendQueueBytes;
-    while (this.log.waiting > 0 && this.log.waitingMemory + bytes > limit) {
+    while (this.log.waitingMemory + bytes > limit) {
       const unpaced = [...this.active].filter(
         each => each.backlog.waitingMemory > 0 && (each.isOutrun || each.isAbandoned(now)),
       );

@@ -165,3 +165,24 @@ it.each([
     expect(lab.gossiped).toEqual(gaps);
   },
 );
+
+it('a member of an earlier release that was known sees no gap when it returns', () => {
+  const old = lab.add({}, { isOld: true });
+  lab.pass(5_000);
+  lab.emit();
+  old.become('up');
+  times(2, () => old.become('left'));
+  expect(lab.gossiped).toEqual([]);
+});
+
+it('a raw broadcast is not matched against groups', () => {
+  lab.add({ names: null, groups: ['g *'] });
+  lab.emit(null);
+  expect([lab.groups.pending, lab.unhandled]).toEqual([0, []]);
+});
+
+it('direct events share the lane of queue groups, so that both stay in order', () => {
+  const member = lab.add();
+  lab.emit();
+  expect(member.take()[0].lane).toBe(Number.MAX_SAFE_INTEGER);
+});

@@ -119,3 +119,11 @@ describe('a farewell', () => {
     expect(other.missed).toMatchObject([{ reason: 'lost' }]);
   });
 });
+
+it('a closing emitter does not wait for a listener that has confirmed without a poll', () => {
+  lab.sender.beginClose(lab.time);
+  lab.emit();
+  lab.pass(1);
+  listener.confirm(1);
+  expect(lab.delivery.countUnconfirmed(lab.time)).toBe(0);
+});

@@ -91,9 +91,11 @@ describe('a listener', () => {
     start({}, { maxBytes: 1_024 });
     lab.queueEvent('a', 1_024);
     lab.emit('a', 1_024);
+    lab.emit('a', 1_024);
     lab.emit('a', 1_025);
     expect(listener.take().map(({ payloads, flags }) => [payloads.length, flags & Flag.tooLarge])).toEqual([
       [2_056, 0],
+      [1_028, 0],
       [0, Flag.tooLarge],
     ]);
   });
@@ -213,17 +215,17 @@ describe('an emit', () => {
   });
 });
 
-describe('a slow listener', () => {
-  function race({ fields, last = 20, report, act } = {}) {
-    const fast = lab.add({}, fields);
-    act?.(fast);
-    burst(20);
-    fast.confirm(last, report);
-    listener.confirm(1);
-    lab.pass(1_000);
-    fast.become('left');
-  }
+function race({ fields, last = 20, report, act } = {}) {
+  const fast = lab.add({}, fields);
+  act?.(fast);
+  burst(20);
+  fast.confirm(last, report);
+  listener.confirm(1);
+  lab.pass(1_000);
+  fast.become('left');
+}
 
+describe('a slow listener', () => {
   it.each([
     ['a tool', { fields: TOOL }],
     ['busy', { report: { isBusy: true } }],
@@ -349,12 +351,13 @@ it('the confirmation of a tool does not count', () => {
   expect(lab.sender.discardUnconfirmed()).toBe(1);
 });
 
+const detoured = () =>
+  listener
+    .take()
+    .filter(({ isGossiped }) => isGossiped)
+    .map(({ last, count }) => (count ? last : 'poll'));
+
 describe('around a silent path', () => {
-  const detoured = () =>
-    listener
-      .take()
-      .filter(({ isGossiped }) => isGossiped)
-      .map(({ last, count }) => (count ? last : 'poll'));
   beforeEach(() => {
     times(3, () => lab.emit('a', 10_000));
     lab.pass(500);
@@ -494,4 +497,112 @@ describe('a new listener', () => {
     lab.pass(1_000);
     expect(listener.inbox).toMatchObject([{ isGossiped: true, greeting: [0, lab.time, 0] }]);
   });
+});
+
+describe('a backlog', () => {
+  it('of a followed listener does not expire', () => {
+    burst(5);
+    lab.pass(60_000);
+    listener.confirm(3);
+    expect([listener.takeEvents(), lab.leftBehind]).toEqual([[1, 2, 3, 4, 5], []]);
+  });
+
+  it('of a silent listener expires, and the listener is still probed', () => {
+    lab.emit();
+    listener.setPath('silent');
+    lab.pass(31_000);
+    listener.take();
+    lab.pass(5_000);
+    expect([lab.leftBehind, listener.take()]).toMatchObject([['silent'], [{ count: 0, previous: 1 }]]);
+  });
+
+  it('is sent again from a reported gap', () => {
+    times(2, () => lab.emit());
+    listener.confirm(1, { wish: 'gap' });
+    expect(listener.takeEvents()).toEqual([1, 2, 2]);
+  });
+
+  it('that has expired at a member that is down is announced once gossip works', () => {
+    lab.emit();
+    listener.take();
+    listener.become('down');
+    bystander.setPath('silent');
+    lab.pass(40_000);
+    bystander.setPath('responsive');
+    lab.pass(5_000);
+    expect(listener.take()).toMatchObject([{ count: 0, previous: 1, isGossiped: true }]);
+  });
+
+  it('is copied for the stream only if a batch needs fragments', () => {
+    lab.emit();
+    burst(1);
+    expect(listener.take().map(({ prefix }) => prefix.length > 0)).toEqual([true, false]);
+  });
+});
+
+describe('a poll', () => {
+  it('is not repeated once it is answered', () => {
+    lab.emit();
+    lab.pass(5_900);
+    listener.confirm(1);
+    lab.pass(10_000);
+    expect(flagged(Flag.report)).toHaveLength(1);
+  });
+
+  it('that is not answered is repeated with the next event', () => {
+    lab.emit();
+    listener.confirm(1);
+    lab.pass(5_000);
+    listener.take();
+    lab.emit();
+    expect(flagged(Flag.report)).toHaveLength(1);
+  });
+
+  it.each([
+    [false, 1],
+    [true, 0],
+  ])('names the last gossiped event unless that is queued: %s', (areLinksFull, after) => {
+    lab.areLinksFull = areLinksFull;
+    lab.gossip();
+    listener.confirm(0, { wish: 'idle' });
+    expect(listener.take()).toMatchObject([{ after }]);
+  });
+
+  it.each([
+    ['is down', () => listener.become('down')],
+    ['is being probed', () => [listener.setPath('silent'), lab.pass(1_000)]],
+  ])('is not sent to a member that %s', (_, act) => {
+    lab.emit();
+    act();
+    listener.take();
+    lab.sender.beginClose(lab.time);
+    expect(listener.take()).toEqual([]);
+  });
+});
+
+it('a listener that was left behind is not followed before it has confirmed its gap', async () => {
+  race();
+  lab.pass(30_000);
+  listener.confirm(4);
+  expect(await isPending(burst(5))).toBe(false);
+});
+
+it('a member that is down is not probed again when its stream is discarded', () => {
+  lab.emit();
+  listener.become('down');
+  lab.pass(1_000);
+  listener.take();
+  listener.setPath('responsive');
+  listener.discardStream();
+  lab.pass(10_000);
+  expect(listener.take()).toEqual([]);
+});
+
+it('a new listener sees a gap for expired events of more patterns than the log remembers', () => {
+  start({ cacheBytes: 1 });
+  lab.emit('c.first');
+  const late = lab.add({ wildcards: ['c.*'] });
+  times(1_024, i => lab.emit(`c.${i}`));
+  late.confirm(0, { epoch: 0, since: 0 });
+  expect(late.take()[0].previous).toBeGreaterThan(0);
 });

@@ -106,3 +106,20 @@ it('a listener asks for the events that it lacks, and takes just those, in order
       other.send('eventsRelayed', last, Buffer.concat([Buffer.from(id, 'hex'), encodeEvent(last)]));
   expect(lab.delivered).toEqual(['d1', 'd2', 'd3', 'd4', 'd5']);
 });
+
+it.each([
+  [2_048, 128],
+  [65_536, 200],
+])('of 200 events that are views of %i-byte buffers, %i are kept, in at most 256 KiB', (bytes, count) => {
+  const buffers = times(200, i => {
+    const [event, buffer] = [encodeEvent(4 + i), new Uint8Array(bytes)];
+    buffer.set(event);
+    emitter.send('events', 4 + i, buffer.subarray(0, event.length));
+    return buffer.buffer;
+  });
+  const [{ kept }] = lab.delivery.receiver.inboxesOf(emitter.id);
+  expect(askFor(3)).toHaveLength(count);
+  expect(
+    bytes * kept.toArray().filter(({ message }) => buffers.includes(message.payloads.buffer)).length,
+  ).toBeLessThanOrEqual(2 ** 18);
+});

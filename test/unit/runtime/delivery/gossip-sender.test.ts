@@ -289,3 +289,93 @@ it('a fence names the direct events since the last one, and is repeated for a ne
       .map(({ offset, positions }) => [offset, ...positions.map(({ topic }) => topic.pattern)]),
   ).toEqual([[1, 'b'], [2, 'c'], [2]]);
 });
+
+it('an emit at the lead waits for over a second, however small its event is', async () => {
+  times(10, () => [burst(10, 1), lab.pass(200)]);
+  const wait = burst(1, 1);
+  times(6, () => [listener.reportGossip(1), lab.pass(200)]);
+  expect([await isPending(wait), lab.queue.length]).toEqual([true, 0]);
+});
+
+it('a steady stream is not held for the listener that an earlier burst was held for', () => {
+  burst(101);
+  listener.reportGossip(101);
+  lab.queue.retry();
+  times(12, () => [lab.pass(200), listener.reportGossip(101), burst(10, 1)]);
+  expect(lab.queue.length).toBe(0);
+});
+
+it('a burst goes on as long as events are queued', () => {
+  burst(101);
+  lab.pass(300);
+  lab.queue.retry();
+  listener.reportGossip(101);
+  lab.queue.retry();
+  listener.reportGossip(102, FULL);
+  burst(1);
+  expect(lab.queue.length).toBe(1);
+});
+
+it('gossiped events of one turn count once against the room of handlers', async () => {
+  listener.reportGossip(1, { eventLimit: 50, handlers: [200, 20] });
+  expect(await isPending(Promise.all(times(20, () => lab.queueEvent())))).toBe(false);
+});
+
+it('a silent listener is followed again only when it reports', async () => {
+  burst(1);
+  listener.reportGossip(2);
+  burst(200);
+  lab.pass(1_000);
+  lab.queue.retry();
+  lab.pass(3_000);
+  lab.queue.retry();
+  burst(1);
+  lab.pass(400);
+  expect([lab.leftBehind, await isPending(burst(1))]).toEqual([['silent'], false]);
+});
+
+it.each([
+  [{}, []],
+  [{ eventLimit: 500, handlers: [0, 500] }, ['slow']],
+])('a listener that takes seven times as long as the others and reports %j is judged %j', (report, verdict) => {
+  fast.reportGossip(1);
+  listener.reportGossip(1, report);
+  for (let last = 101; last < 1_000; last += 100) {
+    burst(100);
+    lab.pass(140);
+    fast.reportGossip(last);
+    times(4, () => [listener.reportGossip(last - 100, report), lab.pass(210)]);
+    listener.reportGossip(last, report);
+  }
+  expect(lab.leftBehind).toEqual(verdict);
+});
+
+it('an old member without handlers is a yardstick for a channel', () => {
+  const old = lab.add(null, { isOld: true });
+  lab.emit(null, 1, [CHANNEL]);
+  listener.reportGossip(2, { isHandling: true });
+  old.reportGossip(2);
+  times(20, () => lab.emit(null, 100_000, [CHANNEL]));
+  old.reportGossip(22);
+  times(6, () => [listener.reportGossip(3), lab.pass(200)]);
+  expect(lab.leftBehind).toEqual(['slow']);
+});
+
+it('a direct event follows the gossip that its listener wants, also after gossip for others', () => {
+  lab.gossip('b');
+  lab.emit('b');
+  expect(bystander.take()).toMatchObject([{ after: 2 }]);
+});
+
+it('a lane forgets that it was handled once its events are evicted', () => {
+  listener.reportGossip(1, { isHandling: true });
+  poller.evicted = 1;
+  lab.pass(5_000);
+  const old = lab.add(null, { isOld: true });
+  burst(1);
+  for (const each of [listener, old]) each.reportGossip(2);
+  burst(20, 100_000);
+  old.reportGossip(22);
+  times(6, () => [listener.reportGossip(3), lab.pass(200)]);
+  expect(lab.leftBehind).toEqual(['slow']);
+});

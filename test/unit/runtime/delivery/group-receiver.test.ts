@@ -119,3 +119,21 @@ it.each([
   act();
   expect(lab.groups.countUnconfirmed(lab.time)).toBe(0);
 });
+
+it('an emitter that is gone is remembered only while its events run', () => {
+  send(1);
+  events[0].end(false);
+  emitter.discardStream();
+  send(2);
+  emitter.discardStream();
+  events[1].end(false);
+  send(3);
+  send(4);
+  expect(new Set(events.map(({ from }) => from)).size).toBe(3);
+});
+
+it('an idle emitter is told of a drain', () => {
+  send(1);
+  lab.groups.beginDrain();
+  expect(answers()).toEqual(['groupLeaving']);
+});

@@ -309,3 +309,41 @@ describe('a registration', () => {
     expect(got(second)).toEqual([3]);
   });
 });
+
+it('the balancer learns which events have failed', () => {
+  for (const answer of [['groupDone', FAILED], ['groupDropped']]) {
+    lab.emit();
+    finish(first, ...answer);
+  }
+  expect(lab.outcomes).toEqual(['replied', 'failed', 'failed']);
+});
+
+it('an event does not wait behind the pattern of a silent member during the join', () => {
+  second.announce({ names: null, groups: ['g b'] });
+  first.path = 'silent';
+  lab.isJoining = true;
+  lab.emit('a');
+  lab.emit('b');
+  expect(got(second)).toEqual([3]);
+});
+
+it('an emit waits for a responsive member that has not registered the emitter yet', async () => {
+  first.discardStream();
+  expect(await isPending(lab.emit('a', 2 ** 22))).toBe(true);
+});
+
+it('an emit stops waiting when the member that has refused events has finished the rest', async () => {
+  start(WORKER, { maxSendQueueBytes: 100_000 });
+  lab.emit();
+  const wait = lab.emit('a', 60_000);
+  first.send('groupRefused', first.inbox.pop().id);
+  lab.pass(0);
+  finish(first);
+  expect(await isPending(wait)).toBe(false);
+});
+
+it('an emit stops waiting when its only event has run', async () => {
+  const wait = lab.emit('a', 2 ** 22);
+  finish(first);
+  expect(await isPending(wait)).toBe(false);
+});

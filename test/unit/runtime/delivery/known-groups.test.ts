@@ -106,12 +106,12 @@ describe('a new group', () => {
   });
 });
 
+const isLearning = () => lab.groups.emitter.fetchMissingGroups(lab.time);
+
 describe('a new emitter', () => {
   beforeEach(() => {
     lab = new Lab({ isReady: false });
   });
-
-  const isLearning = () => lab.groups.emitter.fetchMissingGroups(lab.time);
 
   it('owes all its events to the groups that it finds', () => {
     lab.emit();
@@ -247,4 +247,24 @@ describe('a lookup', () => {
     times(1_024, i => known.find(`c.${i}`));
     expect(known.find('a')).not.toBe(first);
   });
+});
+
+it('earlier events that do not fit the memory are reported to the emitter', () => {
+  lab = new Lab({ maxSendQueueBytes: 10_000 });
+  times(2, () => lab.emit('a', 6_000));
+  expect([answer(join(), 100), lab.losses]).toMatchObject([[1], [{ reason: 'full' }]]);
+});
+
+it('a vacancy of one group does not limit the catch-up of another', () => {
+  emitEachSecond(1);
+  answer(join(['h b']), 0);
+  lab.engine.members[0].become('left');
+  expect(answer(join(), 2_000)).toEqual([1]);
+});
+
+it('an emitter that never learns all members stops polling', () => {
+  lab.isJoining = true;
+  lab.emit();
+  lab.pass(60_000);
+  expect(lab.isIdle).toBe(true);
 });

@@ -108,7 +108,7 @@ class Member {
     return this.take().flatMap(({ last, count }) => times(count, i => last - count + 1 + i));
   }
 
-  /** @param names null if it does not listen. @param groups each as "group pattern". */
+  /** @param names null if it does not listen, or "all". @param groups each as "group pattern". */
   setProfile({
     names = ['a'],
     wildcards = [],
@@ -120,7 +120,10 @@ class Member {
     maxBytes = 2 ** 24,
     hasInterest = true,
   } = {}) {
-    const entries = names === null ? [] : lanes.map(lane => [lane, new LaneInterest(epoch, { names, wildcards })]);
+    const entries =
+      names === null
+        ? []
+        : lanes.map(lane => [lane, new LaneInterest(epoch, names === 'all' ? undefined : { names, wildcards })]);
     const keys = isPattern =>
       groups.filter(each => each.includes('*') === isPattern).map(each => groupService(...each.split(' ')).key);
     this.catalog = new Catalog(
@@ -227,6 +230,7 @@ export class Lab extends Clock {
   readonly waits = [];
   readonly logs = [];
   readonly drops = [];
+  readonly outcomes = [];
   readonly fetched = new Set();
   readonly meter = { count: 0, errors: 0 };
   readonly counters = new Proxy(
@@ -390,10 +394,11 @@ function createEngine(lab) {
   };
 }
 
+const fits = ({ id, catalog }, query) =>
+  query.member ? id === query.member : catalog?.serves(query.service) && query.accepts?.(catalog) !== false;
+
 /** The router takes the first member that fits. */
 function createMessaging(lab) {
-  const fits = ({ id, catalog }, query) =>
-    query.member ? id === query.member : catalog?.serves(query.service) && query.accepts?.(catalog) !== false;
   const candidatesOf = query =>
     lab.engine.members.filter(each => fits(each, query)).map(member => ({ member, health: member }));
   return {
@@ -430,7 +435,14 @@ function createMessaging(lab) {
         const found = candidates.find(
           ({ member }) => member.path === 'responsive' && (query.member || !excluded?.includes(member.id)),
         );
-        return found ? { ...found, balancer: { candidates, assign() {} } } : 'unknown';
+        return found
+          ? {
+              ...found,
+              balancer: { candidates, assign: () => ({}), record: (_, outcome) => lab.outcomes.push(outcome) },
+            }
+          : candidates.length > 0
+            ? 'silent'
+            : 'unknown';
       },
     },
   };

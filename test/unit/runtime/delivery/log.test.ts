@@ -115,6 +115,7 @@ describe('the log', () => {
   ])('counts an event once that is %s and %s', (first, second, unconfirmed, lost) => {
     const [backlogs, batch] = [times(2, () => new Backlog(log)), seal(1)];
     for (const backlog of backlogs) backlog.push(batch);
+    expect(log.waiting).toBe(1);
     backlogs[0].removeWhile(() => true, first);
     expect([log.waiting, log.unconfirmed]).toEqual([1, unconfirmed]);
     backlogs[1].removeWhile(() => true, second);
@@ -157,9 +158,9 @@ it('the pool keeps about 2 MiB of free pages', () => {
   expect(times(2, take)).toEqual([3, -1]);
 });
 
-describe('the last gossiped event', () => {
-  const run = (sequence, queued = 0) => ({ sequence, queued });
+const run = (sequence, queued = 0) => ({ sequence, queued });
 
+describe('the last gossiped event', () => {
   it('depends on zone and interest', () => {
     const order = new GossipOrder()
       .append(run(1), undefined, new Set())

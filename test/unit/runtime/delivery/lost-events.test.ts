@@ -15,6 +15,7 @@ function lose(more) {
 
 it.each([
   [{}, 'Queue group "g": 1 event ("a") did not run'],
+  [{ reason: 'closed', explanation: 'why' }, 'did not run: why'],
   [{ service: 's' }, 'Queue group "g" of service "s":'],
   [{ service: 's', group: undefined }, 'Service "s":'],
   ...[{ mayHaveRun: true }, { reason: 'closed' }, { reason: 'memberLost' }].map(each => [each, 'may not have run']),

@@ -107,17 +107,17 @@ it('messages of other kinds are left alone', () => {
   expect([lab.delivery.receive({ kind: 200 }), lab.drops]).toEqual([false, []]);
 });
 
-describe('a notice', () => {
-  function transmit(to, bytes, choose = parts => parts, count = 1) {
-    const [parts, got] = [[], []];
-    const notices = new Notices(ID, { notify: part => parts.push(part) }, 3_000, (...notice) =>
-      got.push(notice[3].length),
-    );
-    times(count, () => notices.send(to, 1, 1, Buffer.alloc(bytes)));
-    for (const payload of choose(parts)) notices.receive({ origin: { id: 'b' }, payload });
-    return got;
-  }
+function transmit(to, bytes, choose = parts => parts, count = 1) {
+  const [parts, got] = [[], []];
+  const notices = new Notices(ID, { notify: part => parts.push(part) }, 3_000, (...notice) =>
+    got.push(notice[3].length),
+  );
+  times(count, () => notices.send(to, 1, 1, Buffer.alloc(bytes)));
+  for (const payload of choose(parts)) notices.receive({ origin: { id: 'b' }, payload });
+  return got;
+}
 
+describe('a notice', () => {
   it('reaches its addressee, if it is within the limit', () => {
     expect([transmit(ID, 3_000), transmit(undefined, 1), transmit('b'.repeat(32), 1), transmit(ID, 3_001)]).toEqual([
       [3_000],

@@ -212,3 +212,13 @@ describe('patience', () => {
     expect(patience.charge(1_000, 0, 3_000)).toBe(lasts);
   });
 });
+
+it('the hold of a carrier neither ends at the allowed level, nor resets it', () => {
+  emit(200);
+  clock.pass(1_000);
+  pacer.hold(worker, [worker], clock.time);
+  report(190);
+  expect(pacer.isWaiting(worker)).toBe(true);
+  clock.pass(1_000);
+  expect(waits(200)).toBe(false);
+});

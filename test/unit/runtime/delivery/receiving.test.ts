@@ -94,6 +94,7 @@ describe('direct events', () => {
 describe('missed', () => {
   it.each([
     ['a gap', 'delayed after 9 s', () => emitter.sendEvent(2)],
+    ['an event for an outdated interest', 'delayed after 9 s', () => [lab.listen(['b']), emitter.sendEvent(1)]],
     ['a poll after a gap', 'delayed after 25 s', () => poll(2)],
     ['a poll for an outdated interest', 'delayed after 25 s', () => [lab.listen(['b']), poll(0)]],
     ['held-back events', 'delayed after 25 s', () => emitter.sendEvent(1, { flags: Flag.more })],
@@ -210,9 +211,9 @@ describe('missed', () => {
   });
 });
 
-describe('the order of emission', () => {
-  const fence = a => emitter.sendPositions({ a }, { offset: 1 });
+const fence = a => emitter.sendPositions({ a }, { offset: 1 });
 
+describe('the order of emission', () => {
   it.each([true, false])('holds direct events for earlier gossip in an ordered lane: %s', isOrdered => {
     lab.isOrdered = isOrdered;
     emitter.sendEvent(2, { previous: 0, after: 1, flags: Flag.report });
@@ -310,9 +311,9 @@ describe('the order of emission', () => {
   });
 });
 
-describe('a request', () => {
-  const request = () => lab.delivery.receiver.holdRequest({ from: emitter.id }, () => lab.delivered.push('request'));
+const request = () => lab.delivery.receiver.holdRequest({ from: emitter.id }, () => lab.delivered.push('request'));
 
+describe('a request', () => {
   it('follows the events before it', () => {
     expect(request()).toBe(false);
     emitter.sendPositions({ a: 2 });
@@ -377,9 +378,9 @@ describe('handlers', () => {
   });
 });
 
-describe('a greeting', () => {
-  const greet = (epoch, after) => emitter.sendPositions({}, { greeting: [epoch, 50_000, after] });
+const greet = (epoch, after) => emitter.sendPositions({}, { greeting: [epoch, 50_000, after] });
 
+describe('a greeting', () => {
   it('is answered on the clock of the emitter', () => {
     emitter.gossip(1);
     lab.listen(['a', 'b']);
@@ -423,4 +424,29 @@ it('forgets the oldest of over 4,096 departed emitters', () => {
   departed.forEach((each, i) => each.sendPositions(i === 0 ? { a: 1 } : {}));
   emitter.sendEvent(1);
   expect([lab.delivered, lab.missed.map(({ reason }) => reason)]).toEqual([['d1'], ['overload']]);
+});
+
+it('a poll holds requests for the gossip that it names', () => {
+  poll(0, { after: 1 });
+  expect(request()).toBe(true);
+});
+
+it('a poll does not raise the sequences of later events', () => {
+  poll(5, { previous: 0 });
+  emitter.gossip(1);
+  expect(lab.sequences).toEqual([1]);
+});
+
+it('an unordered lane delivers gossip that a direct event has passed', () => {
+  lab.isOrdered = false;
+  emitter.sendEvent(2, { previous: 0, after: 1 });
+  emitter.gossip(1);
+  emitter.sendEvent(3);
+  expect(lab.delivered).toEqual(['d2', 'g1', 'd3']);
+});
+
+it('a poll for an outdated interest holds requests', () => {
+  lab.listen(['a', 'b']);
+  poll(0);
+  expect(request()).toBe(true);
 });

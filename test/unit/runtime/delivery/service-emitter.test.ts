@@ -103,6 +103,7 @@ describe('an event for one service', () => {
 
   it.each([
     ['release 0.4.0', [{ revision: 0 }], ['unsupported'], 0],
+    ['a raw listener of release 0.4.0', [{ names: 'all', revision: 0 }], ['unsupported'], 0],
     ['release 0.3.0', [{ hasInterest: false }, { isOld: true }], ['unsupported'], 0],
     ['a group of release 0.3.0', [{ ...WORKER, hasInterest: false }, { isOld: true }], [], 1],
     ['a group of release 0.4.0', [{ ...WORKER, revision: 0 }], [], 0],
@@ -225,4 +226,78 @@ describe('a confirmed event', () => {
     lab.pass(1_000);
     expect((await outcome).message).toContain(`did not run: ${text}`);
   });
+});
+
+it('events for one service keep their order when it appears', () => {
+  const member = lab.add({ names: ['b'] });
+  emit({ pattern: 'b' });
+  transmit();
+  emit();
+  member.announce();
+  emit();
+  transmit();
+  expect(member.take('groupEvent').map(({ sequence }) => sequence)).toEqual([1, 2, 3]);
+});
+
+it('events for different zones have different recipients', () => {
+  for (const zone of ['eu', 'us']) lab.add({}, { zone });
+  for (const zone of ['eu', 'us']) emit({ zones: [zone] });
+  expect(transmit()).toEqual([1, 1]);
+});
+
+it('waiting events keep their recipients when another member changes', () => {
+  lab.add();
+  lab.add(WORKER);
+  emit();
+  lab.add({ names: null });
+  expect(transmit()).toEqual([1, 1, 0]);
+});
+
+it('a replica that does not register the emitter holds up the others for 100 ms', () => {
+  const [, other] = [lab.add(), lab.add()];
+  emit();
+  lab.pass(100);
+  expect(other.take('groupRegister')).toHaveLength(1);
+});
+
+it('a replica that refuses one pattern still gets the others', () => {
+  const member = lab.add({ names: ['a', 'b'] });
+  emit();
+  transmit();
+  member.send('groupRefused', member.inbox.pop().id);
+  emit({ pattern: 'b' });
+  expect(member.inbox).toMatchObject([{ pattern: 'b' }]);
+});
+
+it('an event that a replica no longer handles goes to its successor', () => {
+  const member = lab.add();
+  emit();
+  transmit();
+  member.announce({ names: null });
+  lab.add();
+  lab.pass(0);
+  member.send('groupRefused', member.inbox.pop().id);
+  lab.pass(0);
+  expect(transmit()).toEqual([0, 1]);
+});
+
+it('an idle service and its vacant groups are forgotten after 256 others', () => {
+  const members = [lab.add(), lab.add(WORKER)];
+  emit();
+  transmit();
+  members.forEach(each => finish(each));
+  members[1].become('left');
+  times(256, i => emit({ service: `s${i}` }));
+  emit();
+  expect(lab.groups.pending).toBe(257);
+});
+
+it('an emit does not wait for a replica that has just fallen silent', () => {
+  const member = lab.add();
+  emit();
+  transmit();
+  const wait = emit({ bytes: 2 ** 22 });
+  member.path = 'silent';
+  member.send('groupDone', member.inbox[0].id);
+  return expect(isPending(wait)).resolves.toBe(false);
 });
