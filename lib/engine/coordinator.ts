@@ -139,6 +139,7 @@ export class Coordinator
       capabilities:
         Capability.unicast |
         Capability.fragments |
+        Capability.relay |
         (this.context.options.isObserver
           ? Capability.observer
           : Capability.positions | Capability.batches | Capability.flow | Capability.markers) |

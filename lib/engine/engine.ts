@@ -140,7 +140,14 @@ export class GwyhEngine {
   get unicast(): Readonly<
     Pick<
       Unicast,
-      'queuedBytes' | 'queuedFor' | 'queuedInLane' | 'busySince' | 'withdraw' | 'withdrawLane' | 'incompleteFrom'
+      | 'queuedBytes'
+      | 'queuedFor'
+      | 'queuedInLane'
+      | 'busySince'
+      | 'withdraw'
+      | 'withdrawLane'
+      | 'incompleteFrom'
+      | 'isRelayed'
     >
   > {
     return this.coordinator.unicast;

@@ -67,9 +67,12 @@ export class FrameDispatch {
           continue;
         case Frame.unicastData:
           unicast.onData(peer, reader, length, now);
-          break;
+          continue;
         case Frame.unicastAck:
-          unicast.onAck(peer, reader, now);
+          unicast.onAck(peer, reader, length, now);
+          continue;
+        case Frame.relayed:
+          unicast.onRelayed(peer, reader, now);
           break;
         case Frame.batch:
           dissemination.onBatch(peer, plaintext, start, reader, length, now);

@@ -138,7 +138,7 @@ export class GwyhNode {
     this.instance = this.parts.instance;
     this.meters = this.parts.meters;
     this.labels = this.parts.labels;
-    this.statusService = new StatusService(this, this.settings, id => this.engine?.peer(id));
+    this.statusService = new StatusService(this, this.settings, () => this.engine);
     warnOfOtherProjects(this, this.settings);
   }
 

@@ -9,6 +9,7 @@ export type EngineEvent =
   | ChannelEvent
   | UnicastEvent
   | UnicastPathEvent
+  | UnicastRelayedEvent
   | UnicastFailedEvent
   | MessageLostEvent
   | MissedEvent
@@ -276,6 +277,13 @@ interface UnicastPathEvent {
   readonly type: 'unicast_path';
   readonly id: NodeId;
   readonly state: PathState;
+}
+
+/** The direct path to a member is cut while a relay carries its stream, or it works again. */
+interface UnicastRelayedEvent {
+  readonly type: 'unicast_relayed';
+  readonly id: NodeId;
+  readonly isCut: boolean;
 }
 
 /** Messages to a member cannot be delivered, and the host must abandon them. `replaced`: another node has its address. */

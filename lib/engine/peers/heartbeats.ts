@@ -270,11 +270,11 @@ function replyTimeoutMs(peer: Peer, intervalMs: number): number {
 
 const REFUSED: Admission = { isAdmitted: false };
 
-/** Idle deadline of a peer. Any packet extends it for one that never was a link, as it may be sending members. */
+/** Idle deadline of a peer. The two sides may disagree on `wasLink`, so `Peer.isSessionCertain()` ignores it. */
 function idleUntil(peer: Peer): number {
   if (peer.isLink) return Infinity;
-  const until = peer.wasLink ? peer.heartbeat.linkedUntil + IDLE_PEER_MS : peer.lastReceivedAt + UNUSED_PEER_MS;
-  return Math.max(until, peer.unicastAt + IDLE_PEER_MS);
+  const until = peer.wasLink ? peer.heartbeat.linkedUntil + IDLE_PEER_MS : -Infinity;
+  return Math.max(until, peer.lastReceivedAt + UNUSED_PEER_MS, peer.unicastAt + IDLE_PEER_MS);
 }
 
 /**

@@ -7,6 +7,9 @@ import { FairQueue, LANES } from './fair-queue.js';
 export const Priority = { control: 0, event: 1, bulk: 2, repair: 3, ihave: 4, unicast: 5 } as const;
 export type Priority = (typeof Priority)[keyof typeof Priority];
 
+/** The lane of relayed unicast frames. They take turns with those of the peer's own stream, in lane 0. */
+export const RELAY_LANE = 1;
+
 /** Outbox capacity, bytes, unless `maxMessageBytes` needs more. Bounds the memory that a blocked peer holds. */
 export const OUTBOX_BYTES = 4 * 1024 * 1024;
 
@@ -57,6 +60,10 @@ export class Outbox {
 
   get unicastBytes(): number {
     return this.queueOf(Priority.unicast).bytes;
+  }
+
+  unicastBytesIn(lane: number): number {
+    return this.queueOf(Priority.unicast).bytesIn(lane);
   }
 
   /** Whether a message of this size, cut into segments, can wait here. */

@@ -16,6 +16,10 @@ import { Timeliness } from './timeliness.js';
 /** A link that was heard within this many ms is reachable. */
 export const RESPONSIVE_MS = 2_500;
 
+/** A peer keeps a session for 10 s after any packet, and for 60 s after a unicast frame. These leave a margin, ms. */
+const KEPT_MS = 9_000;
+const KEPT_AFTER_UNICAST_MS = 59_000;
+
 /**
  * A node with which this node has a session. It is a link if it is a feed or a subscriber.
  * Only `PeerTable` writes the fields, except where another owner is named. Times are monotonic ms.
@@ -114,6 +118,11 @@ export class Peer {
   /** Whether nothing waits for the peer, and congestion control is at rest. */
   isQuiet(now: number): boolean {
     return this.outbox.frames === 0 && this.flow.isQuiet(now);
+  }
+
+  /** Whether the peer is bound to have kept the session too. */
+  isSessionCertain(now: number): boolean {
+    return this.isLink || now - this.lastReceivedAt < KEPT_MS || now - this.unicastAt < KEPT_AFTER_UNICAST_MS;
   }
 
   supports(capability: number): boolean {

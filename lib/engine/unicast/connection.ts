@@ -2,13 +2,14 @@ import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
-import { Priority } from '../peers/outbox.js';
+import { Priority, RELAY_LANE } from '../peers/outbox.js';
 import type { Peer } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Transmits } from '../peers/transmits.js';
 import { Capability } from '../wire/hello-payload.js';
 import { MessagePackWriter } from '../wire/message-pack-writer.js';
 import {
+  RELAY_OVERHEAD,
   UNICAST_OVERHEAD,
   type UnicastAck,
   type UnicastData,
@@ -19,6 +20,7 @@ import { FRAGMENT_BYTES, InterleavedParser, PROBE_KIND } from './message-framing
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { PathMonitor } from './path-monitor.js';
 import { ReceiveStream } from './receive-stream.js';
+import { Route, type RouteHost, SEARCH_FRAMES } from './route.js';
 import { SendStream } from './send-stream.js';
 
 /** A body may exceed `maxMessageBytes` by this much, for names and for the runtime's own messages. */
@@ -37,7 +39,16 @@ const ACK_BYTES = 32_768;
  */
 const PATIENT_ACK_DELAY_MS = 200;
 const PATIENT_BYTES = 16_384;
-const LOSS_MEMORY_MS = 60_000;
+
+/**
+ * An event is lone if a patient ack would save little: it comes this many ms after the last, or after the ack's delay
+ * while the member sends no data that could carry the ack.
+ */
+const LONE_MS = 900;
+
+/** A prompt ack lets the handlers go first. Without it, the sender sends so many tail loss probes (RFC 8985). */
+const PROMPT_ACK_DELAY_MS = 0.25;
+const LOSS_PROBES = 3;
 
 /**
  * A message is sparse if it comes this long after the last and finds nothing in flight, or if it is patient. That keeps
@@ -84,18 +95,21 @@ export interface UnicastMessage {
   readonly isStable: boolean;
   /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
   readonly isPatient?: boolean | undefined;
+  /** Set for events, which may take relays. The loss of an urgent one is always noticed at once. */
+  readonly event?: { readonly isUrgent: boolean; readonly zones?: readonly string[] | undefined } | undefined;
   /** Another lane, whose present messages go first unless that takes too long. */
   readonly behind?: number | undefined;
 }
 
 /** What a connection needs from the table of all connections. */
-export interface ConnectionHost {
+export interface ConnectionHost extends RouteHost {
   /** The sum over all connections. */
   queuedBytes: number;
   readonly transmits: Pick<Transmits, 'sendAlone'>;
   /** Has `transmit()` called before the next datagram is packed. */
   activate(connection: Connection): void;
-  dial(id: NodeId, now: number): void;
+  /** Whether the member has answered a pending handshake since that time. */
+  isAnswering(id: NodeId, since: number): boolean;
   /** Asks other members to probe this one. Another `round` asks different ones. */
   probeIndirectly(id: NodeId, round: number): void;
 }
@@ -107,6 +121,7 @@ export class Connection {
   /** When `queuedBytes` was last 0. */
   busySince = 0;
   readonly path: PathMonitor;
+  readonly route: Route;
   readonly parser: InterleavedParser;
   private readonly incoming: ReceiveStream;
   private outgoing: SendStream | undefined;
@@ -117,8 +132,19 @@ export class Connection {
   private readonly timer = new Timer(now => this.timeout(now));
   private ackAt = Infinity;
   private retryAt = Infinity;
-  /** Whether everything that is queued was sent with `isPatient`. */
+  private lossProbeAt = Infinity;
+  private lossProbes = 0;
+  /** The stream offsets up to which data gets tail loss probes, and up to which its acks must not wait long. */
+  private urgentUntil = 0;
+  private impatientUntil = 0;
   private isPatient = false;
+  /** When an event was last sent, and data received. */
+  private eventAt = -Infinity;
+private receivedAt = -Infinity;
+  /** The relays that have brought data since the last ack. */
+  private readonly ackVia = new Set<NodeId>();
+  /** The session that direct data last came in, by its start. Frames that were sent without one are no loss. */
+  private connectedAt = -Infinity;
   private aheadBytes = MIN_AHEAD_BYTES;
   /** Whether the last message came long after the one before. */
   private isSparse = true;
@@ -136,6 +162,7 @@ export class Connection {
       events.push({ type: 'unicast', from: id, kind, id: message, body, length }),
     );
     this.incoming = new ReceiveStream(this.parser);
+    this.route = new Route(id, context, peers, host);
     this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
   }
 
@@ -150,15 +177,29 @@ export class Connection {
 
   /** Returns the message if it has to wait. */
   send(
-    { lane, kind, id, body, prefix, isStable, isPatient, behind }: UnicastMessage,
+    { lane, kind, id, body, prefix, isStable, isPatient, event, behind }: UnicastMessage,
     now: number,
   ): QueuedMessage | undefined {
-    const stream = this.openStream(now, isPatient === true && this.queuedBytes + body.length < PATIENT_BYTES);
+    const { route } = this;
+    const peer = this.peers.get(this.id);
+    const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
+    const isLossy = route.isLossy(now);
+    const stream = this.openStream(now, isPatient === true && isLight && !isLossy && !event?.isUrgent);
+    const isLone = now - this.eventAt > (now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS);
+    const isUrgent =
+      isLight && (event ? event.isUrgent || isLossy || isLone : isLossy && this.isSparse);
+    if (event !== undefined) {
+this.eventAt = now;
+route.role = 'emitter';
+}
+    if (event?.zones !== undefined) route.confine();
+    const isTimed = event !== undefined && this.queuedBytes < MAX_AHEAD_BYTES && route.prepare(peer, now);
+    // Only members with unicast listen to events.
     const isDirect =
       body.length <= FRAGMENT_BYTES &&
       this.queue?.isEmpty !== false &&
       this.takesMore(stream) &&
-      this.peers.get(this.id)?.supports(Capability.unicast) === true;
+      (peer?.supports(Capability.unicast) ?? event !== undefined);
     let queued: QueuedMessage | undefined;
     if (isDirect) stream.write(kind, id, body, prefix);
     else {
@@ -173,6 +214,10 @@ export class Connection {
       );
     }
     this.recount();
+    const end = stream.acked + this.queuedBytes;
+    if (!this.isPatient && (!isPatient || !isLight)) this.impatientUntil = end;
+    if (isUrgent || isTimed) stream.promptUntil = end;
+    if (isUrgent) this.urgentUntil = end;
     return queued;
   }
 
@@ -196,6 +241,7 @@ export class Connection {
   abandon(): void {
     this.bases.next = Math.max(this.bases.next, this.outgoing?.end ?? 0);
     this.outgoing = this.queue = this.bulkWriter = undefined;
+    this.route.reset();
     this.recount();
   }
 
@@ -209,22 +255,35 @@ export class Connection {
     if (this.outgoing === undefined) return;
     this.outgoing.probe();
     this.path.reconnected();
-    this.retryAt = Infinity;
+    this.route.confirmDirect();
+    this.restartTimers();
     this.host.activate(this);
   }
 
+  /** @param peer the member, or a relay. */
   receiveData(peer: Peer, data: UnicastData, now: number): void {
-    const expected = this.incoming.number + 1;
-    const result = this.incoming.receive(data);
+    const { incoming, route } = this;
+    const result = incoming.receive(data);
     if (result === 'refused') return this.context.counters.drop('unicast_window');
-    // The acks of a stream do the job of a broadcast's NACK.
-    if (data.number > expected) this.context.counters.repairsRequested++;
-    peer.unicastAt = now;
-    if (result === 'out_of_order' || this.incoming.unackedBytes >= (data.isPatient ? PATIENT_BYTES / 2 : ACK_BYTES)) {
+    peer.unicastAt = this.receivedAt = now;
+    if (peer.id !== this.id) {
+      route.role ??= 'listener';
+      this.ackVia.add(peer.id);
+      return this.host.activate(this);
+    }
+    if (data.number > incoming.directNumber + 1 && this.connectedAt === peer.connectedAt) {
+      // The acks of a stream do the job of a broadcast's NACK.
+      this.context.counters.repairsRequested++;
+      incoming.skipped += data.number - incoming.directNumber - 1;
+    } else if (data.number < incoming.directNumber) incoming.skipped--;
+    this.connectedAt = peer.connectedAt;
+    incoming.directNumber = Math.max(incoming.directNumber, data.number);
+    if (result === 'out_of_order' || incoming.unackedBytes >= (data.isPatient ? PATIENT_BYTES / 2 : ACK_BYTES)) {
       this.ackAt = now;
       this.host.activate(this);
     } else {
-      this.ackAt = Math.min(this.ackAt, now + (data.isPatient ? PATIENT_ACK_DELAY_MS : ACK_DELAY_MS));
+      const delayMs = data.isPrompt ? PROMPT_ACK_DELAY_MS : data.isPatient ? PATIENT_ACK_DELAY_MS : ACK_DELAY_MS;
+      this.ackAt = Math.min(this.ackAt, now + delayMs);
       this.wakeAt(this.ackAt);
     }
   }
@@ -233,9 +292,12 @@ export class Connection {
     const stream = this.outgoing;
     if (stream === undefined) return;
     peer.unicastAt = now;
+    if (ack.offset < stream.base) return;
+    if (peer.id === this.id) this.route.ackedDirectly(ack, now);
+    else this.route.ackedVia(peer, ack, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       this.path.acknowledged(now);
-      this.retryAt = Infinity;
+      this.restartTimers();
     }
     this.recount();
     if (this.queuedBytes === 0) return this.postponeTimer();
@@ -245,18 +307,31 @@ export class Connection {
 
   /** Tops up the peer's outbox. Returns false if data still waits for space there. */
   transmit(now: number): boolean {
-    const { id, outgoing } = this;
+    const { id, outgoing, route } = this;
     const peer = this.peers.get(id);
     let isDone = true;
     if (outgoing !== undefined && this.queuedBytes > 0) {
-      if (peer?.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
-      else if (peer !== undefined) this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
+      // Earlier releases take a prompt frame for a patient one.
+      if (peer?.supports(Capability.relay) === false) outgoing.promptUntil = this.urgentUntil = 0;
+      const relay = route.bypass(now);
+      if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
+      else if (peer === undefined) this.sendAround(outgoing, now);
+      else if (peer.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
+      else this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
+      route.endSearch();
       if (this.retryAt === Infinity) {
-        if (peer === undefined) this.host.dial(id, now);
-        this.retryAt = now + (peer === undefined ? DIAL_RETRY_MS : this.retryMs(outgoing, peer, now));
+        if (!peer?.isSessionCertain(now) && relay === undefined) this.host.dial(id, now);
+        this.retryAt = now + this.retryMs(outgoing, relay ?? peer, now);
       }
-      this.wakeAt(this.retryAt);
+      if (this.lossProbeAt === Infinity && outgoing.acked < this.urgentUntil && this.lossProbes < LOSS_PROBES) {
+        // A handshake takes two round trips.
+        const roundTrips = (relay ?? peer) ? 1.25 : 2.5;
+        const ms = Math.max(route.roundTripMs, relay ? (outgoing.roundTrip.smoothedMs ?? 0) : 0);
+        this.lossProbeAt = now + (roundTrips * ms + 1.5) * Math.max(1, this.lossProbes);
+      }
+      this.wakeAt(Math.min(this.retryAt, this.lossProbeAt));
     }
+    if (this.ackVia.size > 0) this.ackRelayed();
     if (this.ackAt <= now) {
       const { writer } = this.context;
       writer.reset();
@@ -272,17 +347,53 @@ export class Connection {
   /** Prepares for another message. */
   private openStream(now: number, isPatient: boolean): SendStream {
     const wasPatient = this.isPatient;
-    const isLossy = now - (this.outgoing?.lostAt ?? -Infinity) < LOSS_MEMORY_MS;
-    this.isPatient = isPatient && (wasPatient || this.queuedBytes === 0) && !isLossy;
+    if (this.queuedBytes === 0) {
+      this.urgentUntil = this.impatientUntil = 0;
+      if (this.outgoing !== undefined) this.outgoing.promptUntil = 0;
+    }
+    this.isPatient = isPatient && (this.outgoing?.acked ?? 0) >= this.impatientUntil;
     if (wasPatient && !this.isPatient) this.retryAt = Infinity;
     this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.isPatient;
     if (this.queuedBytes === 0) {
       this.path.restart(now);
       this.busySince = now;
-      this.retryAt = Infinity;
+      this.restartTimers();
     }
     this.host.activate(this);
-    return (this.outgoing ??= new SendStream(++this.bases.next));
+    return (this.outgoing ??= new SendStream(++this.bases.next, at => this.route.recordLoss(at)));
+  }
+
+  private restartTimers(): void {
+    this.retryAt = this.lossProbeAt = Infinity;
+    this.lossProbes = 0;
+  }
+
+  /** Without a session, or past a blocked outbox, relays carry what is in the stream. */
+  private sendAround(stream: SendStream, now: number): void {
+    while (stream.canSend && this.route.hasDetour)
+      this.nextData(stream, MAX_FRAME_BYTES - UNICAST_OVERHEAD - RELAY_OVERHEAD, now, false);
+  }
+
+  private sendVia(relay: Peer, stream: SendStream, peer: Peer | undefined, now: number): boolean {
+    const maxBytes = relay.datagramSize.frameBytes - UNICAST_OVERHEAD - RELAY_OVERHEAD;
+    for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
+      if (relay.outbox.unicastBytesIn(RELAY_LANE) >= MIN_AHEAD_BYTES) return false;
+      if (peer === undefined || !this.route.takeProbe(now)) this.nextData(stream, maxBytes, now, false);
+      else this.host.transmits.sendAlone(peer, this.nextFrame(stream, maxBytes, now), now);
+    }
+    return true;
+  }
+
+  private ackRelayed(): void {
+    const { writer, options } = this.context;
+    writer.reset();
+    writeUnicastAck(writer, this.incoming.takeAck());
+    const relayed = { from: options.id, to: this.id, flags: 0, frame: writer.take() };
+    for (const id of this.ackVia) {
+      const relay = this.peers.get(id);
+      if (relay !== undefined) this.host.relays.send(relay, relayed);
+    }
+    this.ackVia.clear();
   }
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
@@ -294,7 +405,7 @@ export class Connection {
     }
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
-      if (peer.outbox.unicastBytes >= this.aheadBytes) return false;
+      if (peer.outbox.unicastBytesIn(0) >= this.aheadBytes) return false;
       // A refused frame would still use up the slabs of the bulk writer.
       if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
       this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now));
@@ -304,15 +415,24 @@ export class Connection {
 
   private nextFrame(stream: SendStream, maxBytes: number, now: number): Uint8Array {
     if (this.queuedBytes > MAX_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
+    const data = this.nextData(stream, maxBytes, now, this.queuedBytes > MAX_AHEAD_BYTES);
     const writer = this.bulkWriter ?? this.context.writer;
     writer.reset();
     if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck(writer);
-    if (stream.hasLost) {
+    writeUnicastData(writer, data);
+    return writer.take();
+  }
+
+  /** Takes the next transmission, and gives the relays their copies. */
+  private nextData(stream: SendStream, maxBytes: number, now: number, isBulk: boolean): UnicastData {
+    const { hasLost } = stream;
+    if (hasLost) {
       this.context.counters.unicastRetransmissions++;
       this.isPatient = false;
     }
-    writeUnicastData(writer, stream.next(maxBytes, now, this.isPatient));
-    return writer.take();
+    const data = stream.next(maxBytes, now, this.isPatient);
+    this.route.race(data, isBulk ? 'bulk' : hasLost ? 'repeat' : 'new', now);
+    return data;
   }
 
   /** Moves queued messages into the stream. */
@@ -329,11 +449,12 @@ export class Connection {
 
   private writeProbe(stream: SendStream): void {
     stream.write(PROBE_KIND, 0, NO_BYTES);
+    this.impatientUntil = Math.max(this.impatientUntil, stream.end);
     this.recount();
   }
 
   private writeAck(writer: MessagePackWriter): void {
-    writeUnicastAck(writer, this.incoming.takeAck());
+    writeUnicastAck(writer, this.incoming.takeAck(true));
     this.ackAt = Infinity;
   }
 
@@ -346,12 +467,15 @@ export class Connection {
       return outgoing.release();
     }
     this.wakeAt(outgoing.detectLoss(now));
+    if (now < Math.min(this.retryAt, this.lossProbeAt)) return;
+    this.lossProbeAt = Infinity;
+    const peer = this.peers.get(id);
+    this.retransmit(outgoing, peer, now);
     if (now < this.retryAt) return;
     this.retryAt = Infinity;
-    const peer = this.peers.get(id);
-    // What congestion control still holds back is not lost.
-    if (peer?.outbox.unicastBytes === 0) outgoing.probe();
-    path.timedOut(peer !== undefined);
+    // A handshake in progress is not silence.
+    if (!peer?.isSessionCertain(now) && host.isAnswering(id, now - this.retryMs(outgoing, undefined, now))) return;
+    path.timedOut(peer !== undefined || this.route.bypass(now) !== undefined);
     if (path.state === 'responsive') return;
     // Queued messages stay out of the stream of a silent member, so something else must draw its ack.
     if (outgoing.queuedBytes === 0) this.writeProbe(outgoing);
@@ -366,12 +490,31 @@ export class Connection {
     }
   }
 
+  private retransmit(stream: SendStream, peer: Peer | undefined, now: number): void {
+    const { route } = this;
+    const relay = route.bypass(now);
+    const next = relay ?? peer;
+    const silentMs = now - Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
+    this.lossProbes++;
+    // What congestion control still holds back is not lost, unless the link has stopped reporting too.
+    const isHeld = next !== undefined && next.outbox.unicastBytesIn(relay ? RELAY_LANE : 0) > 0;
+    if (isHeld && now - Math.max(next.flow.path.reportedAt, this.path.progressAt) < EARLY_BACKOFF_MS) return;
+    // Other members tell a loss from a pause, and report it.
+    if (peer?.supports(Capability.relay) === false) route.recordLoss(now);
+    route.timedOut(this.lossProbes, silentMs, stream.acked < this.urgentUntil, now);
+    if (route.hasDetour) stream.probe(this.queuedBytes < PATIENT_BYTES ? SEARCH_FRAMES : 1);
+    else if (!isHeld) stream.probe();
+    if (isHeld) this.sendAround(stream, now);
+  }
+
   /** The retransmission timeout, with exponential backoff. */
-  private retryMs({ roundTrip }: SendStream, peer: Peer, now: number): number {
+  private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
+    if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.route.roundTripMs);
     const { progressAt, retries } = this.path;
     const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
-    const timeoutMs =
-      expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + (this.isPatient ? 1.25 * PATIENT_ACK_DELAY_MS : 0);
+    // The ack's delay has run since the oldest frame.
+    const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;
+    const timeoutMs = expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs;
     const maxMs = now - progressAt < EARLY_SILENCE_MS ? EARLY_BACKOFF_MS : MAX_BACKOFF_MS;
     return Math.max(timeoutMs, Math.min(maxMs, timeoutMs * 2 ** retries));
   }
@@ -387,7 +530,7 @@ export class Connection {
     const { outgoing, queuedBytes } = this;
     // A large buffer needs the timer to be freed, and an overtaken chunk to be found lost.
     if (!this.isSparse || (outgoing && (outgoing.bufferBytes > PATIENT_BYTES || outgoing.isOvertaken))) return;
-    const at = Math.min(this.ackAt, queuedBytes > 0 ? this.retryAt : Infinity);
+    const at = Math.min(this.ackAt, queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : Infinity);
     if (at === Infinity) this.context.timers.cancel(this.timer);
     else if (at > this.timer.at) this.context.timers.set(this.timer, at);
   }

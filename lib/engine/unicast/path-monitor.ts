@@ -10,13 +10,13 @@ const INDIRECT_PROBE_MS = 1_000;
  * Silence after which a path is cut if others reach the member, ms. Random loss of 30 % explains it once in 10,000 times.
  * Without a session there are fewer tries, because Hellos are 1.5 s apart: at 10 % loss, seven fail once in 100,000 times.
  */
-const CUT_MS = 3_000;
-const CUT_WITHOUT_SESSION_MS = 10_000;
+export const CUT_MS = 3_000;
+export const CUT_WITHOUT_SESSION_MS = 10_000;
 
 /** A member that others have only just reached again, after a stall or a partition, gets this long to answer, ms. */
 const VOUCHED_MS = 1_500;
 
-/** Judges the direct path to a member by its acks. Times are monotonic ms. */
+/** Judges by its acks whether a member can be reached. Times are monotonic ms. */
 export class PathMonitor {
   state: PathState = 'responsive';
   /** Retransmission timeouts since the last progress. */
@@ -36,8 +36,10 @@ export class PathMonitor {
     this.retries = 0;
   }
 
+  /** A handshake ends a silence that began for want of a session. */
   reconnected(): void {
     this.retries = 0;
+    if (this.cutAfterMs === CUT_WITHOUT_SESSION_MS) this.change('responsive');
   }
 
   acknowledged(now: number): void {

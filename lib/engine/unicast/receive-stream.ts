@@ -13,6 +13,9 @@ export class ReceiveStream {
   private offset = 0;
   /** The highest frame number so far. */
   number = 0;
+  /** The same on the direct path, and the numbers that it has skipped since an ack last said so. */
+  directNumber = 0;
+  skipped = 0;
   /** Chunks behind a gap, by offset. */
   private readonly held: Pick<UnicastData, 'offset' | 'bytes'>[] = [];
 
@@ -39,7 +42,8 @@ export class ReceiveStream {
     return isInOrder ? 'in_order' : 'out_of_order';
   }
 
-  takeAck(): UnicastAck {
+  /** @param isDirect whether the ack takes the direct path, and so reports on it. */
+  takeAck(isDirect = false): UnicastAck {
     const ranges: number[] = [];
     for (const { offset, bytes } of this.held) {
       const end = offset + bytes.length;
@@ -47,8 +51,13 @@ export class ReceiveStream {
       else if (ranges.length < 2 * MAX_ACK_RANGES) ranges.push(offset, end);
       else break;
     }
+    const { number, offset } = this;
+    if (!isDirect) return { number, offset, ranges };
     this.unackedBytes = 0;
-    return { number: this.number, offset: this.offset, ranges };
+    // While a gap is open, its frames may only have been overtaken.
+    const hasLost = this.skipped > 0 && !this.hasGap;
+    if (!this.hasGap) this.skipped = 0;
+    return { number, offset, ranges, lag: number - this.directNumber, hasLost };
   }
 
   /** Frees the buffers, but keeps the offset: if the member returns, nothing is delivered twice. */
@@ -59,7 +68,7 @@ export class ReceiveStream {
 
   private restart(base: number): void {
     this.base = this.offset = base;
-    this.number = this.held.length = 0;
+    this.number = this.directNumber = this.held.length = 0;
     this.parser.reset();
   }
 

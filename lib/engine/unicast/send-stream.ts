@@ -34,8 +34,8 @@ export class SendStream {
   end: number;
   /** From transmission to ack. */
   readonly roundTrip = new RoundTripEstimator();
-  /** When an ack last showed a loss. A timeout proves none, since it mostly means that a process was busy. */
-  lostAt = -Infinity;
+  /** Data before this offset asks for its ack at once. */
+  promptUntil = 0;
   private buffer = NO_BYTES;
   /** Stream offset of the buffer's first byte. */
   private bufferOffset: number;
@@ -46,7 +46,10 @@ export class SendStream {
   /** The last ack says nothing about data from this offset on, because it had no room for more ranges. */
   private reportedUntil = Infinity;
 
-  constructor(private readonly base: number) {
+  constructor(
+    readonly base: number,
+    private readonly onLoss?: (now: number) => void,
+  ) {
     this.acked = this.sent = this.end = this.bufferOffset = base;
   }
 
@@ -61,6 +64,11 @@ export class SendStream {
   /** Whether a chunk is held although a later transmission has been acknowledged. */
   get isOvertaken(): boolean {
     return this.chunks.some(({ number }) => number < this.ackedNumber);
+  }
+
+  /** When the oldest unacknowledged chunk was last transmitted. */
+  get oldestSentAt(): number | undefined {
+    return this.chunks[0]?.sentAt;
   }
 
   get hasLost(): boolean {
@@ -87,9 +95,10 @@ export class SendStream {
     const chunk = this.hasLost ? this.takeLost(maxBytes) : this.takeNew(maxBytes, now);
     chunk.number = ++this.lastNumber;
     chunk.sentAt = now;
-    chunk.isPatient = isPatient;
+    const isPrompt = chunk.start < this.promptUntil;
+    chunk.isPatient = isPatient && !isPrompt;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);
-    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, isPatient };
+    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, isPatient: chunk.isPatient, isPrompt };
   }
 
   /**
@@ -128,15 +137,15 @@ export class SendStream {
       if (chunk.sentAt + delayMs > now) next = Math.min(next, chunk.sentAt + delayMs);
       else {
         this.setState(chunk, 'lost');
-        this.lostAt = now;
+        this.onLoss?.(now);
       }
     }
     return next;
   }
 
-  /** Retransmits the oldest chunk. Its ack reveals what else is missing. */
-  probe(): void {
-    if (this.chunks.length > 0) this.setState(this.chunks[0]!, 'lost');
+  /** Retransmits the oldest chunks. Their acks reveal what else is missing. */
+  probe(count = 1): void {
+    for (const chunk of this.chunks.slice(0, count)) if (chunk.state === 'in_flight') this.setState(chunk, 'lost');
   }
 
   /** Frees the buffer. Requires that nothing is queued. */

@@ -1,21 +1,27 @@
 import { type Endpoint, sameEndpoint } from '../base/endpoint.js';
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
+import { usesBridges } from '../context/engine-options.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
 import type { IndirectProbes } from '../membership/indirect-probes.js';
 import type { MemberTable } from '../membership/member-table.js';
 import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Transmits } from '../peers/transmits.js';
+import { Frame } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
-import type { MessagePackReader } from '../wire/message-pack-reader.js';
-import { readUnicastAck, readUnicastData } from '../wire/unicast-frames.js';
+import { MessagePackReader } from '../wire/message-pack-reader.js';
+import { readRelayed, readUnicastAck, readUnicastData } from '../wire/unicast-frames.js';
 import { Connection, type ConnectionHost, type UnicastMessage } from './connection.js';
 import type { IncompleteUnicast } from './message-framing.js';
 import type { QueuedMessage } from './message-queue.js';
+import { Relays } from './relays.js';
 
 /** Links that are asked to probe a silent member. */
 const HELPERS = 2;
+
+/** Assumed while no link into a member's zone has been measured, ms. */
+const DEFAULT_ROUND_TRIP_MS = 100;
 
 /** Departed members whose receive offset is kept. */
 const MAX_DEPARTED = 4_096;
@@ -24,6 +30,8 @@ const MAX_DEPARTED = 4_096;
 export class Unicast implements ConnectionHost {
   /** Queued and unacknowledged bytes for all members. */
   queuedBytes = 0;
+  readonly relays: Relays;
+  private readonly reader = new MessagePackReader();
   private readonly connections = new Map<NodeId, Connection>();
   private readonly departed = new Set<NodeId>();
   /** Connections that may have something to transmit. */
@@ -37,7 +45,9 @@ export class Unicast implements ConnectionHost {
     private readonly handshakes: Handshakes,
     private readonly probes: IndirectProbes,
     readonly transmits: Transmits,
-  ) {}
+  ) {
+    this.relays = new Relays(context, peers, members, (id, now) => this.dial(id, now));
+  }
 
   /** Whether `flush` has nothing to do. */
   get isIdle(): boolean {
@@ -76,6 +86,11 @@ export class Unicast implements ConnectionHost {
   /** Bytes of one lane that have not entered the stream. */
   queuedInLane(id: NodeId, lane: number): number {
     return this.connections.get(id)?.queuedInLane(lane) ?? 0;
+  }
+
+  /** Whether a relay has brought an ack that the direct path has not. */
+  isRelayed(id: NodeId): boolean {
+    return (this.connections.get(id)?.route.relayedSince ?? Infinity) < Infinity;
   }
 
   incompleteFrom(id: NodeId): IncompleteUnicast[] {
@@ -132,21 +147,51 @@ export class Unicast implements ConnectionHost {
     if (path === undefined || member === undefined) return;
     // A full link delays acks, but its receiver reports show that the path works.
     const isReporting = now - (this.peers.get(id)?.flow.path.reportedAt ?? -Infinity) < RESPONSIVE_MS;
-    const isAnswering = isReporting || this.handshakes.isAnsweredSince(member.endpoint, path.progressAt, id);
+    const isAnswering = isReporting || this.isAnswering(id, path.progressAt);
     path.probedIndirectly(isReached && member.state === 'up' && !isAnswering, now);
   }
 
-  onData(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
+  onData(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {
     const data = readUnicastData(reader, length);
-    if (data !== undefined) this.connectionTo(peer.id).receiveData(peer, data, now);
+    if (data !== undefined) this.connectionTo(from).receiveData(peer, data, now);
   }
 
-  onAck(peer: Peer, reader: MessagePackReader, now: number): void {
-    const ack = readUnicastAck(reader);
-    if (ack !== undefined) this.connections.get(peer.id)?.receiveAck(peer, ack, now);
+  onAck(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {
+    const ack = readUnicastAck(reader, length);
+    if (ack !== undefined) this.connections.get(from)?.receiveAck(peer, ack, now);
+  }
+
+  onRelayed(peer: Peer, outer: MessagePackReader, now: number): void {
+    const relayed = readRelayed(outer);
+    if (relayed === undefined) return;
+    peer.unicastAt = now;
+    if (relayed.to !== this.context.options.id) return this.relays.forward(peer, relayed, now);
+    if (!this.members.isLive(relayed.from)) return this.context.counters.drop('unicast_window');
+    const { reader } = this;
+    reader.reset(relayed.frame);
+    const [length, type] = [reader.array(), reader.uint()];
+    if (type === Frame.unicastData) this.onData(peer, reader, length, now, relayed.from);
+    else if (type === Frame.unicastAck) this.onAck(peer, reader, length, now, relayed.from);
+    if (reader.failed) outer.fail();
   }
 
   // ConnectionHost
+
+  /** As last measured, or else that of the farthest link, in the member's zone if there is one. */
+  expectedRoundTripMs(id: NodeId): number {
+    const member = this.members.get(id);
+    const measuredMs = this.peers.get(id)?.roundTrip.smoothedMs ?? member?.roundTripMs;
+    if (measuredMs !== undefined) return measuredMs;
+    const links = this.peers.links.filter(link => link.roundTrip.minimumMs < Infinity);
+    const inZone = links.filter(link => link.zone === member?.zone);
+    if (inZone.length > 0) return Math.max(...inZone.map(link => link.roundTrip.minimumMs));
+    return Math.max(DEFAULT_ROUND_TRIP_MS, ...links.map(link => link.roundTrip.minimumMs));
+  }
+
+  isAnswering(id: NodeId, since: number): boolean {
+    const endpoint = this.members.get(id)?.endpoint;
+    return endpoint !== undefined && this.handshakes.isAnsweredSince(endpoint, since, id);
+  }
 
   activate(connection: Connection): void {
     this.active.add(connection);
@@ -154,7 +199,7 @@ export class Unicast implements ConnectionHost {
 
   dial(id: NodeId, now: number): void {
     const endpoint = this.members.get(id)?.endpoint;
-    if (endpoint !== undefined) this.handshakes.dial(now, endpoint, id);
+    if (endpoint !== undefined) this.handshakes.dial(now, endpoint, id, this.expectedRoundTripMs(id));
   }
 
   probeIndirectly(id: NodeId, round: number): void {
@@ -170,6 +215,8 @@ export class Unicast implements ConnectionHost {
     if (connection === undefined) {
       connection = new Connection(id, this.context, this.peers, this, this.bases);
       this.connections.set(id, connection);
+      const { strategy, zone } = this.context.options;
+      if (usesBridges(strategy) || this.members.get(id)?.zone === zone) connection.route.confine();
     }
     return connection;
   }

@@ -61,6 +61,8 @@ export const Frame = {
   marker: 26,
   /** `[27, hops, origin, boot, first, length, ...]`: a NACK for restricted segments, which the receiver may have to fetch. */
   relayRequest: 27,
+  /** `[28, from, to, flags, frame]`: unicast data or an ack, on its way through another member. */
+  relayed: 28,
   /** `[40, hops, origin, boot, sequence, payloads, zones]`: consecutive single-segment messages with one header. */
   batch: 40,
 } as const;
@@ -102,6 +104,7 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.positionsAck]: 4,
   [Frame.unicastData]: 5,
   [Frame.unicastAck]: 4,
+  [Frame.relayed]: 5,
   [Frame.poll]: 7,
   [Frame.progress]: 11,
 };

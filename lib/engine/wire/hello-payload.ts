@@ -20,6 +20,8 @@ export const Capability = {
   markers: 256,
   /** The node's strategy exchanges broadcasts with other zones over bridges only. */
   bridges: 512,
+  /** The node relays unicast frames, acknowledges at once on request, and reports losses in its acks. */
+  relay: 1_024,
 } as const;
 
 /** A node's description of itself, sent encrypted in OkBoss and GoTeam. */

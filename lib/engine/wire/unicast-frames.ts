@@ -1,3 +1,5 @@
+import { MAX_FRAME_BYTES } from '../base/limits.js';
+import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
 import { Frame } from './frame.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
@@ -6,6 +8,20 @@ export const MAX_ACK_RANGES = 32;
 
 /** Upper bound of a data frame without its bytes, plus a piggybacked ack without ranges. */
 export const UNICAST_OVERHEAD = 33 + 21;
+
+/** What a `relayed` frame adds to the frame in it. */
+export const RELAY_OVERHEAD = 42;
+
+/** What a relay does if it has no session with the addressee: dial it, or ask its links, only in those two zones. */
+export const RelayFlag = { dial: 1, spread: 2, confined: 4 } as const;
+
+/** A data frame or an ack on its way through other members. */
+export interface Relayed {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly flags: number;
+  readonly frame: Uint8Array;
+}
 
 /** A part of the byte stream from one node to another. */
 export interface UnicastData {
@@ -17,6 +33,8 @@ export interface UnicastData {
   readonly bytes: Uint8Array;
   /** Whether the sender lets the ack wait longer. */
   readonly isPatient?: boolean;
+  /** Whether it wants the ack at once. */
+  readonly isPrompt?: boolean;
 }
 
 export interface UnicastAck {
@@ -26,19 +44,23 @@ export interface UnicastAck {
   readonly offset: number;
   /** Start and end offsets of what has arrived beyond it, ascending. */
   readonly ranges: readonly number[];
+  /** How far the newest frame on the direct path is behind `number`. */
+  readonly lag?: number;
+  /** Whether that path has skipped a number since the last ack. */
+  readonly hasLost?: boolean;
 }
 
 export function writeUnicastData(
   writer: MessagePackWriter,
-  { number, base, offset, bytes, isPatient }: UnicastData,
+  { number, base, offset, bytes, isPatient, isPrompt }: UnicastData,
 ): void {
-  writer.array(isPatient ? 6 : 5);
+  writer.array(isPatient || isPrompt ? 6 : 5);
   writer.uint(Frame.unicastData);
   writer.uint(number);
   writer.uint(base);
   writer.uint(offset - base);
   writer.bytes(bytes);
-  if (isPatient) writer.uint(1);
+  if (isPatient || isPrompt) writer.uint(isPrompt ? 2 : 1);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
@@ -48,21 +70,26 @@ export function readUnicastData(reader: MessagePackReader, length = 5): UnicastD
   const offset = base + reader.uint();
   const bytes = reader.bytes();
   if (bytes.length === 0 || !Number.isSafeInteger(offset + bytes.length)) reader.fail();
-  // The caller skips the sixth element, whatever it is.
-  return reader.failed ? undefined : { number, base, offset, bytes, isPatient: length > 5 };
+  const mode = readOptional(reader, length - 5);
+  return reader.failed ? undefined : { number, base, offset, bytes, isPatient: mode === 1, isPrompt: mode === 2 };
 }
 
-export function writeUnicastAck(writer: MessagePackWriter, { number, offset, ranges }: UnicastAck): void {
-  writer.array(4);
+export function writeUnicastAck(
+  writer: MessagePackWriter,
+  { number, offset, ranges, lag = 0, hasLost }: UnicastAck,
+): void {
+  const direct = 2 * Math.min(lag, 2 ** 30) + (hasLost ? 1 : 0);
+  writer.array(direct > 0 ? 5 : 4);
   writer.uint(Frame.unicastAck);
   writer.uint(number);
   writer.uint(offset);
   writer.array(ranges.length);
   for (let i = 0; i < ranges.length; i++) writer.uint(ranges[i]! - (i === 0 ? offset : ranges[i - 1]!));
+  if (direct > 0) writer.uint(direct);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
-export function readUnicastAck(reader: MessagePackReader): UnicastAck | undefined {
+export function readUnicastAck(reader: MessagePackReader, elements = 4): UnicastAck | undefined {
   const number = reader.uint();
   const offset = reader.uint();
   const length = reader.array();
@@ -71,5 +98,34 @@ export function readUnicastAck(reader: MessagePackReader): UnicastAck | undefine
   let end = offset;
   while (ranges.length < length && !reader.failed) ranges.push((end += reader.uint()));
   if (!Number.isSafeInteger(end)) reader.fail();
-  return reader.failed ? undefined : { number, offset, ranges };
+  const direct = readOptional(reader, elements - 4);
+  return reader.failed ? undefined : { number, offset, ranges, lag: Math.floor(direct / 2), hasLost: direct % 2 > 0 };
+}
+
+/** Reads the first of the remaining elements, or 0, and skips the others. */
+function readOptional(reader: MessagePackReader, remaining: number): number {
+  const value = remaining > 0 ? reader.uint() : 0;
+  for (let i = 1; i < remaining; i++) reader.skip();
+  return value;
+}
+
+export function writeRelayed(writer: MessagePackWriter, { from, to, flags, frame }: Relayed): Uint8Array {
+  writer.reset();
+  writer.array(5);
+  writer.uint(Frame.relayed);
+  writer.bytes(nodeIdToBytes(from));
+  writer.bytes(nodeIdToBytes(to));
+  writer.uint(flags);
+  writer.bytes(frame);
+  return writer.take();
+}
+
+/** Reads the elements after the type. Undefined if they are malformed. */
+export function readRelayed(reader: MessagePackReader): Relayed | undefined {
+  const from = nodeIdFromBytes(reader.bytesOf(NODE_ID_BYTES));
+  const to = nodeIdFromBytes(reader.bytesOf(NODE_ID_BYTES));
+  const flags = reader.uint();
+  const frame = reader.bytes();
+  if (frame.length > MAX_FRAME_BYTES - RELAY_OVERHEAD) reader.fail();
+  return reader.failed ? undefined : { from, to, flags, frame };
 }

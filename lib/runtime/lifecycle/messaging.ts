@@ -33,7 +33,7 @@ export class Messaging {
   readonly requests: Requests;
   private readonly scheduler: Scheduler;
   private readonly messenger: Messenger;
-  private readonly reachability: Reachability;
+  readonly reachability: Reachability;
   private readonly join: JoinProgress;
   private draining: Promise<void> | undefined;
 

@@ -204,6 +204,8 @@ export class RunningNode {
         return this.messaging.receive(event);
       case 'unicast_path':
         return this.messaging.pathChanged(event.id, event.state);
+      case 'unicast_relayed':
+        return this.messaging.reachability.logCut(event.id, event.isCut, true);
       case 'unicast_failed':
         return this.messaging.abandon(event.id, event.reason === 'unsupported');
       case 'channel':

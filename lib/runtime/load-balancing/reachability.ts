@@ -83,13 +83,19 @@ export class Reachability {
     if (!this.isKnown(id)) return;
     const health = this.entryOf(id);
     if (health.path !== 'lost' || path === 'responsive') health.path = path;
-    if (path === 'silent' || health.isCutLogged === (path === 'cut')) return;
-    health.isCutLogged = path === 'cut';
+    if (path !== 'silent' && !this.engine.unicast.isRelayed(id)) this.logCut(id, path === 'cut', false);
+  }
+
+  /** Logs once that the direct path is cut, and once that it works again. */
+  logCut(id: NodeId, isCut: boolean, isRelayed: boolean): void {
+    if (!this.isKnown(id) || this.entryOf(id).isCutLogged === isCut) return;
+    this.entryOf(id).isCutLogged = isCut;
     const { logger } = this;
-    if (path === 'responsive') return logger.log(`Node ${id} answers this node again.`);
+    if (!isCut) return logger.log(`Node ${id} answers this node again.`);
     logger.warn(
       `Node ${id} answers other members, but not this node. ` +
-        'Requests avoid it until it does. Allow UDP between the two in both directions.',
+        `${isRelayed ? 'Another member relays its messages' : 'Requests avoid it'} until it does. ` +
+        'Allow UDP between the two in both directions.',
     );
   }
 

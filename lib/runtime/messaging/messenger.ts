@@ -114,6 +114,7 @@ export class Messenger {
       body,
       isStable,
       isPatient,
+      event: undefined,
       behind,
     });
     if (kind === Kind.groupEvent) this.pump.drainPromptly(body.length);

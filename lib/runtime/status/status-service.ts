@@ -55,7 +55,7 @@ export class StatusService {
   constructor(
     private readonly node: StatusHost,
     private readonly settings: NodeSettings,
-    private readonly peerOf: GwyhEngine['peer'],
+    private readonly engine: () => GwyhEngine | undefined,
   ) {
     this.createdAt = settings.network.now();
     this.channel = node.channel(PROBE_CHANNEL);
@@ -130,16 +130,20 @@ export class StatusService {
     } catch (error) {
       return error instanceof GwyhTimeoutError ? 'narrow' : 'unreachable';
     }
-    const peer = this.peerOf(to);
+    const { network } = this.settings;
+    const pause = (): Promise<void> => new Promise(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
+    // A relay may have carried the pings.
+    for (const until = network.now() + options.timeoutMs; this.engine()?.unicast.isRelayed(to); await pause())
+      if (network.now() >= until) return 'unreachable';
+    const peer = this.engine()?.peer(to);
     if (peer === undefined) return 'ok';
     // Requests stop a few bytes short of the full size, so have the engine probe that too. The ping wakes it.
-    const { network } = this.settings;
     const { datagramSize } = peer;
     datagramSize.suspect(Infinity, network.now());
     await ping(0);
     const waitMs = Math.min(options.timeoutMs, SIZE_ROUNDS * (SIZE_ROUND_MS + (peer.roundTrip.smoothedMs ?? 0)));
     for (const until = network.now() + waitMs; datagramSize.isChecking && network.now() < until;) {
-      await new Promise<void>(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
+      await pause();
     }
     return datagramSize.isKnownToFail(NETWORK_DATAGRAM_BYTES) ? 'narrow' : 'ok';
   }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { Deployment } from '../../support/nodes/deployment.js';
 
 /** An emitter, and instances with these options. By default they handle nothing. */
@@ -70,6 +71,7 @@ it('an emitter that closes after thousands of patterns raises missed nowhere', a
 });
 
 it('a listener with a low maxMessageBytes gets its events around a cut path', async () => {
+  disableRelays();
   const { deployment, origin, instances, emit, cut } = await start([{ ...P1, maxMessageBytes: 1_024 }, {}]);
   cut(origin, instances[0]);
   emit('p1', 50, 100);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { Hosts, upTo } from './hosts.js';
 
 async function start(second = { a: null }) {
@@ -11,7 +12,8 @@ async function start(second = { a: null }) {
   return { hosts, emitter, first, other, bystander };
 }
 
-it('a listener whose direct path is cut gets its events by gossip, and directly again afterwards', async () => {
+it('without a relay, a listener whose direct path is cut gets its events by gossip, and directly again afterwards', async () => {
+  disableRelays();
   const { hosts, emitter, other, bystander } = await start();
   hosts.cut(emitter, other);
   for (let id = 1; id < 40; id++) await Promise.all([emitter.emit('a', id), hosts.pass(1_000, 50)]);
@@ -38,6 +40,7 @@ it('a killed listener costs the others little gossip, and raises missed nowhere'
 });
 
 async function crash(second) {
+  disableRelays();
   const started = await start(second);
   const { hosts, emitter, other } = started;
   hosts.cut(emitter, other);

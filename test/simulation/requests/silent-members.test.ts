@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { bytes } from '../../support/nodes/node-cluster.js';
 import { labNode, startLab, tally } from '../../support/nodes/request-lab.js';
@@ -79,7 +80,8 @@ describe('a cut path', () => {
     expect(caller.logs.at(-1)).toMatch(new RegExp(`^Node ${server.node.id} .* answers this node again.$`));
   });
 
-  it('makes a confirmed invalidation name the member within seconds', async () => {
+  it('makes a confirmed invalidation name the member within seconds if there is no relay', async () => {
+    disableRelays();
     const { cluster, network, all, servers, cut } = await startLab(3);
     const [cache] = all.map(({ node }) => new GwyhCache(node));
     await network.run(100);

@@ -84,8 +84,8 @@ export class Handshakes {
   }
 
   /** Starts a handshake. With `expectedId`, answers from other nodes are rejected. */
-  dial(now: number, to: Endpoint, expectedId?: NodeId): DialResult {
-    return this.initiator.dial(now, to, expectedId);
+  dial(now: number, to: Endpoint, expectedId?: NodeId, roundTripMs?: number): DialResult {
+    return this.initiator.dial(now, to, expectedId, roundTripMs);
   }
 
   /** Whether node `id` has answered a pending handshake after `since`. */

@@ -32,6 +32,8 @@ const MAX_PENDING = 256;
 /** Initial retransmission timeout, above a slow round trip. The backoff limits the Hellos sent to dead addresses. */
 const RESEND_AFTER_MS = 1_000;
 const RESEND_FACTOR = 1.5;
+/** If a message waits, so many resends of each step come first, on the scale of the round trip. */
+const QUICK_RESENDS = 4;
 /** Up to this much is added to each wait, so that nodes started together do not resend together. */
 const RESEND_JITTER_MS = 333;
 /** Hellos per attempt, at about 0, 1, 2.5, 5 and 9 s. With 30% loss each way, 1 attempt in 30 gets no answer. */
@@ -86,8 +88,10 @@ export class Initiator {
     return pending !== undefined && pending.answeredAt > since && pending.remoteId === id;
   }
 
-  dial(now: number, to: Endpoint, expectedId: NodeId | undefined): DialResult {
+  /** @param roundTripMs the expected round trip, if a message waits for the session. */
+  dial(now: number, to: Endpoint, expectedId: NodeId | undefined, roundTripMs = Infinity): DialResult {
     const pending = new PendingHandshake(to, expectedId, this.keyring.primary);
+    pending.roundTripMs = roundTripMs;
     const former = this.byAddress.get(pending.address);
     if (former !== undefined && !isSuperseded(former, expectedId)) {
       if (expectedId !== undefined) this.limitBackoff(now, former);
@@ -146,6 +150,7 @@ export class Initiator {
     pending.okBoss = sealEnvelope(envelope, key);
     pending.okBossUntil = now + OKBOSS_RESEND_MS;
     pending.delay = RESEND_AFTER_MS;
+    pending.quickResends = 0;
     this.sendOkBoss(now, pending);
     return undefined;
   }
@@ -272,7 +277,7 @@ export class Initiator {
     else if (pending.step === 'okboss_sent') this.sendOkBoss(now, pending);
     else if (pending.failure === 'self') this.fail(pending, 'self');
     else if (this.isClockSet(now, pending)) this.restart(now, pending);
-    else if (pending.hellos < MAX_HELLOS) this.sendHello(now, pending);
+    else if (pending.hellos < MAX_HELLOS + pending.quickResends) this.sendHello(now, pending);
     else this.schedule(pending, Infinity);
   }
 
@@ -330,11 +335,17 @@ export class Initiator {
 
   private sendOkBoss(now: number, pending: PendingHandshake): void {
     this.options.outbox.transmit({ to: pending.to, datagram: pending.okBoss });
-    pending.okBossSentAt = now;
+    // The answer to a quick resend may be that to the first copy.
+    if (pending.quickResends === 0 || pending.delay > RESEND_AFTER_MS) pending.okBossSentAt = now;
     this.scheduleResend(now, pending);
   }
 
   private scheduleResend(now: number, pending: PendingHandshake): void {
+    const quickMs = (1.25 * pending.roundTripMs + 1) * 2 ** pending.quickResends;
+    if (pending.quickResends < QUICK_RESENDS && quickMs < RESEND_AFTER_MS) {
+      pending.quickResends++;
+      return this.schedule(pending, now + quickMs);
+    }
     this.schedule(pending, now + pending.delay + randomUnit(this.options.random) * RESEND_JITTER_MS);
     pending.delay *= RESEND_FACTOR;
   }

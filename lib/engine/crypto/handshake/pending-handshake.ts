@@ -41,6 +41,9 @@ export class PendingHandshake {
 
   /** Wait before the next resend, without its jitter. */
   delay = 0;
+  /** The expected round trip if a message waits for the session, and the quick resends of this step so far. */
+  roundTripMs = Infinity;
+  quickResends = 0;
   resendAt = 0;
   giveUpAt = 0;
   /** The reason to report if the dial fails. */

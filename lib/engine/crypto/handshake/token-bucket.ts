@@ -12,14 +12,14 @@ export class TokenBucket {
     this.updatedAt = now;
   }
 
-  /** Takes a token if there is one. */
-  take(now: number): boolean {
+  /** Takes tokens if there are enough. */
+  take(now: number, count = 1): boolean {
     if (now > this.updatedAt) {
       this.tokens = Math.min(this.burst, this.tokens + ((now - this.updatedAt) * this.rate) / 1000);
       this.updatedAt = now;
     }
-    if (this.tokens < 1) return false;
-    this.tokens--;
+    if (this.tokens < count) return false;
+    this.tokens -= count;
     return true;
   }
 }

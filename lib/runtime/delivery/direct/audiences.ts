@@ -12,7 +12,10 @@ import { Topic } from '../log/topic.js';
 const SMALL_AUDIENCE = 16;
 const MAX_AUDIENCE = 64;
 
-/** If everyone listens, and more members than this, gossip spares the emitter most uploads of a large event. */
+/**
+ * With more listeners than this, gossip spares the emitter most uploads of a large event. Bystanders then carry it too, so
+ * the size grows with the members per listener.
+ */
 const FEW_LISTENERS = 4;
 const LARGE_BYTES = 65_536;
 
@@ -256,7 +259,7 @@ export class Audiences {
       if (live.filter(({ zone }) => zones.has(zone)).length > zones.size) return gossip;
     }
     const listeners = [...this.members.values()].filter(wants).map(({ id }) => this.listenerOf(id, topic.lane)!);
-    const isEveryone = live.length === size && size > FEW_LISTENERS;
-    return { ...gossip, listeners, isWanted: wanting.length > 0, gossipFromBytes: isEveryone ? LARGE_BYTES : Infinity };
+    const gossipFromBytes = live.length > FEW_LISTENERS ? (LARGE_BYTES * size) / live.length : Infinity;
+    return { ...gossip, listeners, isWanted: wanting.length > 0, gossipFromBytes };
   }
 }

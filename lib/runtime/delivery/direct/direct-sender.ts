@@ -26,6 +26,7 @@ import { DETOUR_MS, type ListenerSender } from './listener-sender.js';
 import type { Notices } from '../messages/notices.js';
 
 const REVIEW_MS = 1_000;
+import type { Topic } from '../log/topic.js';
 
 /** A member is normally heard of within this many ms of its start, and before it is ready. */
 const NOTICED_MS = 2_000;
@@ -178,7 +179,15 @@ export class DirectSender {
     this.pacer.release(listener, this.parts.scheduler.now());
   }
 
-  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, prefix?: Uint8Array): void {
+  unicast(
+    to: NodeId,
+    lane: number,
+    kind: number,
+    id: number,
+    body: Uint8Array,
+    prefix?: Uint8Array,
+    event?: Topic,
+  ): void {
     const { engine } = this;
     const { pump } = this.parts;
     engine.send(this.isFlushing ? engine.now : pump.timeOfMessage(), to, {
@@ -189,6 +198,7 @@ export class DirectSender {
       prefix,
       isStable: true,
       isPatient: kind === Kind.events && !this.isClosing,
+      event,
       behind: undefined,
     });
     // The events of a batch have had their own drain scheduled.

@@ -8,6 +8,7 @@ import type { EventLog } from '../log/event-log.js';
 import type { GossipOrder } from '../log/gossip-order.js';
 import type { Lane } from '../log/lane.js';
 import { INITIAL_BYTES, PacedListener, type PacingHost, SILENT_MS } from '../pacing/paced-listener.js';
+import type { Topic } from '../log/topic.js';
 
 /** In flight to one listener: its high-water mark, but at most these events. */
 const WINDOW_EVENTS = 16_384;
@@ -52,7 +53,15 @@ export interface ListenerHost extends PacingHost {
   flush(): void;
   isMemoryShort(heldBytes: number): boolean;
   /** Keeps the body and the prefix. */
-  unicast(to: NodeId, lane: number, kind: number, id: number, body: Uint8Array, prefix?: Uint8Array): void;
+  unicast(
+    to: NodeId,
+    lane: number,
+    kind: number,
+    id: number,
+    body: Uint8Array,
+    prefix?: Uint8Array,
+    event?: Topic,
+  ): void;
   gossip(to: NodeId, kind: number, id: number, body: Uint8Array): void;
   /** Whether the member has acknowledged all of its unicast stream. */
   isAcknowledged(id: NodeId): boolean;
@@ -321,7 +330,7 @@ export class ListenerSender extends PacedListener {
       topic,
       payloads: isTooLarge ? NO_BYTES : payloads,
     };
-    this.send(this.lane.unicastLane, Kind.events, last, message.payloads, encodeEventsHeader(message));
+    this.send(this.lane.unicastLane, Kind.events, last, message.payloads, encodeEventsHeader(message), topic);
   }
 
   private sendEmpty(flags: number, previous: number, last: number): void {
@@ -339,12 +348,19 @@ export class ListenerSender extends PacedListener {
     );
   }
 
-  private send(unicastLane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES): void {
+  private send(
+    unicastLane: number,
+    kind: number,
+    id: number,
+    body: Uint8Array,
+    prefix = NO_BYTES,
+    event?: Topic,
+  ): void {
     const { host, member } = this;
     if (this.path.state !== 'direct') host.gossip(member.id, kind, id, Buffer.concat([prefix, body]));
     else if (prefix.length + body.length <= FRAGMENT_BYTES)
-      host.unicast(member.id, unicastLane, kind, id, body, prefix);
-    else host.unicast(member.id, unicastLane, kind, id, Buffer.concat([prefix, body]));
+      host.unicast(member.id, unicastLane, kind, id, body, prefix, event);
+    else host.unicast(member.id, unicastLane, kind, id, Buffer.concat([prefix, body]), undefined, event);
   }
 
   private get flagsAtCursor(): number {

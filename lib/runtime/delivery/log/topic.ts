@@ -1,5 +1,9 @@
 import { describeValue } from '../../base/errors.js';
 import { isStrings, type LaneInterest } from '../../directory/interest.js';
+import { zoneOfChannel } from '../../events/channel.js';
+
+/** A late cache invalidation means stale reads. */
+const URGENT_LANE = zoneOfChannel('gwyh.cache');
 
 /** A longer pattern is routed like a message without one. */
 const MAX_PATTERN_LENGTH = 1_024;
@@ -48,6 +52,10 @@ export class Topic {
     const { lane, pattern } = this;
     if (pattern !== undefined) return describeValue(pattern);
     return lane === '' ? 'broadcasts' : `channel ${describeValue(lane.slice(lane.indexOf(':') + 1))}`;
+  }
+
+  get isUrgent(): boolean {
+    return this.lane === URGENT_LANE;
   }
 
   get bytes(): Buffer {

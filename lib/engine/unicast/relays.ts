@@ -1,0 +1,56 @@
+import type { NodeId } from '../base/node-id.js';
+import type { EngineContext } from '../context/engine-context.js';
+import { TokenBucket } from '../crypto/handshake/token-bucket.js';
+import type { MemberTable } from '../membership/member-table.js';
+import { Priority, RELAY_LANE } from '../peers/outbox.js';
+import type { PeerTable } from '../peers/peer-table.js';
+import type { Peer } from '../peers/peer.js';
+import { Capability } from '../wire/hello-payload.js';
+import { type Relayed, RelayFlag, writeRelayed } from '../wire/unicast-frames.js';
+import { UNICAST_WINDOW_BYTES } from './send-stream.js';
+
+/** A node searches with this many bytes of frames at once, and with a quarter of that each second. */
+const SEARCH_BYTES = 65_536;
+
+/** Carries unicast frames through other members, and for them. A relay keeps no state. */
+export class Relays {
+  readonly searchBudget = new TokenBucket(SEARCH_BYTES / 4, SEARCH_BYTES, -Infinity);
+
+  constructor(
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly members: MemberTable,
+    private readonly dial: (id: NodeId, now: number) => void,
+  ) {}
+
+  /** The links that can relay to a member, nearest first. */
+  candidatesFor(id: NodeId, isConfined: boolean): Peer[] {
+    if (!this.members.isLive(id) || this.peers.get(id)?.supports(Capability.relay) === false) return [];
+    const { zone } = this.members.get(id)!;
+    return this.peers.broadcastLinks
+      .filter(link => link.id !== id && link.supports(Capability.relay) && !link.isUnresponsive)
+      .filter(link => !isConfined || !link.isRemote || link.zone === zone)
+      .sort((a, b) => a.roundTrip.minimumMs - b.roundTrip.minimumMs);
+  }
+
+  send(via: Peer, relayed: Relayed): void {
+    const { counters, writer } = this.context;
+    // A sender's window always fits, so only many senders at once lose frames here.
+    if (via.outbox.unicastBytes > 2 * UNICAST_WINDOW_BYTES) return counters.drop('outbox_full');
+    this.peers.send(via, Priority.unicast, writeRelayed(writer, relayed), RELAY_LANE);
+  }
+
+  /** Passes on a frame for another member. The next node gets no flags, and only the sender's own are obeyed. */
+  forward(previous: Peer, relayed: Relayed, now: number): void {
+    const { from, to } = relayed;
+    const flags = previous.id === from ? relayed.flags : 0;
+    const next = { ...relayed, flags: 0 };
+    const peer = this.peers.get(to);
+    if (peer?.supports(Capability.relay)) this.send(peer, next);
+    if (peer?.isSessionCertain(now) || !this.members.isLive(to)) return;
+    if (flags & RelayFlag.dial) this.dial(to, now);
+    if (!(flags & RelayFlag.spread)) return;
+    for (const link of this.candidatesFor(to, (flags & RelayFlag.confined) !== 0))
+      if (link !== previous) this.send(link, next);
+  }
+}

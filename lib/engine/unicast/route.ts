@@ -1,0 +1,284 @@
+import type { NodeId } from '../base/node-id.js';
+import { Timer } from '../base/timer-heap.js';
+import type { EngineContext } from '../context/engine-context.js';
+import type { PeerTable } from '../peers/peer-table.js';
+import type { Peer } from '../peers/peer.js';
+import {
+  RELAY_OVERHEAD,
+  RelayFlag,
+  UNICAST_OVERHEAD,
+  type UnicastAck,
+  type UnicastData,
+  writeUnicastData,
+} from '../wire/unicast-frames.js';
+import { CUT_MS, CUT_WITHOUT_SESSION_MS } from './path-monitor.js';
+import type { Relays } from './relays.js';
+
+/** After a loss, acks are prompt for this many ms, and this many prompt frames are raced, or a quarter on a near path. */
+const LOSS_MEMORY_MS = 60_000;
+const RACED_AFTER_LOSS = 32;
+
+/** While events flow, the direct round trip is measured at this interval, ms. */
+const MEASURE_MS = 2_000;
+
+/** Up to this round trip, a handshake or a retransmission is about as quick as a relay, ms. */
+const NEAR_MS = 1.5;
+
+/** A quicker relay is sought above this round trip, ms, and again after so many measurements. */
+const FAR_MS = 5;
+const SEARCH_SAMPLES = 300;
+
+/** Some NATs forget a flow after 20 s. */
+const IDLE_MS = 15_000;
+
+/** Shorter silences are mostly pauses of the member, ms. After the second time, relays have had time to dial it. */
+const PAUSE_MS = 100;
+const SEARCH_MS = 1_000;
+
+/** When only the relay has answered for this long, it takes over, and the direct path is probed at the interval, ms. */
+const BYPASS_MS = 500;
+const PROBE_MS = 150;
+
+/** A search carries so many frames at most. Each costs the budget this much besides its bytes. */
+export const SEARCH_FRAMES = 12;
+const SEARCH_OVERHEAD = 200;
+
+export interface RouteHost {
+  readonly relays: Relays;
+  expectedRoundTripMs(id: NodeId): number;
+  probe(id: NodeId, now: number): void;
+  dial(id: NodeId, now: number): void;
+}
+
+/**
+ * Races the frames for one member through a relay while the direct path is doubtful. A search sends a frame through
+ * several links, and the first to bring an ack becomes the relay. Times are monotonic ms.
+ */
+export class Route {
+  /** Undefined until this node has sent the member an event, or got relayed data from it. Until then, no relay is used. */
+  role: 'emitter' | 'listener' | undefined;
+  /** Since when only relays have brought new acks. */
+  relayedSince = Infinity;
+  private isConfined = false;
+  private isCut = false;
+  private lostAt = -Infinity;
+  private racesLeft = 0;
+  private winner: Peer | undefined;
+  private relayMs = Infinity;
+  /** The lower of the last two round trips, since one may include a pause of either process. */
+  private directMs: number | undefined;
+  private lastMs = Infinity;
+  private measuredAt = -Infinity;
+  private samples = 0;
+  /** The newest frame that is known to have arrived directly. */
+  private directNumber = 0;
+  /** The frames whose acks will measure the direct path, and choose the relay. */
+  private timed: { number: number; at: number; idleMs: number } | undefined;
+  private searching: { number: number; at: number } | undefined;
+  /** The search that the next frames make. */
+  private search: { links: Peer[]; flags: number; frames: number } | undefined;
+  private searchedAt = -Infinity;
+  private searchedMs = 0;
+  private searchesLeft = 0;
+  /** The longest idle time that the direct path has survived. */
+  private safeIdleMs = IDLE_MS;
+  private probedAt = -Infinity;
+  private readonly timer = new Timer(now => this.checkDirect(now));
+
+  constructor(
+    private readonly id: NodeId,
+    private readonly context: EngineContext,
+    private readonly peers: PeerTable,
+    private readonly host: RouteHost,
+  ) {}
+
+  get roundTripMs(): number {
+    return this.directMs ?? this.host.expectedRoundTripMs(this.id);
+  }
+
+  /** Whether the next frame has a way besides the direct one. */
+  get hasDetour(): boolean {
+    return this.search !== undefined || (this.relayedSince < Infinity && this.relay !== undefined);
+  }
+
+  private get relay(): Peer | undefined {
+    return this.winner && this.peers.get(this.winner.id);
+  }
+
+  isLossy(now: number): boolean {
+    return now - this.lostAt < LOSS_MEMORY_MS;
+  }
+
+  /** The relay, if it has taken the place of the direct path. */
+  bypass(now: number): Peer | undefined {
+    return now - this.relayedSince >= BYPASS_MS ? this.relay : undefined;
+  }
+
+  /** Whether a frame should try the bypassed path too. */
+  takeProbe(now: number): boolean {
+    if (now < this.probedAt + PROBE_MS / 2) return false;
+    this.probedAt = now;
+    return true;
+  }
+
+  /** Keeps relays within the zones of the two ends, unless no other path works. */
+  confine(): void {
+    if (this.isConfined) return;
+    this.isConfined = true;
+    this.winner = this.search = this.searching = undefined;
+    this.searchedMs = 0;
+  }
+
+  recordLoss(now: number): void {
+    this.lostAt = now;
+    this.racesLeft = this.roundTripMs > NEAR_MS ? RACED_AFTER_LOSS : RACED_AFTER_LOSS / 4;
+    this.safeIdleMs = IDLE_MS;
+  }
+
+  /** Call before an event. Returns whether its ack should measure the direct path. */
+  prepare(peer: Peer | undefined, now: number): boolean {
+    if (peer !== undefined && peer.roundTrip.lastAt > this.measuredAt)
+      this.sample(peer.roundTrip.lastMs, peer.roundTrip.lastAt);
+    const isCold = !peer?.isSessionCertain(now) || (!peer.isLink && now - peer.lastReceivedAt > this.safeIdleMs);
+    if (isCold && !this.hasDetour) {
+      if (this.roundTripMs > NEAR_MS) this.plan(this.candidates(), RelayFlag.spread, now);
+      return true;
+    }
+    if (now - this.searchedAt >= SEARCH_MS) this.seekRelay(now);
+    return now - this.measuredAt >= MEASURE_MS ? !this.timed : isSlower(this.lastMs, FAR_MS + this.roundTripMs);
+  }
+
+  /** An ack is overdue for the `count`th time. The retransmission searches, more widely the longer the silence. */
+  timedOut(count: number, silentMs: number, isPrompt: boolean, now: number): void {
+    if (this.role === undefined) return;
+    if (silentMs < PAUSE_MS) {
+      if (isPrompt) this.plan(this.candidates().slice(0, count > 1 ? undefined : 2), 0, now);
+    } else if (silentMs < SEARCH_MS) this.plan(this.candidates(), RelayFlag.dial | RelayFlag.spread, now);
+    else if (now - this.searchedAt >= SEARCH_MS) this.plan(this.candidates(false), RelayFlag.dial, now);
+  }
+
+  /** Sends the copies of a frame. Those of a bulk transfer would only burden the relay, unless it is the only way. */
+  race(data: UnicastData, kind: 'new' | 'repeat' | 'bulk', now: number): void {
+    const { search, relay } = this;
+    const { number, isPrompt, bytes } = data;
+    const peer = isPrompt ? this.peers.get(this.id) : undefined;
+    if (peer !== undefined) this.timed ??= { number, at: now, idleMs: now - peer.lastReceivedAt };
+    if (search !== undefined && ++search.frames === SEARCH_FRAMES) this.endSearch();
+    if (search !== undefined && this.host.relays.searchBudget.take(now, SEARCH_OVERHEAD + bytes.length)) {
+      if (search.frames === 1) this.searching = { number, at: now };
+      for (const link of search.links) this.send(link, search.flags, data);
+      if (search.links.includes(relay!)) return;
+    }
+    if (relay === undefined) return;
+    const isDoubtful =
+      (isPrompt && this.racesLeft-- > 0) || this.relayedSince < Infinity || isSlower(this.roundTripMs, this.relayMs);
+    if (kind === 'bulk' ? this.bypass(now) : kind === 'repeat' || isDoubtful) this.send(relay, RelayFlag.dial, data);
+  }
+
+  endSearch(): void {
+    this.search = undefined;
+  }
+
+  ackedDirectly({ number, lag = 0, hasLost }: UnicastAck, now: number): void {
+    const { timed } = this;
+    if (hasLost) this.recordLoss(now);
+    this.directNumber = number - lag;
+    this.confirmDirect();
+    if (timed === undefined || this.directNumber < timed.number) return;
+    this.timed = undefined;
+    if (this.directNumber === timed.number) this.safeIdleMs = Math.max(this.safeIdleMs, 1.1 * timed.idleMs);
+    if (this.directNumber === timed.number || !this.isLossy(now)) this.sample(now - timed.at, now);
+  }
+
+  ackedVia(relay: Peer, { number }: UnicastAck, now: number): void {
+    if (this.searching !== undefined && number >= this.searching.number) {
+      this.winner = relay;
+      this.relayMs = Math.max(now - this.searching.at, relay.roundTrip.minimumMs);
+      this.searching = undefined;
+    }
+    if (number <= this.directNumber) return;
+    this.relayedSince = Math.min(this.relayedSince, now);
+    this.context.timers.setEarlier(this.timer, Math.max(this.relayedSince + BYPASS_MS, now + PROBE_MS));
+    const cutMs = this.peers.get(this.id) === undefined ? CUT_WITHOUT_SESSION_MS : CUT_MS;
+    if (now - this.relayedSince >= cutMs) this.setCut(true);
+  }
+
+  /** An ack or a handshake has crossed the direct path. */
+  confirmDirect(): void {
+    if (this.relayedSince === Infinity && !this.isCut) return;
+    this.relayedSince = Infinity;
+    this.context.timers.cancel(this.timer);
+    this.setCut(false);
+  }
+
+  /** The stream was abandoned, and the next one numbers its frames anew. */
+  reset(): void {
+    this.winner = this.search = this.searching = this.timed = undefined;
+    this.directNumber = this.searchedMs = 0;
+    this.relayedSince = Infinity;
+    this.context.timers.cancel(this.timer);
+  }
+
+  /** Searches twice if the direct path has become slower or lossy: the links dial the member, and then compete. */
+  private seekRelay(now: number): void {
+    const { roundTripMs } = this;
+    if (roundTripMs > FAR_MS && (isSlower(roundTripMs, this.searchedMs) || this.samples >= SEARCH_SAMPLES)) {
+      this.searchedMs = roundTripMs;
+      this.searchesLeft = 2;
+      this.samples = 0;
+    }
+    if (this.searchesLeft > 0) {
+      const nearer = this.candidates().filter(link => isSlower(roundTripMs, link.roundTrip.minimumMs));
+      this.plan(nearer, --this.searchesLeft > 0 ? RelayFlag.dial : 0, now);
+    } else if (this.racesLeft > 0 && this.relay === undefined) {
+      this.racesLeft >>= 1;
+      this.plan(this.candidates().slice(0, 2), RelayFlag.dial, now);
+    }
+  }
+
+  private candidates(isConfined = this.isConfined): Peer[] {
+    return this.host.relays.candidatesFor(this.id, isConfined);
+  }
+
+  private plan(links: Peer[], flags: number, now: number): void {
+    this.searchedAt = now;
+    if (links.length > 0) this.search = { links, frames: 0, flags: flags | (this.isConfined ? RelayFlag.confined : 0) };
+  }
+
+  private sample(ms: number, now: number): void {
+    this.directMs = Math.min(ms, this.lastMs);
+    this.lastMs = ms;
+    if (now - this.measuredAt >= MEASURE_MS / 4) this.samples++;
+    this.measuredAt = now;
+    this.searchedMs = Math.min(this.searchedMs, this.directMs);
+  }
+
+  /** Splits a frame that leaves no room for the relay's header. */
+  private send(via: Peer, flags: number, data: UnicastData): void {
+    const { writer, options } = this.context;
+    if (this.peers.get(via.id) !== via) return;
+    const maxBytes = via.datagramSize.frameBytes - UNICAST_OVERHEAD - RELAY_OVERHEAD;
+    for (let at = 0; at < data.bytes.length; at += maxBytes) {
+      writer.reset();
+      writeUnicastData(writer, { ...data, offset: data.offset + at, bytes: data.bytes.subarray(at, at + maxBytes) });
+      this.host.relays.send(via, { from: options.id, to: this.id, flags, frame: writer.take() });
+    }
+  }
+
+  /** The member may have dropped the session, or the path may drop full datagrams only. */
+  private checkDirect(now: number): void {
+    if (!this.isCut) this.host.probe(this.id, now);
+    if (now - this.relayedSince >= SEARCH_MS) this.host.dial(this.id, now);
+    else this.peers.get(this.id)?.datagramSize.suspect(1, now);
+  }
+
+  private setCut(isCut: boolean): void {
+    if (isCut !== this.isCut && this.role === 'emitter') this.context.events.push({ type: 'unicast_relayed', id: this.id, isCut });
+    this.isCut = isCut;
+  }
+}
+
+/** Compares round trips with a margin for jitter. */
+function isSlower(ms: number, thanMs: number): boolean {
+  return ms > 1.25 * thanMs + 1;
+}
