@@ -260,6 +260,8 @@ export interface ChannelEvent {
 export interface UnicastEvent {
   readonly type: 'unicast';
   readonly from: NodeId;
+  /** The member that relayed it, if any. */
+  readonly via?: NodeId | undefined;
   readonly kind: number;
   readonly id: number;
   /** Undefined if `length` exceeds this node's limit. */

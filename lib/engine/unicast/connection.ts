@@ -20,7 +20,7 @@ import { FRAGMENT_BYTES, InterleavedParser, PROBE_KIND } from './message-framing
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { PathMonitor } from './path-monitor.js';
 import { ReceiveStream } from './receive-stream.js';
-import { Route, type RouteHost, SEARCH_FRAMES } from './route.js';
+import { Route, type RouteHost } from './route.js';
 import { SendStream } from './send-stream.js';
 
 /** A body may exceed `maxMessageBytes` by this much, for names and for the runtime's own messages. */
@@ -49,6 +49,9 @@ const LONE_MS = 900;
 /** A prompt ack lets the handlers go first. Without it, the sender sends so many tail loss probes (RFC 8985). */
 const PROMPT_ACK_DELAY_MS = 0.25;
 const LOSS_PROBES = 3;
+
+/** A new way to the member gets so many unacknowledged frames at once, which saves the later ones a round trip. */
+const REPEATED_FRAMES = 12;
 
 /**
  * A message is sparse if it comes this long after the last and finds nothing in flight, or if it is patient. That keeps
@@ -140,7 +143,9 @@ export class Connection {
   private isPatient = false;
   /** When an event was last sent, and data received. */
   private eventAt = -Infinity;
-private receivedAt = -Infinity;
+  private receivedAt = -Infinity;
+  /** The relay that brought the last data, if any. */
+  private via: NodeId | undefined;
   /** The relays that have brought data since the last ack. */
   private readonly ackVia = new Set<NodeId>();
   /** The session that direct data last came in, by its start. Frames that were sent without one are no loss. */
@@ -159,7 +164,7 @@ private receivedAt = -Infinity;
   ) {
     const { events, options } = context;
     this.parser = new InterleavedParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
-      events.push({ type: 'unicast', from: id, kind, id: message, body, length }),
+      events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length }),
     );
     this.incoming = new ReceiveStream(this.parser);
     this.route = new Route(id, context, peers, host);
@@ -186,12 +191,11 @@ private receivedAt = -Infinity;
     const isLossy = route.isLossy(now);
     const stream = this.openStream(now, isPatient === true && isLight && !isLossy && !event?.isUrgent);
     const isLone = now - this.eventAt > (now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS);
-    const isUrgent =
-      isLight && (event ? event.isUrgent || isLossy || isLone : isLossy && this.isSparse);
+    const isUrgent = isLight && (event ? event.isUrgent || isLossy || isLone : isLossy && this.isSparse);
     if (event !== undefined) {
-this.eventAt = now;
-route.role = 'emitter';
-}
+      this.eventAt = now;
+      route.role = 'emitter';
+    }
     if (event?.zones !== undefined) route.confine();
     const isTimed = event !== undefined && this.queuedBytes < MAX_AHEAD_BYTES && route.prepare(peer, now);
     // Only members with unicast listen to events.
@@ -253,7 +257,7 @@ route.role = 'emitter';
   /** A new session is established. */
   resume(): void {
     if (this.outgoing === undefined) return;
-    this.outgoing.probe();
+    this.outgoing.probe(this.queuedBytes < PATIENT_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
     this.route.confirmDirect();
     this.restartTimers();
@@ -263,10 +267,11 @@ route.role = 'emitter';
   /** @param peer the member, or a relay. */
   receiveData(peer: Peer, data: UnicastData, now: number): void {
     const { incoming, route } = this;
+    this.via = peer.id === this.id ? undefined : peer.id;
     const result = incoming.receive(data);
     if (result === 'refused') return this.context.counters.drop('unicast_window');
     peer.unicastAt = this.receivedAt = now;
-    if (peer.id !== this.id) {
+    if (this.via !== undefined) {
       route.role ??= 'listener';
       this.ackVia.add(peer.id);
       return this.host.activate(this);
@@ -346,12 +351,13 @@ route.role = 'emitter';
 
   /** Prepares for another message. */
   private openStream(now: number, isPatient: boolean): SendStream {
+    const stream = (this.outgoing ??= new SendStream(++this.bases.next, at => this.route.recordLoss(at)));
     const wasPatient = this.isPatient;
     if (this.queuedBytes === 0) {
       this.urgentUntil = this.impatientUntil = 0;
-      if (this.outgoing !== undefined) this.outgoing.promptUntil = 0;
+      stream.promptUntil = 0;
     }
-    this.isPatient = isPatient && (this.outgoing?.acked ?? 0) >= this.impatientUntil;
+    this.isPatient = isPatient && stream.acked >= this.impatientUntil;
     if (wasPatient && !this.isPatient) this.retryAt = Infinity;
     this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.isPatient;
     if (this.queuedBytes === 0) {
@@ -360,7 +366,7 @@ route.role = 'emitter';
       this.restartTimers();
     }
     this.host.activate(this);
-    return (this.outgoing ??= new SendStream(++this.bases.next, at => this.route.recordLoss(at)));
+    return stream;
   }
 
   private restartTimers(): void {
@@ -502,7 +508,7 @@ route.role = 'emitter';
     // Other members tell a loss from a pause, and report it.
     if (peer?.supports(Capability.relay) === false) route.recordLoss(now);
     route.timedOut(this.lossProbes, silentMs, stream.acked < this.urgentUntil, now);
-    if (route.hasDetour) stream.probe(this.queuedBytes < PATIENT_BYTES ? SEARCH_FRAMES : 1);
+    if (route.hasDetour) stream.probe(route.relay && this.lossProbes === 1 ? REPEATED_FRAMES : 1);
     else if (!isHeld) stream.probe();
     if (isHeld) this.sendAround(stream, now);
   }

@@ -26,11 +26,15 @@ export class Relays {
   /** The links that can relay to a member, nearest first. */
   candidatesFor(id: NodeId, isConfined: boolean): Peer[] {
     if (!this.members.isLive(id) || this.peers.get(id)?.supports(Capability.relay) === false) return [];
-    const { zone } = this.members.get(id)!;
     return this.peers.broadcastLinks
       .filter(link => link.id !== id && link.supports(Capability.relay) && !link.isUnresponsive)
-      .filter(link => !isConfined || !link.isRemote || link.zone === zone)
+      .filter(link => !isConfined || this.isWithinZones(link, id))
       .sort((a, b) => a.roundTrip.minimumMs - b.roundTrip.minimumMs);
+  }
+
+  /** Whether a peer is in this node's zone, or in the member's. */
+  isWithinZones(peer: Peer, id: NodeId): boolean {
+    return !peer.isRemote || peer.zone === this.members.get(id)?.zone;
   }
 
   send(via: Peer, relayed: Relayed): void {

@@ -39,8 +39,8 @@ const SEARCH_MS = 1_000;
 const BYPASS_MS = 500;
 const PROBE_MS = 150;
 
-/** A search carries so many frames at most. Each costs the budget this much besides its bytes. */
-export const SEARCH_FRAMES = 12;
+/** So many frames of one turn search while there is no session. Each costs the budget this much besides its bytes. */
+const COLD_FRAMES = 4;
 const SEARCH_OVERHEAD = 200;
 
 export interface RouteHost {
@@ -60,19 +60,22 @@ export class Route {
   /** Since when only relays have brought new acks. */
   relayedSince = Infinity;
   private isConfined = false;
+  /** How long the member had been silent at the last timeout, or 0 if the direct path has answered since. */
+  private silentMs = 0;
   private isCut = false;
   private lostAt = -Infinity;
   private racesLeft = 0;
-  private winner: Peer | undefined;
+  private winner: NodeId | undefined;
   private relayMs = Infinity;
   /** The lower of the last two round trips, since one may include a pause of either process. */
   private directMs: number | undefined;
   private lastMs = Infinity;
   private measuredAt = -Infinity;
   private samples = 0;
-  /** The newest frame that is known to have arrived directly. */
+  /** The newest frames that are known to have arrived directly, and that a relay has confirmed. */
+  private relayedNumber = 0;
   private directNumber = 0;
-  /** The frames whose acks will measure the direct path, and choose the relay. */
+  /** The frames whose acks will measure the direct path and the relay. */
   private timed: { number: number; at: number; idleMs: number } | undefined;
   private searching: { number: number; at: number } | undefined;
   /** The search that the next frames make. */
@@ -101,8 +104,13 @@ export class Route {
     return this.search !== undefined || (this.relayedSince < Infinity && this.relay !== undefined);
   }
 
-  private get relay(): Peer | undefined {
-    return this.winner && this.peers.get(this.winner.id);
+  get relay(): Peer | undefined {
+    const peer = this.winner === undefined ? undefined : this.peers.get(this.winner);
+    return peer && (!this.staysInZones || this.host.relays.isWithinZones(peer, this.id)) ? peer : undefined;
+  }
+
+  private get staysInZones(): boolean {
+    return this.isConfined && this.silentMs < SEARCH_MS;
   }
 
   isLossy(now: number): boolean {
@@ -121,12 +129,9 @@ export class Route {
     return true;
   }
 
-  /** Keeps relays within the zones of the two ends, unless no other path works. */
+  /** Keeps relays within the zones of the two ends, unless the member has been silent for a second. */
   confine(): void {
-    if (this.isConfined) return;
     this.isConfined = true;
-    this.winner = this.search = this.searching = undefined;
-    this.searchedMs = 0;
   }
 
   recordLoss(now: number): void {
@@ -141,7 +146,7 @@ export class Route {
       this.sample(peer.roundTrip.lastMs, peer.roundTrip.lastAt);
     const isCold = !peer?.isSessionCertain(now) || (!peer.isLink && now - peer.lastReceivedAt > this.safeIdleMs);
     if (isCold && !this.hasDetour) {
-      if (this.roundTripMs > NEAR_MS) this.plan(this.candidates(), RelayFlag.spread, now);
+      if (this.roundTripMs > NEAR_MS) this.plan(this.candidates(), RelayFlag.spread, now, COLD_FRAMES);
       return true;
     }
     if (now - this.searchedAt >= SEARCH_MS) this.seekRelay(now);
@@ -151,10 +156,13 @@ export class Route {
   /** An ack is overdue for the `count`th time. The retransmission searches, more widely the longer the silence. */
   timedOut(count: number, silentMs: number, isPrompt: boolean, now: number): void {
     if (this.role === undefined) return;
+    const spread = this.silentMs < PAUSE_MS ? RelayFlag.spread : 0;
+    this.silentMs = Math.max(this.silentMs, silentMs);
     if (silentMs < PAUSE_MS) {
-      if (isPrompt) this.plan(this.candidates().slice(0, count > 1 ? undefined : 2), 0, now);
-    } else if (silentMs < SEARCH_MS) this.plan(this.candidates(), RelayFlag.dial | RelayFlag.spread, now);
-    else if (now - this.searchedAt >= SEARCH_MS) this.plan(this.candidates(false), RelayFlag.dial, now);
+      if (isPrompt) this.plan(this.candidates().slice(0, count === 2 ? undefined : 2), 0, now);
+    } else if (silentMs < 1.5 * SEARCH_MS || now - this.searchedAt >= SEARCH_MS) {
+      this.plan(this.candidates(), RelayFlag.dial | spread, now);
+    }
   }
 
   /** Sends the copies of a frame. Those of a bulk transfer would only burden the relay, unless it is the only way. */
@@ -163,15 +171,18 @@ export class Route {
     const { number, isPrompt, bytes } = data;
     const peer = isPrompt ? this.peers.get(this.id) : undefined;
     if (peer !== undefined) this.timed ??= { number, at: now, idleMs: now - peer.lastReceivedAt };
-    if (search !== undefined && ++search.frames === SEARCH_FRAMES) this.endSearch();
+    if (search !== undefined && --search.frames === 0) this.endSearch();
     if (search !== undefined && this.host.relays.searchBudget.take(now, SEARCH_OVERHEAD + bytes.length)) {
-      if (search.frames === 1) this.searching = { number, at: now };
+      if (this.searching?.at !== now) this.searching = { number, at: now };
       for (const link of search.links) this.send(link, search.flags, data);
-      if (search.links.includes(relay!)) return;
+      if (relay !== undefined && search.links.includes(relay)) return;
     }
     if (relay === undefined) return;
     const isDoubtful =
-      (isPrompt && this.racesLeft-- > 0) || this.relayedSince < Infinity || isSlower(this.roundTripMs, this.relayMs);
+      (isPrompt && this.racesLeft-- > 0) ||
+      this.silentMs > 0 ||
+      this.relayedSince < Infinity ||
+      isSlower(this.roundTripMs, this.relayMs);
     if (kind === 'bulk' ? this.bypass(now) : kind === 'repeat' || isDoubtful) this.send(relay, RelayFlag.dial, data);
   }
 
@@ -191,8 +202,8 @@ export class Route {
   }
 
   ackedVia(relay: Peer, { number }: UnicastAck, now: number): void {
+    if (number > this.relayedNumber) [this.winner, this.relayedNumber] = [relay.id, number];
     if (this.searching !== undefined && number >= this.searching.number) {
-      this.winner = relay;
       this.relayMs = Math.max(now - this.searching.at, relay.roundTrip.minimumMs);
       this.searching = undefined;
     }
@@ -205,6 +216,7 @@ export class Route {
 
   /** An ack or a handshake has crossed the direct path. */
   confirmDirect(): void {
+    this.silentMs = 0;
     if (this.relayedSince === Infinity && !this.isCut) return;
     this.relayedSince = Infinity;
     this.context.timers.cancel(this.timer);
@@ -214,7 +226,7 @@ export class Route {
   /** The stream was abandoned, and the next one numbers its frames anew. */
   reset(): void {
     this.winner = this.search = this.searching = this.timed = undefined;
-    this.directNumber = this.searchedMs = 0;
+    this.directNumber = this.relayedNumber = this.searchedMs = 0;
     this.relayedSince = Infinity;
     this.context.timers.cancel(this.timer);
   }
@@ -236,13 +248,13 @@ export class Route {
     }
   }
 
-  private candidates(isConfined = this.isConfined): Peer[] {
-    return this.host.relays.candidatesFor(this.id, isConfined);
+  private candidates(): Peer[] {
+    return this.host.relays.candidatesFor(this.id, this.staysInZones);
   }
 
-  private plan(links: Peer[], flags: number, now: number): void {
+  private plan(links: Peer[], flags: number, now: number, frames = 1): void {
     this.searchedAt = now;
-    if (links.length > 0) this.search = { links, frames: 0, flags: flags | (this.isConfined ? RelayFlag.confined : 0) };
+    if (links.length > 0) this.search = { links, frames, flags: flags | (this.staysInZones ? RelayFlag.confined : 0) };
   }
 
   private sample(ms: number, now: number): void {
@@ -273,7 +285,8 @@ export class Route {
   }
 
   private setCut(isCut: boolean): void {
-    if (isCut !== this.isCut && this.role === 'emitter') this.context.events.push({ type: 'unicast_relayed', id: this.id, isCut });
+    if (isCut !== this.isCut && this.role === 'emitter')
+      this.context.events.push({ type: 'unicast_relayed', id: this.id, isCut });
     this.isCut = isCut;
   }
 }

@@ -81,9 +81,9 @@ export class Delivery {
   }
 
   /** Returns false if the message is not about direct events. */
-  receive({ from, kind, id, body }: UnicastEvent): boolean {
+  receive({ from, via, kind, id, body }: UnicastEvent): boolean {
     if (kind < Kind.events || kind > Kind.eventsRelayed) return false;
-    this.dispatch(from, kind, id, body, { hops: 1, receivedFrom: from }, false);
+    this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false);
     return true;
   }
 

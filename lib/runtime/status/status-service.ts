@@ -133,7 +133,8 @@ export class StatusService {
     const { network } = this.settings;
     const pause = (): Promise<void> => new Promise(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
     // A relay may have carried the pings.
-    for (const until = network.now() + options.timeoutMs; this.engine()?.unicast.isRelayed(to); await pause())
+    const isRelayed = (): boolean => this.engine()?.unicast.isRelayed(to) === true;
+    for (const until = network.now() + options.timeoutMs; isRelayed(); await pause())
       if (network.now() >= until) return 'unreachable';
     const peer = this.engine()?.peer(to);
     if (peer === undefined) return 'ok';

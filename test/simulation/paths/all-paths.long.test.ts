@@ -1,0 +1,5 @@
+// @module-tag release
+import { seedsUpTo } from '../../support/seeds.js';
+import { testPaths } from './paths-suite.js';
+
+testPaths(seedsUpTo(10), true);
