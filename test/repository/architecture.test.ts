@@ -100,7 +100,7 @@ const OWNERS: Record<string, RegExp> = {
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,
   packer: /^peer\.(runLength|unpaddedLength|equalDatagrams)$/,
-  connection: /^peer\.unicastAt$/,
+  unicast: /^peer\.unicastAt$/,
   'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,
   markers: /^stream\.(scopes|skipped)$/,

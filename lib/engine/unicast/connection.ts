@@ -189,7 +189,8 @@ export class Connection {
     const peer = this.peers.get(this.id);
     const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
     const isLossy = route.isLossy(now);
-    const stream = this.openStream(now, isPatient === true && isLight && !isLossy && !event?.isUrgent);
+    const mayWait = isPatient === true && isLight && !isLossy && !event?.isUrgent;
+    const stream = this.openStream(now, mayWait);
     const isLone = now - this.eventAt > (now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS);
     const isUrgent = isLight && (event ? event.isUrgent || isLossy || isLone : isLossy && this.isSparse);
     if (event !== undefined) {
@@ -219,8 +220,8 @@ export class Connection {
     }
     this.recount();
     const end = stream.acked + this.queuedBytes;
-    if (!this.isPatient && (!isPatient || !isLight)) this.impatientUntil = end;
-    if (isUrgent || isTimed) stream.promptUntil = end;
+    if (!mayWait) this.impatientUntil = end;
+    if (isUrgent || isTimed) stream.promptBefore(end);
     if (isUrgent) this.urgentUntil = end;
     return queued;
   }
@@ -270,7 +271,7 @@ export class Connection {
     this.via = peer.id === this.id ? undefined : peer.id;
     const result = incoming.receive(data);
     if (result === 'refused') return this.context.counters.drop('unicast_window');
-    peer.unicastAt = this.receivedAt = now;
+    this.receivedAt = now;
     if (this.via !== undefined) {
       route.role ??= 'listener';
       this.ackVia.add(peer.id);
@@ -295,9 +296,7 @@ export class Connection {
 
   receiveAck(peer: Peer, ack: UnicastAck, now: number): void {
     const stream = this.outgoing;
-    if (stream === undefined) return;
-    peer.unicastAt = now;
-    if (ack.offset < stream.base) return;
+    if (stream === undefined || ack.offset < stream.base) return;
     if (peer.id === this.id) this.route.ackedDirectly(ack, now);
     else this.route.ackedVia(peer, ack, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
@@ -317,7 +316,7 @@ export class Connection {
     let isDone = true;
     if (outgoing !== undefined && this.queuedBytes > 0) {
       // Earlier releases take a prompt frame for a patient one.
-      if (peer?.supports(Capability.relay) === false) outgoing.promptUntil = this.urgentUntil = 0;
+      if (peer?.supports(Capability.relay) === false) outgoing.promptBefore((this.urgentUntil = 0));
       const relay = route.bypass(now);
       if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
       else if (peer === undefined) this.sendAround(outgoing, now);
@@ -355,7 +354,7 @@ export class Connection {
     const wasPatient = this.isPatient;
     if (this.queuedBytes === 0) {
       this.urgentUntil = this.impatientUntil = 0;
-      stream.promptUntil = 0;
+      stream.promptBefore(0);
     }
     this.isPatient = isPatient && stream.acked >= this.impatientUntil;
     if (wasPatient && !this.isPatient) this.retryAt = Infinity;
@@ -383,7 +382,8 @@ export class Connection {
   private sendVia(relay: Peer, stream: SendStream, peer: Peer | undefined, now: number): boolean {
     const maxBytes = relay.datagramSize.frameBytes - UNICAST_OVERHEAD - RELAY_OVERHEAD;
     for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
-      if (relay.outbox.unicastBytesIn(RELAY_LANE) >= MIN_AHEAD_BYTES) return false;
+      // Other streams share the lane, so a light one does not wait for it.
+      if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
       if (peer === undefined || !this.route.takeProbe(now)) this.nextData(stream, maxBytes, now, false);
       else this.host.transmits.sendAlone(peer, this.nextFrame(stream, maxBytes, now), now);
     }
@@ -414,15 +414,14 @@ export class Connection {
       if (peer.outbox.unicastBytesIn(0) >= this.aheadBytes) return false;
       // A refused frame would still use up the slabs of the bulk writer.
       if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
-      this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now));
+      if (this.queuedBytes > MAX_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
+      this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now, this.bulkWriter));
     }
     return true;
   }
 
-  private nextFrame(stream: SendStream, maxBytes: number, now: number): Uint8Array {
-    if (this.queuedBytes > MAX_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
+  private nextFrame(stream: SendStream, maxBytes: number, now: number, writer = this.context.writer): Uint8Array {
     const data = this.nextData(stream, maxBytes, now, this.queuedBytes > MAX_AHEAD_BYTES);
-    const writer = this.bulkWriter ?? this.context.writer;
     writer.reset();
     if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck(writer);
     writeUnicastData(writer, data);
@@ -435,6 +434,7 @@ export class Connection {
     if (hasLost) {
       this.context.counters.unicastRetransmissions++;
       this.isPatient = false;
+      this.impatientUntil = Math.max(this.impatientUntil, stream.sent);
     }
     const data = stream.next(maxBytes, now, this.isPatient);
     this.route.race(data, isBulk ? 'bulk' : hasLost ? 'repeat' : 'new', now);

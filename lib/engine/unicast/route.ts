@@ -119,7 +119,8 @@ export class Route {
 
   /** The relay, if it has taken the place of the direct path. */
   bypass(now: number): Peer | undefined {
-    return now - this.relayedSince >= BYPASS_MS ? this.relay : undefined;
+    const hasNoWay = this.silentMs >= PAUSE_MS && this.peers.get(this.id) === undefined;
+    return now - this.relayedSince >= (hasNoWay ? 0 : BYPASS_MS) ? this.relay : undefined;
   }
 
   /** Whether a frame should try the bypassed path too. */

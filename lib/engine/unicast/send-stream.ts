@@ -34,8 +34,7 @@ export class SendStream {
   end: number;
   /** From transmission to ack. */
   readonly roundTrip = new RoundTripEstimator();
-  /** Data before this offset asks for its ack at once. */
-  promptUntil = 0;
+  private promptUntil = 0;
   private buffer = NO_BYTES;
   /** Stream offset of the buffer's first byte. */
   private bufferOffset: number;
@@ -78,6 +77,11 @@ export class SendStream {
   get canSend(): boolean {
     if (this.hasLost) return true;
     return this.sent < this.sendLimit && this.chunks.length < UNICAST_WINDOW_CHUNKS;
+  }
+
+  /** Makes the data before the offset ask for its ack at once. */
+  promptBefore(offset: number): void {
+    this.promptUntil = offset;
   }
 
   write(kind: number, id: number, body: Uint8Array, prefix: Uint8Array = NO_BYTES): void {

@@ -152,11 +152,13 @@ export class Unicast implements ConnectionHost {
   }
 
   onData(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {
+    peer.unicastAt = now;
     const data = readUnicastData(reader, length);
     if (data !== undefined) this.connectionTo(from).receiveData(peer, data, now);
   }
 
   onAck(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {
+    peer.unicastAt = now;
     const ack = readUnicastAck(reader, length);
     if (ack !== undefined) this.connections.get(from)?.receiveAck(peer, ack, now);
   }

@@ -54,6 +54,23 @@ describe('a cut path with a relay', () => {
     expect(received[1] + received[2] + received[3]).toBeLessThan(1.4 * 2_000_000);
   });
 
+  it.each([1, 2, 3])('keeps large events intact while it fails and heals repeatedly, seed %i', async seed => {
+    const mesh = await startMesh(seed, 4, 'metro', 1);
+    const [sent, received] = [[], []];
+    mesh.members[0].node.onBroadcast(payload => void received.push(Buffer.from(payload)));
+    await mesh.pass(1_000);
+    for (let i = 0; i < 60; i++) {
+      sent.push(Buffer.alloc(1 + ((i * 7_919 * seed) % 100_000), `event ${i}`));
+      void mesh.members[3].node.broadcast(sent[i]);
+      await mesh.pass(15);
+      mesh.fault = between(0, 3, () => (mesh.chance(i % 20 < 12 ? 1 : 0.05) ? Infinity : undefined));
+      await mesh.pass(200);
+    }
+    await mesh.pass(10_000);
+    expect(sent.map((payload, i) => received[i]?.equals(payload))).toEqual(Array(60).fill(true));
+    expect(received).toHaveLength(60);
+  });
+
   it('changes to another relay when that one fails', async () => {
     const mesh = await startCut();
     const [, relay] = await carriersOf(mesh, () => mesh.stream(4, 50, 100, 900), 40_000);
