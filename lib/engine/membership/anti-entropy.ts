@@ -74,6 +74,8 @@ export class AntiEntropy {
   private isEarlyRetry = false;
   /** Last ids of the pages received for the current request. Pages may be reordered. */
   private readonly ends = new Set<NodeId>();
+  /** The peer's missing packets at the time of the request. */
+  private missing = 0;
   private hasProgressed = false;
   private begunAt = -Infinity;
   /** The local digest at the last sync. `fetched`, the backoff state by remote digest, resets when it changes. */
@@ -134,7 +136,10 @@ export class AntiEntropy {
   onPage(peer: Peer, next: NodeId | undefined, now: number): void {
     if (peer !== this.peer) return;
     // Updates may have removed the difference in the meantime.
-    if (next === undefined || this.tableOf(peer).digest === this.ownDigest()) {
+    const isEqual = this.tableOf(peer).digest === this.ownDigest();
+    // Pages are not numbered, so any missing packet may have been one. The timer repeats the request.
+    if (next === undefined && !isEqual && missingPackets(peer) > this.missing) return;
+    if (next === undefined || isEqual) {
       this.peer = undefined;
       this.context.timers.cancel(this.timer);
       return;
@@ -179,6 +184,7 @@ export class AntiEntropy {
 
   private send(peer: Peer, now: number): void {
     this.hasProgressed = false;
+    this.missing = missingPackets(peer);
     this.wait(peer, now);
     this.request(peer, this.after);
   }
@@ -187,6 +193,10 @@ export class AntiEntropy {
     const usualMs = PAGE_ROUND_TRIPS * (peer.roundTrip.smoothedMs ?? Infinity) + PAGE_SPREAD_MS;
     this.context.timers.set(this.timer, now + Math.min(this.backoff * usualMs, PAGE_TIMEOUT_MS));
   }
+}
+
+function missingPackets({ current }: Peer): number {
+  return current.highestReceived + 1 - current.receivedCount;
 }
 
 /**
