@@ -75,6 +75,9 @@ const EARLY_SILENCE_MS = 4_000;
 /** A message waits this long at most for another lane, ms. */
 const MAX_BEHIND_MS = 250;
 
+/** The buffers of a large message are kept this long for the next, ms. New ones would cause full garbage collections. */
+const KEEP_BUFFERS_MS = 1_000;
+
 const DIAL_RETRY_MS = 250;
 
 /** Retransmission timeouts in a row before the peer is blamed. Fewer may only mean that this node was stalled. */
@@ -92,7 +95,7 @@ export interface UnicastMessage {
   readonly kind: number;
   readonly id: number;
   readonly body: Uint8Array;
-  /** Goes before the body, so that several members can share that. Requires `isStable`, and `FRAGMENT_BYTES` at most in all. */
+  /** Goes before the body, so that several members can share that. Requires `isStable`. */
   readonly prefix?: Uint8Array | undefined;
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
@@ -414,7 +417,7 @@ export class Connection {
       if (peer.outbox.unicastBytesIn(0) >= this.aheadBytes) return false;
       // A refused frame would still use up the slabs of the bulk writer.
       if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
-      if (this.queuedBytes > MAX_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
+      if (this.queuedBytes > MIN_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
       this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now, this.bulkWriter));
     }
     return true;
@@ -469,6 +472,8 @@ export class Connection {
     host.activate(this);
     if (outgoing === undefined) return;
     if (this.queuedBytes === 0) {
+      const releaseAt = this.busySince + KEEP_BUFFERS_MS;
+      if (this.bulkWriter !== undefined && now < releaseAt) return this.wakeAt(releaseAt);
       this.bulkWriter = undefined;
       return outgoing.release();
     }
@@ -535,7 +540,12 @@ export class Connection {
   private postponeTimer(): void {
     const { outgoing, queuedBytes } = this;
     // A large buffer needs the timer to be freed, and an overtaken chunk to be found lost.
-    if (!this.isSparse || (outgoing && (outgoing.bufferBytes > PATIENT_BYTES || outgoing.isOvertaken))) return;
+    if (
+      !this.isSparse ||
+      this.bulkWriter ||
+      (outgoing && (outgoing.bufferBytes > PATIENT_BYTES || outgoing.isOvertaken))
+    )
+      return;
     const at = Math.min(this.ackAt, queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : Infinity);
     if (at === Infinity) this.context.timers.cancel(this.timer);
     else if (at > this.timer.at) this.context.timers.set(this.timer, at);

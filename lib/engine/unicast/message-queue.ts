@@ -112,16 +112,16 @@ export class MessageQueue {
     const turn = this.classes[sizeClass]!;
     const lane = turn.lanes.peek()!;
     const message = lane.first!;
-    const { kind, id, rest } = message;
+    const { kind, id, rest, prefix = NO_BYTES } = message;
     const isFragmented = mayFragment && sizeClass > 0;
     const part = isFragmented ? rest.subarray(0, FRAGMENT_BYTES) : rest;
     if (message.state !== 'withdrawn') {
       if (isFragmented && message.state === 'waiting') {
-        writeHeader(header, 0, kind, id, rest.length);
-        stream.write(FRAGMENT_KIND, sizeClass, header);
+        writeHeader(header, 0, kind, id, prefix.length + rest.length);
+        stream.write(FRAGMENT_KIND, sizeClass, prefix, header);
       }
       if (isFragmented) stream.write(FRAGMENT_KIND, sizeClass, part);
-      else stream.write(kind, id, part, message.prefix);
+      else stream.write(kind, id, part, prefix);
       message.rest = part.length < rest.length ? rest.subarray(part.length) : NO_BYTES;
       message.state = message.rest.length > 0 ? 'writing' : 'written';
       turn.served += HEADER_BYTES + part.length;

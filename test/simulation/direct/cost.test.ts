@@ -1,5 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { Packer } from '../../../lib/engine/peers/packer.js';
+import { SendStream } from '../../../lib/engine/unicast/send-stream.js';
+import { Hosts, upTo } from './hosts.js';
 import { startServices } from './services.js';
 
 it.each([
@@ -27,3 +29,20 @@ it.each([false, true])(
     expect(packed / datagrams).toBeLessThan(0.15);
   },
 );
+
+it('a stream of large events reuses its buffers, and frees them when it ends', async () => {
+  const hosts = new Hosts();
+  const [emitter, listener] = [await hosts.add(), await hosts.add({ row: null })];
+  await hosts.join();
+  const [writes, joins] = [vi.spyOn(SendStream.prototype, 'write'), vi.spyOn(Buffer, 'concat')];
+  const sizes = [];
+  const largest = () => Math.max(...writes.mock.contexts.map(({ bufferBytes }) => bufferBytes));
+  for (const id of upTo(10))
+    sizes.push(await Promise.all([emitter.emit('row', id, 50_000), hosts.pass(200, 50)]).then(largest));
+  await hosts.pass(2_000, 50);
+  const [idle, copies] = [largest(), joins.mock.results.filter(({ value }) => value.length > 50_000)];
+  vi.restoreAllMocks();
+  expect([listener.ids(), copies.length]).toEqual([upTo(10), 0]);
+  expect(Math.min(...sizes)).toBeGreaterThan(16_384);
+  expect(idle).toBeLessThan(16_384);
+});

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { Hosts, upTo } from './hosts.js';
 
+const nameOf = user => `user:${String(user).padStart(36, '0')}`;
 const bytesOf = hosts => hosts.all.reduce((sum, { node }) => sum + node.metrics().bytesSent, 0);
 
 it.each([0, 0.1])('opening a channel beside 500 others costs less than one catalog (loss: %f)', async loss => {
   const hosts = new Hosts();
   for (const _ of upTo(6)) await hosts.add();
   const [gateway, sender] = hosts.all;
-  const nameOf = user => `user:${String(user).padStart(36, '0')}`;
   const arrived = new Set();
   const open = user => gateway.node.channel(nameOf(user)).onBroadcast(() => arrived.add(user));
   const stops = upTo(500).map(open);

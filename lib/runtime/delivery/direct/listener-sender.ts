@@ -1,4 +1,4 @@
-import { FRAGMENT_BYTES, type NodeId } from '../../../engine/index.js';
+import type { NodeId } from '../../../engine/index.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
@@ -358,9 +358,7 @@ export class ListenerSender extends PacedListener {
   ): void {
     const { host, member } = this;
     if (this.path.state !== 'direct') host.gossip(member.id, kind, id, Buffer.concat([prefix, body]));
-    else if (prefix.length + body.length <= FRAGMENT_BYTES)
-      host.unicast(member.id, unicastLane, kind, id, body, prefix, event);
-    else host.unicast(member.id, unicastLane, kind, id, Buffer.concat([prefix, body]), undefined, event);
+    else host.unicast(member.id, unicastLane, kind, id, body, prefix, event);
   }
 
   private get flagsAtCursor(): number {

@@ -533,10 +533,10 @@ describe('a backlog', () => {
     expect(listener.take()).toMatchObject([{ count: 0, previous: 1, isGossiped: true }]);
   });
 
-  it('is copied for the stream only if a batch needs fragments', () => {
+  it('is not copied for the stream, even if a batch needs fragments', () => {
     lab.emit();
     burst(1);
-    expect(listener.take().map(({ prefix }) => prefix.length > 0)).toEqual([true, false]);
+    expect(listener.take().map(({ prefix }) => prefix.length > 0)).toEqual([true, true]);
   });
 });
 
