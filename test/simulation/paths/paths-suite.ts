@@ -86,13 +86,12 @@ export function testPaths(seeds: number[], isFull: boolean) {
       expect(received.slice(2, -1).filter(bytes => bytes > 0.2 * 200 * 900).length).toBeLessThanOrEqual(1);
     });
 
-    if (isFull)
-      it('events pass a NAT that forgets idle flows', async () => {
-        const delays = await delaysBehindNat(seed, 'metro');
-        expect(delays).toHaveLength(80);
-        expect(quantile(delays, 0.9)).toBeLessThanOrEqual(33);
-        expect(Math.max(...delays)).toBeLessThan(250);
-      });
+    it('events pass a NAT that forgets idle flows', async () => {
+      const delays = await delaysBehindNat(seed, 'metro');
+      expect(delays).toHaveLength(80);
+      expect(quantile(delays, 0.9)).toBeLessThanOrEqual(33);
+      expect(Math.max(...delays)).toBeLessThan(250);
+    });
 
     it.each(isFull ? product([5, 100, 250, 1_000, 5_000], ['lan', 'metro']) : [[100, 'metro']])(
       'an event every %i ms on clean paths costs few datagrams (%s)',
