@@ -254,8 +254,10 @@ export class Membership {
     const peer = this.peers.get(updates.id);
     const suspectedAt = held?.state === 'suspect' ? held.changedAt : Infinity;
     const isResponsive = peer !== undefined && isFresh(peer, this.context.options.heartbeat, suspectedAt, now);
+    // Most peers are heard too rarely to be fresh. A link shows by itself if it moves back, and an accuser knows no better.
+    const knowsAddress = peer !== undefined && !peer.isSilent && (peer.isLink || updates.state !== 'up');
     const reported =
-      isResponsive && sender !== peer && peer.address.isFormer(updates.endpoint)
+      (isResponsive || knowsAddress) && sender !== peer && peer.address.isFormer(updates.endpoint)
         ? { ...updates, endpoint: undefined }
         : updates;
     const heldFor = held === undefined ? 0 : (now - held.changedAt) / detectionMs(this.context.options.heartbeat);
