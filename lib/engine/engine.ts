@@ -298,6 +298,11 @@ export class GwyhEngine {
     return this.coordinator.dissemination.streams.positions.get(origin)?.baseline;
   }
 
+  /** Has the origin's messages from this one on repaired or reported, even if they precede the join. */
+  expectFrom(origin: string, sequence: number): void {
+    this.coordinator.reconciliation.expectFrom(origin, sequence, this.now);
+  }
+
   /** Bytes that wait for the pacers of the links, or to be drained. */
   get waitingBytes(): number {
     return this.coordinator.peers.waitingBytes;

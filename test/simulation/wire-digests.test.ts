@@ -83,7 +83,9 @@ describe('the time, addresses and bytes of every datagram', () => {
     deliver(cluster, 1);
     expect(digest()).toMatchSnapshot();
   });
+});
 
+describe('every datagram of whole nodes', () => {
   it.each([
     ['direct events', undefined, false],
     ['a queue group', 'workers', false],

@@ -154,6 +154,19 @@ export class Reconciliation implements PositionSource {
     return { id, boot, highest, ageMs, settled, expired, baseline, isExact, isTracked };
   }
 
+  /** The application has got this message, so all later ones must arrive or be reported. */
+  expectFrom(origin: string, sequence: number, now: number): void {
+    const position = this.positions.get(origin);
+    const baseline = position?.baseline ?? 0;
+    position?.limitBaseline(sequence - 1);
+    if (position === undefined || baseline < sequence) return;
+    const window = this.dissemination.streams.ofPosition(position)?.window;
+    // Beyond the baseline, a loss was reported.
+    if (window !== undefined && window.excused <= baseline) window.excused = Math.min(window.excused, sequence - 1);
+    this.detector.watch(position);
+    this.tickSoon(now);
+  }
+
   /** Refines the position's answer by bisecting the cache. A hole there can only make the result lower. */
   private emittedBy(stream: OriginStream, time: number): number {
     const { position, window } = stream;

@@ -134,26 +134,26 @@ it('events of several patterns share batches', async () => {
   expect(Math.max(...costs)).toBeLessThan(1.1 * costs[0]);
 });
 
-describe('an emitter that starts while a group has no member', () => {
-  async function start(absentMs: number) {
-    const hosts = new Hosts();
-    const addWorker = () => hosts.add({ job: null }, { server: { queue: 'workers' } });
-    const [witness, worker] = [await hosts.add(), await addWorker()];
-    await hosts.join();
-    worker.instance.close();
-    await hosts.deployment.pass(absentMs / 2);
-    // The only member that saw the group is replaced too.
-    await hosts.add();
-    await hosts.join();
-    witness.instance.close();
-    await hosts.deployment.pass(absentMs / 2);
-    const emitter = await hosts.add();
-    for (const id of upTo(5)) void emitter.emit('job', id);
-    return { hosts, emitter, addWorker };
-  }
+async function startWithoutGroup(absentMs: number) {
+  const hosts = new Hosts();
+  const addWorker = () => hosts.add({ job: null }, { server: { queue: 'workers' } });
+  const [witness, worker] = [await hosts.add(), await addWorker()];
+  await hosts.join();
+  worker.instance.close();
+  await hosts.deployment.pass(absentMs / 2);
+  // The only member that saw the group is replaced too.
+  await hosts.add();
+  await hosts.join();
+  witness.instance.close();
+  await hosts.deployment.pass(absentMs / 2);
+  const emitter = await hosts.add();
+  for (const id of upTo(5)) void emitter.emit('job', id);
+  return { hosts, emitter, addWorker };
+}
 
+describe('an emitter that starts while a group has no member', () => {
   it('holds its events for the next member', async () => {
-    const { hosts, addWorker } = await start(2_000);
+    const { hosts, addWorker } = await startWithoutGroup(2_000);
     await hosts.pass(15_000, 100);
     const worker = await addWorker();
     await hosts.join();
@@ -164,7 +164,7 @@ describe('an emitter that starts while a group has no member', () => {
     [9, 5],
     [11, 0],
   ])('and closes after an absence of %i minutes counts %i events as lost', async (minutes, lost) => {
-    const { hosts, emitter } = await start(60_000 * minutes);
+    const { hosts, emitter } = await startWithoutGroup(60_000 * minutes);
     emitter.instance.close();
     await hosts.deployment.until(() => emitter.instance.isClosed);
     expect(emitter.node.metrics().groupEventsLost).toBe(lost);
@@ -217,4 +217,17 @@ it('a queue group gets the emitted event, whatever an overridden broadcast() sen
   emitter.node.broadcast = payload => (void broadcast(Buffer.from('audit')), broadcast(payload));
   await Promise.all([emitter.emit('job', 7), hosts.pass(500)]);
   expect([worker.ids(), worker.warnings]).toEqual([[7], []]);
+});
+
+it('a listener that is slow only while it starts is not left behind', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  for (const _ of upTo(2)) await hosts.add({ row: null });
+  await hosts.join();
+  await emitter.emit('row');
+  const newcomer = await hosts.add({ row: null }, { mbit: 0.5 });
+  await hosts.join();
+  await hosts.loop(emitter, 'row', 4_000, 1_000);
+  expect(newcomer.got.length).toBeGreaterThan(100);
+  expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
 });

@@ -146,8 +146,13 @@ export class Ordering {
       hold.connectedTicks = isConnected ? hold.connectedTicks + 1 : 0;
       if (isConnected && ++hold.stalledTicks === OVERDUE_TICKS) this.excuse(stream, hold, 'delayed');
       // A gap that is being filled, as on a slow link, is not skipped.
-      if (hold.graceTicks > 0 && --hold.graceTicks === 0 && order.passed === hold.passed)
-        this.advance(stream, hold.skipTo);
+      if (hold.graceTicks > 0 && --hold.graceTicks === 0 && order.passed === hold.passed) {
+        // A message from before the join makes the host expect the later ones, so their gaps stay.
+        const first = hold.messages.first!.sequence;
+        const isEarly = first <= (stream.position.baseline ?? 0);
+        this.advance(stream, isEarly ? Math.min(first, hold.skipTo) : hold.skipTo);
+        if (isEarly) continue;
+      }
       const settled = Math.max(window.settled, window.excused);
       if (hold.graceTicks > 0 || order.passed < 0 || settled <= order.passed) continue;
       hold.passed = order.passed;

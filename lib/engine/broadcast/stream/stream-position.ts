@@ -20,6 +20,7 @@ export class StreamPosition {
   baselineAt = Infinity;
   /** False while the baseline is only a lower bound that another link may raise. */
   isBaselineExact = false;
+  private maxBaseline = Infinity;
   /** Whether positions were kept from the first segment on. If not, an old event may look like a missed one. */
   isTracked = false;
   /** Sequences up to here were delivered or reported before the stream's dedupe window was released. */
@@ -58,9 +59,16 @@ export class StreamPosition {
     if (sequence > this.expired) this.expired = sequence;
   }
 
+  /** Later sequences are expected, even if they precede the join. */
+  limitBaseline(sequence: number): void {
+    this.maxBaseline = Math.min(this.maxBaseline, sequence);
+    this.baseline &&= Math.min(this.baseline, sequence);
+  }
+
   /** Returns whether the baseline rose. */
   raiseBaseline(sequence: number, isExact: boolean, at: number): boolean {
     this.isBaselineExact ||= isExact;
+    sequence = Math.min(sequence, this.maxBaseline);
     if (this.baseline !== undefined && sequence <= this.baseline) return false;
     this.baseline = sequence;
     this.baselineAt = at;

@@ -22,6 +22,9 @@ const LARGE_BYTES = 65_536;
 /** A member that is down may only be cut off. Its events are kept and announced to it for this long, ms. */
 const REMEMBER_MS = 600_000;
 
+/** A member that joins under load is slow for this many ms: its code is not compiled, and its links are in start-up. */
+const WARM_UP_MS = 10_000;
+
 const MAX_CACHED = 1_024;
 
 /** Keeps a farewell within what every member accepts. */
@@ -123,7 +126,7 @@ export class Audiences {
     if (isObserverId(id) || (type === 'down' && !this.members.has(id))) return;
     this.invalidate();
     if (type === 'left') return this.forget(id);
-    const member = this.members.get(id) ?? this.add(id, zone);
+    const member = this.members.get(id) ?? this.add(id, zone, now);
     const wasDown = member.isDown;
     member.isDown = type === 'down';
     if (member.isDown && !wasDown) {
@@ -165,8 +168,9 @@ export class Audiences {
       if (isSilent === undefined || (!isSilent && listener.isDetoured)) listener.resume(isSilent === undefined, now);
   }
 
-  private add(id: NodeId, zone: string): Member {
-    const state = { isVisitor: false, isDown: false, silentSince: Infinity, downSince: 0, interest: undefined };
+  private add(id: NodeId, zone: string, now: number): Member {
+    const warmAt = this.host.log.lanes.size > 0 ? now + WARM_UP_MS : 0;
+    const state = { warmAt, isVisitor: false, isDown: false, silentSince: Infinity, downSince: 0, interest: undefined };
     const member: Member = { id, zone, ...state, listeners: new Map() };
     this.members.set(id, member);
     // A newcomer catches up once it is ready. Until then, however long that takes, it costs the others nothing.

@@ -40,6 +40,8 @@ export interface Recipient {
   interest: Interest | undefined;
   /** Whether it is a tool, such as the command line. */
   isVisitor: boolean;
+  /** Until then its rate is not judged, monotonic ms. */
+  readonly warmAt: number;
   isDown: boolean;
   /** Since when it has not acknowledged, monotonic ms. Infinity while it does. */
   silentSince: number;
@@ -115,8 +117,8 @@ export class ListenerSender extends PacedListener {
     return this.lane.last;
   }
 
-  override isPaused(): boolean {
-    return this.member.silentSince < Infinity;
+  override isPaused(now: number): boolean {
+    return now < this.member.warmAt || this.member.silentSince < Infinity;
   }
 
   /** Whether emits do not wait for it, so that nothing bounds its backlog. */
@@ -249,7 +251,7 @@ export class ListenerSender extends PacedListener {
       origin: this.host.self,
       lane: lane.name,
       positions,
-      greeting: [greeting, now, this.lastGossiped] as const,
+      greeting: [greeting, now, Math.min(this.lastWanted(lane.gossiped), this.host.parts.engine.lastSequence)] as const,
     };
     this.send(0, Kind.eventPositions, 0, encodePositions(message, now));
   }

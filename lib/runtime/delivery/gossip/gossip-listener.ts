@@ -107,8 +107,8 @@ export class GossipListener extends PacedListener {
     return this.silentMs >= forMs;
   }
 
-  override isPaused(): boolean {
-    return this.isUnreachable(PAUSE_MS);
+  override isPaused(now: number): boolean {
+    return now < this.member.warmAt || this.isUnreachable(PAUSE_MS);
   }
 
   override poll(now: number): void {

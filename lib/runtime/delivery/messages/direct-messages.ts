@@ -139,7 +139,7 @@ export interface Progress extends HandlerReport {
   /** Answers a greeting: its `at`, less the time for which the listener had then wanted more than the emitter knew. */
   readonly since?: number | undefined;
   readonly epoch?: number | undefined;
-  /** Also answers it: the first gossiped event that a joining listener has delivered. It needs all later events. */
+  /** Also answers it: the first gossiped event that a joining listener has got, or will get. It needs all later events. */
   readonly gossiped?: number | undefined;
   /** Gossip up to this sequence precedes its join. A direct event before that would be followed by a gap. */
   readonly baseline?: number | undefined;

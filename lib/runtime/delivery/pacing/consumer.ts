@@ -52,7 +52,7 @@ export abstract class Consumer {
     return false;
   }
 
-  /** Whether it has stopped answering for a moment. */
+  /** Whether it has stopped answering for a moment, or has only just started. */
   isPaused(_now: number): boolean {
     return false;
   }

@@ -248,11 +248,15 @@ export class DirectReceiver {
     const { knownEpoch, clockOffset } = source.greeting!;
     source.greeting = undefined;
     const grownAt = interest.grownAt(source.lane, knownEpoch);
-    const first = grownAt === interest.joinedAt ? source.firstGossiped : undefined;
+    const isJoining = grownAt === interest.joinedAt;
+    const first = isJoining ? source.firstGossiped : undefined;
     const since = Math.min(grownAt, first?.at ?? Infinity) + clockOffset;
     const epoch = interest.of(source.lane)?.epoch;
-    const baseline = this.parts.engine.baselineOf(source.id) || undefined;
-    this.report(source, { epoch, baseline, since: since < Infinity ? since : undefined, gossiped: first?.sequence });
+    const baseline = this.parts.engine.baselineOf(source.id);
+    // A late event from before the join would lack the direct events after it.
+    source.skipGossip(baseline ?? 0);
+    const gossiped = first?.sequence ?? (isJoining && baseline !== undefined ? baseline + 1 : undefined);
+    this.report(source, { epoch, baseline, since: since < Infinity ? since : undefined, gossiped });
   }
 
   private wanted({ lane, pattern, zones }: Topic, emittedAt: number, hasJoined: boolean): boolean {

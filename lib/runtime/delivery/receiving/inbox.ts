@@ -118,13 +118,21 @@ export class Inbox {
 
   addGossiped(event: BroadcastEvent): void {
     const { follows, offset } = this;
-    this.firstGossiped ??= { sequence: event.sequence, at: this.parts.engine.now };
+    if (this.firstGossiped === undefined && event.sequence > this.passed) {
+      this.firstGossiped = { sequence: event.sequence, at: this.parts.engine.now };
+      if (this.parts.isOrdered(this.lane)) this.parts.engine.expectFrom(this.id, event.sequence);
+    }
     if (this.bytes === 0 && !this.mustWaitFor(follows)) return this.deliverGossiped(event, follows, offset);
     const { origin, sequence, hops, receivedFrom, payload } = event;
     const copy = new BroadcastEvent(origin, sequence, hops, receivedFrom, payload.slice(), 0, payload.length);
     this.events.push({ event: copy, follows, offset });
     this.bytes += payload.length + HELD_BYTES;
     this.release();
+  }
+
+  /** Gossiped events up to the sequence are not delivered any more. */
+  skipGossip(sequence: number): void {
+    if (this.parts.isOrdered(this.lane)) this.passed = Math.max(this.passed, sequence);
   }
 
   /** The gossiped events from now on follow the direct ones that are owed. */
@@ -229,7 +237,7 @@ export class Inbox {
     const isLate = passes === QUEUED ? last <= this.followed : passes < this.gossiped;
     if (isOrdered && isLate) return void (counters.eventsTooLate += count);
     this.hasPassedQueued = passes === QUEUED;
-    if (isOrdered && !this.hasPassedQueued) this.passed = passes;
+    if (!this.hasPassedQueued) this.skipGossip(passes);
     if (this.isReportDue) this.raiseMissed();
     const { origin } = this;
     const { hops, receivedFrom } = arrival;

@@ -381,6 +381,7 @@ function createEngine(lab) {
     },
     member: id => lab.members.get(id),
     peer: id => lab.engine.members.find(each => each.id === id),
+    expectFrom() {},
     baselineOf: () => 0,
     hasSettled: (_, sequence) => sequence <= lab.settledGossip,
     skipSequence: () => lab.gossiped.push('gap'),
