@@ -89,7 +89,7 @@ export function resolveSettings(options: GwyhNodeOptionsInput, environment: Envi
     isFamilyFlexible:
       keys !== undefined &&
       options.network === undefined &&
-      (bind === undefined || parseBind(bind.value, bind.source, '::').host === '::'),
+      (bind === undefined || parseBind(bind.value, bind.source, '[::]').host === '::'),
     keys: keys && new Secret(keys),
     keyFile: keyFilePath(options.keys, environment),
     peers: peers === undefined ? [{ host: '127.0.0.1', port: DEFAULT_PORT }] : parsePeers(peers.value, peers.source),

@@ -31,7 +31,8 @@ export function buildOf(commit: string | undefined): string {
 
 function treeOf(commit: string): string {
   try {
-    git(['rev-parse', '--verify', `${commit}:lib/runtime/queue-groups`]);
+    // Queue groups came with 0.3.0.
+    git(['rev-parse', '--verify', `${commit}:docs/guides/queue-groups.md`]);
     return git(['rev-parse', '--verify', `${commit}:lib`]);
   } catch {
     throw new UsageError(`Cannot compare "${commit}". Name a commit of this clone, from release 0.3.0 on.`);

@@ -27,6 +27,7 @@ describe('without options', () => {
     expect(resolve({})).toEqual({
       bind: { host: '127.0.0.1', port: 6969 },
       isBindFlexible: true,
+      isFamilyFlexible: false,
       observer: false,
       requestTimeoutMs: 30_000,
       tags: {},
