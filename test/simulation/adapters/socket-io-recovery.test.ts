@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { createEmitter } from '../../../lib/adapters/socket.io/index.js';
 import { Client, startRecoveryLab } from '../../support/nodes/recovery-lab.js';
 import { limitRate } from '../../support/nodes/request-lab.js';
@@ -196,6 +197,7 @@ it.each<[string, (servers) => unknown]>([
 });
 
 it('applies a removal that only the new server has got', async () => {
+  disableRelays();
   const { cluster, network, servers, connect } = await startRecoveryLab(2);
   const [worker] = await cluster.add(1);
   const client = await connect(new Client(), servers[0]);
