@@ -231,3 +231,14 @@ it('a listener that is slow only while it starts is not left behind', async () =
   expect(newcomer.got.length).toBeGreaterThan(100);
   expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
 });
+
+it('a long burst leaves none of several equal listeners behind', async () => {
+  const hosts = new Hosts();
+  const emitter = await hosts.add();
+  for (const _ of upTo(3)) await hosts.add({ row: null }, { mbit: 10 });
+  await hosts.join();
+  for (const id of upTo(400)) void emitter.emit('row', id, 20_000);
+  await hosts.pass(1_500, 50);
+  expect(emitter.node.metrics().backpressureMs).toBeGreaterThan(900);
+  expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
+});

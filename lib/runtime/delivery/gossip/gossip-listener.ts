@@ -117,7 +117,7 @@ export class GossipListener extends PacedListener {
     this.requestPoll();
   }
 
-  override watch(now: number): (() => boolean) | undefined {
+  override watch(now: number): ((now: number) => boolean) | undefined {
     return this.isTypical ? super.watch(now) : undefined;
   }
 

@@ -61,7 +61,7 @@ export abstract class Consumer {
   poll(_now: number): void {}
 
   /** Returns a test of whether it has finished its present events. Undefined if its rate is no yardstick for others. */
-  watch(_now: number): (() => boolean) | undefined {
+  watch(_now: number): ((now: number) => boolean) | undefined {
     return undefined;
   }
 

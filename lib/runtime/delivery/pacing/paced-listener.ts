@@ -75,10 +75,11 @@ export abstract class PacedListener extends Consumer {
     return this.pacing.parts.labels.nameOf(this.member.id);
   }
 
-  override watch(now: number): (() => boolean) | undefined {
+  override watch(now: number): ((now: number) => boolean) | undefined {
     if (this.member.isVisitor || this.isUnreachable(SILENT_MS, now)) return undefined;
     const { head } = this;
-    return () => !this.isBusy && this.backlog.confirmed >= head;
+    // A burst may go on after the wait has begun.
+    return at => !this.isBusy && this.backlog.confirmed >= head && !this.isBehind(1, 0, at);
   }
 
   override leaveBehind(reason: LeftBehindReason): void {

@@ -3,7 +3,7 @@ import type { Consumer } from './consumer.js';
 /** Finds out when half of an event's listeners have finished all that was emitted so far. */
 export class Survey {
   aloneSince = Infinity;
-  private readonly working = new Map<Consumer, () => boolean>();
+  private readonly working = new Map<Consumer, (now: number) => boolean>();
   private readonly half: number;
 
   constructor(slow: Consumer, listeners: readonly Consumer[], now: number) {
@@ -17,7 +17,7 @@ export class Survey {
   }
 
   update(listener: Consumer, now: number): void {
-    if (!this.working.get(listener)?.()) return;
+    if (!this.working.get(listener)?.(now)) return;
     this.working.delete(listener);
     if (this.working.size <= this.half) this.aloneSince = Math.min(this.aloneSince, now);
   }
