@@ -6,10 +6,11 @@ import type { GwyhLogger } from '../logging/logger.js';
 import type { Query } from './query.js';
 
 const MAX_WARNINGS = 32;
+const MAX_CHECKED = 256;
 
 /** Warns once per pattern if several services could answer a `send()`. */
 export class SharedPatterns {
-  private checked: WeakSet<Balancer> | undefined;
+  private readonly checked = new Set<Balancer>();
   private readonly warned = new Set<string>();
 
   constructor(
@@ -19,12 +20,13 @@ export class SharedPatterns {
 
   /** Must be called when the members or a profile change. */
   invalidate(): void {
-    this.checked = undefined;
+    this.checked.clear();
   }
 
   check({ service: { namespace, name }, tags }: Query, balancer: Balancer): void {
-    if (namespace !== NEST_NAMESPACE || tags !== undefined || this.checked?.has(balancer)) return;
-    (this.checked ??= new WeakSet()).add(balancer);
+    if (namespace !== NEST_NAMESPACE || tags !== undefined || this.checked.has(balancer)) return;
+    if (this.checked.size >= MAX_CHECKED) this.checked.clear();
+    this.checked.add(balancer);
     const services = new Set(
       balancer.candidates.flatMap(({ member }) => this.directory.nameOf(member.id)?.service ?? []),
     );
