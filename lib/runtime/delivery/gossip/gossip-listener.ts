@@ -2,7 +2,7 @@ import { type GossipProgress, TYPICAL_SEGMENT_BYTES } from '../../../engine/inde
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { Recipient } from '../direct/listener-sender.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
-import { type HandlerReport, PacedListener } from '../pacing/paced-listener.js';
+import { type HandlerReport, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
 import { PATIENCE_RATIO } from '../pacing/patience.js';
 import type { Ledger } from './ledger.js';
 
@@ -101,6 +101,11 @@ export class GossipListener extends PacedListener {
 
   override isBehind(share: number, unsent: number, now: number): boolean {
     return this.head - this.settled >= share * (this.limit - this.settled) || super.isBehind(share, unsent, now);
+  }
+
+  /** Polls do not cross members of release 0.2.0 or earlier, so silence alone is no cause for a warning. */
+  override isFollowed(now: number): boolean {
+    return (!this.isUnreachable(SILENT_MS) || this.settled < this.parts.engine.poller.evicted) && super.isFollowed(now);
   }
 
   isUnreachable(forMs: number): boolean {

@@ -78,13 +78,13 @@ describe('an emit', () => {
     expect(await Promise.all(emits.map(isPending))).toEqual([false, false, false, true]);
   });
 
-  it('stops waiting for a listener that answers no poll for 1.5 s', async () => {
+  it('stops waiting for a listener that answers no poll for 1.5 s, without a warning', async () => {
     listener.reportGossip(1, FULL);
     const wait = burst(1);
     lab.pass(1_400);
     expect(await isPending(wait)).toBe(true);
     lab.pass(200);
-    expect([await isPending(wait), lab.leftBehind, poller.leftBehind]).toEqual([false, ['silent'], []]);
+    expect([await isPending(wait), lab.leftBehind, poller.leftBehind]).toEqual([false, [], []]);
   });
 
   it.each([
@@ -321,10 +321,11 @@ it('gossiped events of one turn count once against the room of handlers', async 
   expect(await isPending(Promise.all(times(20, () => lab.queueEvent())))).toBe(false);
 });
 
-it('a silent listener is followed again only when it reports', async () => {
+it('a silent listener that lacks discarded events is followed again only when it reports', async () => {
   burst(1);
   listener.reportGossip(2);
   burst(200);
+  poller.evicted = 3;
   lab.pass(1_000);
   lab.queue.retry();
   lab.pass(3_000);
