@@ -121,7 +121,7 @@ class SlowLinks {
     this.takenAt = never();
     this.arrivedAt = Array.from({ length: nodes }, never);
     const endOfTurn = (callback: () => void) => this.cluster.network.endOfTurn(callback);
-    this.queue = new BroadcastQueue(payload => this.take(payload), options.queueBytes, endOfTurn, options.payloadBytes);
+    this.queue = new BroadcastQueue(payload => this.take(payload), options.queueBytes, endOfTurn);
   }
 
   run(): SlowLinksResult {
@@ -167,8 +167,13 @@ class SlowLinks {
     const payload = new Uint8Array(this.options.payloadBytes);
     new DataView(payload.buffer).setUint32(0, number);
     this.offeredAt[number] = this.cluster.network.now();
-    // The queue counts what it refuses.
-    this.queue.broadcast(payload, undefined).catch(() => undefined);
+    if (this.queue.trySend(payload, undefined)) return;
+    try {
+      this.queue.throwIfFull('', payload);
+      void this.queue.enqueue(payload, undefined, () => undefined);
+    } catch {
+      // The queue counts what it refuses.
+    }
   }
 
   private take(payload: Uint8Array): BroadcastResult {
