@@ -17,8 +17,8 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
   const dashboard = site.cli(['dashboard', '--port', '0']);
   await open(dashboard.prints(/http:\S+/));
   await expect.poll(() => column(5)).toEqual(Array(6).fill('0'));
-  expect(await drawn('.up')).toBe(6);
-  expect(await column(2)).toContain(html);
+  await expect.poll(() => drawn('.up')).toBe(6);
+  await expect.poll(() => column(2)).toContain(html);
   expect(await page.locator('img, #actions button').count()).toBe(0);
 
   for (const id of ['#within-zones', '#across-zones']) await expect.poll(text(id)).toMatch(/^[1-9][\d.]* k?B$/);
@@ -35,13 +35,13 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
   await page.focus('#filter');
   for (const key of ['Tab', 'Home', 'ArrowDown', 'Tab', 'Enter']) await page.keyboard.press(key);
   await expect.poll(text('#probe')).toContain(`from ${(await column(1))[1]} reached 5 of 5`);
-  expect(await drawn('.probe')).toBeGreaterThanOrEqual(5);
-  expect(await page.textContent('#links')).toMatch(/sent[\d.]+ ms[\d.]+ %/);
+  await expect.poll(() => drawn('.probe')).toBeGreaterThanOrEqual(5);
+  await expect.poll(() => page.textContent('#links')).toMatch(/sent[\d.]+ ms[\d.]+ %/);
   expect(instances.flatMap(({ values }) => values).filter(({ alarm }) => alarm)).toEqual([]);
 
   instances[0].child.kill('SIGKILL');
   await expect.poll(text(`[data-key="${instances[0].id}"] [data-state]`)).toBe('down');
-  expect(await drawn('.down')).toBe(1);
+  await expect.poll(() => drawn('.down')).toBe(1);
   expect((await column(3))[0]).toBe('down');
   await screenshots('crash');
 
@@ -66,7 +66,7 @@ it('lets the demo change a product, and pause, kill and restart an instance', as
   await expect.poll(text('#outcome')).toContain('5 of 5 others');
   await expect.poll(text('#probe')).toContain('reached 5 of 5');
   await expect.poll(() => column(5)).not.toContain('–');
-  expect(await page.locator('#links tr').count()).toBe(5);
+  await expect.poll(() => page.locator('#links tr').count()).toBe(5);
   await screenshots('demo');
   for (const [button, up] of Object.entries({ Pause: '5', Resume: '6', Kill: '5', Restart: '6' })) {
     await press(button);
@@ -112,7 +112,7 @@ it('lists a member of release 0.2.0 with the patterns that it advertises, and th
   expect([emit.code, emit.stderr]).toEqual([0, expect.stringContaining('not every member lists')]);
   await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
   await expect.poll(text('#flows [title^="gateway → (unknown)"]')).toMatch(/^legacy.find(19|20)/);
-  expect(await page.textContent('#boxes [data-key="(unknown)"]')).toContain('1 of 1 healthyno figures');
+  await expect.poll(() => page.textContent('#boxes [data-key="(unknown)"]')).toContain('1 of 1 healthyno figures');
   expect(errors).toEqual([]);
 });
 

@@ -24,8 +24,8 @@ it("shows a change on the sample application's page on two instances, and keeps 
       return page;
     }),
   );
-  expect(await ash.textContent('#status')).toContain('Connected to ash');
-  expect(await oak.textContent('#status')).toContain('Connected to oak');
+  await expect.poll(() => ash.textContent('#status')).toContain('Connected to ash');
+  await expect.poll(() => oak.textContent('#status')).toContain('Connected to oak');
 
   // A product of its own, because the demo keeps changing the others.
   const name = '<img src=x onerror=alert(1)>';

@@ -42,7 +42,7 @@ it('shows the traffic of ten processes, and a slow and a killed replica one clic
   await expect
     .poll(firstReplica)
     .toEqual({ name: members[5].host, state: 'slow', ms: expect.toSatisfy(ms => ms >= 200) });
-  expect(await page.getAttribute('#charts .curve', 'd')).toMatch(/^M[\d. ]+L/);
+  await expect.poll(() => page.getAttribute('#charts .curve', 'd')).toMatch(/^M[\d. ]+L/);
   await screenshots('services-10');
 
   const [plain, json] = await Promise.all(
@@ -55,7 +55,7 @@ it('shows the traffic of ten processes, and a slow and a killed replica one clic
   processes[2].child.kill('SIGKILL');
   await expect.poll(text('#boxes [data-key=users] .problems')).toContain('1 down');
   await page.click('#boxes [data-key=users]');
-  expect(await firstReplica()).toMatchObject({ name: members[2].host, state: 'down' });
+  await expect.poll(firstReplica).toMatchObject({ name: members[2].host, state: 'down' });
   expect(await page.textContent('#boxes [data-key=users] .health')).toBe('2 of 3 healthy');
   expect(await page.textContent('#services tr:last-child td')).toBe('gateway');
   await page.click('#to-network');
