@@ -17,11 +17,10 @@ import { Feeds, type FeedsListener } from './overlay/feeds.js';
 import { Readiness, type ReadinessListener } from './overlay/readiness.js';
 import { ConnectionSetup, type ConnectionSetupListener } from './peers/connection-setup.js';
 import { type HeartbeatListener, Heartbeats } from './peers/heartbeats.js';
-import { Packer } from './peers/packer.js';
 import { PeerTable, type PeerTableListener } from './peers/peer-table.js';
 import type { Peer } from './peers/peer.js';
 import { ReceiverReports } from './peers/receiver-reports.js';
-import { OffPathPackets, Transmits } from './peers/transmits.js';
+import { Transmits } from './peers/transmits.js';
 import { Reconciliation } from './reconciliation/reconciliation.js';
 import { Unicast } from './unicast/unicast.js';
 import { Capability, type HelloPayload, reachableAt } from './wire/hello-payload.js';
@@ -43,7 +42,6 @@ export class Coordinator
   readonly sessions: SessionTable;
   readonly peers: PeerTable;
   readonly connectionSetup: ConnectionSetup;
-  readonly offPath: OffPathPackets;
   readonly transmits: Transmits;
   readonly heartbeats: Heartbeats;
   readonly reports: ReceiverReports;
@@ -69,9 +67,7 @@ export class Coordinator
     const peers = (this.peers = new PeerTable(context, this.sessions, this));
     this.connectionSetup = new ConnectionSetup(context, this.sessions, this);
     const { handshakes } = this.connectionSetup;
-    const packer = new Packer(context);
-    this.offPath = new OffPathPackets(context, packer);
-    this.transmits = new Transmits(context, peers, packer, this.offPath, handshakes);
+    this.transmits = new Transmits(context, peers, handshakes);
     this.heartbeats = new Heartbeats(context, peers, this);
     this.reports = new ReceiverReports(context, peers);
 

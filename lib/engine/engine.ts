@@ -37,7 +37,7 @@ export class GwyhEngine {
 
   /** Processes a datagram and takes ownership of it: the engine decrypts it in place and keeps views of it. */
   receive(now: number, from: Endpoint, datagram: Uint8Array): void {
-    const { sessions, connectionSetup, peers, liveness, offPath, frames, unicast } = this.coordinator;
+    const { sessions, connectionSetup, peers, liveness, transmits, frames, unicast } = this.coordinator;
     this.needsNoAnswer = false;
     // A reply after leaving would make peers add this node again.
     if (this.hasLeft) return;
@@ -46,7 +46,10 @@ export class GwyhEngine {
     counters.datagramsReceived++;
     counters.bytesReceived += datagram.length;
     const session = sessions.match(datagram);
-    if (session === undefined) return connectionSetup.receive(from, datagram, now);
+    if (session === undefined) {
+      if (!unicast.early.receive(datagram, now)) connectionSetup.receive(from, datagram, now);
+      return;
+    }
     const wasConfirmed = session.confirmed;
     const counter = sessions.lastCounter;
     const plaintext = session.open(datagram, counter, now);
@@ -58,7 +61,7 @@ export class GwyhEngine {
     const { isProbed } = peer;
     if (isProbed) liveness.probes.reached(peer.id);
     const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
-    if (hasMoved) offPath.push(peer, from, challengePath(peer, from, this.context, now), now);
+    if (hasMoved) transmits.sendOffPath(peer, from, challengePath(peer, from, this.context, now), now);
     const isUnicast = frames.read(peer, from, plaintext, session, counter, now);
     this.needsNoAnswer = isUnicast && unicast.isIdle && wasConfirmed && !isProbed && !hasMoved;
   }
@@ -171,6 +174,7 @@ export class GwyhEngine {
     const { connectionSetup, peers, heartbeats } = this.coordinator;
     this.now = now;
     connectionSetup.setKeyring(now, keyring);
+    this.coordinator.unicast.early.setKeyring(keyring);
     for (const peer of peers.retireKeys(keyring, now)) {
       this.coordinator.handshakeNeeded(peer, now);
       heartbeats.ping(peer, now);
@@ -189,6 +193,7 @@ export class GwyhEngine {
   wipe(): void {
     this.hasLeft = true;
     this.coordinator.connectionSetup.wipe();
+    this.coordinator.unicast.early.wipe();
   }
 
   /**

@@ -9,7 +9,7 @@ import type { Heartbeats } from './peers/heartbeats.js';
 import { acceptResponse, answerChallenge } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
 import type { ReceiverReports } from './peers/receiver-reports.js';
-import type { OffPathPackets } from './peers/transmits.js';
+import type { Transmits } from './peers/transmits.js';
 import type { Reconciliation } from './reconciliation/reconciliation.js';
 import type { Unicast } from './unicast/unicast.js';
 import { BROADCAST_FRAMES, FIXED_ELEMENTS, Frame, KNOWN_FRAMES } from './wire/frame.js';
@@ -23,7 +23,7 @@ interface FrameHandlers {
   readonly reconciliation: Reconciliation;
   readonly flow: ProgressReporter;
   readonly unicast: Unicast;
-  readonly offPath: OffPathPackets;
+  readonly transmits: Transmits;
   readonly reports: ReceiverReports;
 }
 
@@ -42,7 +42,7 @@ export class FrameDispatch {
    */
   read(peer: Peer, from: Endpoint, plaintext: Uint8Array, session: Session, counter: number, now: number): boolean {
     const { reader } = this;
-    const { heartbeats, membership, liveness, dissemination, reconciliation, flow, unicast, offPath, reports } =
+    const { heartbeats, membership, liveness, dissemination, reconciliation, flow, unicast, transmits, reports } =
       this.handlers;
     // Answer one challenge per datagram, to prevent amplification toward a spoofed source.
     let isChallenged = false;
@@ -130,7 +130,7 @@ export class FrameDispatch {
           break;
         case Frame.pathChallenge:
           if (isChallenged) reader.skip();
-          else offPath.push(peer, from, answerChallenge(reader, this.context.writer), now);
+          else transmits.sendOffPath(peer, from, answerChallenge(reader, this.context.writer), now);
           isChallenged = true;
           break;
         case Frame.pathResponse: {

@@ -147,6 +147,11 @@ export function trafficBlock(
   return hash(TRAFFIC_BLOCK_BYTES, secret, [LABELS[direction], responderRandom, responderIndex, initiatorIndex]);
 }
 
+/** Traffic block of one direction's early data. It does not reveal the traffic key that it comes from. */
+export function earlyBlock(trafficKey: Uint8Array): Uint8Array {
+  return hash(TRAFFIC_BLOCK_BYTES, trafficKey, [LABELS.early]);
+}
+
 /** Names the session in logs; says nothing about its keys. */
 export function sessionIdentifier(secret: Uint8Array, responderRandom: Uint8Array): Uint8Array {
   return hash(16, secret, [LABELS.sid, responderRandom]);
@@ -172,5 +177,6 @@ const LABELS = {
   goteam: label('goteam'),
   i2r: label('i2r'),
   r2i: label('r2i'),
+  early: label('early'),
   sid: label('sid'),
 } as const;

@@ -39,5 +39,8 @@ export const REJECT_AFTER_PACKETS = 2 ** 32 - 2 ** 13;
 /** How long a replaced session still accepts packets in flight. */
 export const PREVIOUS_SESSION_MS = 15_000;
 
+/** Max age of unused keys for early data. Trades quick rare events against the time for which stolen keys are of use. */
+export const EARLY_KEYS_MS = 7_200_000;
+
 /** Forgeries tried on one key before it is given up: the integrity limit of Poly1305 in RFC 9001 section 6.6. */
 export const REJECT_AFTER_FORGERIES = 2 ** 36;

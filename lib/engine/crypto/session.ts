@@ -2,10 +2,11 @@ import { DATA_OVERHEAD } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import sodium from '../base/sodium.cjs';
 import { readTag, tag, writeMaskedHeader, writeTag } from './data-header.js';
-import { TRAFFIC_BLOCK_BYTES, TRAFFIC_IV_BYTES, TRAFFIC_KEY_BYTES } from './key-schedule.js';
+import { earlyBlock, TRAFFIC_BLOCK_BYTES, TRAFFIC_IV_BYTES, TRAFFIC_KEY_BYTES } from './key-schedule.js';
 import type { PreSharedKey } from './keyring.js';
 import { ReplayWindow } from './replay-window.js';
 import {
+  EARLY_KEYS_MS,
   MIN_FIRST_REKEY_MS,
   PREVIOUS_SESSION_MS,
   REJECT_AFTER_FORGERIES,
@@ -29,7 +30,7 @@ export interface SessionSecrets {
   readonly index: number;
   readonly remoteIndex: number;
   readonly remoteId: NodeId;
-  readonly key: PreSharedKey;
+  readonly key: Pick<PreSharedKey, 'id' | 'header'>;
   readonly id: string;
   readonly sendBlock: Uint8Array;
   readonly receiveBlock: Uint8Array;
@@ -71,6 +72,7 @@ export class Session {
   private sent = 0;
   private expiresAt: number;
   private wiped = false;
+  private mayDerive = true;
   private readonly window = new ReplayWindow();
   private readonly sendKey = new Uint8Array(TRAFFIC_KEY_BYTES);
   private readonly receiveKey = new Uint8Array(TRAFFIC_KEY_BYTES);
@@ -189,8 +191,26 @@ export class Session {
     return this.expiresAt;
   }
 
+  /** Derives the session for early data. Only once, because a second one would reuse its nonces, and not when retired. */
+  deriveEarly(): Session | undefined {
+    if (this.wiped || !this.mayDerive) return undefined;
+    this.mayDerive = false;
+    const [sendBlock, receiveBlock] = [earlyBlock(this.sendKey), earlyBlock(this.receiveKey)];
+    const [index, remoteIndex] = [~this.index >>> 0, ~this.remoteIndex >>> 0];
+    const { role, remoteId, id, createdAt, answeredAfterMs, jitter } = this;
+    const inherited = { role, remoteId, id, createdAt, answeredAfterMs, jitter };
+    const key = { id: this.keyId, header: this.headerKey };
+    const early = new Session({ ...inherited, key, index, remoteIndex, sendBlock, receiveBlock });
+    sodium.sodium_memzero(sendBlock);
+    sodium.sodium_memzero(receiveBlock);
+    early.confirmed = true;
+    early.expiresAt = createdAt + EARLY_KEYS_MS;
+    return early;
+  }
+
   /** Marks the session as replaced: it expires within `PREVIOUS_SESSION_MS`. */
   retire(now: number): void {
+    this.mayDerive = false;
     this.expiresAt = Math.min(this.expiresAt, now + PREVIOUS_SESSION_MS);
   }
 

@@ -3,7 +3,7 @@ import { Fifo } from '../base/fifo.js';
 import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
-import type { Packer } from './packer.js';
+import { Packer } from './packer.js';
 import type { PeerTable } from './peer-table.js';
 import type { Peer } from './peer.js';
 
@@ -24,24 +24,25 @@ export interface Transmit {
   readonly segmentBytes: number | undefined;
 }
 
-/** Orders outgoing datagrams: path validation, handshakes, then peers in round robin. */
+/** Orders outgoing datagrams: those already sealed, handshakes, then peers in round robin. */
 export class Transmits {
   /** Datagrams and runs that are sealed, and not taken yet. */
   private readonly runs = new Fifo<Transmit>();
+  private readonly packer: Packer;
 
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
-    private readonly packer: Packer,
-    readonly offPath: OffPathPackets,
     private readonly handshakes: Handshakes,
-  ) {}
+  ) {
+    this.packer = new Packer(context);
+  }
 
   /** The next datagram, or run if `takesRuns`; undefined if none is ready. */
   next(now: number, takesRuns: boolean): Transmit | undefined {
     const { peers, runs } = this;
     if (runs.length > 0) return runs.shift();
-    const first = this.offPath.shift() ?? this.handshakes.nextTransmit();
+    const first = this.handshakes.nextTransmit();
     if (first !== undefined) return { to: first.to, datagram: this.counted(first.datagram), segmentBytes: undefined };
     for (let peer = peers.dequeue(); peer !== undefined; peer = peers.dequeue()) {
       const usesRuns = takesRuns && peer.flow.wantsRuns && peer.runLimit.maxLength(now) > 1;
@@ -57,12 +58,24 @@ export class Transmits {
     const datagram = this.packer.seal(peer, frame, now);
     if (datagram === undefined) return;
     peer.datagramSize.sent(datagram.length, 'data', now);
-    this.runs.push({ to: peer.endpoint, datagram: this.counted(datagram, peer), segmentBytes: undefined });
+    this.sendSealed(peer.endpoint, datagram, peer);
+  }
+
+  /** Sends a frame of path validation, if any, to an address that need not be the peer's. */
+  sendOffPath(peer: Peer, to: Endpoint, frame: Uint8Array | undefined, now: number): void {
+    if (frame === undefined) return;
+    if (this.runs.length >= MAX_OFF_PATH_PACKETS) return this.context.counters.drop('outbox_full');
+    const datagram = this.packer.seal(peer, frame, now);
+    if (datagram !== undefined) this.sendSealed(to, datagram);
+  }
+
+  sendSealed(to: Endpoint, datagram: Uint8Array, peer?: Peer): void {
+    this.runs.push({ to, datagram: this.counted(datagram, peer), segmentBytes: undefined });
   }
 
   /** Releases all datagrams returned so far. Their slab is recycled unless others still use it. */
   reuse(): void {
-    if (this.offPath.isEmpty && this.runs.length === 0) this.packer.reuse();
+    if (this.runs.length === 0) this.packer.reuse();
   }
 
   private packOne(peer: Peer, now: number): Transmit | undefined {
@@ -115,31 +128,5 @@ export class Transmits {
     counters.datagramsSent++;
     counters.bytesSent += datagram.length;
     return datagram;
-  }
-}
-
-/** Datagrams that go elsewhere than to a peer's address: the two halves of path validation. */
-export class OffPathPackets {
-  private readonly waiting = new Fifo<{ to: Endpoint; datagram: Uint8Array }>();
-
-  constructor(
-    private readonly context: EngineContext,
-    private readonly packer: Packer,
-  ) {}
-
-  get isEmpty(): boolean {
-    return this.waiting.length === 0;
-  }
-
-  /** Seals a frame for the peer and queues it for this address; nothing when there is no frame. */
-  push(peer: Peer, to: Endpoint, frame: Uint8Array | undefined, now: number): void {
-    if (frame === undefined) return;
-    if (this.waiting.length >= MAX_OFF_PATH_PACKETS) return this.context.counters.drop('outbox_full');
-    const datagram = this.packer.seal(peer, frame, now);
-    if (datagram !== undefined) this.waiting.push({ to, datagram });
-  }
-
-  shift(): { to: Endpoint; datagram: Uint8Array } | undefined {
-    return this.waiting.shift();
   }
 }

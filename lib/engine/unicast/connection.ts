@@ -297,6 +297,12 @@ export class Connection {
     }
   }
 
+  /** Early data gets no ack of its own: its relayed copy does, or its repetition after the handshake. */
+  receiveEarly(data: UnicastData): void {
+    this.via = undefined;
+    if (this.incoming.receive(data) === 'refused') this.context.counters.drop('unicast_window');
+  }
+
   receiveAck(peer: Peer, ack: UnicastAck, now: number): void {
     const stream = this.outgoing;
     if (stream === undefined || ack.offset < stream.base) return;

@@ -11,6 +11,7 @@ import {
   type UnicastData,
   writeUnicastData,
 } from '../wire/unicast-frames.js';
+import type { EarlyData } from './early-data.js';
 import { CUT_MS, CUT_WITHOUT_SESSION_MS } from './path-monitor.js';
 import type { Relays } from './relays.js';
 
@@ -45,6 +46,7 @@ const SEARCH_OVERHEAD = 200;
 
 export interface RouteHost {
   readonly relays: Relays;
+  readonly early: EarlyData;
   expectedRoundTripMs(id: NodeId): number;
   probe(id: NodeId, now: number): void;
   dial(id: NodeId, now: number): void;
@@ -172,6 +174,8 @@ export class Route {
     const { number, isPrompt, bytes } = data;
     const peer = isPrompt ? this.peers.get(this.id) : undefined;
     if (peer !== undefined) this.timed ??= { number, at: now, idleMs: now - peer.lastReceivedAt };
+    if (this.hasDetour && !this.peers.get(this.id)?.isSessionCertain(now))
+      this.host.early.send(this.id, this.encode(data), now);
     if (search !== undefined && --search.frames === 0) this.endSearch();
     if (search !== undefined && this.host.relays.searchBudget.take(now, SEARCH_OVERHEAD + bytes.length)) {
       if (this.searching?.at !== now) this.searching = { number, at: now };
@@ -268,14 +272,19 @@ export class Route {
 
   /** Splits a frame that leaves no room for the relay's header. */
   private send(via: Peer, flags: number, data: UnicastData): void {
-    const { writer, options } = this.context;
     if (this.peers.get(via.id) !== via) return;
     const maxBytes = via.datagramSize.frameBytes - UNICAST_OVERHEAD - RELAY_OVERHEAD;
     for (let at = 0; at < data.bytes.length; at += maxBytes) {
-      writer.reset();
-      writeUnicastData(writer, { ...data, offset: data.offset + at, bytes: data.bytes.subarray(at, at + maxBytes) });
-      this.host.relays.send(via, { from: options.id, to: this.id, flags, frame: writer.take() });
+      const frame = this.encode({ ...data, offset: data.offset + at, bytes: data.bytes.subarray(at, at + maxBytes) });
+      this.host.relays.send(via, { from: this.context.options.id, to: this.id, flags, frame });
     }
+  }
+
+  private encode(data: UnicastData): Uint8Array {
+    const { writer } = this.context;
+    writer.reset();
+    writeUnicastData(writer, data);
+    return writer.take();
   }
 
   /** The member may have dropped the session, or the path may drop full datagrams only. */

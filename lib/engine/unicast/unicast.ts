@@ -13,6 +13,7 @@ import { Capability } from '../wire/hello-payload.js';
 import { MessagePackReader } from '../wire/message-pack-reader.js';
 import { readRelayed, readUnicastAck, readUnicastData } from '../wire/unicast-frames.js';
 import { Connection, type ConnectionHost, type UnicastMessage } from './connection.js';
+import { EarlyData } from './early-data.js';
 import type { IncompleteUnicast } from './message-framing.js';
 import type { QueuedMessage } from './message-queue.js';
 import { Relays } from './relays.js';
@@ -31,6 +32,7 @@ export class Unicast implements ConnectionHost {
   /** Queued and unacknowledged bytes for all members. */
   queuedBytes = 0;
   readonly relays: Relays;
+  readonly early: EarlyData;
   private readonly reader = new MessagePackReader();
   private readonly connections = new Map<NodeId, Connection>();
   private readonly departed = new Set<NodeId>();
@@ -47,6 +49,7 @@ export class Unicast implements ConnectionHost {
     readonly transmits: Transmits,
   ) {
     this.relays = new Relays(context, peers, members, (id, now) => this.dial(id, now));
+    this.early = new EarlyData(context, transmits, (from, frame) => this.onEarly(from, frame));
   }
 
   /** Whether `flush` has nothing to do. */
@@ -119,6 +122,7 @@ export class Unicast implements ConnectionHost {
 
   peerConnected(peer: Peer): void {
     this.failReplaced(peer.id, peer.endpoint);
+    if (this.connections.has(peer.id)) this.early.renew(peer);
     this.connections.get(peer.id)?.resume();
   }
 
@@ -212,6 +216,15 @@ export class Unicast implements ConnectionHost {
     }
   }
 
+  private onEarly(from: NodeId, frame: Uint8Array): void {
+    const { reader } = this;
+    reader.reset(frame);
+    const length = reader.array();
+    const data = reader.uint() === Frame.unicastData ? readUnicastData(reader, length) : undefined;
+    if (reader.failed) this.context.counters.drop('malformed');
+    else if (data !== undefined && this.members.isLive(from)) this.connectionTo(from).receiveEarly(data);
+  }
+
   private connectionTo(id: NodeId): Connection {
     let connection = this.connections.get(id);
     if (connection === undefined) {
@@ -219,12 +232,15 @@ export class Unicast implements ConnectionHost {
       this.connections.set(id, connection);
       const { strategy, zone } = this.context.options;
       if (usesBridges(strategy) || this.members.get(id)?.zone === zone) connection.route.confine();
+      const peer = this.peers.get(id);
+      if (peer !== undefined) this.early.renew(peer);
     }
     return connection;
   }
 
   private markDeparted(connection: Connection): void {
     connection.release();
+    this.early.erase(connection.id);
     this.departed.delete(connection.id);
     this.departed.add(connection.id);
     if (this.departed.size <= MAX_DEPARTED) return;

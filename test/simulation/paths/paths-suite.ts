@@ -45,16 +45,18 @@ export function testPaths(seeds: number[], isFull: boolean) {
       expect(ms).toBeLessThan(30);
     });
 
-    it.each(product(isFull ? [6, 30, 100] : [24], ['lan', 'regions']))(
+    it.each(product(isFull ? [6, 30, 100] : [24], ['lan', 'metro', 'regions']))(
       'events take the best path after any idle time, among %i members (%s)',
       async (size, layout) => {
         // All sessions but those of links have ended after two minutes.
-        const seconds = isFull ? [0, 9, 20, 61, size <= 6 || seed === 1 ? 3_600 : 130] : [0, 70];
-        for (const round of await delaysAfterIdling(seed, size, layout, seconds)) {
+        const seconds = isFull ? [0, 9, 20, 61, size <= 6 ? 3_600 : 130] : [0, 80];
+        for (const [i, round] of (await delaysAfterIdling(seed, size, layout, seconds)).entries()) {
+          // Members that have never met have no keys, so their first event takes up to two relays.
+          const ratio = i === 0 && layout === 'metro' && size > 6 ? 3 : 1.5;
           expect(round).toHaveLength(size === 6 ? 30 : 96);
           expect(
             quantile(
-              round.map(({ ms, bestMs }) => ms - 1.5 * bestMs),
+              round.map(({ ms, bestMs }) => ms - ratio * bestMs),
               0.9,
             ),
           ).toBeLessThanOrEqual(3);

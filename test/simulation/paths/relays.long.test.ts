@@ -150,3 +150,19 @@ it.each([
     expect(Math.floor(sent[from] / bytes)).toBe(copies);
   },
 );
+
+it('early data survives a new key, but not the removal of its own', async () => {
+  const mesh = await startMesh(1, 16, 'metro', 8);
+  const [oldKey, newKey] = ['5e0c91d7', 'a41b37f2'].map(text => `hex:${text.repeat(8)}`);
+  await mesh.stream(15, 1, 1_000);
+  const slowest = [];
+  for (const keys of [[oldKey, newKey], [newKey]]) {
+    await mesh.pass(80_000);
+    await settle(mesh, Promise.all(mesh.members.map(({ node }) => node.rotateKeys(keys))));
+    await mesh.pass(5_000);
+    mesh.takeDelays();
+    await mesh.stream(15, 1, 1_000);
+    slowest.push(Math.round(Math.max(...mesh.takeDelays())));
+  }
+  expect(slowest).toEqual([10, 20]);
+});

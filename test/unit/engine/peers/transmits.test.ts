@@ -1,17 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { Handshakes } from '../../../../lib/engine/crypto/handshake/handshakes.js';
 import { Priority } from '../../../../lib/engine/peers/outbox.js';
-import { Packer } from '../../../../lib/engine/peers/packer.js';
-import { OffPathPackets, Transmits } from '../../../../lib/engine/peers/transmits.js';
+import { Transmits } from '../../../../lib/engine/peers/transmits.js';
 import { EngineLab } from '../../../support/engine/engine-lab.js';
 import { pack } from '../../../support/engine/insider.js';
 
 const ELSEWHERE = { address: '10.9.9.9', port: 9 };
 
 function transmitsOf(lab: EngineLab): Transmits {
-  const packer = new Packer(lab.context);
   const handshakes = { nextTransmit: () => undefined } as unknown as Handshakes;
-  return new Transmits(lab.context, lab.peers, packer, new OffPathPackets(lab.context, packer), handshakes);
+  return new Transmits(lab.context, lab.peers, handshakes);
 }
 
 describe('the memory of datagrams that have left', () => {
@@ -32,7 +30,7 @@ describe('the memory of datagrams that have left', () => {
     const lab = new EngineLab();
     const transmits = transmitsOf(lab);
     const peer = lab.meet(1);
-    transmits.offPath.push(peer, ELSEWHERE, pack([99]), 0);
+    transmits.sendOffPath(peer, ELSEWHERE, pack([99]), 0);
     transmits.reuse();
     lab.peers.send(peer, Priority.event, pack([99]));
     const [stray, other] = [transmits.next(0)!, transmits.next(0)!];
