@@ -55,7 +55,7 @@ import type {
   RequestOptions,
   ServeOptions,
 } from './messaging/request-types.js';
-import type { Requests } from './requests/requests.js';
+import type { Messaging } from './lifecycle/messaging.js';
 import type { Meters } from './statistics/meters.js';
 import { patternOfKey } from './statistics/pattern-of-key.js';
 import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.js';
@@ -268,7 +268,7 @@ export class GwyhNode {
     isRouted = true,
     encodedPattern = pattern,
   ): Promise<void> {
-    const refusal = isRouted ? undefined : this.running?.messaging.groups.emitter.refuseUnrouted(pattern, payload);
+    const refusal = isRouted ? undefined : this.running?.messaging.events.groups.refuseUnrouted(pattern, payload);
     if (refusal !== undefined) return Promise.reject(refusal);
     const routedAs = isRouted ? encodedPattern : undefined;
     if (this.broadcast === OWN_BROADCAST) return this.takeOwnBroadcast(payload, options, pattern, routedAs);
@@ -347,7 +347,7 @@ export class GwyhNode {
   async requestAll(name: string, payload: Uint8Array, options: RequestAllOptions = {}): Promise<MemberResult[]> {
     const query = this.parts.queries.parse(name, payload, options);
     if (this.state === 'new') await this.starting;
-    return this.startedRequests().callAll(query, options);
+    return this.startedRequests().allCaller.call(query, options);
   }
 
   /**
@@ -357,7 +357,7 @@ export class GwyhNode {
   async findMembers(name: string, options: FindMembersOptions = {}): Promise<MemberInfo[]> {
     const query = this.parts.queries.parse(name, NO_BYTES, options);
     if (this.state === 'new') await this.start();
-    return this.startedRequests().findMembers(query, options);
+    return this.startedRequests().allCaller.find(query, options);
   }
 
   /**
@@ -548,11 +548,11 @@ export class GwyhNode {
     return this.running?.engine;
   }
 
-  private get requests(): Requests | undefined {
-    return this.running?.messaging.requests;
+  private get requests(): Messaging | undefined {
+    return this.running?.messaging;
   }
 
-  private startedRequests(): Requests {
+  private startedRequests(): Messaging {
     const { requests } = this;
     if (requests === undefined) throw new GwyhClosedError('The node is not running: await start() first.');
     return requests;
@@ -569,8 +569,10 @@ export class GwyhNode {
       const query = this.parts.queries.parse(name, payload, options);
       const starting = this.state === 'new' ? this.starting : undefined;
       if (starting === undefined && options.signal === undefined)
-        return this.startedRequests().call(query, mode, observer);
-      return deferCall(starting, options.signal, observer, inner => this.startedRequests().call(query, mode, inner));
+        return this.startedRequests().client.start(query, mode, observer);
+      return deferCall(starting, options.signal, observer, inner =>
+        this.startedRequests().client.start(query, mode, inner),
+      );
     } catch (error) {
       observer.error(error as Error);
       return () => undefined;

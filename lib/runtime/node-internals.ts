@@ -58,7 +58,7 @@ export function emitToService(
   node['throwIfUnsendable'](payload, node.isRunning);
   const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
   return (
-    node['running']!.messaging.groups.services.emit(target, pattern, zones, payload) ??
+    node['running']!.messaging.events.services.emit(target, pattern, zones, payload) ??
     node['parts'].queue.accepted(payload.length)
   );
 }

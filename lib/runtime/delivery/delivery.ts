@@ -6,15 +6,15 @@ import {
   NOTICE_ZONE,
   type PathState,
   UNICAST_EXTRA_BYTES,
-  type UnicastEvent,
 } from '../../engine/index.js';
-import type { NodeSettings } from '../config/node-settings.js';
-import type { Services } from '../directory/services.js';
 import { Kind } from '../messaging/messages.js';
 import { Emitter } from './emitter.js';
 import { GossipSender } from './gossip/gossip-sender.js';
-import type { EmitterParts } from './groups/group-emitter.js';
-import { QueueGroups } from './groups/queue-groups.js';
+import { GroupEmitter } from './groups/group-emitter.js';
+import { GroupReceiver } from './groups/group-receiver.js';
+import { GroupSender } from './groups/group-sender.js';
+import { type LossListener, LostEvents } from './groups/lost-events.js';
+import { ServiceEmitter } from './groups/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
 import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
 import type { DeliveryParts } from './messages/delivery-parts.js';
@@ -24,53 +24,105 @@ import { FailedEmitters } from './receiving/failed-emitters.js';
 import type { Arrival } from './receiving/inbox.js';
 import { Notices } from './messages/notices.js';
 
+const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRelayed];
+
 /** Connects the parts that deliver events on a running node, and passes them their messages. */
 export class Delivery {
   readonly sender: DirectSender;
   readonly receiver: DirectReceiver;
   readonly gossip: GossipSender;
-  readonly groups: QueueGroups;
+  readonly groups: GroupEmitter;
+  readonly groupReceiver: GroupReceiver;
+  readonly services: ServiceEmitter;
   readonly emitter: Emitter;
+  private readonly groupSender: GroupSender;
+  private readonly lost: LostEvents;
   private readonly pacer: Pacer;
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
   private readonly decoder = new EventsDecoder();
 
-  constructor(
-    settings: NodeSettings,
-    private readonly parts: DeliveryParts & Omit<EmitterParts, 'pacer' | 'log' | 'flush'>,
-    services: Services,
-  ) {
+  constructor(private readonly parts: DeliveryParts & LossListener) {
+    const { settings, messenger } = parts;
     const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
-    this.notices = new Notices(parts.messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
+    this.notices = new Notices(messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
       this.dispatch(carrier.origin.id, kind, id, body, carrier, true),
     );
     const isHandling = (): boolean =>
-      this.groups.receiver.countRunning() > 0 || parts.handlerLoad(sender.self)?.utilization === 1;
+      this.groupReceiver.countRunning() > 0 || parts.handlerLoad(sender.self)?.utilization === 1;
     const pacer = (this.pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling));
     const sender = (this.sender = new DirectSender(settings, parts, this.notices, pacer));
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
-    this.groups = new QueueGroups(
-      settings,
-      { ...parts, pacer, log: sender.log, flush: () => sender.flush() },
-      services,
-    );
-    this.emitter = new Emitter(settings, parts, pacer, sender, this.gossip, this.groups.emitter);
+    this.lost = new LostEvents(parts);
+    this.groupReceiver = new GroupReceiver(parts);
+    this.groupSender = new GroupSender(parts, pacer, this.lost, group => this.groupReceiver.countRunning(group));
+    this.groups = new GroupEmitter(parts, sender, this.groupSender, this.lost);
+    this.services = new ServiceEmitter(parts, this.groups, this.groupSender, this.lost);
+    this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups);
     this.receiver = new DirectReceiver(settings, parts, this.notices);
     this.failedEmitters = new FailedEmitters(parts, this.receiver);
+    messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
+      this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
+    );
+    messenger.on([Kind.groupDone, Kind.groupRefused, Kind.groupDropped, Kind.groupUnknown], message => {
+      this.groupSender.receive(message);
+      if (message.kind === Kind.groupRefused) this.services.wake();
+    });
+    const own = parts.services.groups;
+    own.onPlainChange = () => this.services.memberChanged(sender.self);
+    own.onChange = () => {
+      this.groupReceiver.joinedAt = parts.scheduler.now();
+      this.updateGroups(sender.self);
+    };
+    own.onChange();
   }
 
-  /** What a closing node still waits for: the events that some consumer has not confirmed. */
+  get metrics(): Record<string, number> {
+    const { groupSender, groupReceiver, lost } = this;
+    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.backoffs.size };
+    return { ...groupSender.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
+  }
+
+  /** The number of this node's unfinished events for groups and services. */
+  get pending(): number {
+    return this.groupSender.size + this.services.waiting;
+  }
+
+  /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
-    return (
-      this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.groups.countUnconfirmed(now)
-    );
+    const events = this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.pending;
+    return events + this.groupReceiver.unackedEmitters + Number(this.groups.fetchMissingGroups(now));
+  }
+
+  /** Call before a request to the member, so that it does not overtake earlier events. */
+  precede(to: NodeId): void {
+    this.sender.precede(to);
+    this.groupSender.precede(to);
+  }
+
+  beginDrain(): void {
+    this.updateGroups(this.sender.self);
+    this.groupReceiver.beginDrain();
+  }
+
+  /** Takes no more events for groups and services, and has members confirm this node's own. */
+  beginHandover(): void {
+    this.groupReceiver.close();
+    this.groupSender.beginHandover();
+  }
+
+  /** Counts and logs those that no member has confirmed. */
+  giveUpEvents(): void {
+    this.services.stop();
+    this.groupSender.stop();
+    this.lost.flush();
   }
 
   stop(): void {
     this.pacer.releaseAll(this.parts.scheduler.now());
     this.groups.stop();
+    this.giveUpEvents();
   }
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
@@ -80,33 +132,50 @@ export class Delivery {
     this.notices.receive(event);
   }
 
-  /** Returns false if the message is not about direct events. */
-  receive({ from, via, kind, id, body }: UnicastEvent): boolean {
-    if (kind < Kind.events || kind > Kind.eventsRelayed) return false;
-    this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false);
-    return true;
-  }
-
   ready(now: number): void {
     this.parts.interest.announce(now);
+    this.groups.ready(now);
   }
 
   memberChanged(event: MemberEvent): void {
     this.sender.memberChanged(event, this.parts.scheduler.now());
     this.failedEmitters.memberChanged(event);
+    this.updateGroups(event.member.id);
+    if (event.type === 'down') this.groupSender.memberDown(event.member.id);
   }
 
   profileChanged(id: NodeId): void {
     this.sender.flush();
     this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
     this.failedEmitters.tell(id);
+    this.updateGroups(id);
   }
 
-  /** @param state undefined if the stream to the member was discarded. */
-  pathChanged(id: NodeId, state: PathState | undefined): void {
+  pathChanged(id: NodeId, state: PathState): void {
     this.sender.flush();
-    this.sender.audiences.pathChanged(id, state && state !== 'responsive', this.parts.scheduler.now());
-    if (state === undefined && this.parts.engine.member(id)?.state === 'up') this.failedEmitters.tell(id);
+    this.sender.audiences.pathChanged(id, state !== 'responsive', this.parts.scheduler.now());
+    if (state === 'responsive') this.updateGroups(id);
+    if (state !== 'cut') return;
+    this.groups.learnAge(id);
+    this.groupSender.withdrawFrom(id);
+  }
+
+  /** The stream to the member was discarded. */
+  abandoned(id: NodeId): void {
+    this.sender.flush();
+    this.sender.audiences.pathChanged(id, undefined, this.parts.scheduler.now());
+    if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.tell(id);
+    this.groupReceiver.abandoned(id);
+    this.groupSender.abandoned(id);
+    this.services.wake();
+    this.groups.learnAge(id);
+  }
+
+  /** Must be called after the router was invalidated for a member's profile, or this node's. */
+  private updateGroups(id: NodeId): void {
+    this.groups.memberChanged(id);
+    this.services.memberChanged(id);
+    this.groupSender.wake();
   }
 
   private dispatch(

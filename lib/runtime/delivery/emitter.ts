@@ -1,6 +1,5 @@
 import { BroadcastEvent } from '../../engine/index.js';
 import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
-import type { NodeSettings } from '../config/node-settings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { channelOf, zoneOfChannel } from '../events/channel.js';
 import { QUIET_MS, SMALL_BYTES } from '../pump/engine-pump.js';
@@ -26,7 +25,6 @@ export class Emitter {
   private ownSequence = 0;
 
   constructor(
-    private readonly settings: NodeSettings,
     private readonly parts: DeliveryParts,
     private readonly pacer: Pacer,
     private readonly direct: DirectSender,
@@ -132,13 +130,13 @@ export class Emitter {
   }
 
   private deliverToSelf(payload: Uint8Array, zones: readonly string[] | undefined, sequence: number): void {
-    const { settings, parts } = this;
+    const { settings, messenger } = this.parts;
     if (!settings.deliverToSelf || zones?.includes(settings.zone) === false) return;
-    const { self } = parts.messenger;
+    const { self } = messenger;
     // An event that waits for the links has no sequence of its own yet.
     this.ownSequence = Math.max(this.ownSequence + 1, sequence);
     // `Buffer.slice()` would share memory, which the caller may change.
     const event = new BroadcastEvent(self, this.ownSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);
-    settings.network.endOfTurn(() => parts.deliver(APPLICATION_LANE, event));
+    settings.network.endOfTurn(() => this.parts.deliver(APPLICATION_LANE, event));
   }
 }

@@ -11,28 +11,36 @@ import { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import { Scheduler } from '../messaging/scheduler.js';
 import type { EnginePump } from '../pump/engine-pump.js';
-import type { Loss } from '../delivery/groups/lost-events.js';
-import type { QueueGroups } from '../delivery/groups/queue-groups.js';
-import { Requests, type RequestsHost } from '../requests/requests.js';
+import type { LossListener } from '../delivery/groups/lost-events.js';
 import { MAX_TIMEOUTS } from './graceful-leave.js';
+import type { MessagingParts } from '../load-balancing/messaging-parts.js';
+import { Router } from '../load-balancing/router.js';
+import { AllCaller } from '../requests/call-all.js';
+import type { RequestParts } from '../requests/call.js';
+import { OneWaySender } from '../requests/one-way-sender.js';
+import type { Query } from '../requests/query.js';
+import { RequestClient } from '../requests/request-client.js';
+import { RequestServer } from '../requests/request-server.js';
+import type { AvoidedMember } from '../statistics/statistics-types.js';
 
 const DRAIN_POLL_MS = 5;
 
 /** What messaging needs from its node. */
-interface MessagingHost
-  extends RequestsHost, Omit<DeliveryParts, 'engine' | 'pump' | 'messenger' | 'scheduler' | 'directory' | 'join'> {
+interface MessagingHost extends LossListener, Omit<DeliveryParts & RequestParts, keyof MessagingParts | 'pump'> {
+  readonly labels: MessagingParts['labels'];
   tagsChanged(id: NodeId): void;
-  readonly onLoss: (loss: Loss) => void;
 }
 
 /** Connects the users of unicast on a running node: the directory, direct events, queue groups and requests. */
 export class Messaging {
   readonly directory: Directory;
   readonly events: Delivery;
-  readonly groups: QueueGroups;
-  readonly requests: Requests;
+  readonly client: RequestClient;
+  readonly allCaller: AllCaller;
+  private readonly oneWay: OneWaySender;
+  private readonly server: RequestServer;
   private readonly scheduler: Scheduler;
-  private readonly messenger: Messenger;
+  readonly messenger: Messenger;
   readonly reachability: Reachability;
   private readonly join: JoinProgress;
   private draining: Promise<void> | undefined;
@@ -40,91 +48,88 @@ export class Messaging {
   constructor(
     self: MemberIdentity,
     private readonly settings: NodeSettings,
-    private readonly engine: GwyhEngine,
+    engine: GwyhEngine,
     pump: EnginePump,
     services: Services,
     host: MessagingHost,
   ) {
-    const { labels } = host;
     const scheduler = (this.scheduler = new Scheduler(settings.network));
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
     const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
-      this.requests.routesChanged();
+      this.client.routesChanged();
       this.events.profileChanged(id);
-      this.groups.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     };
     const directory = (this.directory = new Directory(engine, messenger, scheduler, services, profileChanged, to =>
-      this.groups.emitter.sendVacancies(to),
+      this.events.groups.sendVacancies(to),
     ));
-    const reachability = new Reachability(settings, labels, engine, scheduler, id => this.abandon(id, false));
+    const reachability = new Reachability(settings, host.labels, engine, scheduler, id => this.abandon(id, false));
     this.reachability = reachability;
-    this.join = new JoinProgress(engine, scheduler, () => pump.drainSoon());
-    const shared = { engine, messenger, scheduler, directory, join: this.join };
-    this.requests = new Requests(settings, { ...shared, reachability }, services, host);
-    this.events = new Delivery(settings, { ...this.requests.parts, ...host, ...shared, pump }, services);
-    this.groups = this.events.groups;
+    const join = (this.join = new JoinProgress(engine, scheduler, () => pump.drainSoon()));
+    const router = new Router(self, engine, directory, reachability, join, query =>
+      this.server.servesOwnCall(query.service),
+    );
+    const shared = { settings, engine, services, messenger, scheduler, directory, join, reachability, router };
+    const parts = { ...host, ...shared, pump, meters: services.meters };
+    this.client = new RequestClient(parts);
+    this.allCaller = new AllCaller(parts, this.client);
+    this.oneWay = new OneWaySender(parts);
+    this.server = new RequestServer(parts);
+    this.events = new Delivery(parts);
+    const serve = (message: UnicastEvent): void => this.server.receive(message);
+    messenger.on([Kind.request, Kind.cancel, Kind.keepAlive, Kind.drainingAck], message => {
+      if (!this.events.receiver.holdRequest(message, serve)) serve(message);
+    });
+    messenger.on([Kind.have, Kind.want, Kind.profiles], ({ from, kind, body = NO_BYTES }) => {
+      if (!directory.receive(from, kind, body)) engine.context.counters.drop('malformed');
+    });
   }
 
-  receive(message: UnicastEvent): void {
-    const { from, kind, body } = message;
-    const { requests } = this;
-    switch (kind) {
-      case Kind.request:
-      case Kind.cancel:
-      case Kind.keepAlive:
-      case Kind.drainingAck:
-        if (this.events.receiver.holdRequest(message, requests.serve)) return;
-        return requests.serve(message);
-      case Kind.oneWay:
-        return requests.serve(message);
-      case Kind.draining:
-        this.reachability.markDraining(from);
-        return requests.memberDraining(from);
-      case Kind.have:
-      case Kind.want:
-      case Kind.profiles:
-        if (!this.directory.receive(from, kind, body ?? NO_BYTES)) this.engine.context.counters.drop('malformed');
-        return;
-      default:
-        if (!this.events.receive(message) && !this.groups.receive(message)) requests.client.receive(message);
-    }
+  get metrics(): Record<string, number> {
+    const { client, server, events } = this;
+    const gauges = { requestsPending: client.size, requestsRunning: server.size };
+    return { ...client.counters, ...server.counters, ...gauges, ...events.metrics };
+  }
+
+  get avoided(): AvoidedMember[] {
+    return this.client.parts.router.avoided(this.scheduler.now());
+  }
+
+  sendTo(member: NodeId, query: Query): void {
+    this.client.assertOpen();
+    this.oneWay.send(member, query);
   }
 
   beforeRequest(to: NodeId): void {
-    this.events.sender.precede(to);
-    this.groups.precede(to);
+    this.events.precede(to);
   }
 
   resumeWriters(): void {
-    this.requests.server.replies.resume();
+    this.server.replies.resume();
   }
 
   servicesChanged(): void {
-    this.requests.routesChanged();
+    this.client.routesChanged();
     this.directory.announceSoon();
   }
 
   ready(): void {
     this.join.ready(this.scheduler.now());
     this.events.ready(this.scheduler.now());
-    this.groups.emitter.ready(this.scheduler.now());
   }
 
   memberChanged(event: MemberEvent): void {
     this.join.memberChanged(this.scheduler.now());
-    this.requests.routesChanged();
+    this.client.routesChanged();
     this.directory.memberChanged(event.member.id);
     this.reachability.memberChanged(event);
     this.events.memberChanged(event);
-    this.groups.memberChanged(event);
   }
 
   pathChanged(id: NodeId, state: PathState): void {
     this.reachability.pathChanged(id, state);
     this.events.pathChanged(id, state);
-    this.groups.pathChanged(id, state);
-    this.requests.pathChanged(id, state);
+    this.client.pathChanged(id, state);
   }
 
   /** Discards the stream to a member, together with all requests that depend on it. */
@@ -132,11 +137,14 @@ export class Messaging {
     this.events.receiver.reportIncomplete(id);
     this.messenger.abandon(id);
     this.reachability.abandoned(id, isUnsupported);
-    this.requests.routesChanged();
+    this.client.routesChanged();
     this.directory.abandoned(id, isUnsupported);
-    this.events.pathChanged(id, undefined);
-    this.groups.abandoned(id);
-    this.requests.abandoned(id, isUnsupported);
+    this.events.abandoned(id);
+    this.oneWay.abandoned(id);
+    // Before any listener runs: it could complete a reply stream that now has a hole.
+    const served = this.server.detach(id);
+    this.client.abandoned(id, isUnsupported);
+    for (const request of served) request.cancel();
   }
 
   /** Waits for running handlers, after `Services.drain()`. */
@@ -148,22 +156,23 @@ export class Messaging {
   async close(): Promise<void> {
     const deadline = this.scheduler.now() + this.settings.closeTimeoutMs;
     await this.drain();
-    await this.waitWhile(() => this.requests.hasUnfinishedCalls, deadline);
-    this.requests.close();
-    this.groups.beginHandover();
+    const { allCaller, client, server, oneWay } = this;
+    await this.waitWhile(() => client.isAwaitingReply || server.hasUnackedReplies || oneWay.hasUnacked, deadline);
+    for (const part of [client, allCaller, server]) part.close();
+    this.events.beginHandover();
   }
 
   /** Hands the events for groups and services over ahead of `close()`, and gives up those that no member takes. */
   async settleEvents(): Promise<void> {
-    const { groups, scheduler } = this;
+    const { events, scheduler } = this;
     const { closeTimeoutMs } = this.settings;
     const limit = scheduler.now() + MAX_TIMEOUTS * closeTimeoutMs;
-    groups.beginHandover();
-    for (let pending = Infinity; groups.pending > 0 && groups.pending < pending;) {
-      pending = groups.pending;
-      await this.waitWhile(() => groups.pending >= pending, Math.min(limit, scheduler.now() + closeTimeoutMs));
+    events.beginHandover();
+    for (let pending = Infinity; events.pending > 0 && events.pending < pending;) {
+      pending = events.pending;
+      await this.waitWhile(() => events.pending >= pending, Math.min(limit, scheduler.now() + closeTimeoutMs));
     }
-    groups.giveUpEvents();
+    events.giveUpEvents();
   }
 
   stop(): void {
@@ -172,12 +181,12 @@ export class Messaging {
   }
 
   private async awaitHandlers(): Promise<void> {
-    const { server } = this.requests;
+    const { server } = this;
     server.notifyCallers();
-    this.groups.beginDrain();
+    this.events.beginDrain();
     server.refuseWaiting();
     await this.waitWhile(
-      () => server.size > 0 || server.isAwaitingCallers || this.groups.isDraining,
+      () => server.size > 0 || server.isAwaitingCallers || this.events.groupReceiver.isDraining,
       this.scheduler.now() + this.settings.closeTimeoutMs,
     );
   }

@@ -66,7 +66,6 @@ export class RunningNode {
       labels,
       backpressure: parts.backpressure,
       unhandled: parts.unhandled,
-      meters: parts.meters,
       onLoss: loss => parts.onLoss?.(loss),
       tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
@@ -137,8 +136,7 @@ export class RunningNode {
       socketOffload: socket.offload?.isActive ? 1 : 0,
       keyFileInvalid: this.keyFile?.isInvalid ? 1 : 0,
       ...this.pump.metrics,
-      ...messaging.requests.metrics,
-      ...messaging.groups.metrics,
+      ...messaging.metrics,
     };
   }
 
@@ -201,7 +199,7 @@ export class RunningNode {
       case 'broadcast':
         return this.messaging.events.receiveGossiped(APPLICATION_LANE, event);
       case 'unicast':
-        return this.messaging.receive(event);
+        return this.messaging.messenger.receive(event);
       case 'unicast_path':
         return this.messaging.pathChanged(event.id, event.state);
       case 'unicast_relayed':

@@ -1,12 +1,10 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
 import { KEEP_ALIVE_MS } from '../messaging/messages.js';
-import type { Messenger } from '../messaging/messenger.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
-import type { Scheduler } from '../messaging/scheduler.js';
 import type { Outcome } from './candidate.js';
 import type { Assignment, Balancer } from './load-balancer.js';
-import type { Reachability } from './reachability.js';
 import type { Target } from './router.js';
+import type { MessagingParts } from './messaging-parts.js';
 
 /** A call, which is a request or an event of a queue group, that was handed to one member's stream. */
 export interface Attempt<Call> {
@@ -32,11 +30,7 @@ export abstract class Attempts<Call> {
   private lastId = 0;
   private readonly keepAliveTimer = new Timer(now => this.keepAlive(now));
 
-  constructor(
-    protected readonly messenger: Messenger,
-    protected readonly scheduler: Scheduler,
-    protected readonly reachability: Reachability,
-  ) {}
+  constructor(protected readonly parts: MessagingParts) {}
 
   get(id: number): Attempt<Call> | undefined {
     return this.byId.get(id);
@@ -60,14 +54,14 @@ export abstract class Attempts<Call> {
     const assignment = target.balancer?.assign(target.candidate, now);
     const attempt = { call, id, member, sentAt: now, queued, balancer, assignment };
     this.byId.set(id, attempt);
-    this.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
+    this.parts.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
     return attempt;
   }
 
   /** Ends the attempt if none of it was transmitted. Returns whether it did. */
   withdraw(attempt: Attempt<Call>, outcome: Outcome = 'withdrawn'): boolean {
     const { member, queued } = attempt;
-    if (queued === undefined || !this.messenger.withdraw(member.id, queued)) return false;
+    if (queued === undefined || !this.parts.messenger.withdraw(member.id, queued)) return false;
     this.end(attempt, outcome);
     return true;
   }
@@ -87,13 +81,13 @@ export abstract class Attempts<Call> {
     const { assignment } = attempt;
     if (assignment === undefined) return;
     attempt.assignment = undefined;
-    attempt.balancer!.record(assignment, outcome, this.scheduler.now());
+    attempt.balancer!.record(assignment, outcome, this.parts.scheduler.now());
   }
 
   /** Finds calls that a member has given up, or that went to a member that has since ended. */
   private keepAlive(now: number): void {
     const due = [...this.all()].filter(each => now - each.sentAt >= KEEP_ALIVE_MS && isWritten(each));
-    this.confirm(due.filter(({ member }) => this.reachability.pathOf(member.id) === 'responsive'));
-    if (this.byId.size > 0) this.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
+    this.confirm(due.filter(({ member }) => this.parts.reachability.pathOf(member.id) === 'responsive'));
+    if (this.byId.size > 0) this.parts.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
   }
 }

@@ -18,17 +18,14 @@ export class Messenger {
   private local: UnicastEvent[] = [];
   private localBytes = 0;
   private readonly localLanes = new Map<number, number>();
+  private readonly handlers: ((message: UnicastEvent) => void)[] = [];
 
   constructor(
     readonly self: MemberIdentity,
     private readonly settings: NodeSettings,
     private readonly engine: GwyhEngine,
     private readonly pump: EnginePump,
-    private readonly receiver: {
-      receive(message: UnicastEvent): void;
-      resumeWriters(): void;
-      beforeRequest(to: NodeId): void;
-    },
+    private readonly hooks: { resumeWriters(): void; beforeRequest(to: NodeId): void },
   ) {
     this.maxBytes = Math.max(settings.maxSendQueueBytes, 4 * settings.maxMessageBytes, 2 ** 22);
   }
@@ -57,20 +54,13 @@ export class Messenger {
     return id === this.self.id ? this.self : { id, zone: (this.engine.member(id) ?? this.engine.peer(id))?.zone ?? '' };
   }
 
-  /** Copies the body. */
-  send(to: NodeId, kind: number, id: number, body = NO_BYTES, lane = id): void {
-    this.enqueue(to, lane, kind, id, body, false);
+  /** Sets the one handler of these kinds of messages. */
+  on(kinds: readonly number[], handler: (message: UnicastEvent) => void): void {
+    for (const kind of kinds) this.handlers[kind] = handler;
   }
 
-  /** Keeps the body. Returns the message if it has to wait. It follows the events that were emitted before. */
-  sendRequest(to: NodeId, id: number, body: Uint8Array): QueuedMessage | undefined {
-    this.receiver.beforeRequest(to);
-    return this.enqueue(to, id, Kind.request, id, body, true);
-  }
-
-  /** The same for an event of a queue group. */
-  sendGroupEvent(to: NodeId, id: number, body: Uint8Array, lane: number): QueuedMessage | undefined {
-    return this.enqueue(to, lane, Kind.groupEvent, id, body, true);
+  receive(message: UnicastEvent): void {
+    this.handlers[message.kind]?.(message);
   }
 
   /** Returns whether the message was taken back, which is possible until its first byte is transmitted. */
@@ -89,14 +79,12 @@ export class Messenger {
     this.pump.drainSoon();
   }
 
-  private enqueue(
-    to: NodeId,
-    lane: number,
-    kind: number,
-    id: number,
-    body: Uint8Array,
-    isStable: boolean,
-  ): QueuedMessage | undefined {
+  /**
+   * Returns the message if it has to wait. Keeps the body of a request or a group's event, and copies any other. A request
+   * follows the events that were emitted before.
+   */
+  send(to: NodeId, kind: number, id: number, body = NO_BYTES, lane = id): QueuedMessage | undefined {
+    if (kind === Kind.request) this.hooks.beforeRequest(to);
     if (to === this.self.id) {
       if (this.local.length === 0) this.settings.network.endOfTurn(this.deliverLocal);
       this.local.push({ type: 'unicast', from: to, kind, id, body: new Uint8Array(body), length: body.length });
@@ -105,17 +93,15 @@ export class Messenger {
       if (kind === Kind.reply) this.localLanes.set(lane, this.queuedInLane(to, lane) + bytes);
       return undefined;
     }
-    const isPatient = kind === Kind.groupDone || kind === Kind.eventProgress;
-    const behind = kind === Kind.request ? EVENT_LANE : undefined;
     const queued = this.engine.send(this.pump.timeOfMessage(), to, {
       lane,
       kind,
       id,
       body,
-      isStable,
-      isPatient,
+      isStable: kind === Kind.request || kind === Kind.groupEvent,
+      isPatient: kind === Kind.groupDone || kind === Kind.eventProgress,
       event: undefined,
-      behind,
+      behind: kind === Kind.request ? EVENT_LANE : undefined,
     });
     if (kind === Kind.groupEvent) this.pump.drainPromptly(body.length);
     else this.pump.drainAfterReactions();
@@ -127,7 +113,7 @@ export class Messenger {
     this.local = [];
     this.localBytes = 0;
     if (this.localLanes.size > 0) this.localLanes.clear();
-    for (const message of messages) this.receiver.receive(message);
-    this.receiver.resumeWriters();
+    for (const message of messages) this.receive(message);
+    this.hooks.resumeWriters();
   };
 }

@@ -26,9 +26,9 @@ export class RequestAttempts extends Attempts<Call> {
     const { id } = target.member;
     if (call.attempt === undefined) call.attempt = attempt;
     else call.hedge = attempt;
-    if (!call.mayRepeat || id === this.messenger.self.id) return attempt;
+    if (!call.mayRepeat || id === this.parts.messenger.self.id) return attempt;
     this.repeatable.set(id, (this.repeatable.get(id) ?? new Set<Attempt>()).add(attempt));
-    this.scheduler.after(this.probeTimer, PROBE_MS);
+    this.parts.scheduler.after(this.probeTimer, PROBE_MS);
     return attempt;
   }
 
@@ -37,6 +37,7 @@ export class RequestAttempts extends Attempts<Call> {
     const { call } = attempt;
     if (call.hasReply) return;
     call.hasReply = true;
+    call.meter?.countRequest(call.query.startedAt);
     this.settle(attempt, call.query.isFailure?.(reply) ? 'failed' : 'replied');
     if (call.hedge !== undefined) this.revoke(call.hedge === attempt ? call.attempt! : call.hedge);
   }
@@ -44,7 +45,7 @@ export class RequestAttempts extends Attempts<Call> {
   /** Ends an attempt whose handler may be running. */
   revoke(attempt: Attempt): void {
     if (this.withdraw(attempt)) return;
-    this.messenger.send(attempt.member.id, Kind.cancel, attempt.id);
+    this.parts.messenger.send(attempt.member.id, Kind.cancel, attempt.id);
     this.end(attempt, 'unanswered');
   }
 
@@ -57,11 +58,11 @@ export class RequestAttempts extends Attempts<Call> {
   }
 
   protected write({ query }: Call, to: NodeId, id: number): QueuedMessage | undefined {
-    return this.messenger.sendRequest(to, id, query.body);
+    return this.parts.messenger.send(to, Kind.request, id, query.body);
   }
 
   protected confirm(attempts: readonly Attempt[]): void {
-    for (const { member, id } of attempts) this.messenger.send(member.id, Kind.keepAlive, id);
+    for (const { member, id } of attempts) this.parts.messenger.send(member.id, Kind.keepAlive, id);
   }
 
   protected override settle(attempt: Attempt, outcome: Outcome): void {
@@ -72,9 +73,9 @@ export class RequestAttempts extends Attempts<Call> {
   private probe(now: number): void {
     for (const [id, attempts] of this.repeatable) {
       if (attempts.size === 0) this.repeatable.delete(id);
-      else if (this.reachability.pathOf(id) === 'responsive') this.messenger.probe(id);
+      else if (this.parts.reachability.pathOf(id) === 'responsive') this.parts.messenger.probe(id);
       else this.onSilent?.(id, now);
     }
-    if (this.repeatable.size > 0) this.scheduler.after(this.probeTimer, PROBE_MS);
+    if (this.repeatable.size > 0) this.parts.scheduler.after(this.probeTimer, PROBE_MS);
   }
 }

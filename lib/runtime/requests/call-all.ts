@@ -1,14 +1,11 @@
-import { type GwyhEngine, type NodeId, Timer } from '../../engine/index.js';
-import type { Tags } from '../config/tags.js';
+import { type NodeId, Timer } from '../../engine/index.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { isVisitor } from '../members/visitor.js';
-import type { Call } from './call.js';
-import type { Directory } from '../directory/directory.js';
-import type { JoinProgress } from '../directory/join-progress.js';
+import { failureError, type RequestParts } from './call.js';
 import { NO_BYTES } from '../messaging/messages.js';
 import type { Query } from './query.js';
-import type { ClientParts, RequestClient } from './request-client.js';
+import type { RequestClient } from './request-client.js';
 import { GwyhBusyError, GwyhNoHandlerError } from './request-errors.js';
 import type { FindMembersOptions, MemberResult, ReplyObserver, RequestAllOptions } from '../messaging/request-types.js';
 
@@ -19,35 +16,25 @@ const ALL_PROFILES = 'profiles';
 /** How long after a member has come up `find()` waits for its profile, ms. */
 const PROFILE_MS = 2_000;
 
-interface MemberDescriber {
-  /** Describes a live member, or the node itself. */
-  describe(id: NodeId): MemberInfo;
-  tagsOf(id: NodeId): Tags;
-}
-
 /** Lists or asks every matching member, as soon as the member list is complete. */
 export class AllCaller {
   private readonly waiting = new Set<(error: unknown) => void>();
 
   constructor(
-    private readonly engine: GwyhEngine,
+    private readonly parts: RequestParts,
     private readonly client: RequestClient,
-    private readonly parts: ClientParts,
-    private readonly join: JoinProgress,
-    private readonly directory: Directory,
-    private readonly members: MemberDescriber,
   ) {}
 
   call(query: Query, options: RequestAllOptions): Promise<MemberResult[]> {
-    const calls = this.engine.members.length + 1;
+    const calls = this.parts.engine.members.length + 1;
     return this.whenKnown(ALL_MEMBERS, query, options.signal, calls, now => this.gather(query, options, now));
   }
 
   find(query: Query, { signal, includeSelf = true }: FindMembersOptions): Promise<MemberInfo[]> {
     return this.whenKnown(ALL_PROFILES, query, signal, 1, async () =>
       this.candidates(includeSelf)
-        .filter(({ id }) => this.directory.profileOf(id).catalog.serves(query.service))
-        .map(({ id }) => this.members.describe(id)),
+        .filter(({ id }) => this.parts.directory.profileOf(id).catalog.serves(query.service))
+        .map(({ id }) => this.parts.describe(id)),
     );
   }
 
@@ -75,10 +62,10 @@ export class AllCaller {
 
   /** When to look again, or undefined if nothing is missing. */
   private unknownUntil(key: string, now: number): number | undefined {
-    if (!this.join.knowsAllMembers(now)) return Infinity;
+    if (!this.parts.join.knowsAllMembers(now)) return Infinity;
     if (key === ALL_MEMBERS) return undefined;
-    const awaited = this.engine.members.filter(
-      ({ id, changedAt }) => now < changedAt + PROFILE_MS && this.directory.fetchIfUnknown(id, now),
+    const awaited = this.parts.engine.members.filter(
+      ({ id, changedAt }) => now < changedAt + PROFILE_MS && this.parts.directory.fetchIfUnknown(id, now),
     );
     return awaited.length === 0 ? undefined : awaited[0]!.changedAt + PROFILE_MS;
   }
@@ -91,7 +78,8 @@ export class AllCaller {
     checkedAt: number,
     action: (now: number) => Promise<T>,
   ): Promise<T> {
-    const { scheduler, waitList } = this.parts;
+    const { scheduler, join } = this.parts;
+    const { waitList } = this.client;
     return new Promise((resolve, reject) => {
       const stopWaiting = (): void => {
         this.waiting.delete(fail);
@@ -109,7 +97,9 @@ export class AllCaller {
         resolve(action(now));
       };
       const timer = new Timer(now =>
-        key === ALL_PROFILES && this.join.knowsAllMembers(now) ? proceed(now) : fail(this.parts.joinError(query)),
+        key === ALL_PROFILES && join.knowsAllMembers(now)
+          ? proceed(now)
+          : fail(failureError(this.parts, query, 'unjoined')),
       );
       const waiter = { retry: (now: number): number | undefined => this.unknownUntil(key, now) ?? proceed(now) };
       this.waiting.add(fail);
@@ -120,23 +110,23 @@ export class AllCaller {
   }
 
   private candidates(includeSelf: boolean): { readonly id: NodeId }[] {
-    return [...(includeSelf ? [this.parts.messenger.self] : []), ...this.engine.members];
+    return [...(includeSelf ? [this.parts.messenger.self] : []), ...this.parts.engine.members];
   }
 
   private gather(query: Query, options: RequestAllOptions, now: number): Promise<MemberResult[]> {
     const { signal, onResult, includeSelf = true } = options;
     const members = this.candidates(includeSelf)
       .filter(({ id }) => (query.member ?? id) === id && this.parts.router.check(query, id, now) !== 'none')
-      .map(({ id }) => this.members.describe(id))
+      .map(({ id }) => this.parts.describe(id))
       // A tool may leave or stall at any time, which must not delay or fail the application's calls.
       .filter(member => query.member !== undefined || !isVisitor(member));
     if (members.length === 0) return Promise.resolve([]);
-    const calls: Call[] = [];
+    const cancellers: (() => void)[] = [];
     const results: MemberResult[] = [];
     let remaining = members.length;
     return new Promise((resolve, reject) => {
       const abort = (): void => {
-        for (const call of calls) this.client.cancel(call);
+        for (const cancel of cancellers) cancel();
         reject(signal!.reason as Error);
       };
       const settle = (result: MemberResult): void => {
@@ -146,7 +136,8 @@ export class AllCaller {
         }
         if (this.isMismatch(query, result)) return;
         // The tags of a new member may have arrived in the meantime.
-        results.push({ ...result, member: { ...result.member, tags: this.members.tagsOf(result.member.id) } });
+        const { tags } = this.parts.directory.profileOf(result.member.id);
+        results.push({ ...result, member: { ...result.member, tags } });
         onResult?.(results.at(-1)!);
       };
       signal?.addEventListener('abort', abort, { once: true });
@@ -159,7 +150,7 @@ export class AllCaller {
           complete: () => settle({ member, payload }),
           error: error => settle({ member, error }),
         };
-        calls.push(this.client.start({ ...query, member: member.id }, 'each', observer, now));
+        cancellers.push(this.client.start({ ...query, member: member.id }, 'each', observer, now));
       }
     });
   }

@@ -12,6 +12,18 @@ import {
 } from './request-errors.js';
 import type { ReplyObserver } from '../messaging/request-types.js';
 import type { Waiter } from './wait-list.js';
+import type { MessagingParts } from '../load-balancing/messaging-parts.js';
+import type { MemberInfo } from '../members/member-info.js';
+import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
+
+/** What requests need from their node. */
+export interface RequestParts extends MessagingParts {
+  /** Describes a live member, or the node itself. */
+  describe(id: NodeId): MemberInfo;
+  /** Why the node may have found no cluster, and what to check. */
+  explainIsolation(): string;
+  readonly onListenerError: (error: unknown) => void;
+}
 
 const FAILURES = {
   none: [GwyhNoHandlerError, 'no matching member serves this name. Check the name, and any zones or tags.'],
@@ -24,13 +36,30 @@ const FAILURES = {
   silent: [GwyhTimeoutError, 'no matching member answered this node in time. The handler did not run.'],
   busy: [GwyhBusyError, 'the node is draining or has too many open requests. The handler did not run; try again.'],
   unsupported: [GwyhUnsupportedError, 'the node runs a version without requests. Upgrade it.'],
+  unjoined: [GwyhTimeoutError, 'this node has not joined a cluster.'],
 } as const;
 
 export type Failure = keyof typeof FAILURES;
 
-export function failureError(failure: Failure, name: string, member: NodeId | undefined, label = member): Error {
+export function failureError(
+  parts: RequestParts,
+  { service, application }: Query,
+  failure: Failure,
+  member?: NodeId,
+): Error {
   const [ErrorClass, problem] = FAILURES[failure];
-  return new ErrorClass(name, member, problem, label);
+  if (failure === 'unjoined') return new ErrorClass(service.name, undefined, `${problem} ${parts.explainIsolation()}`);
+  if (failure === 'none' && application !== undefined && member === undefined) {
+    const unserved = `no matching member of service ${describeValue(application)} serves this name. Check the name, and that the service sets "requests".`;
+    return new ErrorClass(service.name, undefined, parts.directory.explainAbsence(application) ?? unserved);
+  }
+  return new ErrorClass(service.name, member, problem, member && parts.labels.labelOf(member));
+}
+
+/** Where a request to the member is counted, if anywhere. */
+export function meterOf({ meters, directory }: RequestParts, { pattern }: Query, member?: NodeId): Meter | undefined {
+  if (pattern === undefined) return undefined;
+  return meters.requested(pattern, member && (directory.nameOf(member)?.service ?? UNKNOWN_SERVICE));
 }
 
 /** `first` ends with the first reply. `each` is one member's part of a `requestAll()`. */
@@ -39,10 +68,9 @@ export type CallMode = 'first' | 'stream' | 'each';
 export type Attempt = AttemptOf<Call>;
 
 export interface CallHost {
+  readonly parts: RequestParts;
   route(call: Call, now: number): number | undefined;
   timeOut(call: Call, now: number): void;
-  describe(member: NodeId): string;
-  explainAbsence(service: string): string | undefined;
 }
 
 /** An open request of this node. */
@@ -58,9 +86,9 @@ export class Call implements Waiter {
   lostAttempts = 0;
   /** Set while the call is on the wait list. */
   waitKey: string | undefined;
-  /** Where the call is counted, and whether as backlog. Owned by `CallStatistics`. */
+  /** Where the call is counted, and whether as backlog. */
   meter: Meter | undefined;
-  isWaiting = false;
+  private isWaiting = false;
   hasReply = false;
   isOver = false;
 
@@ -84,17 +112,29 @@ export class Call implements Waiter {
   }
 
   errorOf(failure: Failure, member = this.query.member ?? this.excluded?.at(-1)): Error {
-    const { application, service } = this.query;
-    if (failure === 'none' && application !== undefined && member === undefined) {
-      const problem = `no matching member of service ${describeValue(application)} serves this name. Check the name, and that the service sets "requests".`;
-      return new GwyhNoHandlerError(service.name, undefined, this.host.explainAbsence(application) ?? problem);
-    }
     // The other failures promise that no handler ran.
-    return failureError(
-      this.lostAttempts > 0 ? 'lost' : failure,
-      this.query.service.name,
-      member,
-      member && this.host.describe(member),
-    );
+    return failureError(this.host.parts, this.query, this.lostAttempts > 0 ? 'lost' : failure, member);
+  }
+
+  /** The call was sent to a member, or waits for one. It counts once, for the service that was asked last. */
+  countAt(member: NodeId | undefined): void {
+    this.count(-1);
+    this.isWaiting = member === undefined;
+    this.meter = meterOf(this.host.parts, this.query, member);
+    this.count(1);
+  }
+
+  end(hasFailed: boolean): void {
+    this.isOver = true;
+    this.count(-1);
+    this.meter ??= meterOf(this.host.parts, this.query, this.query.member);
+    if (!this.hasReply) this.meter?.countRequest(this.query.startedAt);
+    if (hasFailed && this.meter !== undefined) this.meter.errors++;
+  }
+
+  private count(change: 1 | -1): void {
+    if (this.meter === undefined) return;
+    if (this.isWaiting) this.meter.backlog += change;
+    else this.meter.open += change;
   }
 }

@@ -1,4 +1,4 @@
-import { Capability, type GwyhEngine, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
+import { Capability, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
@@ -10,12 +10,10 @@ import {
   REQUEST_OVERHEAD_BYTES,
   type ServiceName,
 } from '../messaging/messages.js';
-import type { Messenger } from '../messaging/messenger.js';
 import { ReplyQueue } from './reply-queue.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
-import type { Scheduler } from '../messaging/scheduler.js';
 import { type ReplySink, ServedRequest } from './served-request.js';
-import type { Services } from '../directory/services.js';
+import type { RequestParts } from './call.js';
 
 /** A request that its caller has not confirmed for this many keep-alive intervals is cancelled. */
 const MAX_SILENT_INTERVALS = 24;
@@ -50,21 +48,15 @@ export class RequestServer implements ReplySink {
   private isClosed = false;
   private readonly expiryTimer = new Timer(() => this.expire());
 
-  constructor(
-    readonly maxMessageBytes: number,
-    private readonly engine: GwyhEngine,
-    private readonly messenger: Messenger,
-    private readonly scheduler: Scheduler,
-    private readonly services: Services,
-    readonly onListenerError: (error: unknown) => void,
-  ) {
-    this.replies = new ReplyQueue(messenger, request => this.run(request));
-    this.budget = new MemoryBudget(messenger.maxBytes);
+  constructor(readonly parts: RequestParts) {
+    this.replies = new ReplyQueue(parts.messenger, request => this.run(request));
+    this.budget = new MemoryBudget(parts.messenger.maxBytes);
+    parts.messenger.on([Kind.oneWay], message => this.acceptOneWay(message));
   }
 
   /** Ignores callers that are reported down. */
   get hasUnackedReplies(): boolean {
-    const { engine } = this;
+    const { engine } = this.parts;
     return [...this.callers].some(
       ([id, { repliedAt }]) => engine.unicast.busySince(id) <= repliedAt && engine.member(id)?.state !== 'down',
     );
@@ -72,7 +64,7 @@ export class RequestServer implements ReplySink {
 
   /** Whether requests may be in flight from a caller that does not know of the drain. */
   get isAwaitingCallers(): boolean {
-    const now = this.scheduler.now();
+    const now = this.parts.scheduler.now();
     return [...this.callers.values()].some(({ state, awaitedUntil }) => state === 'notified' && now < awaitedUntil);
   }
 
@@ -80,21 +72,20 @@ export class RequestServer implements ReplySink {
     const { from, kind, id } = message;
     const caller = this.callers.get(from);
     if (kind === Kind.request) return this.accept(caller ?? this.addCaller(from), message);
-    if (kind === Kind.oneWay) return this.acceptOneWay(message);
     const request = caller?.requests.get(id);
     if (kind === Kind.cancel) {
-      this.engine.unicast.withdrawLane(from, -id);
+      this.parts.engine.unicast.withdrawLane(from, -id);
       request?.cancel();
     } else if (kind === Kind.drainingAck) {
       if (caller !== undefined) caller.state = 'idle';
-    } else if (request === undefined) this.messenger.send(from, Kind.unknownRequest, id, undefined, -id);
+    } else if (request === undefined) this.parts.messenger.send(from, Kind.unknownRequest, id, undefined, -id);
     else request.silentIntervals = 0;
   }
 
   /** Refuses the requests whose handlers have not started. They could otherwise start after the application has ended. */
   refuseWaiting(): void {
     for (const request of this.replies.waiting) {
-      if (!request.service.isAdvertised || request.from.id === this.messenger.self.id) continue;
+      if (!request.service.isAdvertised || request.from.id === this.parts.messenger.self.id) continue;
       this.counters.requestsRefused++;
       request.cancel(Kind.busy);
     }
@@ -103,12 +94,12 @@ export class RequestServer implements ReplySink {
   /** Tells connected members that this node drains. The others learn it by gossip, or when they are refused. */
   notifyCallers(): void {
     for (const [id, caller] of this.callers) {
-      if (caller.state === 'routing' && this.engine.peer(id) !== undefined) this.notify(caller, DRAIN_NOTICE_MS);
+      if (caller.state === 'routing' && this.parts.engine.peer(id) !== undefined) this.notify(caller, DRAIN_NOTICE_MS);
     }
-    if (!this.services.advertisesNames) return;
+    if (!this.parts.services.advertisesNames) return;
     // A member's first request may be on its way.
-    for (const { id } of this.engine.members) {
-      const peer = this.engine.peer(id);
+    for (const { id } of this.parts.engine.members) {
+      const peer = this.parts.engine.peer(id);
       if (!peer?.supports(Capability.unicast)) continue;
       const caller = this.callers.get(id) ?? this.addCaller(id);
       const roundTripMs = peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs;
@@ -131,7 +122,7 @@ export class RequestServer implements ReplySink {
 
   /** Whether this node's own request is taken during a drain: a handler that is still running may have made it. */
   servesOwnCall(name: ServiceName): boolean {
-    return this.services.isDraining && this.size > 0 && this.services.find(name)?.isAdvertised === true;
+    return this.parts.services.isDraining && this.size > 0 && this.parts.services.find(name)?.isAdvertised === true;
   }
 
   send(request: ServedRequest, kind: number, body: Uint8Array): void {
@@ -164,7 +155,7 @@ export class RequestServer implements ReplySink {
   }
 
   private addCaller(id: NodeId): Caller {
-    const identity = Object.freeze(this.messenger.identify(id));
+    const identity = Object.freeze(this.parts.messenger.identify(id));
     const caller: Caller = { identity, requests: new Map(), repliedAt: -Infinity, state: 'idle', awaitedUntil: 0 };
     this.callers.set(id, caller);
     return caller;
@@ -174,14 +165,14 @@ export class RequestServer implements ReplySink {
     if (caller.requests.has(id)) return;
     const name = (this.lastName = body && decodeServiceName(body, this.lastName));
     const bytes = length - (name?.prefix.length ?? 0);
-    if (body === undefined || bytes > this.maxMessageBytes) {
-      return this.refuse(caller, Kind.tooLarge, id, encodeSizes(bytes, this.maxMessageBytes));
+    if (body === undefined || bytes > this.parts.settings.maxMessageBytes) {
+      return this.refuse(caller, Kind.tooLarge, id, encodeSizes(bytes, this.parts.settings.maxMessageBytes));
     }
-    const service = name && this.services.find(name);
+    const service = name && this.parts.services.find(name);
     if (name === undefined || service === undefined) return this.refuse(caller, Kind.noHandler, id);
     if (service.isAdvertised && caller.state === 'idle') caller.state = 'routing';
-    const isOwn = caller.identity.id === this.messenger.self.id;
-    const isDraining = service.isAdvertised && this.services.isDraining && !(isOwn && this.servesOwnCall(name));
+    const isOwn = caller.identity.id === this.parts.messenger.self.id;
+    const isDraining = service.isAdvertised && this.parts.services.isDraining && !(isOwn && this.servesOwnCall(name));
     if (isDraining && caller.state === 'routing') this.notify(caller, DRAIN_NOTICE_MS);
     if (isDraining || this.isClosed || this.replies.isOverdrawn || !this.budget.admits(service, 1)) {
       return this.refuse(caller, Kind.busy, id);
@@ -190,7 +181,7 @@ export class RequestServer implements ReplySink {
     caller.requests.set(id, request);
     this.size++;
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
-    this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
+    this.parts.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
     if (service.meter !== undefined) service.meter.backlog++;
     this.replies.start(request);
   }
@@ -198,20 +189,20 @@ export class RequestServer implements ReplySink {
   /** The handler gets a request that is already over, so that it holds no memory here and cannot reply. */
   private acceptOneWay({ from, body, length }: UnicastEvent): void {
     const name = (this.lastName = body && decodeServiceName(body, this.lastName));
-    const service = name && this.services.find(name);
-    if (service === undefined || this.isClosed || length - name!.prefix.length > this.maxMessageBytes) {
+    const service = name && this.parts.services.find(name);
+    if (service === undefined || this.isClosed || length - name!.prefix.length > this.parts.settings.maxMessageBytes) {
       return void this.counters.requestsRefused++;
     }
     const payload = body!.subarray(name!.prefix.length);
-    const request = new ServedRequest(this, service, 0, this.messenger.identify(from), name!.name, payload);
+    const request = new ServedRequest(this, service, 0, this.parts.messenger.identify(from), name!.name, payload);
     request.isOver = true;
     if (service.meter !== undefined) service.meter.count++;
     this.counters.requestsServed++;
     try {
       const result = runInCleanContext(service.handler, request);
-      if (isPromise(result)) result.then(undefined, this.onListenerError);
+      if (isPromise(result)) result.then(undefined, this.parts.onListenerError);
     } catch (error) {
-      this.onListenerError(error);
+      this.parts.onListenerError(error);
     }
   }
 
@@ -221,7 +212,7 @@ export class RequestServer implements ReplySink {
     if (meter !== undefined) {
       meter.backlog--;
       meter.open++;
-      request.startedAt = this.scheduler.now();
+      request.startedAt = this.parts.scheduler.now();
     }
     try {
       const result = runInCleanContext(handler, request);
@@ -249,9 +240,9 @@ export class RequestServer implements ReplySink {
   }
 
   private notify(caller: Caller, waitMs: number): void {
-    caller.awaitedUntil = this.scheduler.now() + waitMs;
+    caller.awaitedUntil = this.parts.scheduler.now() + waitMs;
     caller.state = 'notified';
-    this.messenger.send(caller.identity.id, Kind.draining, 0);
+    this.parts.messenger.send(caller.identity.id, Kind.draining, 0);
   }
 
   private refuse(caller: Caller, kind: number, id: number, body?: Uint8Array): void {
@@ -260,8 +251,8 @@ export class RequestServer implements ReplySink {
   }
 
   private reply(caller: Caller, kind: number, id: number, body?: Uint8Array): void {
-    this.messenger.send(caller.identity.id, kind, id, body, -id);
-    caller.repliedAt = this.engine.now;
+    this.parts.messenger.send(caller.identity.id, kind, id, body, -id);
+    caller.repliedAt = this.parts.engine.now;
   }
 
   /** Ends requests that a caller gave up while it took this node for down. */
@@ -269,7 +260,7 @@ export class RequestServer implements ReplySink {
     for (const request of this.openRequests()) {
       if (++request.silentIntervals > MAX_SILENT_INTERVALS) request.cancel(Kind.unknownRequest);
     }
-    if (this.size > 0) this.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
+    if (this.size > 0) this.parts.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
   }
 
   private openRequests(): ServedRequest[] {

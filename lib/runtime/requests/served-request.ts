@@ -3,13 +3,14 @@ import { runInCleanContext } from '../base/async-context.js';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from '../messaging/messages.js';
 import type { IncomingRequest, MemberIdentity } from '../messaging/request-types.js';
 import type { Service } from '../directory/services.js';
+import type { RequestParts } from './call.js';
 
 /** Fits the smallest `maxMessageBytes`. */
 const MAX_ERROR_BYTES = 1_024;
 
 /** What a request needs from its server. */
 export interface ReplySink {
-  readonly maxMessageBytes: number;
+  readonly parts: RequestParts;
   readonly replies: {
     admits(request: ServedRequest, bytes: number): boolean;
     isWritable(request: ServedRequest): boolean;
@@ -18,7 +19,6 @@ export interface ReplySink {
   send(request: ServedRequest, kind: number, body: Uint8Array): void;
   charge(request: ServedRequest, bytes: number): void;
   remove(request: ServedRequest): void;
-  onListenerError(error: unknown): void;
 }
 
 export class ServedRequest implements IncomingRequest {
@@ -99,7 +99,7 @@ export class ServedRequest implements IncomingRequest {
 
   /** Cancels the request if the reply cannot be sent, because a stream must not have holes. */
   private admit(payload: Uint8Array): boolean {
-    const { maxMessageBytes } = this.#sink;
+    const { maxMessageBytes } = this.#sink.parts.settings;
     if (!isBytes(payload)) this.cancel(Kind.failed, Buffer.from('A reply must be a Uint8Array or Buffer.'));
     else if (payload.length > maxMessageBytes) this.cancel(Kind.tooLarge, encodeSizes(payload.length, maxMessageBytes));
     else if (!this.#sink.replies.admits(this, payload.length)) {
@@ -119,7 +119,7 @@ export class ServedRequest implements IncomingRequest {
     try {
       runInCleanContext(listener);
     } catch (error) {
-      this.#sink.onListenerError(error);
+      this.#sink.parts.onListenerError(error);
     }
   }
 }

@@ -1,9 +1,8 @@
 import { describeValue } from '../base/errors.js';
 import { NEST_NAMESPACE } from '../base/reserved-names.js';
-import type { Directory } from '../directory/directory.js';
 import type { Balancer } from '../load-balancing/load-balancer.js';
-import type { GwyhLogger } from '../logging/logger.js';
 import type { Query } from './query.js';
+import type { RequestParts } from './call.js';
 
 const MAX_WARNINGS = 32;
 const MAX_CHECKED = 256;
@@ -13,10 +12,7 @@ export class SharedPatterns {
   private readonly checked = new Set<Balancer>();
   private readonly warned = new Set<string>();
 
-  constructor(
-    private readonly directory: Directory,
-    private readonly logger: GwyhLogger,
-  ) {}
+  constructor(private readonly parts: RequestParts) {}
 
   /** Must be called when the members or a profile change. */
   invalidate(): void {
@@ -28,11 +24,11 @@ export class SharedPatterns {
     if (this.checked.size >= MAX_CHECKED) this.checked.clear();
     this.checked.add(balancer);
     const services = new Set(
-      balancer.candidates.flatMap(({ member }) => this.directory.nameOf(member.id)?.service ?? []),
+      balancer.candidates.flatMap(({ member }) => this.parts.directory.nameOf(member.id)?.service ?? []),
     );
     if (services.size < 2 || this.warned.has(name) || this.warned.size >= MAX_WARNINGS) return;
     this.warned.add(name);
-    this.logger.warn(
+    this.parts.settings.logger.warn(
       `Several services answer ${describeValue(name)}, and send() may ask any of them: ${[...services].sort().map(describeValue).join(', ')}. ` +
         'To ask one, use GwyhModule.registerClients() or client.forService().',
     );

@@ -1,17 +1,17 @@
-import { announcesInterest, type GwyhEngine, isLive, type NodeId, Timer } from '../../../engine/index.js';
-import type { NodeSettings } from '../../config/node-settings.js';
+import { announcesInterest, isLive, type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
 import { PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
-import type { Vacancy } from '../../messaging/group-messages.js';
+import { decodeAge, decodeVacancies, type Vacancy } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
-import type { EventLog } from '../log/event-log.js';
 import type { Topic } from '../log/topic.js';
 import { afterBoth } from '../pacing/pacer.js';
-import type { GroupSender, SenderParts } from './group-sender.js';
+import type { GroupSender } from './group-sender.js';
 import { FORGET_MS, type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
-import type { Loss, LostEvents } from './lost-events.js';
+import type { LostEvents } from './lost-events.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { DirectSender } from '../direct/direct-sender.js';
 
 /** A member that does not tell its age is assumed to have joined its groups this long before it was seen, ms. */
 const CATCH_UP_MS = 2_000;
@@ -50,17 +50,10 @@ interface AskedMember {
   hasAnswered: boolean;
 }
 
-export interface EmitterParts extends SenderParts {
-  readonly engine: GwyhEngine;
-  readonly log: EventLog;
-  /** Appends the latest events to the log. */
-  flush(): void;
-  readonly onLoss: (loss: Loss) => void;
-}
-
 /**
  * Decides which groups get this node's events. A group is learned with a delay: after the node's join, the start of its
  * first member or a partition. It then gets the events since that member joined it. Each event is passed to a group once.
+ * See docs/internals/protocol/queue-groups.md.
  */
 export class GroupEmitter {
   private readonly known = new KnownGroups();
@@ -77,16 +70,25 @@ export class GroupEmitter {
   private readonly forgetTimer = new Timer(now => this.forget(now));
 
   constructor(
-    private readonly settings: NodeSettings,
-    private readonly parts: EmitterParts,
+    private readonly parts: MessagingParts,
+    private readonly direct: DirectSender,
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
-  ) {}
+  ) {
+    parts.messenger.on([Kind.groupsVacant], ({ body }) =>
+      this.learnVacancies(decodeVacancies(body), parts.scheduler.now()),
+    );
+    parts.messenger.on([Kind.groupRegistered], ({ from, id, body }) => {
+      sender.registrations.confirm(from);
+      this.learnAge(from, decodeAge(body), id);
+      sender.wake();
+    });
+  }
 
   /** Takes the log's last event. Copies the payload. Returns a promise if the emitter should wait before its next event. */
   emit(pattern: string, topic: Topic, payload: Uint8Array): Promise<void> | undefined {
-    const { log, scheduler } = this.parts;
-    const sequence = log.groupSequence;
+    const { scheduler } = this.parts;
+    const sequence = this.direct.log.groupSequence;
     if (sequence === 1) scheduler.after(this.surveyTimer, 0);
     const destinations = this.known.find(pattern, topic.zones);
     if (destinations.length === 0) return undefined;
@@ -100,13 +102,13 @@ export class GroupEmitter {
   /** Numbers an event that stays out of the log. */
   takeSequence(): number {
     if (!this.hasEmitted) this.parts.scheduler.after(this.surveyTimer, 0);
-    return ++this.parts.log.groupSequence;
+    return ++this.direct.log.groupSequence;
   }
 
   /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
   refuseUnrouted(pattern: string, payload: Uint8Array): Error | undefined {
     if (this.known.find(pattern, undefined).length === 0) return undefined;
-    return new GwyhMessageTooLargeError(payload.length + 2, this.settings.maxMessageBytes);
+    return new GwyhMessageTooLargeError(payload.length + 2, this.parts.settings.maxMessageBytes);
   }
 
   hasGroups(pattern: string, zones: readonly string[] | undefined): boolean {
@@ -139,7 +141,7 @@ export class GroupEmitter {
     const hasChanged = this.known.update(id, zone, catalog, now);
     this.catchUp(
       this.known.subscriptionsOf(id),
-      this.isNew(now) ? -Infinity : engine.now - this.settings.repairCache.maxAgeMs,
+      this.isNew(now) ? -Infinity : engine.now - this.parts.settings.repairCache.maxAgeMs,
       Infinity,
     );
     // The member may be older than those that its groups have caught up from.
@@ -215,7 +217,7 @@ export class GroupEmitter {
   }
 
   private get hasEmitted(): boolean {
-    return this.parts.log.groupSequence > 0;
+    return this.direct.log.groupSequence > 0;
   }
 
   private askedIn(groups: string): AskedMember[] {
@@ -258,7 +260,7 @@ export class GroupEmitter {
    */
   private catchUp(subscriptions: readonly Subscription[], from: number, joinedBy: number): void {
     const { known, sender } = this;
-    const { log } = this.parts;
+    const { log } = this.direct;
     const since = Math.max(from, this.forgottenAt);
     const behind = subscriptions.filter(each => each.since >= joinedBy);
     if (behind.length === 0) return;
@@ -270,7 +272,7 @@ export class GroupEmitter {
     );
     const isTaken = ({ topic, topics = [topic], groupPattern }: Batch): boolean =>
       topics.some(({ pattern }) => behind.some(each => each.matches(groupPattern ?? pattern!)));
-    this.parts.flush();
+    this.direct.flush();
     for (const batch of log.filter(each => each.groupSequence > 0 && each.at >= this.forgottenAt && isTaken(each))) {
       const { at, groupPattern } = batch;
       if (at < since) {
@@ -299,11 +301,11 @@ export class GroupEmitter {
     const forgotten = known.forget(now - FORGET_MS);
     if (known.vacantSince < Infinity) this.parts.scheduler.at(this.forgetTimer, known.vacantSince + FORGET_MS + 1);
     if (forgotten.length === 0) return;
-    this.parts.flush();
+    this.direct.flush();
     this.forgottenAt = now;
     for (const group of new Set(forgotten.map(each => each.group))) {
       const patterns = new Set(forgotten.filter(each => each.group === group).map(each => describeValue(each.pattern)));
-      this.settings.logger.log(
+      this.parts.settings.logger.log(
         `Queue group ${describeValue(group)} has had no member for ${[...patterns].join(', ')} in one or more zones for ` +
           `${FORGET_MS / 60_000} minutes. Events no longer wait for those members, or count as lost.`,
       );

@@ -1,11 +1,12 @@
-import type { GwyhEngine, NodeId, UnicastEvent } from '../../../engine/index.js';
+import type { NodeId, UnicastEvent } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
-import type { Messenger } from '../../messaging/messenger.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';
-import type { Scheduler } from '../../messaging/scheduler.js';
 import { ANSWER_LANE, decodeGroupMessage, encodeAge, FAILED, NO_GROUP } from '../../messaging/group-messages.js';
-import type { IncomingGroupEvent, OwnGroups } from '../../directory/own-groups.js';
+import type { IncomingGroupEvent } from '../../directory/own-groups.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+
+const FROM_EMITTERS = [Kind.groupRegister, Kind.groupEvent, Kind.groupCheck, Kind.groupRelease, Kind.groupWithdraw];
 
 /** A member that has registered or sent events. */
 interface Emitter {
@@ -32,22 +33,19 @@ export class GroupReceiver {
   private notices: Map<NodeId, boolean> | undefined;
   private isClosed = false;
 
-  constructor(
-    private readonly engine: GwyhEngine,
-    private readonly messenger: Messenger,
-    private readonly scheduler: Scheduler,
-    private readonly groups: OwnGroups,
-    private readonly maxMessageBytes: number,
-  ) {}
+  constructor(private readonly parts: MessagingParts) {
+    parts.messenger.on([Kind.groupLeavingAck], ({ from }) => this.notices?.set(from, true));
+    parts.messenger.on(FROM_EMITTERS, message => this.receive(message));
+  }
 
-  /** Whether events may be in flight from a member that does not know of the drain. */
-  get isAwaitingEmitters(): boolean {
-    return [...(this.notices?.values() ?? [])].includes(false);
+  /** Whether a drain still waits for handlers, or for events in flight from a member that does not know of it. */
+  get isDraining(): boolean {
+    return this.size > 0 || [...(this.notices?.values() ?? [])].includes(false);
   }
 
   /** The number of emitters that may not have all answers. */
   get unackedEmitters(): number {
-    const { unicast } = this.engine;
+    const { unicast } = this.parts.engine;
     return [...this.emitters].filter(([id, { isGone, answeredAt }]) => !isGone && unicast.busySince(id) <= answeredAt)
       .length;
   }
@@ -56,13 +54,12 @@ export class GroupReceiver {
     return group === undefined ? [...this.running.values()].reduce((a, b) => a + b, 0) : (this.running.get(group) ?? 0);
   }
 
-  receive({ from, kind, id, body }: UnicastEvent): void {
-    if (kind === Kind.groupLeavingAck) return void this.notices?.set(from, true);
+  private receive({ from, kind, id, body }: UnicastEvent): void {
     const emitter = this.emitterOf(from);
     this.notify(from);
     if (kind === Kind.groupRegister) {
       // The engine's clock may be from before the question was sent.
-      return this.answer(emitter, Kind.groupRegistered, id, encodeAge(this.scheduler.now() - this.joinedAt));
+      return this.answer(emitter, Kind.groupRegistered, id, encodeAge(this.parts.scheduler.now() - this.joinedAt));
     }
     if (kind === Kind.groupEvent) return this.accept(emitter, id, body);
     if (!emitter.events.has(id)) this.answer(emitter, Kind.groupUnknown, id);
@@ -76,8 +73,8 @@ export class GroupReceiver {
   /** Tells emitters to choose other members. Their events are still taken, so that none is moved and loses its order. */
   beginDrain(): void {
     this.notices = new Map();
-    if (this.groups.isEmpty) return;
-    this.notify(this.messenger.self.id);
+    if (this.parts.services.groups.isEmpty) return;
+    this.notify(this.parts.messenger.self.id);
     for (const [id, { isGone }] of this.emitters) if (!isGone) this.notify(id);
   }
 
@@ -98,7 +95,7 @@ export class GroupReceiver {
   private emitterOf(id: NodeId): Emitter {
     let emitter = this.emitters.get(id);
     if (emitter === undefined) {
-      const identity = Object.freeze(this.messenger.identify(id));
+      const identity = Object.freeze(this.parts.messenger.identify(id));
       this.emitters.set(id, (emitter = { identity, events: new Map(), answeredAt: -Infinity, isGone: false }));
     }
     emitter.isGone = false;
@@ -108,8 +105,10 @@ export class GroupReceiver {
   private accept(emitter: Emitter, id: number, body: Uint8Array | undefined): void {
     if (emitter.events.has(id)) return;
     const message = body && decodeGroupMessage(body);
-    if (message === undefined || message.payload.length > this.maxMessageBytes) {
-      this.engine.context.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
+    if (message === undefined || message.payload.length > this.parts.settings.maxMessageBytes) {
+      this.parts.engine.context.counters.drop(
+        body !== undefined && message === undefined ? 'malformed' : 'message_refused',
+      );
       return this.answer(emitter, Kind.groupDropped, id);
     }
     const { group } = message;
@@ -138,14 +137,14 @@ export class GroupReceiver {
     };
     emitter.events.set(id, 'followed');
     if (group !== NO_GROUP) this.size++;
-    const listener = this.isClosed ? undefined : this.groups.listenerOf(message);
+    const listener = this.isClosed ? undefined : this.parts.services.groups.listenerOf(message);
     if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
     else end(Kind.groupRefused);
   }
 
   private canHandBack(emitter: Emitter, id: number): boolean {
     const from = emitter.identity.id;
-    const isUp = from === this.messenger.self.id || this.engine.member(from)?.state === 'up';
+    const isUp = from === this.parts.messenger.self.id || this.parts.engine.member(from)?.state === 'up';
     return isUp && !emitter.isGone && emitter.events.get(id) === 'followed';
   }
 
@@ -157,14 +156,14 @@ export class GroupReceiver {
   }
 
   private answer(emitter: Emitter, kind: number, id: number, body = NO_BYTES): void {
-    this.messenger.send(emitter.identity.id, kind, id, body, ANSWER_LANE);
-    emitter.answeredAt = this.engine.now;
+    this.parts.messenger.send(emitter.identity.id, kind, id, body, ANSWER_LANE);
+    emitter.answeredAt = this.parts.engine.now;
   }
 
   /** During a drain, tells the member of it once. */
   private notify(id: NodeId): void {
     if (this.notices?.has(id) !== false) return;
     this.notices.set(id, false);
-    this.messenger.send(id, Kind.groupLeaving, 0, NO_BYTES, ANSWER_LANE);
+    this.parts.messenger.send(id, Kind.groupLeaving, 0, NO_BYTES, ANSWER_LANE);
   }
 }

@@ -1,17 +1,11 @@
 import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
-import type { Directory } from '../../directory/directory.js';
 import { countAttempts } from '../../directory/handling.js';
-import type { JoinProgress } from '../../directory/join-progress.js';
 import { MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
-import type { Messenger } from '../../messaging/messenger.js';
-import type { Reachability } from '../../load-balancing/reachability.js';
-import type { Router, Target } from '../../load-balancing/router.js';
-import type { Scheduler } from '../../messaging/scheduler.js';
+import type { Target } from '../../load-balancing/router.js';
 import { decodeGroupMessage, encodeGroupMessage, EVENT_LANE } from '../../messaging/group-messages.js';
-import type { MemberLabels } from '../../warnings/member-labels.js';
 import type { Topic } from '../log/topic.js';
 import { MEMORY_SHARE } from '../pacing/consumer.js';
 import { type Pacer, STUCK_MS } from '../pacing/pacer.js';
@@ -20,6 +14,7 @@ import type { Destination } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { GwyhUndeliveredReason } from './delivery-error.js';
 import { Registrations } from './registrations.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 /** Estimated memory of an unfinished event besides its body. */
 export const EVENT_OVERHEAD_BYTES = 512;
@@ -33,17 +28,6 @@ const MAX_ROUTES = 256;
 /** The pause before an event's second attempt, ms. It doubles with each further one. */
 const BACKOFF_MS = 250;
 const MAX_BACKOFF_MS = 30_000;
-
-export interface SenderParts {
-  readonly directory: Directory;
-  readonly messenger: Messenger;
-  readonly scheduler: Scheduler;
-  readonly router: Router;
-  readonly reachability: Reachability;
-  readonly join: JoinProgress;
-  readonly pacer: Pacer;
-  readonly labels: MemberLabels;
-}
 
 /**
  * Sends each event to one member of a group, and follows it until its handlers have ended. An event goes to a second
@@ -64,16 +48,20 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   private readonly reviewTimer = new Timer(now => this.review(now));
   private readonly flushTimer = new Timer(now => void this.flush(now));
 
-  /** @param timeoutMs how long events wait for a member. */
   constructor(
-    private readonly parts: SenderParts,
+    parts: MessagingParts,
+    private readonly pacer: Pacer,
     private readonly lost: LostEvents,
-    private readonly timeoutMs: number,
     readonly countRunning: (group: string) => number,
   ) {
-    super(parts.messenger, parts.scheduler, parts.reachability);
+    super(parts);
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
-    this.registrations = new Registrations(parts.messenger, parts.scheduler);
+    this.registrations = new Registrations(parts);
+    parts.messenger.on([Kind.groupLeaving], ({ from }) => {
+      parts.reachability.markDraining(from);
+      parts.router.invalidate();
+      parts.messenger.send(from, Kind.groupLeavingAck, 0, NO_BYTES, EVENT_LANE);
+    });
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event, but never without a topic. */
@@ -95,7 +83,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     if (target === undefined) this.enqueue(event);
     else this.begin(event, target, now);
     route.member = target?.member.id;
-    return topic && this.parts.pacer.check(topic, [route], 0, now);
+    return topic && this.pacer.check(topic, [route], 0, now);
   }
 
   /**
@@ -114,7 +102,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     if (attempt?.member.id !== from) return;
     const event = attempt.call;
     const { route } = event;
-    const now = this.scheduler.now();
+    const now = this.parts.scheduler.now();
     this.end(attempt, kind === Kind.groupDone && length === 0 ? 'replied' : 'failed', kind === Kind.groupRefused);
     if (kind === Kind.groupRefused) return this.reroute(event);
     if (kind === Kind.groupDropped) return this.lose(event, 'dropped', from);
@@ -127,7 +115,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     route.progressAt = now;
     if (route.waiting > 0) this.wake();
     route.member = from;
-    this.parts.pacer.update(route, now);
+    this.pacer.update(route, now);
   }
 
   /** Events need not wait for the registration at a member that is trusted with a request. */
@@ -139,7 +127,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
 
   /** Must be called when a member may have become available. */
   wake(): void {
-    if (this.blocked.size > 0) this.scheduler.after(this.flushTimer, 0);
+    if (this.blocked.size > 0) this.parts.scheduler.after(this.flushTimer, 0);
   }
 
   /** Moves the events that the member cannot have seen. Not for a brief silence, since moved events lose their order. */
@@ -147,8 +135,9 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const attempt of this.to(member)) this.move(attempt);
   }
 
-  /** The member is down. Events with attempts left do not wait to see whether it returns. */
-  retryFrom(member: NodeId): void {
+  /** Events with attempts left do not wait to see whether the member returns. */
+  memberDown(member: NodeId): void {
+    this.withdrawFrom(member);
     for (const attempt of this.to(member)) {
       if (attempt.call.runs + 1 >= this.countAttempts(attempt)) continue;
       this.revoke(attempt);
@@ -161,7 +150,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     const { sent, route } = event;
     const backoff = this.backoffs.get(event);
     if (backoff !== undefined) {
-      this.scheduler.cancel(backoff);
+      this.parts.scheduler.cancel(backoff);
       this.backoffs.delete(event);
     } else if (sent === undefined) {
       route.remove(event);
@@ -202,7 +191,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     if (this.isClosing) return;
     this.isClosing = true;
     for (const attempt of this.all()) this.release(attempt);
-    this.scheduler.after(this.reviewTimer, REVIEW_MS);
+    this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   /** Gives up the unfinished events. */
@@ -213,15 +202,16 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   }
 
   isMemoryShort(route: GroupRoute): boolean {
-    const { maxBytes } = this.messenger;
+    const { maxBytes } = this.parts.messenger;
     return route.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
   }
 
   findWorker({ member, query, progressAt, isMemoryShort }: GroupRoute, now: number): NodeId | undefined {
     // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
-    if (now - progressAt >= Math.min(this.timeoutMs, isMemoryShort ? Infinity : STUCK_MS)) return undefined;
+    if (now - progressAt >= Math.min(this.parts.settings.requestTimeoutMs, isMemoryShort ? Infinity : STUCK_MS))
+      return undefined;
     if (query.member !== undefined)
-      return isMemoryShort || this.reachability.pathOf(query.member) === 'responsive' ? query.member : undefined;
+      return isMemoryShort || this.parts.reachability.pathOf(query.member) === 'responsive' ? query.member : undefined;
     return (
       member ??
       this.parts.router.candidatesOf(query).find(({ health }) => isMemoryShort || health.path === 'responsive')?.member
@@ -247,12 +237,12 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   }
 
   protected write({ body }: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
-    return this.messenger.sendGroupEvent(to, id, body, EVENT_LANE);
+    return this.parts.messenger.send(to, Kind.groupEvent, id, body, EVENT_LANE);
   }
 
   protected confirm(attempts: readonly Attempt<OutgoingEvent>[]): void {
     // The checks of one round must have left before the next, or they would pile up.
-    const idle = attempts.filter(({ member }) => this.messenger.queuedInLane(member.id, EVENT_LANE) === 0);
+    const idle = attempts.filter(({ member }) => this.parts.messenger.queuedInLane(member.id, EVENT_LANE) === 0);
     for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
   }
 
@@ -333,22 +323,22 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const route of this.routes.values()) {
       route.review();
       hasLimits ||= route.hasLimits;
-      const { timeoutMs = this.timeoutMs } = route.destination;
+      const { timeoutMs = this.parts.settings.requestTimeoutMs } = route.destination;
       const hasExpired = (): boolean => now - Math.max(route.peek()!.since, route.progressAt) >= timeoutMs;
       while (route.open === 0 && route.waiting > 0 && hasExpired())
         this.lose(this.dequeue(route), route.query.member === undefined ? 'noMember' : 'memberLost');
     }
     // A closing node cannot wait until a member is declared down.
     for (const attempt of this.isClosing ? this.all() : []) {
-      const isSilent = this.reachability.pathOf(attempt.member.id) !== 'responsive';
+      const isSilent = this.parts.reachability.pathOf(attempt.member.id) !== 'responsive';
       if (isSilent && now - attempt.sentAt >= KEEP_ALIVE_MS) this.move(attempt);
     }
     this.flush(now);
-    if (this.blocked.size > 0 || hasLimits || this.isClosing) this.scheduler.after(this.reviewTimer, REVIEW_MS);
+    if (this.blocked.size > 0 || hasLimits || this.isClosing) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   private tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
-    this.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
+    this.parts.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
   }
 
   private move(attempt: Attempt<OutgoingEvent>): void {
@@ -357,7 +347,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
 
   private reroute(event: OutgoingEvent): void {
     this.counters.groupEventsRerouted++;
-    event.since = this.scheduler.now();
+    event.since = this.parts.scheduler.now();
     this.enqueue(event);
     this.wake();
   }
@@ -365,7 +355,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   private enqueue(event: OutgoingEvent): void {
     event.route.enqueue(event);
     this.blocked.add(event.route);
-    this.scheduler.after(this.reviewTimer, REVIEW_MS);
+    this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   private dequeue(route: GroupRoute): OutgoingEvent {
@@ -404,7 +394,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
       this.wake();
     });
     this.backoffs.set(event, timer);
-    this.scheduler.after(timer, Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** (event.runs - 1)));
+    this.parts.scheduler.after(timer, Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** (event.runs - 1)));
   }
 
   /** During a deployment, the handlers of some members may not be safe to repeat. */

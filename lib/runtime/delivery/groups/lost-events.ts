@@ -1,9 +1,7 @@
 import { Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
-import type { GwyhLogger } from '../../logging/logger.js';
-import type { Meters } from '../../statistics/meters.js';
-import type { Scheduler } from '../../messaging/scheduler.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 const LOG_INTERVAL_MS = 10_000;
 
@@ -38,6 +36,10 @@ export interface Loss extends GwyhDeliveryFailure {
   readonly explanation?: string | undefined;
 }
 
+export interface LossListener {
+  onLoss(loss: Loss): void;
+}
+
 export function explainLoss({ reason, explanation }: Loss): string {
   return explanation ?? REASONS[reason];
 }
@@ -49,32 +51,27 @@ export class LostEvents {
   private quietUntil = -Infinity;
   private readonly timer = new Timer(() => this.flush());
 
-  constructor(
-    private readonly logger: GwyhLogger,
-    private readonly scheduler: Scheduler,
-    private readonly meters: Meters,
-    private readonly onLoss: (loss: Loss) => void,
-  ) {}
+  constructor(private readonly parts: MessagingParts & LossListener) {}
 
   add(loss: Loss): void {
     const { service, group, pattern, reason, count = 1 } = loss;
-    this.onLoss(loss);
+    this.parts.onLoss(loss);
     // The member has logged the handler's error.
     if (reason === 'failed') return void this.counters.groupEventsFailed++;
     if (loss.confirm) return;
     this.counters.groupEventsLost += count;
-    this.meters.emitted(pattern).errors += count;
+    this.parts.meters.emitted(pattern).errors += count;
     const key = `${reason} ${group}\0${service}`;
     const entry = this.unlogged.get(key);
     if (entry !== undefined) entry.count += count;
     else if (this.unlogged.size < MAX_LINES) this.unlogged.set(key, { ...loss, payload: undefined, count });
-    if (!this.timer.isSet) this.scheduler.at(this.timer, Math.max(this.scheduler.now(), this.quietUntil));
+    if (!this.timer.isSet) this.parts.scheduler.at(this.timer, Math.max(this.parts.scheduler.now(), this.quietUntil));
   }
 
   flush(): void {
     const entries = [...this.unlogged.values()];
     this.unlogged.clear();
-    this.quietUntil = this.scheduler.now() + LOG_INTERVAL_MS;
+    this.quietUntil = this.parts.scheduler.now() + LOG_INTERVAL_MS;
     for (const loss of entries) {
       const { service, group, reason, pattern, count } = loss;
       const events =
@@ -83,7 +80,7 @@ export class LostEvents {
       const subject =
         group === undefined ? `Service ${describeValue(service)}` : `Queue group ${describeValue(group)}${ofService}`;
       const isUncertain = loss.mayHaveRun || reason === 'memberLost' || (reason === 'closed' && !loss.explanation);
-      this.logger.warn(
+      this.parts.settings.logger.warn(
         `${subject}: ${events} ${isUncertain ? 'may not have run' : 'did not run'}: ${explainLoss(loss)}`,
       );
     }

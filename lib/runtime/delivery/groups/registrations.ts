@@ -1,9 +1,8 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
-import type { Messenger } from '../../messaging/messenger.js';
-import type { Scheduler } from '../../messaging/scheduler.js';
 import type { Target } from '../../load-balancing/router.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 /** Events wait this long for the chosen member's answer, ms. Then they go to the others until it comes. */
 const ANSWER_MS = 100;
@@ -21,11 +20,8 @@ export class Registrations {
   private readonly pending = new Map<NodeId, number>();
   private readonly retryTimer = new Timer(() => this.retry());
 
-  constructor(
-    private readonly messenger: Messenger,
-    private readonly scheduler: Scheduler,
-  ) {
-    this.confirmed.add(messenger.self.id);
+  constructor(private readonly parts: MessagingParts) {
+    this.confirmed.add(parts.messenger.self.id);
   }
 
   has(id: NodeId): boolean {
@@ -36,7 +32,7 @@ export class Registrations {
   request({ member, balancer }: Target, now: number): void {
     if (this.pending.has(member.id)) return;
     const all = balancer?.candidates.map(candidate => candidate.member) ?? [member];
-    const { zone } = this.messenger.self;
+    const { zone } = this.parts.messenger.self;
     const pool = all.filter(other => (other.zone === zone) === (member.zone === zone));
     const first = pool.findIndex(({ id }) => id === member.id);
     for (let i = 0; i < Math.min(MAX_ASKED, pool.length); i++) {
@@ -49,7 +45,7 @@ export class Registrations {
     if (this.pending.has(id)) return;
     this.pending.set(id, now);
     this.ask(id);
-    this.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
+    this.parts.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
   }
 
   /** Adds the members whose answer is overdue to the list. */
@@ -70,12 +66,12 @@ export class Registrations {
 
   /** An answer may have been lost with the member's stream. */
   private retry(): void {
-    for (const id of this.pending.keys()) if (this.messenger.queuedInLane(id, EVENT_LANE) === 0) this.ask(id);
-    if (this.pending.size > 0) this.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
+    for (const id of this.pending.keys()) if (this.parts.messenger.queuedInLane(id, EVENT_LANE) === 0) this.ask(id);
+    if (this.pending.size > 0) this.parts.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
   }
 
   /** The answer repeats the message's id, which therefore tells when it was asked for. */
   private ask(id: NodeId): void {
-    this.messenger.send(id, Kind.groupRegister, Math.floor(this.scheduler.now()), NO_BYTES, EVENT_LANE);
+    this.parts.messenger.send(id, Kind.groupRegister, Math.floor(this.parts.scheduler.now()), NO_BYTES, EVENT_LANE);
   }
 }

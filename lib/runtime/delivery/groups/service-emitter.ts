@@ -1,16 +1,16 @@
 import { isLive, type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
-import type { Services } from '../../directory/services.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { decodeGroupMessage } from '../../messaging/group-messages.js';
 import { afterBoth } from '../pacing/pacer.js';
 import { GwyhDeliveryError, type GwyhUndeliveredReason } from './delivery-error.js';
-import type { EmitterParts, GroupEmitter } from './group-emitter.js';
+import type { GroupEmitter } from './group-emitter.js';
 import type { EventOwner } from './group-route.js';
 import { EVENT_OVERHEAD_BYTES, type GroupSender } from './group-sender.js';
 import type { Destination } from './known-groups.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
 import { type Recipients, ServiceMembers } from './service-members.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
 
 /** Idle services are remembered until there are this many. */
 const MAX_SERVICES = 256;
@@ -65,9 +65,7 @@ export class ServiceEmitter {
   private readonly reviewTimer = new Timer(now => this.review(now));
 
   constructor(
-    private readonly defaultTimeoutMs: number,
-    private readonly parts: EmitterParts,
-    private readonly own: Pick<Services, 'groups' | 'meters'>,
+    private readonly parts: DeliveryParts,
     private readonly groups: GroupEmitter,
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
@@ -85,7 +83,7 @@ export class ServiceEmitter {
     zones: readonly string[] | undefined,
     payload: Uint8Array,
   ): Promise<void> | undefined {
-    const { confirm = false, timeoutMs = this.defaultTimeoutMs } = target;
+    const { confirm = false, timeoutMs = this.parts.settings.requestTimeoutMs } = target;
     const now = this.parts.scheduler.now();
     const service = this.services.get(target.service) ?? this.addService(target.service);
     const event: ServiceEvent = {
@@ -106,7 +104,7 @@ export class ServiceEmitter {
     service.unfinished++;
     const outcome = confirm ? new Promise<void>((resolve, reject) => (event.caller = { resolve, reject })) : undefined;
     if (confirm) this.parts.scheduler.at(event.timer, now + timeoutMs);
-    else this.own.meters.emitted(pattern).count++;
+    else this.parts.meters.emitted(pattern).count++;
     const isJoining = this.isJoining(now);
     if (isJoining) service.hasChanged = true;
     else if (service.hasChanged) this.sendWaiting(service, now);
@@ -139,7 +137,7 @@ export class ServiceEmitter {
     const { services } = this;
     if (services.size >= MAX_SERVICES)
       for (const [key, each] of services) if (each.unfinished === 0) services.delete(key);
-    const members = new ServiceMembers(name, this.parts, this.own.groups);
+    const members = new ServiceMembers(name, this.parts);
     const service: Service = { name, members, waiting: new Map(), bytes: 0, hasChanged: false, unfinished: 0 };
     services.set(name, service);
     return service;
@@ -263,7 +261,7 @@ export class ServiceEmitter {
     if (caller === undefined) return;
     if (losses.length === 0) {
       // The client counts the emits that fail.
-      this.own.meters.emitted(pattern).count++;
+      this.parts.meters.emitted(pattern).count++;
       return caller.resolve();
     }
     const problems = losses.slice(0, MAX_NAMED).map(loss => {

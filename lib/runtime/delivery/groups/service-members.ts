@@ -2,12 +2,11 @@ import { announcesInterest, isLive, type NodeId } from '../../../engine/index.js
 import { describeValue } from '../../base/errors.js';
 import { NEST_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
-import type { OwnGroups } from '../../directory/own-groups.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
 import { Topic } from '../log/topic.js';
-import type { EmitterParts } from './group-emitter.js';
 import { type Destination, FORGET_MS, KnownGroups } from './known-groups.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 const MAX_CACHED = 256;
 
@@ -40,8 +39,7 @@ export class ServiceMembers {
 
   constructor(
     private readonly service: string,
-    private readonly parts: EmitterParts,
-    private readonly own: OwnGroups,
+    private readonly parts: MessagingParts,
   ) {
     for (const { id } of [parts.messenger.self, ...parts.engine.members]) this.update(id);
   }
@@ -59,7 +57,7 @@ export class ServiceMembers {
     const { catalog } = isPresent ? directory.profileOf(id) : EMPTY_PROFILE;
     const { interest, handling } = catalog;
     const lane = interest?.lanes.get(APPLICATION_LANE);
-    const patterns = isSelf ? this.own.plain : (handling.plain ?? lane?.patterns);
+    const patterns = isSelf ? this.parts.services.groups.plain : (handling.plain ?? lane?.patterns);
     const isOld = !announcesInterest(id) || interest?.revision === 0;
     const mayHidePlain = isOld && patterns === undefined && (interest === undefined || lane !== undefined);
     const plain = patterns && new LaneInterest(0, patterns);

@@ -178,7 +178,7 @@ it('a member of an earlier release that was known sees no gap when it returns', 
 it('a raw broadcast is not matched against groups', () => {
   lab.add({ names: null, groups: ['g *'] });
   lab.emit(null);
-  expect([lab.groups.pending, lab.unhandled]).toEqual([0, []]);
+  expect([lab.delivery.pending, lab.unhandled]).toEqual([0, []]);
 });
 
 it('direct events share the lane of queue groups, so that both stay in order', () => {

@@ -113,7 +113,7 @@ describe('a farewell', () => {
     const other = new Lab();
     other.self.id = listener.id;
     for (const { kind, id, body } of listener.inbox.filter(({ settled, flags }) => settled ?? flags & Flag.farewell))
-      other.delivery.receive({ from: lab.self.id, kind, id, body });
+      other.receive({ from: lab.self.id, kind, id, body });
     expect([other.sequences, other.missed]).toEqual([[1, 2], []]);
     other.pass(4_000);
     expect(other.missed).toMatchObject([{ reason: 'lost' }]);

@@ -19,7 +19,7 @@ const answers = (to = emitter) =>
 
 describe('an event', () => {
   it.each([false, true])('runs once, and its outcome is reported once (failed: %s)', hasFailed => {
-    const { receiver } = lab.groups;
+    const receiver = lab.delivery.groupReceiver;
     send(1);
     send(1);
     emitter.send('groupCheck', 1);
@@ -40,21 +40,26 @@ describe('an event', () => {
       'has lost its body',
       'groupDropped',
       ['message_refused'],
-      () => lab.groups.receive({ from: emitter.id, kind: Kind.groupEvent }),
+      () => lab.receive({ from: emitter.id, kind: Kind.groupEvent }),
     ],
     ['is malformed', 'groupDropped', ['malformed'], () => emitter.send('groupEvent', 1)],
     ['is for another group', 'groupRefused', [], () => send(1, { group: 'h' })],
     ['finds no room', 'groupRefused', [], () => send(1, { pattern: 'b' })],
-    ['reaches a closing node', 'groupRefused', [], () => [lab.groups.beginHandover(), send(1)]],
+    ['reaches a closing node', 'groupRefused', [], () => [lab.delivery.beginHandover(), send(1)]],
   ])('that %s is answered with %s', (_, answer, drops, act) => {
     act();
-    expect([answers(), lab.drops, events, lab.groups.receiver.countRunning()]).toEqual([[answer], drops, [], 0]);
+    expect([answers(), lab.drops, events, lab.delivery.groupReceiver.countRunning()]).toEqual([[answer], drops, [], 0]);
   });
 
   it('that was withdrawn does not begin', () => {
     send(1);
     emitter.send('groupWithdraw', 1);
-    expect([events[0].begin(), events[0].begin(), answers(), lab.groups.receiver.size]).toEqual([false, false, [], 0]);
+    expect([events[0].begin(), events[0].begin(), answers(), lab.delivery.groupReceiver.size]).toEqual([
+      false,
+      false,
+      [],
+      0,
+    ]);
   });
 
   it('can be handed back, also to this node', () => {
@@ -92,20 +97,24 @@ describe('a drain', () => {
     emitter.send('groupRegister');
     send(1, { group: '' }, gone);
     gone.discardStream();
-    lab.groups.beginDrain();
-    expect(lab.groups.isDraining).toBe(true);
+    lab.delivery.beginDrain();
+    expect(lab.delivery.groupReceiver.isDraining).toBe(true);
     send(1);
     for (const each of [emitter, lab.self]) each.send('groupLeavingAck');
     events[0].end(false);
-    expect([answers(), answers(gone), lab.groups.isDraining]).toEqual([['groupRegistered', 'groupLeaving'], [], true]);
+    expect([answers(), answers(gone), lab.delivery.groupReceiver.isDraining]).toEqual([
+      ['groupRegistered', 'groupLeaving'],
+      [],
+      true,
+    ]);
     events[1].end(false);
-    expect(lab.groups.isDraining).toBe(false);
+    expect(lab.delivery.groupReceiver.isDraining).toBe(false);
   });
 
   it('of a node without groups ends at once', () => {
     leave();
-    lab.groups.beginDrain();
-    expect(lab.groups.isDraining).toBe(false);
+    lab.delivery.beginDrain();
+    expect(lab.delivery.groupReceiver.isDraining).toBe(false);
   });
 });
 
@@ -115,9 +124,9 @@ it.each([
 ])('a closing node waits for its answers until the emitter %s', (_, act) => {
   send(1);
   events[0].end(false);
-  expect(lab.groups.countUnconfirmed(lab.time)).toBe(1);
+  expect(lab.delivery.countUnconfirmed(lab.time)).toBe(1);
   act();
-  expect(lab.groups.countUnconfirmed(lab.time)).toBe(0);
+  expect(lab.delivery.countUnconfirmed(lab.time)).toBe(0);
 });
 
 it('an emitter that is gone is remembered only while its events run', () => {
@@ -134,6 +143,6 @@ it('an emitter that is gone is remembered only while its events run', () => {
 
 it('an idle emitter is told of a drain', () => {
   send(1);
-  lab.groups.beginDrain();
+  lab.delivery.beginDrain();
   expect(answers()).toEqual(['groupLeaving']);
 });

@@ -41,10 +41,10 @@ describe('an event', () => {
   ])('ends with %s (%j) from its member', (name, body, lost) => {
     lab.emit();
     second.send(name, first.inbox[0].id, body);
-    expect(lab.groups.pending).toBe(1);
+    expect(lab.delivery.pending).toBe(1);
     finish(first, name, body);
     lab.pass(60_000);
-    expect([losses(), lab.groups.pending, first.inbox, second.inbox, lab.isIdle]).toEqual([lost, 0, [], [], true]);
+    expect([losses(), lab.delivery.pending, first.inbox, second.inbox, lab.isIdle]).toEqual([lost, 0, [], [], true]);
   });
 
   it.each([
@@ -53,7 +53,7 @@ describe('an event', () => {
     ['loses its stream', () => [(first.path = 'lost'), first.discardStream()]],
     [
       'is silent while the emitter closes',
-      () => [first.setPath('silent'), lab.groups.beginHandover(), lab.pass(2_500)],
+      () => [first.setPath('silent'), lab.delivery.beginHandover(), lab.pass(2_500)],
     ],
   ])('moves only if it was not transmitted to a member that %s', (_, act) => {
     lab.emit();
@@ -70,13 +70,13 @@ describe('an event', () => {
       'is silent',
       () => [first.setPath('silent'), lab.pass(3_000), second.setPath('silent'), lab.emit(), lab.pass(100)],
     ],
-    ['pauses while the emitter closes', () => [first.setPath('silent'), lab.groups.beginHandover(), lab.pass(2_400)]],
-    ['answers while the emitter closes', () => [lab.groups.beginHandover(), lab.pass(3_000)]],
+    ['pauses while the emitter closes', () => [first.setPath('silent'), lab.delivery.beginHandover(), lab.pass(2_400)]],
+    ['answers while the emitter closes', () => [lab.delivery.beginHandover(), lab.pass(3_000)]],
   ])('stays with a member that %s', (_, act) => {
     first.isCongested = true;
     lab.emit();
     act();
-    expect(lab.groups.metrics.groupEventsRerouted).toBe(0);
+    expect(lab.delivery.metrics.groupEventsRerouted).toBe(0);
   });
 
   it('waits 30 s for a member, but as long as earlier ones run', () => {
@@ -129,7 +129,7 @@ describe('an event', () => {
     start(RETRYING);
     lab.emit('a');
     lab.emit('b');
-    times(2, () => lab.groups.beginHandover());
+    times(2, () => lab.delivery.beginHandover());
     lab.emit('b');
     expect(first.take('groupRelease')).toHaveLength(2);
   });
@@ -143,9 +143,9 @@ describe('an event', () => {
     lab.emit();
     first.path = second.path = 'silent';
     lab.emit();
-    lab.groups.stop();
+    lab.delivery.stop();
     expect(losses()).toEqual([true, false, true, false].map(each => ['closed', each]));
-    expect([lab.groups.metrics.groupEventsInBackoff, first.take('groupWithdraw')]).toEqual([0, []]);
+    expect([lab.delivery.metrics.groupEventsInBackoff, first.take('groupWithdraw')]).toEqual([0, []]);
   });
 });
 
@@ -225,7 +225,7 @@ describe('an emit', () => {
     [1_024, 1],
     [4, 2 ** 20],
   ])('waits while %i events of %i bytes are unfinished', async (count, bytes) => {
-    const emits = times(count, () => lab.groups.emitter.emit('a', new Topic('', 'a'), Buffer.alloc(bytes)));
+    const emits = times(count, () => lab.delivery.groups.emit('a', new Topic('', 'a'), Buffer.alloc(bytes)));
     expect(emits.findIndex(Boolean)).toBe(count - 1);
     finish(first);
     expect([await isPending(emits.at(-1)), lab.waits]).toEqual([false, [`"a" for queue group "g" at ${first.id}`]]);
@@ -282,7 +282,7 @@ describe('a registration', () => {
   });
 
   it('is not awaited before a request', () => {
-    lab.groups.precede(first.id);
+    lab.delivery.precede(first.id);
     expect(got(first)).toEqual([2]);
   });
 

@@ -33,8 +33,8 @@ describe('a new group', () => {
     lab.emit('a', 1, ['us']);
     lab.emit(null);
     const member = join();
-    expect(lab.groups.countUnconfirmed(lab.time)).toBe(1);
-    expect([answer(member, ageMs), lab.groups.metrics.groupEventsRerouted]).toEqual([events, 0]);
+    expect(lab.delivery.countUnconfirmed(lab.time)).toBe(1);
+    expect([answer(member, ageMs), lab.delivery.metrics.groupEventsRerouted]).toEqual([events, 0]);
   });
 
   it('gets gossiped events too, but none without a pattern in the payload', () => {
@@ -56,7 +56,7 @@ describe('a new group', () => {
     const [young, old, other] = [join(), join(), join(['h a'])];
     answer(young, 1_500);
     lab.pass(2_000);
-    expect([answer(young), answer(old, 5_100), lab.groups.metrics.groupEventsRerouted, answer(other, 0)]).toEqual([
+    expect([answer(young), answer(old, 5_100), lab.delivery.metrics.groupEventsRerouted, answer(other, 0)]).toEqual([
       [3, 4],
       [2],
       1,
@@ -102,11 +102,11 @@ describe('a new group', () => {
     lab.pass(40_000);
     emitEachSecond(1);
     lab.self.announce({ groups: ['g a'] });
-    expect([lab.self.inbox, lab.groups.pending, lab.losses]).toEqual([[], 1, []]);
+    expect([lab.self.inbox, lab.delivery.pending, lab.losses]).toEqual([[], 1, []]);
   });
 });
 
-const isLearning = () => lab.groups.emitter.fetchMissingGroups(lab.time);
+const isLearning = () => lab.delivery.groups.fetchMissingGroups(lab.time);
 
 describe('a new emitter', () => {
   beforeEach(() => {
@@ -118,7 +118,7 @@ describe('a new emitter', () => {
     lab.pass(40_000);
     lab.emit();
     join();
-    expect([lab.groups.pending, lab.losses]).toMatchObject([1, [{ reason: 'discarded' }]]);
+    expect([lab.delivery.pending, lab.losses]).toMatchObject([1, [{ reason: 'discarded' }]]);
   });
 
   it.each([
@@ -148,7 +148,7 @@ describe('a new emitter', () => {
     expect(isLearning()).toBe(false);
   });
 
-  it.each([() => lab.emit(), () => lab.groups.emitter.takeSequence()])(
+  it.each([() => lab.emit(), () => lab.delivery.groups.takeSequence()])(
     'stops looking when it knows all members (%#)',
     emit => {
       lab.hasMemberList = false;
@@ -177,8 +177,8 @@ describe('a new emitter', () => {
     [595_000, 0],
   ])('that hears of a group that has been vacant for %i ms holds %i events', (ms, count) => {
     lab.emit();
-    times(2, () => lab.groups.emitter.learnVacancies([vacancy(ms)], lab.time));
-    expect(lab.groups.pending).toBe(count);
+    times(2, () => lab.delivery.groups.learnVacancies([vacancy(ms)], lab.time));
+    expect(lab.delivery.pending).toBe(count);
   });
 });
 
@@ -190,9 +190,9 @@ describe('a group without members', () => {
     join(['h b']).become('left');
     lab.pass(599_000);
     lab.emit();
-    expect(lab.groups.emitter.refuseUnrouted('a', [])).toBeInstanceOf(GwyhMessageTooLargeError);
+    expect(lab.delivery.groups.refuseUnrouted('a', [])).toBeInstanceOf(GwyhMessageTooLargeError);
     lab.pass(2_000);
-    expect([lab.groups.emitter.refuseUnrouted('a', []), lab.logs]).toEqual([
+    expect([lab.delivery.groups.refuseUnrouted('a', []), lab.logs]).toEqual([
       undefined,
       [expect.stringContaining('"g" has had no member')],
     ]);
@@ -205,7 +205,7 @@ describe('a group without members', () => {
     join().become('left');
     const young = lab.add();
     const tell = () =>
-      [old, young].map(each => (lab.groups.emitter.sendVacancies(each.id), each.take('groupsVacant').length));
+      [old, young].map(each => (lab.delivery.groups.sendVacancies(each.id), each.take('groupsVacant').length));
     expect([tell(), young.become('up') ?? tell()]).toEqual([
       [0, 1],
       [0, 0],

@@ -137,29 +137,27 @@ class Member {
   announce(profile) {
     this.setProfile(profile);
     this.lab.delivery.profileChanged(this.id);
-    this.lab.groups.profileChanged(this.id);
   }
 
   become(type) {
     this.state = type;
-    for (const part of [this.lab.delivery, this.lab.groups]) part.memberChanged({ type, member: this });
+    this.lab.delivery.memberChanged({ type, member: this });
   }
 
   setPath(path) {
     this.path = path;
-    for (const part of [this.lab.delivery, this.lab.groups]) part.pathChanged(this.id, path);
+    this.lab.delivery.pathChanged(this.id, path);
   }
 
   discardStream() {
     this.lab.delivery.receiver.reportIncomplete(this.id);
-    this.lab.delivery.pathChanged(this.id, undefined);
-    this.lab.groups.abandoned(this.id);
+    this.lab.delivery.abandoned(this.id);
   }
 
   send(name, id = 0, body = NO_BYTES) {
     const { delivery } = this.lab;
     const message = { from: this.id, kind: Kind[name], id, body, length: body.length };
-    if (!this.isDetoured) return delivery.receive(message) || delivery.groups.receive(message);
+    if (!this.isDetoured) return this.lab.receive(message);
     const notify = payload => delivery.receiveGossiped(NOTICE_ZONE, { origin: this, payload });
     return new Notices(this.id, { notify }).send(undefined, message.kind, id, body);
   }
@@ -207,6 +205,7 @@ export function encodeEvent(last, { count = 1, bytes = 0, pattern = 'a', lane = 
 
 /** One node's real delivery on a scripted engine, so that a test decides what arrives, and when. */
 export class Lab extends Clock {
+  readonly handlers = new Map();
   readonly members = new Map();
   readonly self = new Member(this, `${'e'.repeat(16)}67777968${'e'.repeat(8)}`);
   readonly interest = new OwnInterest(2 ** 24, this, () => undefined);
@@ -262,6 +261,8 @@ export class Lab extends Clock {
     );
     const parts = {
       ...createMessaging(this),
+      settings: this.settings,
+      services: { groups: this.ownGroups },
       engine: this.engine,
       scheduler: this.scheduler,
       queue: this.queue,
@@ -295,8 +296,7 @@ export class Lab extends Clock {
         this.sequences.push(sequence);
       },
     };
-    this.delivery = new Delivery(this.settings, parts, { groups: this.ownGroups, meters });
-    this.groups = this.delivery.groups;
+    this.delivery = new Delivery(parts);
     this.sender = this.delivery.sender;
     this.listen(['a']);
     if (!isReady) return;
@@ -306,7 +306,10 @@ export class Lab extends Clock {
 
   ready() {
     this.delivery.ready(this.time);
-    this.groups.emitter.ready(this.time);
+  }
+
+  receive(message) {
+    this.handlers.get(message.kind)(message);
   }
 
   listen(names, lane = '') {
@@ -407,9 +410,11 @@ function createMessaging(lab) {
       self: lab.self,
       maxBytes: lab.settings.maxSendQueueBytes,
       identify: id => ({ id }),
-      send: (to, kind, id, body) => lab.get(to).record({ kind, id, body }),
-      sendGroupEvent: (to, id, body) =>
-        lab.get(to).isCongested ? { state: 'queued' } : lab.get(to).record({ kind: Kind.groupEvent, id, body }),
+      on: (kinds, handler) => kinds.forEach(kind => lab.handlers.set(kind, handler)),
+      send: (to, kind, id, body) =>
+        kind === Kind.groupEvent && lab.get(to).isCongested
+          ? { state: 'queued' }
+          : lab.get(to).record({ kind, id, body }),
       withdraw: () => true,
       queuedInLane: id => Number(lab.get(id).isCongested),
     },

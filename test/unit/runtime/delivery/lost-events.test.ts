@@ -5,7 +5,12 @@ import { Clock, times } from './lab.js';
 let clock, lines, lost;
 beforeEach(() => {
   [clock, lines] = [new Clock(), []];
-  lost = new LostEvents({ warn: line => lines.push(line) }, clock.scheduler, { emitted: () => ({}) }, () => undefined);
+  lost = new LostEvents({
+    settings: { logger: { warn: line => lines.push(line) } },
+    scheduler: clock.scheduler,
+    meters: { emitted: () => ({}) },
+    onLoss() {},
+  });
 });
 
 function lose(more) {

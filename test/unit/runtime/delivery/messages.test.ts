@@ -97,14 +97,14 @@ it.each(['events', 'eventProgress', 'eventPositions', 'eventsRelayed'])('a bad %
   const lab = new Lab();
   const member = lab.add();
   member.send(name, 1, json('?'));
-  lab.delivery.receive({ from: member.id, kind: Kind[name], id: 1 });
+  lab.receive({ from: member.id, kind: Kind[name], id: 1 });
   expect(lab.drops).toEqual(['malformed', 'message_refused']);
 });
 
 it('messages of other kinds are left alone', () => {
   const lab = new Lab();
   lab.add({}, { isDetoured: true }).send('reply', 1, json('?'));
-  expect([lab.delivery.receive({ kind: 200 }), lab.drops]).toEqual([false, []]);
+  expect([lab.handlers.has(200), lab.drops]).toEqual([false, []]);
 });
 
 function transmit(to, bytes, choose = parts => parts, count = 1) {

@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 
 const emit = ({ pattern = 'a', zones, bytes = 1, ...target } = {}) =>
-  lab.groups.services.emit({ service: 'shop', timeoutMs: 1_000, ...target }, pattern, zones, Buffer.alloc(bytes));
+  lab.delivery.services.emit({ service: 'shop', timeoutMs: 1_000, ...target }, pattern, zones, Buffer.alloc(bytes));
 /** Resolves with the error, if any. */
 const confirm = target => emit({ confirm: true, ...target }).catch(error => error);
 const reasons = () => lab.losses.map(({ reason }) => reason);
@@ -53,7 +53,7 @@ describe('an event for one service', () => {
     lab.self.setProfile({ names: null });
     lab.ownGroups.listen(() => true, { names: ['a'], wildcards: [] });
     emit();
-    expect(lab.groups.metrics.groupEventsSent).toBe(1);
+    expect(lab.delivery.metrics.groupEventsSent).toBe(1);
   });
 
   it('waits for a handler, and keeps its place', () => {
@@ -88,7 +88,7 @@ describe('an event for one service', () => {
   it('is given up when memory is full or the node stops, however many services there are', () => {
     lab = new Lab({ maxSendQueueBytes: 10_000 });
     times(300, i => emit({ bytes: 6_000, service: `s${i}` }));
-    lab.groups.stop();
+    lab.delivery.stop();
     expect(reasons()).toEqual([...times(299, () => 'full'), 'closed']);
   });
 
@@ -135,7 +135,7 @@ describe('a confirmed event', () => {
     const members = [lab.add(), lab.add(WORKER)];
     const outcome = confirm();
     transmit();
-    lab.groups.beginHandover();
+    lab.delivery.beginHandover();
     finish(members[0]);
     expect([await isPending(outcome), members[1].take('groupRelease')]).toEqual([true, []]);
     finish(members[1]);
@@ -289,7 +289,7 @@ it('an idle service and its vacant groups are forgotten after 256 others', () =>
   members[1].become('left');
   times(256, i => emit({ service: `s${i}` }));
   emit();
-  expect(lab.groups.pending).toBe(257);
+  expect(lab.delivery.pending).toBe(257);
 });
 
 it('an emit does not wait for a replica that has just fallen silent', () => {

@@ -1,0 +1,26 @@
+import type { GwyhEngine } from '../../engine/index.js';
+import type { NodeSettings } from '../config/node-settings.js';
+import type { Directory } from '../directory/directory.js';
+import type { JoinProgress } from '../directory/join-progress.js';
+import type { Services } from '../directory/services.js';
+import type { Messenger } from '../messaging/messenger.js';
+import type { Scheduler } from '../messaging/scheduler.js';
+import type { Meters } from '../statistics/meters.js';
+import type { MemberLabels } from '../warnings/member-labels.js';
+import type { Reachability } from './reachability.js';
+import type { Router } from './router.js';
+
+/** What requests and events share on a running node. */
+export interface MessagingParts {
+  readonly settings: NodeSettings;
+  readonly engine: GwyhEngine;
+  readonly services: Services;
+  readonly messenger: Messenger;
+  readonly scheduler: Scheduler;
+  readonly directory: Directory;
+  readonly join: JoinProgress;
+  readonly reachability: Reachability;
+  readonly router: Router;
+  readonly labels: MemberLabels;
+  readonly meters: Meters;
+}
