@@ -4,6 +4,7 @@ import {
   formatEndpoint,
   type GwyhEngine,
   type HandlerLoad,
+  type LostMessage,
   type MissedInfo,
   type NodeId,
 } from '../engine/index.js';
@@ -32,13 +33,8 @@ import { describeLink, type LinkInfo } from './members/link-info.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 import { warnOfOtherProjects } from './status/project-warning.js';
 import type { GwyhLogger } from './logging/logger.js';
-import type {
-  BroadcastListener,
-  BroadcastOptions,
-  LostMessage,
-  MemberEventName,
-  MemberInfo,
-} from './events/node-listeners.js';
+import type { MemberInfo } from './members/member-info.js';
+import type { BroadcastListener, BroadcastOptions, MemberEventName } from './events/node-listeners.js';
 import { type GwyhMetrics, ZERO_METRICS } from './statistics/node-metrics.js';
 import { deferCall } from './requests/deferred-call.js';
 import type { GroupListener, GroupPattern } from './directory/own-groups.js';
@@ -65,16 +61,6 @@ import { untilReady } from './lifecycle/until-ready.js';
 import { isReservedNamespace } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';
-
-export type { LinkInfo } from './members/link-info.js';
-export type {
-  BroadcastListener,
-  BroadcastMeta,
-  BroadcastOptions,
-  LostMessage,
-  MemberEventName,
-  MemberInfo,
-} from './events/node-listeners.js';
 
 /**
  * A node is `new` until `start()` has bound its socket, and `closed` from the call of `close()`.
@@ -191,7 +177,7 @@ export class GwyhNode {
 
   /** Adds a broadcast listener. Returns a function that removes it. */
   onBroadcast(listener: BroadcastListener): () => void {
-    const remove = this.parts.listeners.onBroadcast(listener);
+    const remove = this.parts.listeners.broadcast.add(listener);
     this.meters.catchAlls.add(remove);
     const withdraw = this.announceInterest(listener);
     return () => {
@@ -202,12 +188,12 @@ export class GwyhNode {
   }
 
   /**
-   * Like `onBroadcast()`, but allocates no payload view.
+   * Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns.
    *
    * @internal
    */
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
-    return this.parts.listeners.onBroadcastEvent(listener);
+    return this.parts.listeners.broadcastEvent.add(listener);
   }
 
   /**
@@ -234,11 +220,12 @@ export class GwyhNode {
     event: MemberEventName | 'tags' | 'ready' | 'unready' | 'messageLost' | 'missed',
     listener: (value: never) => void,
   ): () => void {
-    if (event === 'missed') return this.parts.listeners.onMissed(listener as (info: MissedInfo) => void);
-    if (event === 'messageLost') return this.parts.listeners.onMessageLost(listener as (message: LostMessage) => void);
+    if (event === 'missed') return this.parts.listeners.missed.add(listener as (info: MissedInfo) => void);
+    if (event === 'messageLost')
+      return this.parts.listeners.messageLost.add(listener as (message: LostMessage) => void);
     if (event !== 'ready' && event !== 'unready')
-      return this.parts.listeners.onMember(event, listener as (member: MemberInfo) => void);
-    return this.parts.listeners.onReadiness(isReady => {
+      return this.parts.listeners.member(event).add(listener as (member: MemberInfo) => void);
+    return this.parts.listeners.readiness.add(isReady => {
       if (isReady === (event === 'ready')) (listener as () => void)();
     });
   }
@@ -623,7 +610,7 @@ export class GwyhNode {
     this.parts.close((await running?.leave()) ?? 0);
     running?.stop();
     await this.socket?.close();
-    this.parts.listeners.emitReadiness(false);
+    this.parts.listeners.readiness.emit(false);
     this.parts.listeners.clear();
   }
 

@@ -1,15 +1,8 @@
 /** Entry point `nestjs-gwyh/node`, which does not load Nest. */
-export { GwyhNode } from './gwyh-node.js';
-export type {
-  BroadcastListener,
-  BroadcastMeta,
-  BroadcastOptions,
-  LinkInfo,
-  LostMessage,
-  MemberEventName,
-  MemberInfo,
-  NodeState,
-} from './gwyh-node.js';
+export { GwyhNode, type NodeState } from './gwyh-node.js';
+export type { BroadcastListener, BroadcastOptions, MemberEventName } from './events/node-listeners.js';
+export type { LinkInfo } from './members/link-info.js';
+export type { MemberInfo } from './members/member-info.js';
 export {
   GwyhArgumentError,
   GwyhBindError,
@@ -27,8 +20,10 @@ export type {
   WithStrings,
 } from './config/gwyh-node-options.js';
 export type {
+  BroadcastMeta,
   BroadcastOrigin,
   Endpoint,
+  LostMessage,
   MissedInfo,
   MissedReason,
   NodeId,

@@ -1,5 +1,6 @@
 import type { BroadcastEvent, HandlerLoad, NodeId } from '../engine/index.js';
-import type { BroadcastOptions, GwyhNode } from './gwyh-node.js';
+import type { BroadcastOptions } from './events/node-listeners.js';
+import type { GwyhNode } from './gwyh-node.js';
 import type { Patterns } from './directory/interest.js';
 import type { RequestHandler, ServeOptions } from './messaging/request-types.js';
 import { parseZones } from './config/zones.js';

@@ -1,7 +1,7 @@
 import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
 import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
-import type { BroadcastOptions } from '../../runtime/gwyh-node.js';
+import type { BroadcastOptions } from '../../runtime/index.js';
 import { GwyhDeliveryError } from '../../runtime/delivery/groups/delivery-error.js';
 import type { ServiceTarget } from '../../runtime/delivery/groups/service-emitter.js';
 import { emitToService } from '../../runtime/node-internals.js';

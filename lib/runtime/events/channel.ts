@@ -76,41 +76,30 @@ export class Channels {
     const zone = zoneOfChannel(name);
     const zones = [zone];
     if (ordered) this.ordered.add(zone);
-    if (onMissed) this.listeners.onMissed(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
-    const channel: GwyhChannel = {
-      broadcast: payload => this.broadcast(payload, zones),
-      onBroadcast: listener => this.listeners.onChannel(zone, listener),
+    if (onMissed) this.listeners.missed.add(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
+    const pattern = name === PROBE_CHANNEL ? undefined : `channel:${name}`;
+    return {
+      broadcast: payload => {
+        if (pattern !== undefined) this.meters.emitted(pattern).count++;
+        return this.broadcast(payload, zones);
+      },
+      onBroadcast: listener =>
+        pattern === undefined ? this.listeners.channel(zone).add(listener) : this.addListed(zone, pattern, listener),
     };
-    return name === PROBE_CHANNEL
-      ? channel
-      : listedChannel(channel, `channel:${name}`, this.meters, listing => this.announce(zone, listing));
   }
-}
 
-/** Announces the channel's listeners, and counts its messages in the statistics, as events of the pattern. */
-function listedChannel(
-  channel: GwyhChannel,
-  pattern: string,
-  meters: Meters,
-  announce: (listing: object) => () => void,
-): GwyhChannel {
-  return {
-    broadcast(payload) {
-      meters.emitted(pattern).count++;
-      return channel.broadcast(payload);
-    },
-    onBroadcast(listener) {
-      const listing = meters.addHandler({ kind: 'event', pattern });
-      const remove = channel.onBroadcast((payload, meta) => {
-        if (listing.isFirst) listing.meter.count++;
-        return listener(payload, meta);
-      });
-      const withdraw = announce(listing);
-      return () => {
-        withdraw();
-        listing.remove();
-        remove();
-      };
-    },
-  };
+  /** Announces the listener, and counts its messages in the statistics, as events of the pattern. */
+  private addListed(zone: string, pattern: string, listener: BroadcastListener): () => void {
+    const listing = this.meters.addHandler({ kind: 'event', pattern });
+    const remove = this.listeners.channel(zone).add((payload, meta) => {
+      if (listing.isFirst) listing.meter.count++;
+      return listener(payload, meta);
+    });
+    const withdraw = this.announce(zone, listing);
+    return () => {
+      withdraw();
+      listing.remove();
+      remove();
+    };
+  }
 }

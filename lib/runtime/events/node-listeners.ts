@@ -5,9 +5,6 @@ import { isPromise } from '../base/is-promise.js';
 import type { GwyhLogger } from '../logging/logger.js';
 import type { MemberInfo } from '../members/member-info.js';
 
-export type { BroadcastEvent, BroadcastMeta, LostMessage } from '../../engine/index.js';
-export type { MemberInfo } from '../members/member-info.js';
-
 /**
  * Options of `GwyhNode.broadcast()`.
  *
@@ -26,9 +23,6 @@ export interface BroadcastOptions {
  */
 export type BroadcastListener = (payload: Uint8Array, meta: BroadcastMeta) => void;
 
-/** Broadcast listener for transports built on a node. The bytes are valid until it returns. */
-export type BroadcastEventListener = (event: BroadcastEvent) => void;
-
 /**
  * A change of a member's state: it joined or recovered (`up`), stopped responding (`suspect`), can be reached by no node
  * (`down`), or shut down gracefully (`left`).
@@ -37,132 +31,78 @@ export type BroadcastEventListener = (event: BroadcastEvent) => void;
  */
 export type MemberEventName = 'up' | 'suspect' | 'down' | 'left';
 
-class ListenerList<Listener> {
+/** The listeners of one event. Neither a listener's error nor its async context affects the node or other listeners. */
+class ListenerList<Value, More = void> {
   /** Copy-on-write, so that dispatch can iterate safely without allocating. */
-  all: readonly Listener[] = [];
+  all: readonly ((value: Value, more: More) => unknown)[] = [];
 
-  add(listener: Listener): () => void {
-    this.remove(listener);
+  constructor(private readonly onError: (error: unknown) => void) {}
+
+  add(listener: (value: Value, more: More) => unknown): () => void {
+    const remove = (): void => void (this.all = this.all.filter(other => other !== listener));
+    remove();
     this.all = [...this.all, listener];
-    return () => this.remove(listener);
+    return remove;
   }
 
-  private remove(listener: Listener): void {
-    this.all = this.all.filter(other => other !== listener);
+  /** Listeners added during dispatch start with the next event. Removed listeners are not called again. */
+  emit(value: Value, more: More): void {
+    const listeners = this.all;
+    for (let i = 0; i < listeners.length; i++) {
+      const listener = listeners[i]!;
+      if (this.all !== listeners && !this.all.includes(listener)) continue;
+      try {
+        const result = runInCleanContext(listener, value, more);
+        // The rejection of an async listener would otherwise terminate the process.
+        if (isPromise(result)) result.then(undefined, this.onError);
+      } catch (error) {
+        this.onError(error);
+      }
+    }
   }
 }
 
-/** A node's event listeners. Neither a listener's error nor its async context affects the node or other listeners. */
+/** A node's event listeners. */
 export class NodeListeners {
   /** How many times a listener threw. */
   errors = 0;
-  private readonly broadcast = new ListenerList<BroadcastListener>();
-  private readonly broadcastEvent = new ListenerList<BroadcastEventListener>();
-  private readonly member = new Map<string, ListenerList<(member: MemberInfo) => void>>();
-  private readonly channels = new Map<string, ListenerList<BroadcastListener>>();
-  private readonly lost = new ListenerList<(message: LostMessage) => void>();
-  private readonly missed = new ListenerList<(info: MissedInfo) => void>();
-  private readonly readiness = new ListenerList<(isReady: boolean) => void>();
+  private readonly onError = (error: unknown): void => this.failed(error);
+  readonly broadcast = new ListenerList<Uint8Array, BroadcastMeta>(this.onError);
+  readonly broadcastEvent = new ListenerList<BroadcastEvent>(this.onError);
+  readonly messageLost = new ListenerList<LostMessage>(this.onError);
+  readonly missed = new ListenerList<MissedInfo>(this.onError);
+  readonly readiness = new ListenerList<boolean>(this.onError);
+  private readonly members = new Map<string, ListenerList<MemberInfo>>();
+  private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 
   constructor(private readonly logger: GwyhLogger) {}
 
-  onBroadcast(listener: BroadcastListener): () => void {
-    return this.broadcast.add(listener);
+  member(event: MemberEventName | 'tags'): ListenerList<MemberInfo> {
+    if (!this.members.has(event)) this.members.set(event, new ListenerList(this.onError));
+    return this.members.get(event)!;
   }
 
-  onBroadcastEvent(listener: BroadcastEventListener): () => void {
-    return this.broadcastEvent.add(listener);
-  }
-
-  onChannel(zone: string, listener: BroadcastListener): () => void {
-    const listeners = this.channels.get(zone) ?? new ListenerList();
-    this.channels.set(zone, listeners);
-    return listeners.add(listener);
+  channel(zone: string): ListenerList<Uint8Array, BroadcastMeta> {
+    if (!this.channels.has(zone)) this.channels.set(zone, new ListenerList(this.onError));
+    return this.channels.get(zone)!;
   }
 
   readonly isChannelOpen = (zone: string): boolean => (this.channels.get(zone)?.all.length ?? 0) > 0;
 
-  onMember(event: MemberEventName | 'tags', listener: (member: MemberInfo) => void): () => void {
-    const listeners = this.member.get(event) ?? new ListenerList();
-    this.member.set(event, listeners);
-    return listeners.add(listener);
-  }
-
-  onMessageLost(listener: (message: LostMessage) => void): () => void {
-    return this.lost.add(listener);
-  }
-
-  onMissed(listener: (info: MissedInfo) => void): () => void {
-    return this.missed.add(listener);
-  }
-
-  onReadiness(listener: (isReady: boolean) => void): () => void {
-    return this.readiness.add(listener);
-  }
-
-  hasMemberListeners(event: MemberEventName): boolean {
-    return (this.member.get(event)?.all.length ?? 0) > 0;
-  }
-
   emitBroadcast(event: BroadcastEvent): void {
-    this.tell(this.broadcastEvent, event);
-    if (this.broadcast.all.length > 0) this.tell(this.broadcast, event.payload, event);
+    this.broadcastEvent.emit(event);
+    if (this.broadcast.all.length > 0) this.broadcast.emit(event.payload, event);
     event.release();
   }
 
   emitChannel(zone: string, event: BroadcastEvent): void {
-    this.tell(this.channels.get(zone)!, event.payload, event);
+    this.channels.get(zone)!.emit(event.payload, event);
     event.release();
   }
 
-  emitMember(event: MemberEventName | 'tags', member: MemberInfo): void {
-    const listeners = this.member.get(event);
-    if (listeners !== undefined) this.tell(listeners, member);
-  }
-
-  emitMessageLost(message: LostMessage): void {
-    this.tell(this.lost, message);
-  }
-
-  emitMissed(info: MissedInfo): void {
-    this.tell(this.missed, info);
-  }
-
-  emitReadiness(isReady: boolean): void {
-    this.tell(this.readiness, isReady);
-  }
-
   clear(): void {
-    for (const list of [
-      this.broadcast,
-      this.broadcastEvent,
-      ...this.member.values(),
-      ...this.channels.values(),
-      this.lost,
-      this.missed,
-      this.readiness,
-    ]) {
-      list.all = [];
-    }
-  }
-
-  /** Listeners added during dispatch start with the next event. Removed listeners are not called again. */
-  private tell<Told, More>(list: ListenerList<(told: Told, more: More) => void>, told: Told, more?: More): void {
-    const listeners = list.all;
-    for (let i = 0; i < listeners.length; i++) {
-      const listener = listeners[i]!;
-      if (list.all !== listeners && !list.all.includes(listener)) continue;
-      try {
-        this.follow(runInCleanContext(listener, told, more!));
-      } catch (error) {
-        this.failed(error);
-      }
-    }
-  }
-
-  /** Catches rejections of async listeners, which would otherwise terminate the process. */
-  private follow(result: unknown): void {
-    if (isPromise(result)) result.then(undefined, error => this.failed(error));
+    const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness];
+    for (const list of [...fixed, ...this.members.values(), ...this.channels.values()]) list.all = [];
   }
 
   failed(error: unknown): void {

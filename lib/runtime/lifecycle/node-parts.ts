@@ -57,7 +57,7 @@ export class NodeParts {
     this.meters = new Meters(network);
     this.labels = new MemberLabels(settings, host);
     this.listeners = new NodeListeners(logger);
-    this.missed = new MissedNotifier(network, this.labels, info => this.listeners.emitMissed(info));
+    this.missed = new MissedNotifier(network, this.labels, info => this.listeners.missed.emit(info));
     this.undelivered = new UndeliveredWarnings(logger);
     this.unhandled = new UnhandledEvents(network, logger);
     this.backpressure = new BackpressureWarnings(network, logger);

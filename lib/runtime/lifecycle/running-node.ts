@@ -13,9 +13,8 @@ import { leaveGracefully } from './graceful-leave.js';
 import { describeKeyring } from '../config/keys.js';
 import { KeyFileWatcher } from '../config/key-file-watcher.js';
 import { LeftBehindWarnings } from '../warnings/left-behind-warnings.js';
-import { describeMember } from '../members/member-info.js';
+import { describeMember, type MemberInfo } from '../members/member-info.js';
 import { makeEngine } from './node-engine.js';
-import type { MemberInfo } from '../events/node-listeners.js';
 import { SeedResolver } from '../discovery/seed-resolver.js';
 import { ConnectionWarnings } from '../warnings/connection-warnings.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
@@ -67,13 +66,13 @@ export class RunningNode {
       backpressure: parts.backpressure,
       unhandled: parts.unhandled,
       onLoss: loss => parts.onLoss?.(loss),
-      tagsChanged: member => listeners.emitMember('tags', this.describe(engine.member(member)!)),
+      tagsChanged: member => listeners.member('tags').emit(this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
       interest: parts.services.interest,
       queue: parts.queue,
       missed: parts.missed,
-      messageLost: message => listeners.emitMessageLost(message),
+      messageLost: message => listeners.messageLost.emit(message),
       leftBehind: this.leftBehind,
       undelivered: parts.undelivered,
       handlerLoad: origin => parts.handlerLoad?.(origin),
@@ -209,7 +208,7 @@ export class RunningNode {
       case 'channel':
         return this.messaging.events.receiveGossiped(event.zone, event.broadcast);
       case 'message_lost':
-        return parts.listeners.emitMessageLost(event.message);
+        return parts.listeners.messageLost.emit(event.message);
       case 'missed':
         return this.isClosing ? undefined : parts.missed.add(event, event.channel);
       case 'gap_skipped':
@@ -241,16 +240,16 @@ export class RunningNode {
       case 'unready':
         // Resolve the seeds now: the lost peers may have new addresses.
         this.seeds.start();
-        return parts.listeners.emitReadiness(false);
+        return parts.listeners.readiness.emit(false);
       case 'ready':
         this.messaging.ready();
         parts.undelivered.flush();
-        return parts.listeners.emitReadiness(true);
+        return parts.listeners.readiness.emit(true);
       default:
         this.messaging.memberChanged(event);
         parts.zoneSpellings.note(event.member.zone);
-        if (!parts.listeners.hasMemberListeners(event.type)) return;
-        parts.listeners.emitMember(event.type, this.describe(event.member));
+        if (parts.listeners.member(event.type).all.length === 0) return;
+        parts.listeners.member(event.type).emit(this.describe(event.member));
     }
   }
 }

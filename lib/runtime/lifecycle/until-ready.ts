@@ -24,7 +24,7 @@ export function untilReady(
       if (error === undefined) resolve();
       else reject(error as Error);
     };
-    const forget = listeners.onReadiness(isReady => {
+    const forget = listeners.readiness.add(isReady => {
       if (isReady) end();
       else if (node.isClosed) end(new GwyhClosedError('The node was closed before it was ready.'));
     });

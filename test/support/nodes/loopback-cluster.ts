@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { GwyhNode, type BroadcastMeta } from '../../../lib/runtime/gwyh-node.js';
+import { GwyhNode, type BroadcastMeta } from '../../../lib/runtime/index.js';
 import type { GwyhNodeOptions } from '../../../lib/runtime/config/gwyh-node-options.js';
 
 export const KEY = `hex:${'5a'.repeat(32)}`;

@@ -1,7 +1,6 @@
 import { ACCEPTED } from '../../../lib/runtime/pump/broadcast-queue.js';
 import { BroadcastEvent } from '../../../lib/engine/context/engine-event.js';
-import type { BroadcastOptions, GwyhNode } from '../../../lib/runtime/gwyh-node.js';
-import type { BroadcastEventListener } from '../../../lib/runtime/events/node-listeners.js';
+import type { BroadcastOptions, GwyhNode } from '../../../lib/runtime/index.js';
 import { decodeEvent, encodeEvent, type EventMetadata, type GossipEvent } from '../../../lib/nest/codec/event-codec.js';
 import type { GwyhEvents } from '../../../lib/nest/monitoring/gwyh.events.js';
 
@@ -25,7 +24,7 @@ export class FakeNode {
   private isStarted = false;
   private starting: Promise<void> | undefined;
   private holdStart: Promise<void> | undefined;
-  private readonly broadcastListeners = new Set<BroadcastEventListener>();
+  private readonly broadcastListeners = new Set<(event: BroadcastEvent) => void>();
   private readonly eventListeners = new Map<string, Set<Listener>>();
 
   /** The stand-in where a node is expected. */
@@ -66,7 +65,7 @@ export class FakeNode {
     return ACCEPTED;
   }
 
-  onBroadcastEvent(listener: BroadcastEventListener): () => void {
+  onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
     this.broadcastListeners.add(listener);
     return () => this.broadcastListeners.delete(listener);
   }

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { GwyhNode, type LinkInfo } from '../../../lib/runtime/gwyh-node.js';
+import { GwyhNode, type LinkInfo } from '../../../lib/runtime/index.js';
 import type { GwyhNodeOptions } from '../../../lib/runtime/config/gwyh-node-options.js';
 import { type Conditions, VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 

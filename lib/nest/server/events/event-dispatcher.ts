@@ -1,7 +1,7 @@
 import type { LoggerService } from '@nestjs/common';
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
 import { BroadcastEvent } from '../../../engine/index.js';
-import type { BroadcastMeta, GwyhNode } from '../../../runtime/gwyh-node.js';
+import type { BroadcastMeta, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import type { GwyhMetrics } from '../../../runtime/statistics/node-metrics.js';
 import type { GroupListener } from '../../../runtime/directory/own-groups.js';

@@ -1,7 +1,7 @@
 import { Fifo } from '../../../engine/index.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
-import type { BroadcastMeta } from '../../../runtime/gwyh-node.js';
+import type { BroadcastMeta } from '../../../runtime/index.js';
 import type { Meter } from '../../../runtime/statistics/meter.js';
 
 /** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */

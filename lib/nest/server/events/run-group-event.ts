@@ -1,5 +1,5 @@
 import type { ConsumerDeserializer } from '@nestjs/microservices';
-import type { BroadcastMeta } from '../../../runtime/gwyh-node.js';
+import type { BroadcastMeta } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import type { EventRoute } from './event-route.js';

@@ -1,12 +1,8 @@
 import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BroadcastEvent } from '../../../../lib/engine/context/engine-event.js';
-import {
-  type BroadcastMeta,
-  type LostMessage,
-  type MemberInfo,
-  NodeListeners,
-} from '../../../../lib/runtime/events/node-listeners.js';
+import type { BroadcastMeta, LostMessage, MemberInfo } from '../../../../lib/runtime/index.js';
+import { NodeListeners } from '../../../../lib/runtime/events/node-listeners.js';
 
 const ORIGIN = { id: 'a', zone: 'z' };
 const MEMBER: MemberInfo = {
@@ -52,67 +48,67 @@ const hear = (what: string) => () => void heard.push(what);
 
 describe('listeners', () => {
   it('hear what they asked for, in the order of asking', () => {
-    listeners.onBroadcastEvent(hear('event'));
-    listeners.onBroadcast(hear('first'));
-    listeners.onBroadcast(hear('second'));
-    listeners.onMember('up', hear('up'));
-    listeners.onMember('down', hear('down'));
-    listeners.onReadiness(hear('ready'));
-    listeners.onMessageLost(hear('lost'));
+    listeners.broadcastEvent.add(hear('event'));
+    listeners.broadcast.add(hear('first'));
+    listeners.broadcast.add(hear('second'));
+    listeners.member('up').add(hear('up'));
+    listeners.member('down').add(hear('down'));
+    listeners.readiness.add(hear('ready'));
+    listeners.messageLost.add(hear('lost'));
     listeners.emitBroadcast(broadcast());
-    listeners.emitMember('up', MEMBER);
-    listeners.emitReadiness(true);
-    listeners.emitMessageLost(LOST);
+    listeners.member('up').emit(MEMBER);
+    listeners.readiness.emit(true);
+    listeners.messageLost.emit(LOST);
     expect(heard).toEqual(['event', 'first', 'second', 'up', 'ready', 'lost']);
   });
 
   it('hear nothing any more once taken off, and taking off twice does no harm', () => {
     const takeOff = [
-      listeners.onBroadcast(hear('broadcast')),
-      listeners.onBroadcastEvent(hear('event')),
-      listeners.onMember('up', hear('up')),
-      listeners.onReadiness(hear('ready')),
-      listeners.onMessageLost(hear('lost')),
+      listeners.broadcast.add(hear('broadcast')),
+      listeners.broadcastEvent.add(hear('event')),
+      listeners.member('up').add(hear('up')),
+      listeners.readiness.add(hear('ready')),
+      listeners.messageLost.add(hear('lost')),
     ];
     for (const off of [...takeOff, ...takeOff]) off();
     listeners.emitBroadcast(broadcast());
-    listeners.emitMember('up', MEMBER);
-    listeners.emitReadiness(true);
-    listeners.emitMessageLost(LOST);
+    listeners.member('up').emit(MEMBER);
+    listeners.readiness.emit(true);
+    listeners.messageLost.emit(LOST);
     expect(heard).toEqual([]);
-    expect(listeners.hasMemberListeners('up')).toBe(false);
+    expect(listeners.member('up').all).toEqual([]);
   });
 
   it('that throw are counted and logged with their stack, and the others still hear', () => {
-    listeners.onBroadcastEvent(fail);
-    listeners.onBroadcast(fail);
-    listeners.onBroadcast(hear('broadcast'));
-    listeners.onMember('up', fail);
-    listeners.onMember('up', hear('up'));
-    listeners.onReadiness(fail);
-    listeners.onReadiness(hear('ready'));
+    listeners.broadcastEvent.add(fail);
+    listeners.broadcast.add(fail);
+    listeners.broadcast.add(hear('broadcast'));
+    listeners.member('up').add(fail);
+    listeners.member('up').add(hear('up'));
+    listeners.readiness.add(fail);
+    listeners.readiness.add(hear('ready'));
     listeners.emitBroadcast(broadcast());
-    listeners.emitMember('up', MEMBER);
-    listeners.emitReadiness(false);
+    listeners.member('up').emit(MEMBER);
+    listeners.readiness.emit(false);
     expect(heard).toEqual(['broadcast', 'up', 'ready']);
     expect([listeners.errors, errors.length]).toEqual([4, 4]);
     expect(errors[0]).toContain('Error: broken listener\n');
   });
 
   it('that throw what has no text harm nobody either', () => {
-    listeners.onBroadcastEvent(() => {
+    listeners.broadcastEvent.add(() => {
       throw Object.create(null) as Error;
     });
-    listeners.onBroadcastEvent(hear('second'));
+    listeners.broadcastEvent.add(hear('second'));
     listeners.emitBroadcast(broadcast());
     expect([heard, errors.length]).toEqual([['second'], 1]);
   });
 
   it('that throw what is no error are logged with what they threw', () => {
-    listeners.onReadiness(() => {
+    listeners.readiness.add(() => {
       throw 'text' as unknown as Error;
     });
-    listeners.emitReadiness(true);
+    listeners.readiness.emit(true);
     expect(errors).toEqual(['A listener threw: text']);
   });
 
@@ -121,35 +117,35 @@ describe('listeners', () => {
       heard.push('ready');
       if (heard.length > 5) return;
       takeOff();
-      takeOff = listeners.onReadiness(() => again());
+      takeOff = listeners.readiness.add(() => again());
     };
-    let takeOff = listeners.onReadiness(() => again());
-    listeners.emitReadiness(true);
+    let takeOff = listeners.readiness.add(() => again());
+    listeners.readiness.emit(true);
     expect(heard).toEqual(['ready']);
-    listeners.emitReadiness(true);
+    listeners.readiness.emit(true);
     expect(heard).toEqual(['ready', 'ready']);
   });
 
   it('that another listener takes off do not hear of that event any more', () => {
     const takeOff: (() => void)[] = [];
     const takeOthersOff = () => takeOff.forEach(off => off());
-    listeners.onBroadcast(takeOthersOff);
-    listeners.onReadiness(takeOthersOff);
-    takeOff.push(listeners.onBroadcast(hear('broadcast')), listeners.onReadiness(hear('ready')));
+    listeners.broadcast.add(takeOthersOff);
+    listeners.readiness.add(takeOthersOff);
+    takeOff.push(listeners.broadcast.add(hear('broadcast')), listeners.readiness.add(hear('ready')));
     listeners.emitBroadcast(broadcast());
-    listeners.emitReadiness(true);
+    listeners.readiness.emit(true);
     expect(heard).toEqual([]);
   });
 
   it('are all gone after clear()', () => {
-    listeners.onBroadcast(hear('broadcast'));
-    listeners.onBroadcastEvent(hear('event'));
-    listeners.onMember('left', hear('left'));
-    listeners.onReadiness(hear('ready'));
+    listeners.broadcast.add(hear('broadcast'));
+    listeners.broadcastEvent.add(hear('event'));
+    listeners.member('left').add(hear('left'));
+    listeners.readiness.add(hear('ready'));
     listeners.clear();
     listeners.emitBroadcast(broadcast());
-    listeners.emitMember('left', MEMBER);
-    listeners.emitReadiness(true);
+    listeners.member('left').emit(MEMBER);
+    listeners.readiness.emit(true);
     expect(heard).toEqual([]);
   });
 });
@@ -157,7 +153,7 @@ describe('listeners', () => {
 describe('a broadcast', () => {
   it('is told as a view of its bytes, and what came with it', () => {
     const told: unknown[] = [];
-    listeners.onBroadcast((payload, { origin, sequence, hops, receivedFrom }) =>
+    listeners.broadcast.add((payload, { origin, sequence, hops, receivedFrom }) =>
       told.push([...payload], { origin, sequence, hops, receivedFrom }),
     );
     listeners.emitBroadcast(broadcast());
@@ -166,7 +162,7 @@ describe('a broadcast', () => {
 
   it('that somebody keeps holds on to no datagram, and shows none when it is printed', () => {
     const kept: BroadcastMeta[] = [];
-    listeners.onBroadcast((_payload, meta) => void kept.push(meta));
+    listeners.broadcast.add((_payload, meta) => void kept.push(meta));
     const event = broadcast();
     listeners.emitBroadcast(event);
     expect([event.bytes.length, event.payload.length]).toEqual([0, 0]);
@@ -175,7 +171,7 @@ describe('a broadcast', () => {
 
   it('leaves the payloads alone that were told', () => {
     const payloads: Uint8Array[] = [];
-    listeners.onBroadcast(payload => void payloads.push(payload));
+    listeners.broadcast.add(payload => void payloads.push(payload));
     listeners.emitBroadcast(broadcast());
     expect(payloads).toEqual([Uint8Array.of(2, 3)]);
   });
@@ -184,14 +180,14 @@ describe('a broadcast', () => {
 const failLater = () => Promise.reject(new Error('late'));
 
 it('listeners that are async functions may throw, too', async () => {
-  listeners.onBroadcast(failLater);
-  listeners.onMember('up', failLater);
-  listeners.onMessageLost(failLater);
-  listeners.onReadiness(failLater);
+  listeners.broadcast.add(failLater);
+  listeners.member('up').add(failLater);
+  listeners.messageLost.add(failLater);
+  listeners.readiness.add(failLater);
   listeners.emitBroadcast(new BroadcastEvent(ORIGIN, 1, 1, 'b', Uint8Array.of(1), 0, 1));
-  listeners.emitMember('up', MEMBER);
-  listeners.emitMessageLost(LOST);
-  listeners.emitReadiness(true);
+  listeners.member('up').emit(MEMBER);
+  listeners.messageLost.emit(LOST);
+  listeners.readiness.emit(true);
   await new Promise(resolve => setImmediate(resolve));
   expect(listeners.errors).toBe(4);
   expect(errors).toHaveLength(4);
@@ -199,9 +195,9 @@ it('listeners that are async functions may throw, too', async () => {
 
 it('logs the stack of an error from another realm', () => {
   const error = runInNewContext('new (class extends Error { toString() { return "no stack"; } })("broken")');
-  listeners.onReadiness(() => {
+  listeners.readiness.add(() => {
     throw error;
   });
-  listeners.emitReadiness(true);
+  listeners.readiness.emit(true);
   expect(errors).toEqual([`A listener threw: ${error.stack}`]);
 });
