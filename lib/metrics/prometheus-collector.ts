@@ -1,9 +1,8 @@
-import { Counter, Gauge, type Metric, type Registry } from 'prom-client';
+import type { Metric, Registry } from 'prom-client';
 import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
-import { CACHE, CLIENT, type Definition, NODE, SERVER } from './prometheus-names.js';
-import { FAMILIES, type Family, type Reading } from './prometheus-patterns.js';
+import { DROPS_NAME, FAMILIES, type Family, type Reading } from './prometheus-families.js';
 
 /**
  * The objects whose metrics `registerGwyhMetrics()` exports. Only `node` is required.
@@ -24,15 +23,10 @@ export interface GwyhMetricSources {
 /** A registry of either content type. */
 export type MetricRegistry = Pick<Registry, 'registerMetric' | 'getSingleMetric'>;
 
-type Part = keyof GwyhMetricSources;
-type Values = Record<string, number>;
-type Snapshot = Record<Part, Values | undefined> & Reading & { name: string };
-type Sample = [value: number, labels?: Record<string, string>];
+type Snapshot = Reading & { name: string };
 
 /** Not `cluster`, which Prometheus setups commonly use for the Kubernetes cluster. */
 const LABEL = 'gwyh_cluster';
-const DROP_PREFIX = 'drop.';
-const DROPS: Definition = ['gwyh_drops_total', 'Dropped datagrams, frames and messages.'];
 
 /** The metrics of one registry, shared by all its nodes. */
 export class Collector {
@@ -40,23 +34,12 @@ export class Collector {
   private snapshots: Snapshot[] | undefined;
 
   constructor(private readonly registry: MetricRegistry) {
-    for (const [part, table] of Object.entries({ node: NODE, client: CLIENT, server: SERVER, cache: CACHE })) {
-      for (const [key, definition] of Object.entries<Definition>(table)) {
-        const divisor = key.endsWith('Ms') ? 1_000 : 1;
-        this.define(part as Part, definition, [], values => [[values[key] / divisor]]);
-      }
-    }
-    this.define('node', DROPS, ['reason'], values =>
-      Object.entries(values)
-        .filter(([key]) => key.startsWith(DROP_PREFIX))
-        .map(([key, value]) => [value, { reason: key.slice(DROP_PREFIX.length) }]),
-    );
     for (const family of FAMILIES) this.defineFamily(family);
   }
 
   /** False after the registry was cleared. */
   get isRegistered(): boolean {
-    return this.registry.getSingleMetric(DROPS[0]) !== undefined;
+    return this.registry.getSingleMetric(DROPS_NAME) !== undefined;
   }
 
   add(name: string, sources: GwyhMetricSources): () => void {
@@ -73,36 +56,6 @@ export class Collector {
     return () => {
       if (this.sources.get(name) === entry) this.sources.delete(name);
     };
-  }
-
-  private define(
-    part: Part,
-    [name, help, aggregator]: Definition,
-    labelNames: string[],
-    samplesOf: (values: Values) => Sample[],
-  ): void {
-    const collect = (): void => {
-      // A counter has no set().
-      metric.reset();
-      for (const { name: cluster, [part]: values } of this.read()) {
-        if (values === undefined) continue;
-        for (const [value, labels] of samplesOf(values)) {
-          // Before prom-client 13.2, a gauge's inc() treats 0 as 1.
-          if (metric instanceof Gauge) metric.set({ [LABEL]: cluster, ...labels }, value);
-          else metric.inc({ [LABEL]: cluster, ...labels }, value);
-        }
-      }
-    };
-    const options = {
-      name,
-      help,
-      ...(aggregator && { aggregator }),
-      labelNames: [LABEL, ...labelNames],
-      registers: [],
-      collect,
-    };
-    const metric = name.endsWith('_total') ? new Counter(options) : new Gauge(options);
-    this.registry.registerMetric(metric);
   }
 
   /** Not an instance of prom-client's classes, because its Histogram cannot take buckets that are counted elsewhere. */

@@ -1,25 +1,31 @@
 import { type GwyhNode, LATENCY_BOUNDS_MS, type NodeStatistics, type PatternStatistics } from '../runtime/index.js';
+import type { Definition } from '../runtime/statistics/node-metrics.js';
+import { CACHE, CLIENT, NODE, SERVER } from './prometheus-names.js';
 
-export interface Reading {
+type Part = 'node' | 'client' | 'server' | 'cache';
+
+export interface Reading extends Record<Part, Record<string, number> | undefined> {
   readonly instance: GwyhNode['instance'];
   readonly statistics: NodeStatistics;
 }
 
 interface Series {
   readonly value: number;
-  readonly labels: Record<string, string | number>;
+  readonly labels?: Record<string, string | number>;
   readonly metricName?: string;
 }
 
-/** A metric whose labels come from the application. */
+/** A metric with all its series. */
 export interface Family {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  readonly aggregator: 'sum' | 'max';
+  readonly aggregator: 'sum' | 'min' | 'max';
   seriesOf(reading: Reading): Series[];
 }
 
+export const DROPS_NAME = 'gwyh_drops_total';
+const DROP_PREFIX = 'drop.';
 const DURATION = 'gwyh_pattern_duration_seconds';
 
 /** Not `service`, which Prometheus setups commonly use for the Kubernetes service. */
@@ -32,15 +38,21 @@ const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }
   ...(to !== undefined && { to_service: to }),
 });
 
+function family([name, help, aggregator]: Definition, seriesOf: Family['seriesOf']): Family {
+  return { name, type: name.endsWith('_total') ? 'counter' : 'gauge', help, aggregator: aggregator ?? 'sum', seriesOf };
+}
+
+function perKey(part: Part, table: Record<string, Definition>): Family[] {
+  return Object.entries(table).map(([key, definition]) => {
+    const divisor = key.endsWith('Ms') ? 1_000 : 1;
+    return family(definition, ({ [part]: values }) => (values ? [{ value: values[key] / divisor }] : []));
+  });
+}
+
 function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string, help: string): Family {
-  return {
-    name,
-    type: name.endsWith('_total') ? 'counter' : 'gauge',
-    help,
-    aggregator: 'sum',
-    seriesOf: reading =>
-      reading.statistics.patterns.map(row => ({ value: row[field], labels: labelsOf(reading, row) })),
-  };
+  return family([name, help], reading =>
+    reading.statistics.patterns.map(row => ({ value: row[field], labels: labelsOf(reading, row) })),
+  );
 }
 
 function histogramOf(reading: Reading, row: PatternStatistics): Series[] {
@@ -60,15 +72,19 @@ function histogramOf(reading: Reading, row: PatternStatistics): Series[] {
 }
 
 export const FAMILIES: readonly Family[] = [
-  {
-    name: 'gwyh_info',
-    type: 'gauge',
-    help: 'Always 1. The labels name the service and its versions.',
-    aggregator: 'max',
-    seriesOf: ({ instance: { service, version = '', libraryVersion } }) => [
-      { value: 1, labels: { gwyh_service: service, version, library_version: libraryVersion } },
-    ],
-  },
+  ...perKey('node', NODE),
+  ...perKey('client', CLIENT),
+  ...perKey('server', SERVER),
+  ...perKey('cache', CACHE),
+  family([DROPS_NAME, 'Dropped datagrams, frames and messages.'], ({ node = {} }) =>
+    Object.entries(node)
+      .filter(([key]) => key.startsWith(DROP_PREFIX))
+      .map(([key, value]) => ({ value, labels: { reason: key.slice(DROP_PREFIX.length) } })),
+  ),
+  family(['gwyh_info', 'Always 1. The labels name the service and its versions.', 'max'], ({ instance }) => {
+    const { service, version = '', libraryVersion } = instance;
+    return [{ value: 1, labels: { gwyh_service: service, version, library_version: libraryVersion } }];
+  }),
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
   perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
@@ -80,15 +96,10 @@ export const FAMILIES: readonly Family[] = [
     aggregator: 'sum',
     seriesOf: reading => reading.statistics.patterns.flatMap(row => histogramOf(reading, row)),
   },
-  {
-    name: 'gwyh_member_avoided',
-    type: 'gauge',
-    help: "1 for each member that this node's requests avoid.",
-    aggregator: 'max',
-    seriesOf: ({ statistics }) =>
-      statistics.avoided.map(({ id, service = '', host = '', reason }) => ({
-        value: 1,
-        labels: { member: id.slice(0, 8), member_service: service, member_host: host, reason },
-      })),
-  },
+  family(['gwyh_member_avoided', "1 for each member that this node's requests avoid.", 'max'], ({ statistics }) =>
+    statistics.avoided.map(({ id, service = '', host = '', reason }) => ({
+      value: 1,
+      labels: { member: id.slice(0, 8), member_service: service, member_host: host, reason },
+    })),
+  ),
 ];
