@@ -64,7 +64,7 @@ export class VirtualNetwork implements DatagramNetwork {
   private readonly generator: SeededRandom;
   private readonly paths: PathModel | undefined;
   private readonly timers = new TimerHeap();
-  private readonly datagrams = new DatagramQueue();
+  private readonly datagrams = new DatagramQueue(this.arrive.bind(this));
   private readonly copies = new DatagramCopies();
   /** End-of-turn callbacks: those pending and those being run. */
   private turnEnds: (() => void)[] = [];
@@ -321,7 +321,7 @@ export class VirtualNetwork implements DatagramNetwork {
     if (at > this.time && this.turnEnds.length > 0) return this.endTurn();
     this.time = at;
     if (timers.deadline() <= at) timers.fireDue(at);
-    while (datagrams.deadline() <= at) this.arrive();
+    while (datagrams.deadline() <= at) datagrams.fireDue(at);
   }
 
   private endTurn(): void {
@@ -348,24 +348,13 @@ export class VirtualNetwork implements DatagramNetwork {
     this.datagrams.push(this.time + delay, from, to, datagram, true);
   }
 
-  private arrive(): void {
-    const { datagrams } = this;
-    datagrams.shift();
-    const { from, to, datagram, isReceived } = datagrams;
-    if (to!.listener === undefined) {
-      this.counts.lost++;
-      return;
-    }
-    if (!isReceived) {
-      const at = this.paths!.received(to!.number, datagram!.length, this.time);
-      if (at === Infinity) {
-        this.counts.lost++;
-        return;
-      }
-      if (at > this.time) return datagrams.push(at, from!, to!, datagram!, true);
-    }
+  private arrive(from: Host, to: Host, datagram: Uint8Array, isReceived: boolean): void {
+    if (to.listener === undefined) return void this.counts.lost++;
+    const at = isReceived ? this.time : this.paths!.received(to.number, datagram.length, this.time);
+    if (at === Infinity) return void this.counts.lost++;
+    if (at > this.time) return this.datagrams.push(at, from, to, datagram, true);
     this.counts.arrived++;
-    to!.listener(from!.endpoint, this.copies.copy(datagram!));
+    to.listener(from.endpoint, this.copies.copy(datagram));
   }
 }
 
