@@ -122,7 +122,8 @@ export class Snapshots {
   private resolve(item: Entry | string): Entry {
     if (typeof item === 'string') return this.log.get(item) ?? { key: item };
     const own = this.log.get(item.key);
-    return own?.bytes ? own : item;
+    // A gap has the key of its last packet, but may stand for several.
+    return own?.bytes && item.namespace !== undefined ? own : item;
   }
 
   /** The sessions must have the same source. */

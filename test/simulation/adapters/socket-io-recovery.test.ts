@@ -148,6 +148,25 @@ it.each<[string, string, (lab) => unknown]>([
   expect(lab.servers[1].logs).toContainEqual(expect.stringContaining(`not recovered (${reason}, 1 so far)`));
 });
 
+it('does not recover across a handed-over gap on a server that has its last packet', async () => {
+  const { cluster, network, servers, connect } = await startRecoveryLab(2, { node: { maxSendQueueBytes: 65_536 } });
+  const client = await connect(new Client(), servers[0]);
+  client.disconnect();
+  const { io } = servers[1];
+  let refused = 0;
+  io.sockets.adapter.on('error', () => refused++);
+  for (let i = 0; i < 200; i++) io.to('elsewhere').emit('news', 'x'.repeat(30_000));
+  for (const letter of 'ab') io.to('room').emit('news', letter.repeat(30_000));
+  await network.run(5_000);
+  expect(refused).toBeGreaterThan(2);
+  io.to('room').emit('news', 'c');
+  await network.run(100);
+  await cluster.outcome(servers[0].close());
+  await connect(client, servers[1]);
+  expect([client.recovered, client.news.map(text => text[0])]).toEqual([false, []]);
+  expect(countsOf(servers[1])).toEqual({ missingEvents: 1 });
+});
+
 it('uses a session that was handed over only once', async () => {
   const { cluster, network, servers, connect } = await startRecoveryLab(3);
   const client = await connect(new Client(), servers[0]);
