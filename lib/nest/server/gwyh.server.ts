@@ -11,7 +11,6 @@ import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { GwyhMetrics } from '../../runtime/statistics/node-metrics.js';
 import { createNode, nodeScope } from '../../runtime/node-scope.js';
 import { hasWildcards } from '../../runtime/messaging/wildcards.js';
-import { PayloadEncoder } from '../codec/payload-encoder.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';
 import type { GwyhContext } from '../context/gwyh.context.js';
 import { followStatus, type GwyhEvents, type GwyhStatus, listenTo } from '../monitoring/gwyh.events.js';
@@ -74,22 +73,15 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.gracePeriodMs = settings.gracePeriodMs;
     this.wildcards = settings.wildcards;
     this.servesRequests = settings.requests;
-    this.requestHandlers = new RequestHandlers(node, {
-      logger: this.logger,
-      encoder: new PayloadEncoder(settings.payloads, this.logger),
-      deserializer: options.deserializer,
-      withHooks: (context, run) => this.withHooks(context, run),
-    });
     this.defaultQueue = settings.queue;
+    const { deserializer } = options;
+    const host = { ...settings, logger: this.logger, deserializer, withHooks: this.withHooks.bind(this) };
+    this.requestHandlers = new RequestHandlers(node, host);
     this.events = new EventDispatcher(node, {
-      logger: this.logger,
-      deserializer: options.deserializer,
-      concurrency: settings.concurrency,
-      maxBacklogBytes: settings.maxHandlerBacklogBytes,
+      ...host,
       normalizePattern: pattern => this.normalizePattern(pattern as string),
       hasHooks: () => this.hasHooks,
       handleWithHooks: (pattern, data, context) => this.handleEvent(pattern, { pattern, data }, context),
-      withHooks: (context, run) => this.withHooks(context, run),
       reportStreamError: (pattern, error) => {
         if (!nestReportsHandlerErrors(this, error)) this.reportHandlerError(pattern, error);
       },

@@ -1,4 +1,3 @@
-import type { LoggerService } from '@nestjs/common';
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
 import { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhNode } from '../../../runtime/index.js';
@@ -18,6 +17,7 @@ import { EventRoute, type EventRouteHost } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { isError } from '../../codec/event-types.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
+import type { HandlerHost } from '../../context/handler-host.js';
 import type { GwyhServerMetricName } from '../../monitoring/gwyh.metrics.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
@@ -38,16 +38,11 @@ const MAX_STARTUP_WAIT_MS = 10_000;
 const NO_METADATA: EventMetadata = Object.freeze({});
 
 /** What the dispatcher needs from its server. */
-interface DispatcherHost {
-  readonly logger: LoggerService;
-  readonly deserializer: ConsumerDeserializer | undefined;
-  readonly concurrency: number | undefined;
-  readonly maxBacklogBytes: number;
+interface DispatcherHost extends HandlerHost {
   normalizePattern(pattern: unknown): string;
   /** Whether the application has set processing hooks. */
   hasHooks(): boolean;
   handleWithHooks(pattern: string, data: unknown, context: GwyhContext): Promise<unknown>;
-  withHooks(context: GwyhContext, run: () => Promise<void>): unknown;
   reportStreamError(pattern: string, error: unknown): void;
   onUnhandled(pattern: string): void;
 }
@@ -63,8 +58,6 @@ export class EventDispatcher implements EventRouteHost {
   /** Those outside queue groups. */
   private plainRouter = new EventRouter();
   private readonly listings: Listing[] = [];
-  private readonly logger: LoggerService;
-  private readonly deserializer: ConsumerDeserializer | undefined;
   private readonly internals: NodeInternals;
   private readonly loggedPatterns = new Set<string>();
   private readonly undecodable: ThrottledWarning;
@@ -80,20 +73,14 @@ export class EventDispatcher implements EventRouteHost {
     private readonly node: GwyhNode,
     private readonly host: DispatcherHost,
   ) {
-    const { logger, deserializer, maxBacklogBytes } = host;
-    this.logger = logger;
-    this.deserializer = deserializer;
+    const { logger, deserializer, maxHandlerBacklogBytes } = host;
     this.internals = internalsOf(node);
-    this.backlog = new HandlerBacklog(node, maxBacklogBytes, logger);
+    this.backlog = new HandlerBacklog(node, maxHandlerBacklogBytes, logger);
     this.startupQueue = this.backlog.createQueue('the application to start', 0, MAX_STARTUP_WAIT_MS);
     this.deserializerQueue = this.backlog.createQueue('the deserializer', undefined);
     this.groups = new GroupHandlers(node, {
-      logger,
-      concurrency: host.concurrency,
-      maxBacklogBytes,
-      deserializer,
+      ...host,
       counters: this.counters,
-      withHooks: host.withHooks,
       hookFailed: (pattern, error) => this.handlerRejected(pattern, error),
       dropUndecodable: (error, meta) => this.dropUndecodable(error, meta),
     });
@@ -170,7 +157,7 @@ export class EventDispatcher implements EventRouteHost {
   /** Has emitters send the events of the present handlers. A deserializer may change the pattern, and so gets all. */
   announceHandlers(): void {
     if (this.ignoreEvents === undefined) return;
-    const patterns = this.deserializer === undefined ? this.plainRouter.interest : undefined;
+    const patterns = this.host.deserializer === undefined ? this.plainRouter.interest : undefined;
     this.withdrawInterest = this.internals.announceInterest(this, patterns);
     listenAsService(this.node, this.receiveForService, this.plainRouter.interest);
   }
@@ -199,7 +186,7 @@ export class EventDispatcher implements EventRouteHost {
 
   handlerRejected(pattern: string, error: unknown): void {
     this.counters.handlerErrors++;
-    this.logger.error(`Event "${pattern}" could not be handled: ${describeHandlerError(error)}`);
+    this.host.logger.error(`Event "${pattern}" could not be handled: ${describeHandlerError(error)}`);
   }
 
   streamFailed(pattern: string, error: unknown): void {
@@ -236,7 +223,7 @@ export class EventDispatcher implements EventRouteHost {
 
   /** @param admittedBy The queue that the event has waited in. */
   private decode(broadcast: BroadcastEvent, admittedBy: HandlerQueue | undefined): void {
-    const { deserializer } = this;
+    const { deserializer } = this.host;
     const router = isRouted(broadcast.bytes, broadcast.start) ? this.plainRouter : this.router;
     let pattern: string;
     let routes: EventRoute[] | undefined;
@@ -335,7 +322,7 @@ export class EventDispatcher implements EventRouteHost {
     const quoted = JSON.stringify(pattern.slice(0, MAX_LOGGED_LENGTH));
     if (this.loggedPatterns.has(quoted)) return;
     this.loggedPatterns.add(quoted);
-    this.logger.debug?.(`No handler for ${quoted} on this node: events with this pattern are ignored`);
+    this.host.logger.debug?.(`No handler for ${quoted} on this node: events with this pattern are ignored`);
   }
 
   private dropUndecodable(error: unknown, meta: BroadcastMeta): void {

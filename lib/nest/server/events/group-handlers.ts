@@ -1,7 +1,6 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import type { GwyhNode } from '../../../runtime/gwyh-node.js';
-import type { GwyhLogger } from '../../../runtime/logging/logger.js';
 import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import { isVisitor } from '../../../runtime/members/visitor.js';
@@ -11,13 +10,6 @@ import { HandlerBacklog } from './handler-backlog.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { type GroupEventHost, runGroupEvent } from './run-group-event.js';
-
-/** What the handlers need from their server. */
-interface GroupHandlersHost extends GroupEventHost {
-  readonly logger: GwyhLogger;
-  readonly concurrency: number | undefined;
-  readonly maxBacklogBytes: number;
-}
 
 /**
  * Runs the event handlers that belong to queue groups. Unlike a broadcast, an event that does not fit the backlog is not
@@ -39,9 +31,9 @@ export class GroupHandlers {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly host: GroupHandlersHost,
+    private readonly host: GroupEventHost,
   ) {
-    this.backlog = new HandlerBacklog(node, host.maxBacklogBytes, host.logger, true);
+    this.backlog = new HandlerBacklog(node, host.maxHandlerBacklogBytes, host.logger, true);
   }
 
   get isServing(): boolean {

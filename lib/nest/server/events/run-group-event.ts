@@ -1,4 +1,4 @@
-import type { ConsumerDeserializer } from '@nestjs/microservices';
+import type { HandlerHost } from '../../context/handler-host.js';
 import type { BroadcastMeta } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
@@ -6,11 +6,8 @@ import type { EventRoute } from './event-route.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
 
 /** What running an event needs from the server. */
-export interface GroupEventHost {
-  readonly deserializer: ConsumerDeserializer | undefined;
+export interface GroupEventHost extends HandlerHost {
   readonly counters: { eventsHandled: number };
-  /** Calls `run` between the server's processing hooks. */
-  withHooks(context: GwyhContext, run: () => Promise<void>): unknown;
   hookFailed(pattern: string, error: unknown): void;
   dropUndecodable(error: unknown, meta: BroadcastMeta): void;
 }

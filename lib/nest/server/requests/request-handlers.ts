@@ -1,9 +1,10 @@
-import type { ConsumerDeserializer, MessageHandler } from '@nestjs/microservices';
+import type { MessageHandler } from '@nestjs/microservices';
 import { isObservable, type Observable } from 'rxjs';
-import type { GwyhLogger, GwyhNode, IncomingRequest } from '../../../runtime/index.js';
+import type { GwyhNode, IncomingRequest } from '../../../runtime/index.js';
 import type { ServedRequest } from '../../../runtime/requests/served-request.js';
 import { compilePattern } from '../../../runtime/messaging/wildcards.js';
-import type { PayloadEncoder } from '../../codec/payload-encoder.js';
+import type { HandlerHost } from '../../context/handler-host.js';
+import { PayloadEncoder } from '../../codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
 import { describeHandlerError } from '../errors/handler-errors.js';
@@ -38,18 +39,10 @@ interface Stream {
   cancelEnd: (() => void) | undefined;
 }
 
-/** What the handlers need from their server. */
-interface RequestHandlersHost {
-  readonly logger: GwyhLogger;
-  readonly encoder: PayloadEncoder;
-  readonly deserializer: ConsumerDeserializer | undefined;
-  /** Calls `run` between the server's processing hooks. */
-  withHooks(context: GwyhRequestContext, run: () => Promise<void>): unknown;
-}
-
 /** Serves `@MessagePattern()` handlers on a node. */
 export class RequestHandlers {
   private readonly handlers = new Map<string, Entry>();
+  private readonly encoder: PayloadEncoder;
   private readonly inFlight = new InFlight();
   private readonly streams = new Set<Stream>();
   /** Set during a drain: the age at which a stream is taken for endless. */
@@ -61,8 +54,10 @@ export class RequestHandlers {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly host: RequestHandlersHost,
-  ) {}
+    private readonly host: HandlerHost,
+  ) {
+    this.encoder = new PayloadEncoder(host.payloads, host.logger);
+  }
 
   get patterns(): string[] {
     return [...this.handlers.keys()];
@@ -181,7 +176,7 @@ export class RequestHandlers {
   }
 
   private encode(request: IncomingRequest, value: unknown): Uint8Array {
-    return this.host.encoder.encodeReply(request.name, value, this.node.maxMessageBytes);
+    return this.encoder.encodeReply(request.name, value, this.node.maxMessageBytes);
   }
 
   /** Resolves when the handler and its interceptors have ended, which may be long after a cancellation. */
@@ -190,7 +185,7 @@ export class RequestHandlers {
       if (pipeline.isAbandoned) return;
       (request as ServedRequest).hasFailed = isError;
       try {
-        if (isError) request.end(this.host.encoder.encodeError(value, this.node.maxMessageBytes));
+        if (isError) request.end(this.encoder.encodeError(value, this.node.maxMessageBytes));
         else request.write(this.encode(request, value));
       } catch (error) {
         this.fail(request, error);

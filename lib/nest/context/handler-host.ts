@@ -1,0 +1,14 @@
+import type { ConsumerDeserializer } from '@nestjs/microservices';
+import type { GwyhLogger } from '../../runtime/index.js';
+import type { GwyhContext } from './gwyh.context.js';
+
+/** What the handlers of events, queue groups and requests need from their server. */
+export interface HandlerHost {
+  readonly logger: GwyhLogger;
+  readonly deserializer: ConsumerDeserializer | undefined;
+  readonly payloads: 'lenient' | 'strict';
+  readonly concurrency: number | undefined;
+  readonly maxHandlerBacklogBytes: number;
+  /** Calls `run` between the server's processing hooks. */
+  withHooks(context: GwyhContext, run: () => Promise<void>): unknown;
+}
