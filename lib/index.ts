@@ -30,7 +30,7 @@ export type { GwyhClientMetricName, GwyhServerMetricName } from './nest/monitori
 export { GwyhModule } from './nest/module/gwyh.module.js';
 export { GwyhRecord, GwyhRecordBuilder } from './nest/client/gwyh.record.js';
 export { GwyhServer } from './nest/server/gwyh.server.js';
-export type { GwyhServerOptions } from './nest/server/gwyh.server-options.js';
+export type { GwyhServerOptions } from './nest/options/gwyh.server-options.js';
 export { OnGwyhMissed } from './nest/module/on-gwyh-missed.decorator.js';
 export { getGwyhToken, gwyhTransport, InjectGwyh } from './nest/module/named-clusters.js';
 export type { GwyhTransportOptions } from './nest/options/standalone.js';

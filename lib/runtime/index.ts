@@ -40,8 +40,8 @@ export type {
 export type { GwyhLogger } from './logging/logger.js';
 export type { GwyhMetrics, GwyhNodeMetricName } from './statistics/node-metrics.js';
 export type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
-export { optionParsers, parseOptions } from './config/library-options.js';
-export type { OptionParser, ParsedOptions } from './config/library-options.js';
+export { optionParsers, type ParsedOptions, parseOptions } from './config/library-options.js';
+export type { OptionParser } from './config/scalars.js';
 export type { Tags } from './config/tags.js';
 export {
   GwyhBusyError,

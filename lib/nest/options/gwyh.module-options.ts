@@ -14,6 +14,7 @@ import { isUnset } from '../../runtime/config/spelling.js';
 import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
+import type { GwyhServerOptions } from './gwyh.server-options.js';
 
 /**
  * Options of `GwyhModule.forRoot()`, and the result of a `forRootAsync()` factory. {@link GwyhModuleOptionsInput} also
@@ -21,7 +22,7 @@ import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
  *
  * @publicApi
  */
-export interface GwyhModuleOptions extends GwyhNodeOptions {
+export interface GwyhModuleOptions extends GwyhNodeOptions, GwyhServerOptions {
   /**
    * Whether global guards, pipes, interceptors and filters (`APP_GUARD`, `useGlobalPipes()`, ...) also run for the
    * handlers that the module registers. Most are written for HTTP requests. Default: false, as for
@@ -42,32 +43,8 @@ export interface GwyhModuleOptions extends GwyhNodeOptions {
   payloads?: 'lenient' | 'strict';
   /** Enables `send()`, `sendAll()` and `@MessagePattern()` handlers. Default: false. */
   requests?: boolean;
-  /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
-  wildcards?: boolean;
-  /**
-   * The queue group of every event handler that sets no `queue` of its own. One member of a group handles each event.
-   * Default: false, so that every instance does.
-   */
-  queue?: string | false;
-  /**
-   * Total time in milliseconds that shutdown waits for running requests and event handlers, counted from when the HTTP
-   * server stops accepting requests. Default: 10,000.
-   */
-  gracePeriodMs?: number;
-  /**
-   * How many events of each pattern are handled at a time, 1 to 1,000,000,000. The others wait in the backlog.
-   * Default: 10,000, exceeded gradually while none of them finishes.
-   */
-  concurrency?: number;
-  /**
-   * Memory for events that wait for a handler, 65,536 to 4,294,967,296 bytes. Beyond it, events are dropped and `missed` is
-   * raised. Default: 67,108,864.
-   */
-  maxHandlerBacklogBytes?: number;
   /** Turns each outgoing `{ pattern, data, metadata }` into the one to send. Default: none. */
   serializer?: ProducerSerializer;
-  /** Turns each incoming `{ pattern, data, metadata }` into the event to handle. Default: none. */
-  deserializer?: ConsumerDeserializer;
 }
 
 /** {@link GwyhModuleOptions} with values as `process.env` or `ConfigService` provides them. */

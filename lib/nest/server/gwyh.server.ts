@@ -20,7 +20,7 @@ import { nestReportsHandlerErrors } from '../internals/logged-errors.js';
 import { RequestHandlers } from './requests/request-handlers.js';
 import { HandlerRegistration } from './handler-registration.js';
 import { type GwyhTransportOptions, isNode, resolveStandalone } from '../options/standalone.js';
-import type { GwyhServerOptions } from './gwyh.server-options.js';
+import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
 
 /**

@@ -1,13 +1,6 @@
 import { GwyhOptionsError } from '../base/errors.js';
-import { boolean, delay, integer, lifetime, timeout } from './scalars.js';
+import { boolean, delay, integer, lifetime, type OptionParser, timeout } from './scalars.js';
 import { isUnset } from './spelling.js';
-
-/**
- * Converts an option's value, or throws a GwyhOptionsError for the option of that name.
- *
- * @publicApi
- */
-export type OptionParser<T> = (value: unknown, source: string) => T;
 
 /**
  * The values that `parseOptions()` returns for a table of parsers.

@@ -1,12 +1,12 @@
 import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import type { GwyhLogger } from '../logging/logger.js';
 import { variableOf, VARIABLES } from './option-table.js';
-import type { Parser } from './scalars.js';
+import type { OptionParser } from './scalars.js';
 import { isUnset, nearestName } from './spelling.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-type OptionTable = Record<string, { parse: Parser<unknown>; default: unknown }>;
+type OptionTable = Record<string, { parse: OptionParser<unknown>; default: unknown }>;
 
 export type ValuesOf<Table extends OptionTable> = {
   readonly [Path in keyof Table]: ReturnType<Table[Path]['parse']> | Table[Path]['default'];

@@ -1,8 +1,12 @@
 import { GwyhOptionsError } from '../base/errors.js';
 import { foldName, unquote } from './spelling.js';
 
-/** Converts a value, or throws a GwyhOptionsError for `source`: the option or variable that the value came from. */
-export type Parser<T> = (value: unknown, source: string) => T;
+/**
+ * Converts an option's value, or throws a GwyhOptionsError for the option of that name.
+ *
+ * @publicApi
+ */
+export type OptionParser<T> = (value: unknown, source: string) => T;
 
 /** Factors by suffix. The first suffix is the unit of a bare number. */
 type Units = Readonly<Record<string, number>>;
@@ -15,7 +19,7 @@ export const BYTES: Units = { B: 1, Ki: 2 ** 10, KiB: 2 ** 10, Mi: 2 ** 20, MiB:
 /** "3.000" and "3,000" mean 3 or 3000, depending on the writer's locale. */
 const AMBIGUOUS_SEPARATOR = /\d,\d|^\+?[1-9]\d{0,2}\.\d{3}(?![\de])/i;
 
-export function integer(min: number, max: number, units: Units = {}): Parser<number> {
+export function integer(min: number, max: number, units: Units = {}): OptionParser<number> {
   return numeric(`a whole number from ${min} to ${max}`, n => Number.isInteger(n) && n >= min && n <= max, units);
 }
 
@@ -35,7 +39,7 @@ export const timeout = numeric(
 /** A duration that needs no timer, and so has no upper limit. */
 export const lifetime = numeric('milliseconds above 0, or Infinity', n => n > 0, MILLISECONDS);
 
-function numeric(expected: string, isValid: (value: number) => boolean, units: Units): Parser<number> {
+function numeric(expected: string, isValid: (value: number) => boolean, units: Units): OptionParser<number> {
   return (value, source) => {
     if (typeof value === 'string' && AMBIGUOUS_SEPARATOR.test(unquote(value))) {
       throw new GwyhOptionsError(source, value, `the separator is ambiguous. Use ${expected}, in digits only.`);
@@ -65,13 +69,13 @@ export function toBoolean(value: unknown): boolean | undefined {
   return /^(?:false|no|off|0)$/i.test(text) ? false : undefined;
 }
 
-export const boolean: Parser<boolean> = (value, source) => {
+export const boolean: OptionParser<boolean> = (value, source) => {
   const parsed = toBoolean(value);
   if (parsed === undefined) throw new GwyhOptionsError(source, value, 'use true or false.');
   return parsed;
 };
 
-export function oneOf<Choice extends string>(choices: readonly Choice[]): Parser<Choice> {
+export function oneOf<Choice extends string>(choices: readonly Choice[]): OptionParser<Choice> {
   return (value, source) => {
     const choice = choices.find(each => typeof value === 'string' && foldName(each) === foldName(unquote(value)));
     if (choice === undefined) throw new GwyhOptionsError(source, value, `use one of: ${choices.join(', ')}.`);

@@ -3,10 +3,8 @@ import { join } from 'node:path';
 import { DEFAULT_PORT } from '../config/addresses.js';
 import { foldersAbove, manifestOf } from '../config/application.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import type { Tags } from '../config/tags.js';
-import type { MemberInfo } from '../members/member-info.js';
 import { udpNetwork } from '../network/udp-network.js';
-import type { Reply, RequestHandler, RequestOptions, ServeOptions } from '../messaging/request-types.js';
+import type { StatusHost } from './status-service.js';
 import { isVisitor } from '../members/visitor.js';
 import { STATUS_NAMESPACE } from '../base/reserved-names.js';
 
@@ -17,19 +15,11 @@ const TIMEOUT_MS = 2_000;
 const MAX_PROJECT_LENGTH = 256;
 const MAX_WARNINGS = 10;
 
-interface ProjectHost {
-  readonly zone: string;
-  readonly tags: Tags;
-  on(event: 'up', listener: (member: MemberInfo) => void): () => void;
-  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
-  request(name: string, payload: Uint8Array, options: RequestOptions): Promise<Reply>;
-}
-
 /**
  * Without a key or a cluster name, all projects on one machine form one cluster. Warns when that happens. A node that uses
  * the default seed exchanges project names with the first member it meets, so that both sides learn of it.
  */
-export function warnOfOtherProjects(node: ProjectHost, settings: NodeSettings): void {
+export function warnOfOtherProjects(node: StatusHost, settings: NodeSettings): void {
   const { keys, cluster, network, peers, logger } = settings;
   if (keys !== undefined || cluster !== 'default' || network !== udpNetwork) return;
   let own: Buffer | undefined;

@@ -11,6 +11,7 @@ import type { DatagramSocket } from '../network/datagram-network.js';
 import { maxDatagramBytes, type NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import type { LinkInfo } from '../members/link-info.js';
+import type { MemberInfo } from '../members/member-info.js';
 import { NO_BYTES } from '../messaging/messages.js';
 import { GwyhNoHandlerError, GwyhTimeoutError, GwyhUnsupportedError } from '../requests/request-errors.js';
 import type { IncomingRequest, RequestHandler, RequestOptions, ServeOptions } from '../messaging/request-types.js';
@@ -28,18 +29,20 @@ const MAX_PATH_TIMEOUT_MS = 60_000;
 const SIZE_ROUNDS = 32;
 const SIZE_ROUND_MS = 30;
 
-/** The part of the node that the service uses. */
-interface StatusHost {
+/** The part of the node that the status handlers use. */
+export interface StatusHost {
   readonly id: NodeId;
+  readonly zone: string;
   readonly isReady: boolean;
   readonly tags: Tags;
   readonly instance: InstanceInfo;
   statistics(): NodeStatistics;
   links(): LinkInfo[];
   metrics(): NodeStatus['metrics'];
+  on(event: 'up', listener: (member: MemberInfo) => void): () => void;
   channel(name: string): GwyhChannel;
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
-  request(name: string, payload: Uint8Array, options: RequestOptions): Promise<unknown>;
+  request(name: string, payload: Uint8Array, options: RequestOptions): Promise<{ payload: Uint8Array }>;
 }
 
 /** Answers a `GwyhInspector`. It is not advertised, and sends nothing until it is asked. */

@@ -30,7 +30,7 @@ import { GwyhServer } from '../../../../lib/nest/server/gwyh.server.js';
 import { GwyhNode } from '../../../../lib/runtime/gwyh-node.js';
 import { FakeNode } from '../fake-node.js';
 import { MemoryLogger } from '../memory-logger.js';
-import type { GwyhServerOptions } from '../../../../lib/nest/server/gwyh.server-options.js';
+import type { GwyhServerOptions } from '../../../../lib/nest/options/gwyh.server-options.js';
 
 type Handler = (data: unknown, context: GwyhContext) => unknown;
 

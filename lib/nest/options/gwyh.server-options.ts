@@ -4,8 +4,8 @@ import type { GwyhLogger } from '../../runtime/logging/logger.js';
 /** Options of a `GwyhServer`. `GwyhModule` forwards the options of the same names. */
 export interface GwyhServerOptions {
   /**
-   * How long shutdown waits for running handlers, in milliseconds, including time spent draining HTTP requests.
-   * Default: 10,000.
+   * Total time in milliseconds that shutdown waits for running requests and event handlers, counted from when the HTTP
+   * server stops accepting requests. Default: 10,000.
    */
   gracePeriodMs?: number;
   /**
