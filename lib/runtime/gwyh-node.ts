@@ -20,7 +20,7 @@ import {
 } from './base/errors.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
 import { parseKeys } from './config/key-sources.js';
-import { describeKeyring, makeKeyring } from './config/keys.js';
+import { describeKeys, fingerprintsOf, makeKeyring } from './config/keys.js';
 import { type NodeSettings, resolveSettings } from './config/node-settings.js';
 import { delay } from './config/scalars.js';
 import { Secret } from './config/secret.js';
@@ -567,14 +567,10 @@ export class GwyhNode {
   }
 
   private async open(): Promise<void> {
-    const { settings } = this;
-    let keySummary = 'no keys (loopback only)';
+    const { settings, statusService } = this;
     try {
       const keyring = await makeKeyring(settings.cluster, settings.keys?.reveal());
-      if (settings.keys !== undefined) {
-        keySummary = describeKeyring(keyring);
-        this.statusService.keysChanged(keyring);
-      }
+      if (settings.keys !== undefined) statusService.keyFingerprints = fingerprintsOf(keyring);
       const isIpv6 = settings.isFamilyFlexible && (await needsIpv6(settings.network, settings.peers));
       const socket = await bindSocket(
         isIpv6 ? { ...settings, bind: { ...settings.bind, host: '::' } } : settings,
@@ -583,9 +579,9 @@ export class GwyhNode {
         to => this.running?.pump.portClosed(to),
       );
       this.socket = socket;
-      this.statusService.socket = socket;
+      statusService.socket = socket;
       if (this.isClosed) return await socket.close();
-      this.core = new Secret(new RunningNode(this.parts, this.statusService, keyring, socket));
+      this.core = new Secret(new RunningNode(this.parts, statusService, keyring, socket));
       this.state = 'running';
     } catch (error) {
       this.starting = undefined;
@@ -594,7 +590,7 @@ export class GwyhNode {
     }
     settings.logger.log(
       `Listening on ${formatEndpoint(this.address)}: cluster ${describeValue(this.cluster)}, ` +
-        `zone ${describeValue(this.zone)}, ${keySummary}${describeSocket(this.socket)}.`,
+        `zone ${describeValue(this.zone)}, ${describeKeys(statusService.keyFingerprints)}${describeSocket(this.socket)}.`,
     );
     this.running!.start(keys => this.rotateKeys(keys));
   }

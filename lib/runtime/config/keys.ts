@@ -21,9 +21,13 @@ export async function makeKeyring(cluster: string, keys: readonly string[] | und
   return Keyring.derive(cluster, raw);
 }
 
-/** Fingerprints for the log: truncated one-way hashes of each key and the cluster name. */
-export function describeKeyring({ keys }: Keyring): string {
-  const [primary, ...others] = keys.map(key => key.id.slice(0, 8));
+/** Truncated one-way hashes of each key and the cluster name. */
+export function fingerprintsOf({ keys }: Keyring): string[] {
+  return keys.map(key => key.id.slice(0, 8));
+}
+
+export function describeKeys([primary, ...others]: readonly string[]): string {
+  if (primary === undefined) return 'no keys (loopback only)';
   return `key fingerprint ${primary}${others.length > 0 ? ` (also accepted: ${others.join(', ')})` : ''}`;
 }
 

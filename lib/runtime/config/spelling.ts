@@ -1,3 +1,5 @@
+import { parseJson } from '../base/parse-json.js';
+
 /** Removes surrounding whitespace and one pair of quotes, which `docker run --env-file` and similar tools keep. */
 export function unquote(text: string): string {
   const trimmed = text.trim();
@@ -11,12 +13,8 @@ export function isUnset(value: unknown): boolean {
 
 /** Returns undefined if the text is not a JSON array. */
 export function parseJsonArray(text: string): unknown[] | undefined {
-  try {
-    const value: unknown = JSON.parse(text.trim().replace(/^(["'])(\[.*\])\1$/s, '$2'));
-    return Array.isArray(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson(text.trim().replace(/^(["'])(\[.*\])\1$/s, '$2'));
+  return Array.isArray(value) ? value : undefined;
 }
 
 const REFERENCE = /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|^\$[A-Za-z_]\w*$|^%\w+%$|^<.*>$/;

@@ -1,4 +1,5 @@
 import { GwyhOptionsError } from '../base/errors.js';
+import { parseJson } from '../base/parse-json.js';
 import { unquote } from './spelling.js';
 
 /**
@@ -33,13 +34,7 @@ export function isTags(value: unknown): value is Tags {
 }
 
 function fromText(text: string, source: string): unknown {
-  if (text.startsWith('{')) {
-    try {
-      return JSON.parse(text);
-    } catch {
-      return undefined;
-    }
-  }
+  if (text.startsWith('{')) return parseJson(text);
   const invalid = (fix: string): Error => new GwyhOptionsError(source, text, fix);
   const tags = new Map<string, string>();
   for (const pair of text.match(PAIR) ?? []) {

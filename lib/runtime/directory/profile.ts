@@ -1,4 +1,5 @@
 import { NODE_ID_BYTES, type NodeId, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../engine/index.js';
+import { parseJson } from '../base/parse-json.js';
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from '../messaging/messages.js';
 import { compilePattern } from '../messaging/wildcards.js';
@@ -176,7 +177,7 @@ export class ProfileDecoder {
   }
 
   private editedCatalogOf(line: string): Catalog | undefined {
-    const { base: reference, edits } = (parse(line) ?? {}) as Record<string, unknown>;
+    const { base: reference, edits } = (parseJson(line) ?? {}) as Record<string, unknown>;
     if (!Array.isArray(reference)) return undefined;
     const base = this.findBase?.({ owner: reference[0], version: reference[1] });
     if (base === undefined) return EMPTY_PROFILE.catalog;
@@ -187,7 +188,7 @@ export class ProfileDecoder {
   private catalogOf(json: string): Catalog | undefined {
     const known = this.catalogs.get(json);
     if (known !== undefined) return known;
-    const { names, patterns, interest, ...rest } = (parse(json) ?? {}) as Record<string, unknown>;
+    const { names, patterns, interest, ...rest } = (parseJson(json) ?? {}) as Record<string, unknown>;
     if (!isStrings(names) || !isStrings(patterns)) return undefined;
     const catalog = new Catalog(names, patterns, Interest.parse(interest), parseHandling(rest), json);
     if (this.catalogs.size >= MAX_SHARED_CATALOGS) this.catalogs.clear();
@@ -197,7 +198,7 @@ export class ProfileDecoder {
 }
 
 function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined {
-  const fields = parse(json);
+  const fields = parseJson(json);
   if (!Array.isArray(fields)) return undefined;
   const [owner, version, tags, service, host] = fields as unknown[];
   if (typeof owner !== 'string' || !/^[0-9a-f]{32}$/.test(owner) || !isTags(tags)) return undefined;
@@ -206,12 +207,4 @@ function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined
   }
   const name = typeof service === 'string' && typeof host === 'string' ? { service, host } : undefined;
   return { owner, version, tags: Object.freeze(tags), catalog, name, json };
-}
-
-function parse(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
-  }
 }

@@ -39,7 +39,7 @@ export class MissedNotifier {
   private raisedChannels = new Set<MissedEvent['channel']>();
   private readonly logs: Partial<Record<MissedReason, Coalescer<MissedInfo>>> = {};
 
-  constructor(clock: Clock, logger: GwyhLogger, notify: (info: MissedInfo) => void) {
+  constructor(clock: Clock, logger: Pick<GwyhLogger, 'warn'>, notify: (info: MissedInfo) => void) {
     const log = (info: MissedInfo): void => logger.warn(describeMissed(info));
     const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
     const emit = (info: MissedInfo): void => {

@@ -10,7 +10,7 @@ import { EnginePump } from '../pump/engine-pump.js';
 import { VACANT_MS } from '../network/fallback-socket.js';
 import { FreezeDetector } from './freeze-detector.js';
 import { leaveGracefully } from './graceful-leave.js';
-import { describeKeyring } from '../config/keys.js';
+import { describeKeys, fingerprintsOf } from '../config/keys.js';
 import { KeyFileWatcher } from '../config/key-file-watcher.js';
 import { LeftBehindWarnings } from '../warnings/left-behind-warnings.js';
 import { describeMember, type MemberInfo } from '../members/member-info.js';
@@ -61,20 +61,15 @@ export class RunningNode {
     const self = Object.freeze({ id, zone: settings.zone });
     this.leftBehind = new LeftBehindWarnings(network, labels);
     this.messaging = new Messaging(self, settings, engine, this.pump, parts.services, {
+      ...parts,
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
-      labels,
-      backpressure: parts.backpressure,
-      unhandled: parts.unhandled,
       onLoss: loss => parts.onLoss?.(loss),
       tagsChanged: member => listeners.member('tags').emit(this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
       interest: parts.services.interest,
-      queue: parts.queue,
-      missed: parts.missed,
       messageLost: message => listeners.messageLost.emit(message),
       leftBehind: this.leftBehind,
-      undelivered: parts.undelivered,
       handlerLoad: origin => parts.handlerLoad?.(origin),
       isOrdered: lane => (lane === APPLICATION_LANE ? settings.ordered : parts.channels.isOrdered(lane)),
       deliver: (lane, event) =>
@@ -148,8 +143,8 @@ export class RunningNode {
   setKeyring(keyring: Keyring): void {
     const { settings } = this.parts;
     this.engine.setKeyring(settings.network.now(), keyring);
-    this.statusService.keysChanged(keyring);
-    settings.logger.log(`Keys replaced: ${describeKeyring(keyring)}.`);
+    this.statusService.keyFingerprints = fingerprintsOf(keyring);
+    settings.logger.log(`Keys replaced: ${describeKeys(this.statusService.keyFingerprints)}.`);
     this.pump.drainSoon();
   }
 

@@ -34,7 +34,7 @@ export class Reachability {
   /** @param onGone called when a member has left, or has lingered in vain. */
   constructor(
     settings: NodeSettings,
-    private readonly logger: GwyhLogger,
+    private readonly logger: Pick<GwyhLogger, 'log' | 'warn'>,
     private readonly engine: GwyhEngine,
     private readonly scheduler: Scheduler,
     private readonly onGone: (id: NodeId) => void,

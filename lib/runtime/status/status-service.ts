@@ -2,7 +2,6 @@ import {
   type Endpoint,
   formatEndpoint,
   type GwyhEngine,
-  type Keyring,
   NETWORK_DATAGRAM_BYTES,
   type NodeId,
 } from '../../engine/index.js';
@@ -49,7 +48,7 @@ export interface StatusHost {
 export class StatusService {
   seeds: readonly Endpoint[] = [];
   socket: DatagramSocket | undefined;
-  private keyFingerprints: readonly string[] = [];
+  keyFingerprints: readonly string[] = [];
   private readonly probes: ProbeArrival[] = [];
   private probesSent = 0;
   private readonly createdAt: number;
@@ -71,10 +70,6 @@ export class StatusService {
     node.serveReserved('status', request => reply(request, this.status()), options);
     node.serveReserved('probe', async request => reply(request, await this.sendProbe()), options);
     node.serveReserved('path', async request => reply(request, await this.checkPath(request.payload)), options);
-  }
-
-  keysChanged({ keys }: Keyring): void {
-    this.keyFingerprints = keys.map(key => key.id.slice(0, 8));
   }
 
   private status(): NodeStatus {

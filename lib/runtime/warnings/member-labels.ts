@@ -1,7 +1,6 @@
 import type { NodeId } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { describeValue } from '../base/errors.js';
-import type { GwyhLogger } from '../logging/logger.js';
 import type { MemberName } from '../members/member-info.js';
 
 /** How long a warning waits for the name of its member, ms. */
@@ -18,7 +17,7 @@ export interface LabelSource {
 }
 
 /** Names members by service, host and address. As a logger, it adds them to the `node <id>` in a message. */
-export class MemberLabels implements GwyhLogger {
+export class MemberLabels {
   /** The timers of the warnings that wait. Their sources are throttled. */
   private readonly waiting = new Map<string, () => void>();
 
@@ -49,10 +48,6 @@ export class MemberLabels implements GwyhLogger {
 
   log(message: string): void {
     this.settings.logger.log(this.complete(message));
-  }
-
-  error(message: string): void {
-    this.settings.logger.error(this.complete(message));
   }
 
   warn(message: string): void {
