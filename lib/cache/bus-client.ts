@@ -1,7 +1,7 @@
 import { type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from './cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
-import { ALL, type Invalidation, type MemberId } from './invalidation.js';
+import { ALL, type Invalidation } from './invalidation.js';
 import { LogThrottle } from '../runtime/logging/log-throttle.js';
 
 /** Longer than the 5 s for which a lone node holds requests after its start. */
@@ -14,7 +14,7 @@ type WarningKind = 'full' | 'failed' | 'unstarted' | 'evictions';
 /** One cache's connection to the bus: decides when caching is safe, and handles sends that the node refuses. */
 export class BusClient {
   sendErrors = 0;
-  private readonly bus: InvalidationBus;
+  readonly bus: InvalidationBus;
   private readonly removeListeners: (() => void)[];
   private readonly throttle: LogThrottle;
   private pendingClear: Promise<void> | undefined;
@@ -80,10 +80,6 @@ export class BusClient {
       this.warn('failed', `A cache invalidation was not sent, so other instances may be stale. ${String(error)}`);
       throw error;
     }
-  }
-
-  collectKeys(tag: string, keys: Set<string>): Promise<Set<MemberId>> {
-    return this.bus.collectKeys(tag, keys);
   }
 
   /** Logs at most one warning of each kind per interval. */

@@ -23,30 +23,19 @@ export function serveKeys(node: GwyhNode, keysWithTag: (tag: string) => string[]
 export async function collectKeys(node: GwyhNode, tag: string, keys: Set<string>): Promise<Set<MemberId>> {
   const query = encode('keyv', { kind: 'tag', id: tag });
   const answered = new Set<MemberId>();
-  const ask = (member: MemberId): Promise<void> =>
-    new Promise(resolve => {
-      const end = (): void => {
-        clearTimeout(timer);
-        resolve();
-      };
-      const abandon = (): void => {
-        cancel();
-        end();
-      };
-      const timer = setTimeout(abandon, SILENCE_MS);
-      const observer = {
-        next(payload: Uint8Array): void {
-          timer.refresh();
-          for (const key of JSON.parse(Buffer.from(payload).toString()) as string[]) keys.add(key);
-        },
-        complete(): void {
-          answered.add(member);
-          end();
-        },
-        error: end,
-      };
-      const cancel = node.requestStream(REQUEST, query, observer, { namespace: CACHE_NAMESPACE, member });
+  const ask = async (member: MemberId): Promise<void> => {
+    const silence = new AbortController();
+    const timer = setTimeout(() => silence.abort(), SILENCE_MS);
+    const next = (payload: Uint8Array): void => {
+      timer.refresh();
+      for (const key of JSON.parse(Buffer.from(payload).toString()) as string[]) keys.add(key);
+    };
+    const options = { namespace: CACHE_NAMESPACE, member, signal: silence.signal };
+    await new Promise(end => {
+      node.requestStream(REQUEST, query, { next, complete: () => end(answered.add(member)), error: end }, options);
     });
+    clearTimeout(timer);
+  };
   await Promise.all(node.members().map(({ id }) => ask(id)));
   return answered;
 }

@@ -102,7 +102,7 @@ export class KeyvEntries implements Subscriber {
   async *iterator(): AsyncGenerator<[key: string, data: unknown], void> {
     const { path, tag } = this;
     const keys = new Set<string>();
-    const answered = await this.client.collectKeys(tag, keys);
+    const answered = await this.client.bus.collectKeys(tag, keys);
     for (const id of this.changes.idsSetByOthers(answered)) {
       const key = nameOf(path, id);
       if (key !== undefined) keys.add(key);
