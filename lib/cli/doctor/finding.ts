@@ -20,6 +20,12 @@ export interface Finding {
   readonly fix?: readonly string[];
 }
 
+function atLevel(level: Finding['level']): (check: Finding['check'], message: string, fix?: string[]) => Finding {
+  return (check, message, fix) => ({ check, level, message, fix });
+}
+
+export const [ok, warn, fail] = [atLevel('ok'), atLevel('warn'), atLevel('fail')];
+
 const MAX_LISTED = 8;
 
 export function list(items: readonly string[]): string {

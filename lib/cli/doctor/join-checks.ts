@@ -1,22 +1,18 @@
 import type { NodeStatus } from '../../runtime/index.js';
-import { type Finding, list } from './finding.js';
+import { fail, type Finding, list, ok, warn } from './finding.js';
 
 /** Each trial takes a node, and a member admits eight. */
 const MAX_SEED_TRIALS = 8;
 
 /** @param warnings what the doctor's own node logged. */
 export function checkSeeds({ seeds }: NodeStatus, warnings: readonly string[]): Finding[] {
-  const findings = warnings.map((message): Finding => ({
-    check: message.includes('"peers"') ? 'dns' : 'local',
-    level: 'warn',
-    message,
-  }));
-  if (seeds.length > 0) return [...findings, { check: 'dns', level: 'ok', message: `Seeds: ${list(seeds)}.` }];
+  const findings = warnings.map(message => warn(message.includes('"peers"') ? 'dns' : 'local', message));
+  if (seeds.length > 0) return [...findings, ok('dns', `Seeds: ${list(seeds)}.`)];
   const fix = [
     'Check the names in GWYH_PEERS or --peers, and that the DNS server of this host answers.',
     'On Kubernetes, use a headless service with publishNotReadyAddresses: true.',
   ];
-  return [...findings, { check: 'dns', level: 'fail', message: 'No seed resolved to an address.', fix }];
+  return [...findings, fail('dns', 'No seed resolved to an address.', fix)];
 }
 
 export function checkHandshake(
@@ -26,31 +22,26 @@ export function checkHandshake(
   const check = 'handshake';
   const key = keyFingerprints.length > 0 ? `key fingerprint ${keyFingerprints[0]}` : 'no key';
   const identity = `cluster "${cluster}" with ${key}`;
-  if (isReady) return { check, level: 'ok', message: `Joined ${identity}.` };
+  if (isReady) return ok(check, `Joined ${identity}.`);
   if (metrics.members > 0) {
     const fix = ['Raise --timeout, and close other commands and dashboards: a member admits only eight.'];
-    return { check, level: 'fail', message: `Reached ${identity}, but no member accepted a link.`, fix };
+    return fail(check, `Reached ${identity}, but no member accepted a link.`, fix);
   }
   if (keyFingerprints.length === 0 && !seeds.some(seed => /^(127\.|\[::1\])/.test(seed))) {
     const fix = ['Set GWYH_KEYS or GWYH_KEYS_FILE. The command cannot read keys that the application sets in code.'];
-    return { check, level: 'fail', message: 'No key is set, so only seeds on loopback can be reached.', fix };
+    return fail(check, 'No key is set, so only seeds on loopback can be reached.', fix);
   }
   if (metrics.datagramsReceived > 0) {
     const fix = ['Check for packet loss, an MTU below 1280, and a load balancer or NAT in front of the seeds.'];
-    return { check, level: 'fail', message: 'Datagrams arrived, but no handshake completed.', fix };
+    return fail(check, 'Datagrams arrived, but no handshake completed.', fix);
   }
-  return {
-    check,
-    level: 'fail',
-    message: 'No seed answered. Nodes ignore what they cannot authenticate, so these causes look alike:',
-    fix: [
-      `Wrong key or cluster name: this command uses ${identity}. Compare it with the line "Listening on" in a seed's log, and set GWYH_KEYS and GWYH_CLUSTER.`,
-      'Firewall: allow UDP in both directions, and between all instances.',
-      `Clock skew above "timeLockMs": the time here is ${new Date(clock).toISOString()}. The seed then logs "The clock of". Synchronize the clocks.`,
-      'Nothing listens there: check that a seed is running, and the port in GWYH_PEERS.',
-      'To rule out firewall and clock, run this command on the host of a seed.',
-    ],
-  };
+  return fail(check, 'No seed answered. Nodes ignore what they cannot authenticate, so these causes look alike:', [
+    `Wrong key or cluster name: this command uses ${identity}. Compare it with the line "Listening on" in a seed's log, and set GWYH_KEYS and GWYH_CLUSTER.`,
+    'Firewall: allow UDP in both directions, and between all instances.',
+    `Clock skew above "timeLockMs": the time here is ${new Date(clock).toISOString()}. The seed then logs "The clock of". Synchronize the clocks.`,
+    'Nothing listens there: check that a seed is running, and the port in GWYH_PEERS.',
+    'To rule out firewall and clock, run this command on the host of a seed.',
+  ]);
 }
 
 /**
@@ -66,15 +57,10 @@ export async function checkOtherSeeds(
   const silent = seeds.filter((_, i) => answered[i] === false);
   if (silent.length === 0) return [];
   const untried = seeds.length - MAX_SEED_TRIALS;
-  return [
-    {
-      check: 'handshake',
-      level: 'warn',
-      message: `Seeds that do not answer: ${list(silent)}.${untried > 0 ? ` ${untried} more were not tried.` : ''}`,
-      fix: [
-        'If an instance runs there, it may be outside the cluster. Run this command in its shell.',
-        'A wrong key or cluster name, a firewall, clock skew and a stopped instance look alike.',
-      ],
-    },
+  const message = `Seeds that do not answer: ${list(silent)}.${untried > 0 ? ` ${untried} more were not tried.` : ''}`;
+  const fix = [
+    'If an instance runs there, it may be outside the cluster. Run this command in its shell.',
+    'A wrong key or cluster name, a firewall, clock skew and a stopped instance look alike.',
   ];
+  return [warn('handshake', message, fix)];
 }

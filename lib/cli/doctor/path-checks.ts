@@ -1,6 +1,6 @@
 import type { GwyhInspector, MemberInfo } from '../../runtime/index.js';
 import { mapConcurrently, type MemberReport } from '../survey.js';
-import { type Finding, labelOf, list } from './finding.js';
+import { fail, type Finding, labelOf, list, ok, warn } from './finding.js';
 
 /** All paths of up to 20 members. Larger clusters are sampled. */
 const MAX_MEMBER_PATHS = 380;
@@ -47,37 +47,31 @@ export function checkPaths(results: readonly Path[], selfId: string, reports: re
     ...reports.map(report => [report.member.id, labelOf(report)] as const),
   ]);
   const paths = results.filter(({ ends }) => ends.every(id => names.has(id)));
-  const [ok, narrow, unreachable, untested] = ['ok', 'narrow', 'unreachable', 'untested'].map(state =>
+  const [passing, narrow, unreachable, untested] = ['ok', 'narrow', 'unreachable', 'untested'].map(state =>
     paths.filter(path => path.state === state).map(({ ends }) => ends.map(id => names.get(id)).join(' -> ')),
   );
   const findings: Finding[] = [];
   if (unreachable.length > 0) {
-    findings.push({
-      check: 'reachability',
-      level: 'fail',
-      message: `No answer on ${unreachable.length} of ${paths.length} paths: ${list(unreachable)}.`,
-      fix: [
-        'Allow UDP between these addresses in both directions. A firewall that blocks one direction fails both.',
-        'A stalled process, a wrong "advertise" address, a missing key and clock skew look alike.',
-      ],
-    });
+    const message = `No answer on ${unreachable.length} of ${paths.length} paths: ${list(unreachable)}.`;
+    const fix = [
+      'Allow UDP between these addresses in both directions. A firewall that blocks one direction fails both.',
+      'A stalled process, a wrong "advertise" address, a missing key and clock skew look alike.',
+    ];
+    findings.push(fail('reachability', message, fix));
   } else {
     const message = `Members that answer: ${reports.length}, on all ${paths.length - untested.length} tested paths.`;
-    findings.push({ check: 'reachability', level: 'ok', message });
+    findings.push(ok('reachability', message));
   }
   if (untested.length > 0) {
     const fix = ['A member stopped answering during the check. Run it again.'];
-    findings.push({ check: 'reachability', level: 'warn', message: `Could not test ${list(untested)}.`, fix });
+    findings.push(warn('reachability', `Could not test ${list(untested)}.`, fix));
   }
   if (narrow.length > 0) {
-    findings.push({
-      check: 'datagrams',
-      level: 'fail',
-      message: `Small datagrams pass, but those of 1,200 bytes do not: ${list(narrow)}.`,
-      fix: ['Raise the MTU of the network or tunnel to 1280 or more.'],
-    });
-  } else if (ok.length > 0) {
-    findings.push({ check: 'datagrams', level: 'ok', message: `Full datagrams pass on ${ok.length} paths.` });
+    const message = `Small datagrams pass, but those of 1,200 bytes do not: ${list(narrow)}.`;
+    const fix = ['Raise the MTU of the network or tunnel to 1280 or more.'];
+    findings.push(fail('datagrams', message, fix));
+  } else if (passing.length > 0) {
+    findings.push(ok('datagrams', `Full datagrams pass on ${passing.length} paths.`));
   }
   return findings;
 }

@@ -1,5 +1,5 @@
 import type { MemberReport } from '../survey.js';
-import { type Finding, labelOf, list } from './finding.js';
+import { fail, type Finding, labelOf, list, ok, warn } from './finding.js';
 
 type Answered = Required<MemberReport>;
 
@@ -26,11 +26,11 @@ export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
       : [];
   if (older.length > 0) {
     const fix = ['Upgrade these members to check their paths, clocks, settings and keys.'];
-    findings.push({ check: 'versions', level: 'warn', message: `Older version, no status: ${addresses(older)}.`, fix });
+    findings.push(warn('versions', `Older version, no status: ${addresses(older)}.`, fix));
   }
   if (silent.length > 0) {
     const message = `No status from ${addresses(silent)}, so clocks, settings and keys were compared without them.`;
-    findings.push({ check: 'reachability', level: 'warn', message, fix: ['If they are reachable, raise --timeout.'] });
+    findings.push(warn('reachability', message, ['If they are reachable, raise --timeout.']));
   }
   return findings;
 }
@@ -46,13 +46,10 @@ function checkClocks(reports: readonly Answered[]): Finding {
   const skewMs = ahead.min - behind.max;
   const limitMs = Math.min(...reports.map(({ status }) => Number(status.settings.timeLockMs) || Infinity));
   const warnMs = Math.min(MAX_SKEW_MS, limitMs / 2);
-  if (skewMs <= warnMs) return { check: 'clocks', level: 'ok', message: `No skew above ${warnMs} ms found.` };
-  return {
-    check: 'clocks',
-    level: skewMs > limitMs / 2 ? 'fail' : 'warn',
-    message: `The clock of ${ahead.name} is ${(skewMs / 1_000).toFixed(1)} s ahead of ${behind.name}.`,
-    fix: ['Synchronize the clocks with NTP. Handshakes fail once the skew exceeds "timeLockMs".'],
-  };
+  if (skewMs <= warnMs) return ok('clocks', `No skew above ${warnMs} ms found.`);
+  const message = `The clock of ${ahead.name} is ${(skewMs / 1_000).toFixed(1)} s ahead of ${behind.name}.`;
+  const fix = ['Synchronize the clocks with NTP. Handshakes fail once the skew exceeds "timeLockMs".'];
+  return (skewMs > limitMs / 2 ? fail : warn)('clocks', message, fix);
 }
 
 function checkSettings(reports: readonly Answered[]): Finding[] {
@@ -65,12 +62,10 @@ function checkSettings(reports: readonly Answered[]): Finding[] {
     );
     const losesEvents = name === 'maxMessageBytes';
     const fix = [`Set the same value on every member.${losesEvents ? ' A member drops events above its limit.' : ''}`];
-    return [
-      { check: 'settings', level: losesEvents ? 'fail' : 'warn', message: `"${name}" is ${groups.join('; ')}.`, fix },
-    ];
+    return [(losesEvents ? fail : warn)('settings', `"${name}" is ${groups.join('; ')}.`, fix)];
   });
   if (findings.length > 0) return findings;
-  return [{ check: 'settings', level: 'ok', message: 'Equal on all members.' }];
+  return [ok('settings', 'Equal on all members.')];
 }
 
 function checkKeys(reports: readonly Answered[]): Finding {
@@ -78,34 +73,23 @@ function checkKeys(reports: readonly Answered[]): Finding {
     const lacking = reports.filter(({ status }) => !status.keyFingerprints.includes(used));
     if (lacking.length === 0) continue;
     const fix = ['Add a key on every member before any member lists it first. See "nestjs-gwyh keys".'];
-    return {
-      check: 'keys',
-      level: 'fail',
-      message: `Key ${used} is in use, but missing on ${addresses(lacking)}.`,
-      fix,
-    };
+    return fail('keys', `Key ${used} is in use, but missing on ${addresses(lacking)}.`, fix);
   }
-  return { check: 'keys', level: 'ok', message: 'No member lacks a key that is in use.' };
+  return ok('keys', 'No member lacks a key that is in use.');
 }
 
 function checkBuffers(reports: readonly Answered[]): Finding[] {
   const smallest = Math.min(...reports.map(({ status }) => status.receiveBufferBytes ?? Infinity));
   if (smallest === Infinity) return [];
   const size = `${Math.round(smallest / 1_024)} KiB`;
-  if (smallest >= BUFFER_BYTES)
-    return [{ check: 'buffers', level: 'ok', message: `Socket buffers have ${size} or more.` }];
+  if (smallest >= BUFFER_BYTES) return [ok('buffers', `Socket buffers have ${size} or more.`)];
   const limited = reports.filter(({ status }) => (status.receiveBufferBytes ?? Infinity) < BUFFER_BYTES);
-  return [
-    {
-      check: 'buffers',
-      level: 'warn',
-      message: `The system limits the socket buffer to as little as ${size}, which slows bursts: ${addresses(limited)}.`,
-      fix: [
-        `On Linux, run "sysctl -w net.core.rmem_max=${BUFFER_BYTES} net.core.wmem_max=${BUFFER_BYTES}" and restart the instances.`,
-        'A container cannot raise the limit: set it on its host.',
-      ],
-    },
+  const message = `The system limits the socket buffer to as little as ${size}, which slows bursts: ${addresses(limited)}.`;
+  const fix = [
+    `On Linux, run "sysctl -w net.core.rmem_max=${BUFFER_BYTES} net.core.wmem_max=${BUFFER_BYTES}" and restart the instances.`,
+    'A container cannot raise the limit: set it on its host.',
   ];
+  return [warn('buffers', message, fix)];
 }
 
 /** Either socket is correct, so a plain one is no warning. */
