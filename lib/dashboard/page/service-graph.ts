@@ -15,6 +15,13 @@ const MAX_FLOWS = 40;
 
 const keyOf = ({ from, to, kind }: FlowView): string => JSON.stringify([from, to, kind]);
 
+// A marker does not inherit the colour of its arrow, so each kind needs its own.
+for (const kind of ['request', 'event', 'failing']) {
+  const head = byId('heads').appendChild(byId('heads').children[0].cloneNode(true) as Element);
+  head.id = `${kind}-head`;
+  head.classList.add(kind);
+}
+
 export function drawGraph(
   sorted: readonly ChartedService[],
   allFlows: readonly FlowView[],
