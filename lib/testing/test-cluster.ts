@@ -1,8 +1,7 @@
 import type { DynamicModule, INestApplicationContext, Type } from '@nestjs/common';
-import type { GwyhNodeOptionsInput } from '../runtime/config/gwyh-node-options.js';
+import { GwyhNode, type GwyhNodeOptionsInput } from '../runtime/index.js';
 import { resolveSettings } from '../runtime/config/node-settings.js';
 import { integer } from '../runtime/config/scalars.js';
-import { GwyhNode } from '../runtime/gwyh-node.js';
 import * as system from '../runtime/network/system-timers.js';
 import { fallbackScopes, type HandlerActivity, type NodeScope, nodeScope } from '../runtime/node-scope.js';
 import { RunningNetwork } from './running-network.js';

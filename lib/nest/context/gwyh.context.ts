@@ -1,6 +1,5 @@
 import { BaseRpcContext } from '@nestjs/microservices';
-import type { NodeId } from '../../engine/index.js';
-import type { BroadcastMeta } from '../../runtime/index.js';
+import type { BroadcastMeta, NodeId } from '../../runtime/index.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 
 /**

@@ -1,8 +1,7 @@
 import { formatEndpoint, type NodeId } from '../../engine/index.js';
-import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import type { GwyhNode, WithStrings } from '../../runtime/index.js';
 import { toBoolean } from '../../runtime/config/scalars.js';
 import { isUnset } from '../../runtime/config/spelling.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 
 /** The result of a {@link GwyhHealthIndicator} check. */

@@ -8,9 +8,7 @@ import {
   type OnModuleDestroy,
 } from '@nestjs/common';
 import { HttpAdapterHost, ModuleRef } from '@nestjs/core';
-import { GwyhOptionsError } from '../../runtime/base/errors.js';
-import { GwyhNode } from '../../runtime/gwyh-node.js';
-import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import { GwyhNode, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 import {
   type GwyhModuleAsyncOptions,

@@ -1,6 +1,5 @@
 import { type DynamicModule, type FactoryProvider, Module, type ModuleMetadata, type Provider } from '@nestjs/common';
-import { GwyhArgumentError, GwyhOptionsError } from '../../runtime/base/errors.js';
-import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import { GwyhArgumentError, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 import type { GwyhServiceOptions } from '../client/gwyh.service-client.js';
 import { getGwyhToken } from './named-clusters.js';

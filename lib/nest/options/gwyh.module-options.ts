@@ -1,6 +1,6 @@
 import { ConfigurableModuleBuilder, type DynamicModule, type FactoryProvider, Logger } from '@nestjs/common';
 import type { ConsumerDeserializer, ProducerSerializer } from '@nestjs/microservices';
-import type { GwyhNodeOptions, GwyhNodeOptionsInput, WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import type { GwyhLogger, GwyhNodeOptions, GwyhNodeOptionsInput, WithStrings } from '../../runtime/index.js';
 import {
   checkNames,
   type Environment,
@@ -12,7 +12,6 @@ import { MODULE_EXTRAS, MODULE_OPTIONS, NODE_OPTION_PATHS } from '../../runtime/
 import { Secret } from '../../runtime/config/secret.js';
 import { isUnset } from '../../runtime/config/spelling.js';
 import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import { GWYH_LOG_CONTEXT } from './gwyh.constants.js';
 import type { GwyhServerOptions } from './gwyh.server-options.js';
 

@@ -1,14 +1,11 @@
 import { Logger, type LoggerService } from '@nestjs/common';
 import { type CustomTransportStrategy, type MessageHandler, Server } from '@nestjs/microservices';
-import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
+import { type GwyhMetrics, type GwyhNode, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
 import { readOptions } from '../../runtime/config/option-reader.js';
 import { SERVER_OPTIONS } from '../../runtime/config/option-table.js';
 import { parseQueue } from '../../runtime/config/queue.js';
 import { integer } from '../../runtime/config/scalars.js';
 import { MAX_ATTEMPTS } from '../../runtime/directory/handling.js';
-import { GwyhOptionsError } from '../../runtime/base/errors.js';
-import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import type { GwyhMetrics } from '../../runtime/statistics/node-metrics.js';
 import { createNode, nodeScope } from '../../runtime/node-scope.js';
 import { hasWildcards } from '../../runtime/messaging/wildcards.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';

@@ -1,8 +1,7 @@
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
 import { BroadcastEvent } from '../../../engine/index.js';
-import type { BroadcastMeta, GwyhNode } from '../../../runtime/index.js';
+import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
-import type { GwyhMetrics } from '../../../runtime/statistics/node-metrics.js';
 import type { GroupListener } from '../../../runtime/directory/own-groups.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import {

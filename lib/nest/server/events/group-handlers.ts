@@ -1,9 +1,8 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
-import type { GwyhNode } from '../../../runtime/gwyh-node.js';
+import { type GwyhNode, isVisitor } from '../../../runtime/index.js';
 import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
-import { isVisitor } from '../../../runtime/members/visitor.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { HandlerBacklog } from './handler-backlog.js';

@@ -1,8 +1,7 @@
 import type { HandlerLoad, NodeId } from '../../../engine/index.js';
 import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import { hasRoom } from '../../../runtime/base/memory-share.js';
-import type { BroadcastMeta, GwyhNode } from '../../../runtime/index.js';
-import type { GwyhLogger } from '../../../runtime/logging/logger.js';
+import type { BroadcastMeta, GwyhLogger, GwyhNode } from '../../../runtime/index.js';
 import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { BacklogShares, STUCK_MS } from './backlog-shares.js';
