@@ -8,7 +8,6 @@ import type { Peer } from '../peers/peer.js';
 import { splitBatch } from '../wire/batch-frame.js';
 import { ForwardingMode } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
-import { readIhaveEntry } from '../wire/ihave-frame.js';
 import { MessagePackReader } from '../wire/message-pack-reader.js';
 import {
   HOPS_OFFSET,
@@ -22,7 +21,7 @@ import {
   restrictionOf,
   Segment,
 } from '../wire/segment-frame.js';
-import { readOffer } from '../wire/stream-control-frames.js';
+import { OfferKind, readStreamControl } from '../wire/stream-control-frames.js';
 import { Backpressure } from './backpressure.js';
 import { Delivery } from './message/delivery.js';
 import { type EarlyMessage, EarlyMessages } from './message/early-messages.js';
@@ -374,10 +373,10 @@ export class Dissemination {
   /** `[7, origin, boot, newest, age, ...]` */
   onIhave(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
     for (let i = 1; i + 3 < length; i += 4) {
-      const entry = readIhaveEntry(reader);
-      if (entry === undefined) return;
-      const { idBytes, boot, newest, ageMs } = entry;
-      const stream = this.streams.ofIhave(peer, idBytes, boot, newest, ageMs, now);
+      const [name, newest, ageMicros] = readStreamControl(reader);
+      if (reader.failed) return;
+      const ageMs = ageMicros / 1_000;
+      const stream = this.streams.ofIhave(peer, name, newest, ageMs, now);
       if (stream === undefined) continue;
       const link = stream.link(peer);
       link.provedToHold(stream === this.streams.own ? Math.min(newest, stream.newest) : newest);
@@ -412,12 +411,13 @@ export class Dissemination {
 
   /** `[12, origin, boot, first, count, kind]` */
   onOffer(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
-    const offer = readOffer(reader, length);
-    if (offer === undefined) return;
-    const { idBytes, boot, first, count, kind } = offer;
+    const [name, first, count] = readStreamControl(reader);
+    if (reader.failed) return;
+    // The caller skips `kind`, like any trailing element.
+    const kind = length > 5 ? reader.peek() : OfferKind.plain;
     // Beyond the safe integers, a loop over sequences would never end.
     if (first < 1 || first > Number.MAX_SAFE_INTEGER - MAX_SEGMENT_COUNT) return;
-    const stream = this.streams.ofIhave(peer, idBytes, boot, first, 0, now);
+    const stream = this.streams.ofIhave(peer, name, first, 0, now);
     if (stream === undefined) return;
     this.large.onOffer(stream, peer, first, count, kind, now);
     this.streams.positions.markChanged(stream.position, now);

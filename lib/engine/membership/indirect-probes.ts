@@ -7,7 +7,7 @@ import type { Peer } from '../peers/peer.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { detectionMs, INDIRECT_PROBE_RATIO } from './failure-detector.js';
 import type { LocalHealth } from './local-health.js';
-import { readProbeRequest, readProbeResult, writeProbeRequest, writeProbeResult } from '../wire/probe-frames.js';
+import { readProbeResult, writeProbeRequest, writeProbeResult } from '../wire/probe-frames.js';
 
 /** Max concurrent probes for other nodes. Further requests are dropped: the requester has other helpers. */
 export const MAX_RELAYED_PROBES = 64;
@@ -53,8 +53,8 @@ export class IndirectProbes {
   }
 
   onRequest(requester: Peer, reader: MessagePackReader, now: number): void {
-    const id = readProbeRequest(reader);
-    if (id === undefined) return;
+    const id = reader.nodeId();
+    if (reader.failed) return;
     if (id === this.context.options.id) return this.answer(requester, id, true);
     const known = this.relayed.get(id);
     if (known !== undefined) {

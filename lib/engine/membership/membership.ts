@@ -11,7 +11,7 @@ import {
   recordOf,
   suspectFirst,
 } from '../base/member.js';
-import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes } from '../base/node-id.js';
+import { NODE_ID_BYTES, type NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
 import { isFresh } from '../peers/heartbeats.js';
 import { Priority } from '../peers/outbox.js';
@@ -223,10 +223,9 @@ export class Membership {
   }
 
   onPage(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
-    const next = reader.nil() ? undefined : reader.bytesOf(NODE_ID_BYTES);
+    const next = reader.nil() ? undefined : reader.nodeId();
     this.readRecords(peer, reader, length - 2, this.hasSettled(now), now);
-    if (reader.failed) return;
-    this.antiEntropy.onPage(peer, next === undefined ? undefined : nodeIdFromBytes(next), now);
+    if (!reader.failed) this.antiEntropy.onPage(peer, next, now);
   }
 
   check(): void {

@@ -1,8 +1,8 @@
-import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
+import { type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import { Frame } from './frame.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
-import { readZones, writeZones } from './segment-frame.js';
+import { readZones } from './segment-frame.js';
 
 /** Listeners that one poll can name. */
 export const MAX_LEFT_BEHIND = 16;
@@ -56,60 +56,38 @@ export interface Progress {
 
 export function writePoll(writer: MessagePackWriter, poll: Poll): Uint8Array {
   const { origin, round, sequence, held, leftBehind, zones } = poll;
-  writer.reset();
-  writer.array(7);
-  writer.uint(Frame.poll);
-  writer.bytes(nodeIdToBytes(origin));
-  writer.uint(round);
-  writer.uint(sequence);
-  writer.uint(held);
-  writer.array(leftBehind.length);
-  for (const id of leftBehind) writer.bytes(nodeIdToBytes(id));
-  if (zones === undefined) writer.nil();
-  else writeZones(writer, zones);
-  return writer.take();
+  const ids = leftBehind.map(nodeIdToBytes);
+  return writer.frame([Frame.poll, nodeIdToBytes(origin), round, sequence, held, ids, zones]);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
 export function readPoll(reader: MessagePackReader): Poll | undefined {
-  const origin = readId(reader);
+  const origin = reader.nodeId();
   const round = reader.uint();
   const sequence = reader.uint();
   const held = reader.uint();
   const length = reader.array();
   if (length > MAX_LEFT_BEHIND) reader.fail();
   const leftBehind: NodeId[] = [];
-  while (leftBehind.length < length && !reader.failed) leftBehind.push(readId(reader));
+  while (leftBehind.length < length && !reader.failed) leftBehind.push(reader.nodeId());
   const zones = reader.nil() ? undefined : readZones(reader);
   return reader.failed ? undefined : { origin, round, sequence, held, leftBehind, zones };
 }
 
 export function writeProgress(writer: MessagePackWriter, progress: Progress): Uint8Array {
   const { hops, origin, listener, settled, arrived, limit, eventLimit, busyMs, done, isSampled, isHandling } = progress;
-  writer.reset();
-  writer.array(progress.handlers === undefined ? 11 : 13);
-  writer.uint(Frame.progress);
-  writer.uint(hops);
-  writer.bytes(nodeIdToBytes(origin));
-  writer.bytes(nodeIdToBytes(listener));
-  writer.uint(settled);
-  writer.uint(arrived);
-  for (const value of [limit, eventLimit]) {
-    if (value > Number.MAX_SAFE_INTEGER) writer.nil();
-    else writer.uint(Math.round(value));
-  }
-  for (const value of [1_000 * busyMs, done]) writer.uint(Math.min(Number.MAX_SAFE_INTEGER, Math.round(value)));
-  writer.uint(
-    (isSampled ? FLAGS.isSampled : 0) | (isHandling ? FLAGS.isHandling : 0) | (progress.isBusy ? FLAGS.isBusy : 0),
-  );
-  for (const value of progress.handlers ?? []) writer.uint(value);
-  return writer.take();
+  const route = [hops, nodeIdToBytes(origin), nodeIdToBytes(listener)];
+  const limits = [limit, eventLimit].map(value => (value > Number.MAX_SAFE_INTEGER ? undefined : Math.round(value)));
+  const load = [1_000 * busyMs, done].map(value => Math.min(Number.MAX_SAFE_INTEGER, Math.round(value)));
+  const { isBusy, handlers = [] } = progress;
+  const flags = (isSampled ? FLAGS.isSampled : 0) | (isHandling ? FLAGS.isHandling : 0) | (isBusy ? FLAGS.isBusy : 0);
+  return writer.frame([Frame.progress, ...route, settled, arrived, ...limits, ...load, flags, ...handlers]);
 }
 
 /** Reads the elements after the type. Undefined if they are malformed. */
 export function readProgress(reader: MessagePackReader, length: number): Progress | undefined {
   const readLimit = (): number => (reader.nil() ? Infinity : reader.uint());
-  const route = { hops: reader.uint(), origin: readId(reader), listener: readId(reader) };
+  const route = { hops: reader.uint(), origin: reader.nodeId(), listener: reader.nodeId() };
   const position = { settled: reader.uint(), arrived: reader.uint(), limit: readLimit(), eventLimit: readLimit() };
   const [busyMs, done, flags] = [reader.uint() / 1_000, reader.uint(), reader.uint()];
   const handlers = length < 13 ? undefined : ([reader.uint(), reader.uint()] as const);
@@ -117,9 +95,4 @@ export function readProgress(reader: MessagePackReader, length: number): Progres
   const has = (flag: number): boolean => (flags & flag) !== 0;
   const state = { isSampled: has(FLAGS.isSampled), isHandling: has(FLAGS.isHandling), isBusy: has(FLAGS.isBusy) };
   return reader.failed ? undefined : { ...route, ...position, ...state, busyMs, done, handlers };
-}
-
-function readId(reader: MessagePackReader): NodeId {
-  const bytes = reader.bytesOf(NODE_ID_BYTES);
-  return reader.failed ? '' : nodeIdFromBytes(bytes);
 }

@@ -25,7 +25,7 @@ export const Frame = {
   pathChallenge: 9,
   /** `[10, token]`. */
   pathResponse: 10,
-  /** `[11, origin, boot, mode, from]`: sets a stream's `ForwardingMode`, starting at sequence `from`. */
+  /** `[11, origin, boot, mode, from]`: sets a stream's `ForwardingMode`, starting at sequence `from` unless that is 0. */
   forwardingMode: 11,
   /** `[12, origin, boot, first, count, kind]`: offers a large message, which the sender forwards on request. */
   offer: 12,

@@ -35,16 +35,8 @@ export interface HelloPayload {
 }
 
 /** `[zone, incarnation, advertised or nil, capabilities]`; the last may be absent. */
-export function encodeHelloPayload(payload: HelloPayload): Uint8Array {
-  const writer = new MessagePackWriter(128);
-  writer.array(4);
-  writer.text(payload.zone);
-  writer.uint(payload.incarnation);
-  const endpoint = payload.advertised === undefined ? undefined : encodeEndpoint(payload.advertised);
-  if (endpoint === undefined) writer.nil();
-  else writer.bytes(endpoint);
-  writer.uint(payload.capabilities);
-  return writer.take();
+export function encodeHelloPayload({ zone, incarnation, advertised, capabilities }: HelloPayload): Uint8Array {
+  return new MessagePackWriter(128).frame([zone, incarnation, advertised && encodeEndpoint(advertised), capabilities]);
 }
 
 /** Undefined when malformed. Further elements of a later version are passed over. */
@@ -54,10 +46,9 @@ export function decodeHelloPayload(bytes: Uint8Array): HelloPayload | undefined 
   const length = reader.array();
   const zone = reader.text(MAX_ZONE_BYTES);
   const incarnation = reader.uint();
-  const endpointBytes = reader.nil() ? undefined : reader.bytes();
+  const advertised = reader.nil() ? undefined : decodeEndpoint(reader.bytes());
   const capabilities = length > 3 ? reader.uint() : 0;
   if (reader.failed || length < 3 || incarnation > MAX_INCARNATION) return undefined;
-  const advertised = endpointBytes === undefined ? undefined : decodeEndpoint(endpointBytes);
   return { zone, incarnation, advertised, capabilities };
 }
 

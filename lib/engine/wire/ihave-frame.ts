@@ -1,16 +1,13 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
 import { NODE_ID_BYTES } from '../base/node-id.js';
 import { Frame, type StreamName } from './frame.js';
-import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
 
 const HEADER_BYTES = 4;
 const MAX_ENTRY_BYTES = 2 + NODE_ID_BYTES + 9 + 9 + 9;
 
 /** A stream's newest local segment and its arrival time. */
-interface IhaveEntry {
-  readonly idBytes: Uint8Array;
-  readonly boot: number;
+interface IhaveEntry extends StreamName {
   readonly newest: number;
   readonly newestAt: number;
 }
@@ -36,17 +33,4 @@ export function* writeIhaves(
     }
     yield writer.take();
   }
-}
-
-/** The next of a frame's entries; undefined if it is malformed. */
-export function readIhaveEntry(
-  reader: MessagePackReader,
-): (StreamName & { newest: number; ageMs: number }) | undefined {
-  const entry = {
-    idBytes: reader.bytesOf(NODE_ID_BYTES),
-    boot: reader.uint(),
-    newest: reader.uint(),
-    ageMs: reader.uint() / 1_000,
-  };
-  return reader.failed ? undefined : entry;
 }

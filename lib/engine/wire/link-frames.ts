@@ -24,18 +24,8 @@ interface ReportFrame {
 }
 
 /** `[1, token, roles, digest]`, or the reply with type 2. */
-export function writeHeartbeat(
-  writer: MessagePackWriter,
-  type: number,
-  { token, roles, digest }: Heartbeat,
-): Uint8Array {
-  writer.reset();
-  writer.array(4);
-  writer.uint(type);
-  writer.uint(token);
-  writer.uint(roles);
-  writer.uint(digest);
-  return writer.take();
+export function writeHeartbeat(writer: MessagePackWriter, type: number, heartbeat: Heartbeat): Uint8Array {
+  return writer.frame([type, heartbeat.token, heartbeat.roles, heartbeat.digest]);
 }
 
 export function readHeartbeat(reader: MessagePackReader): Heartbeat | undefined {
@@ -69,11 +59,7 @@ export function readReport(reader: MessagePackReader): ReportFrame | undefined {
 
 /** The challenge `[9, token]`, or the response with type 10. */
 export function writePathToken(writer: MessagePackWriter, type: number, token: Uint8Array): Uint8Array {
-  writer.reset();
-  writer.array(2);
-  writer.uint(type);
-  writer.bytes(token);
-  return writer.take();
+  return writer.frame([type, token]);
 }
 
 export function readPathToken(reader: MessagePackReader): Uint8Array | undefined {

@@ -1,6 +1,5 @@
-import { Frame } from './frame.js';
+import { Frame, type StreamName } from './frame.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
-import { type StreamIdentity, writeZones } from './segment-frame.js';
 
 /** Consecutive sequences of messages that are restricted to the same zones. */
 export interface Scope {
@@ -12,18 +11,9 @@ export interface Scope {
 /** `[26, hops, origin, boot, sequence, span, zones]`. `readMarker` reads it. */
 export function writeMarker(
   writer: MessagePackWriter,
-  { idBytes, boot }: StreamIdentity,
+  { idBytes, boot }: StreamName,
   { first, last, zones }: Scope,
   hops: number,
 ): Uint8Array {
-  writer.reset();
-  writer.array(7);
-  writer.uint(Frame.marker);
-  writer.uint(hops);
-  writer.bytes(idBytes);
-  writer.uint(boot);
-  writer.uint(first);
-  writer.uint(last - first + 1);
-  writeZones(writer, zones);
-  return writer.take();
+  return writer.frame([Frame.marker, hops, idBytes, boot, first, last - first + 1, zones]);
 }

@@ -1,5 +1,5 @@
 import { MAX_INCARNATION, MAX_SUSPECTERS, MEMBER_STATES, type MemberRecord, NOBODY } from '../base/member.js';
-import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
+import { NODE_ID_BYTES, type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import { decodeEndpoint, encodeEndpoint } from './endpoint-codec.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
@@ -29,9 +29,7 @@ export function writeMemberRecord(writer: MessagePackWriter, record: MemberRecor
   writer.bytes(nodeIdToBytes(record.id));
   writer.uint(record.incarnation);
   writer.uint(MEMBER_STATES.indexOf(record.state));
-  const endpoint = record.endpoint === undefined ? undefined : encodeEndpoint(record.endpoint);
-  if (endpoint === undefined) writer.nil();
-  else writer.bytes(endpoint);
+  writer.value(record.endpoint && encodeEndpoint(record.endpoint));
   writer.text(record.zone);
   for (const suspecter of suspectedBy) writer.bytes(nodeIdToBytes(suspecter));
 }
@@ -42,17 +40,16 @@ export function writeMemberRecord(writer: MessagePackWriter, record: MemberRecor
  */
 export function readMemberRecord(reader: MessagePackReader): MemberRecord | undefined {
   const elements = reader.array();
-  const id = reader.bytesOf(NODE_ID_BYTES);
+  const id = reader.nodeId();
   const incarnation = reader.uint();
   const state = MEMBER_STATES[reader.uint()];
-  const endpointBytes = reader.nil() ? undefined : reader.bytes();
+  const endpoint = reader.nil() ? undefined : decodeEndpoint(reader.bytes());
   const zone = reader.text(MAX_ZONE_BYTES);
   if (incarnation > MAX_INCARNATION || elements < ELEMENTS) reader.fail();
   const suspectedBy = state === 'suspect' ? readSuspectedBy(reader, elements - ELEMENTS) : NOBODY;
   reader.skip(elements - ELEMENTS - suspectedBy.length);
   if (reader.failed || state === undefined) return undefined;
-  const endpoint = endpointBytes === undefined ? undefined : decodeEndpoint(endpointBytes);
-  const record = { id: nodeIdFromBytes(id), incarnation, state, endpoint, zone };
+  const record = { id, incarnation, state, endpoint, zone };
   return suspectedBy.length === 0 ? record : { ...record, suspectedBy };
 }
 
@@ -60,7 +57,7 @@ export function readMemberRecord(reader: MessagePackReader): MemberRecord | unde
 function readSuspectedBy(reader: MessagePackReader, elements: number): NodeId[] {
   const suspectedBy: NodeId[] = [];
   while (suspectedBy.length < Math.min(elements, MAX_SUSPECTERS) && reader.isAtBytesOf(NODE_ID_BYTES)) {
-    suspectedBy.push(nodeIdFromBytes(reader.bytes()));
+    suspectedBy.push(reader.nodeId());
   }
   if (suspectedBy.length === 0) reader.fail();
   return suspectedBy;

@@ -34,11 +34,7 @@ export function writeUpdates(
 
 /** Requests the members whose ids follow `after`, or the first ones if it is undefined. */
 export function writeMembersRequest(writer: MessagePackWriter, after: NodeId | undefined): Uint8Array {
-  writer.reset();
-  writer.array(2);
-  writer.uint(Frame.membersRequest);
-  writer.bytes(after === undefined ? FIRST_PAGE : nodeIdToBytes(after));
-  return writer.take();
+  return writer.frame([Frame.membersRequest, after === undefined ? FIRST_PAGE : nodeIdToBytes(after)]);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { isWrittenAs } from '../base/ascii.js';
+import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes } from '../base/node-id.js';
 
 /**
  * Reads MessagePack values one after the other, in place. It never throws: a value of another type than asked for, or
@@ -92,6 +93,11 @@ export class MessagePackReader {
     if (value.length === length) return value;
     this.fail();
     return EMPTY;
+  }
+
+  /** Empty if the value is no node id. */
+  nodeId(): NodeId {
+    return nodeIdFromBytes(this.bytesOf(NODE_ID_BYTES));
   }
 
   /** Reads a string of at most `limit` bytes. Rejects invalid UTF-8, which would change and grow when re-encoded. */

@@ -1,3 +1,6 @@
+/** Undefined stands for nil. */
+type Value = number | string | Uint8Array | undefined | readonly Value[];
+
 /**
  * Writes MessagePack values one after the other. Only what frames are made of: arrays, unsigned integers, binary, text
  * and nil. Frames have fixed shapes, so writing them field by field needs no object tree. They are cut from slabs, one
@@ -56,6 +59,22 @@ export class MessagePackWriter {
   /** Bytes written since `reset`. */
   get length(): number {
     return this.position - this.start;
+  }
+
+  /** Returns a whole frame. Frames that carry data are written field by field instead, to avoid the array. */
+  frame(elements: readonly Value[]): Uint8Array {
+    this.reset();
+    this.value(elements);
+    return this.take();
+  }
+
+  value(value: Value): void {
+    if (typeof value === 'number') return this.uint(value);
+    if (typeof value === 'string') return this.text(value);
+    if (value === undefined) return this.nil();
+    if (ArrayBuffer.isView(value)) return this.bytes(value);
+    this.array(value.length);
+    for (const element of value) this.value(element);
   }
 
   array(length: number): void {

@@ -22,14 +22,8 @@ export function writeNack(
   ranges: readonly number[],
   hops?: number,
 ): Uint8Array {
-  writer.reset();
-  writer.array((hops === undefined ? 3 : 4) + ranges.length);
-  writer.uint(hops === undefined ? Frame.nack : Frame.relayRequest);
-  if (hops !== undefined) writer.uint(hops);
-  writer.bytes(idBytes);
-  writer.uint(boot);
-  for (const value of ranges) writer.uint(value);
-  return writer.take();
+  const head = hops === undefined ? [Frame.nack] : [Frame.relayRequest, hops];
+  return writer.frame([...head, idBytes, boot, ...ranges]);
 }
 
 /** Undefined if malformed. */

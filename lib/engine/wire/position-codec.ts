@@ -1,4 +1,4 @@
-import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
+import { type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
 import { Frame } from './frame.js';
@@ -30,22 +30,16 @@ const TRACKED = 2;
 const MAX_SEQUENCE = 2 ** 52;
 
 /** `[origin, boot, highest, age, settled, expired, baseline, flags]`: 74 bytes at most, typically 36. */
-export function writePositionRecord(writer: MessagePackWriter, record: PositionRecord): void {
-  writer.array(ELEMENTS);
-  writer.bytes(nodeIdToBytes(record.id));
-  writer.uint(record.boot);
-  writer.uint(record.highest);
-  writer.uint(record.ageMs);
-  writer.uint(record.settled);
-  writer.uint(record.expired);
-  writer.uint(record.baseline);
-  writer.uint((record.isExact ? EXACT : 0) | (record.isTracked ? TRACKED : 0));
+export function positionElements(record: PositionRecord): (Uint8Array | number)[] {
+  const { id, boot, highest, ageMs, settled, expired, baseline } = record;
+  const flags = (record.isExact ? EXACT : 0) | (record.isTracked ? TRACKED : 0);
+  return [nodeIdToBytes(id), boot, highest, ageMs, settled, expired, baseline, flags];
 }
 
 /** Undefined when the record is malformed, which fails the reader, or when its sequences contradict each other. */
 export function readPositionRecord(reader: MessagePackReader): PositionRecord | undefined {
   const length = reader.array();
-  const id = nodeIdFromBytes(reader.bytesOf(NODE_ID_BYTES));
+  const id = reader.nodeId();
   const boot = reader.uint();
   const highest = reader.uint();
   const ageMs = reader.uint();
@@ -66,13 +60,7 @@ export function writePositions(
   pageId: number,
   records: readonly PositionRecord[],
 ): Uint8Array {
-  writer.reset();
-  writer.array(3);
-  writer.uint(Frame.positions);
-  writer.uint(pageId);
-  writer.array(records.length);
-  for (const record of records) writePositionRecord(writer, record);
-  return writer.take();
+  return writer.frame([Frame.positions, pageId, records.map(positionElements)]);
 }
 
 /** Calls `onRecord` for each valid record, and returns the page's id. Undefined if malformed. */
@@ -98,13 +86,7 @@ interface PositionsAck {
 
 /** `[21, page, memberFor, received]` */
 export function writePositionsAck(writer: MessagePackWriter, ack: PositionsAck): Uint8Array {
-  writer.reset();
-  writer.array(4);
-  writer.uint(Frame.positionsAck);
-  writer.uint(ack.pageId);
-  writer.uint(ack.memberForMs);
-  writer.uint(ack.received);
-  return writer.take();
+  return writer.frame([Frame.positionsAck, ack.pageId, ack.memberForMs, ack.received]);
 }
 
 /** Undefined if malformed. */

@@ -1,7 +1,7 @@
 import { readUint32, writeUint64 } from '../base/byte-order.js';
 import { NODE_ID_BYTES, sameNodeId } from '../base/node-id.js';
 import sodium from '../base/sodium.cjs';
-import { Frame } from './frame.js';
+import { Frame, type StreamName } from './frame.js';
 import { MAX_ZONE_BYTES } from './member-codec.js';
 import { MessagePackReader } from './message-pack-reader.js';
 import { type MessagePackWriter, uintSize } from './message-pack-writer.js';
@@ -100,9 +100,7 @@ const READERS: Readonly<Record<number, typeof readSegment>> = {
   [Frame.marker]: readMarker,
 };
 
-export interface StreamIdentity {
-  readonly idBytes: Uint8Array;
-  readonly boot: number;
+export interface StreamIdentity extends StreamName {
   readonly tag: number;
 }
 

@@ -1,5 +1,5 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
-import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes, nodeIdToBytes } from '../base/node-id.js';
+import { type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import { Frame } from './frame.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
@@ -122,8 +122,8 @@ export function writeRelayed(writer: MessagePackWriter, { from, to, flags, frame
 
 /** Reads the elements after the type. Undefined if they are malformed. */
 export function readRelayed(reader: MessagePackReader): Relayed | undefined {
-  const from = nodeIdFromBytes(reader.bytesOf(NODE_ID_BYTES));
-  const to = nodeIdFromBytes(reader.bytesOf(NODE_ID_BYTES));
+  const from = reader.nodeId();
+  const to = reader.nodeId();
   const flags = reader.uint();
   const frame = reader.bytes();
   if (frame.length > MAX_FRAME_BYTES - RELAY_OVERHEAD) reader.fail();

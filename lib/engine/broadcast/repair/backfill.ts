@@ -3,18 +3,14 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
+import { Frame } from '../../wire/frame.js';
 import type { MessagePackReader } from '../../wire/message-pack-reader.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import type { Streams } from '../stream/streams.js';
 import { chooseHolder } from './holder-selection.js';
 import { REPAIR_RETRY_ROUND_TRIPS, type Retransmission } from './retransmission.js';
-import {
-  readBackfillReply,
-  readBackfillRequest,
-  writeBackfillReply,
-  writeBackfillRequest,
-} from '../../wire/stream-control-frames.js';
+import { readStreamControl, writeStreamControl } from '../../wire/stream-control-frames.js';
 
 /**
  * Delay before the first request, ms. A shorter one requests segments that were only reordered; a longer one delays
@@ -68,22 +64,22 @@ export class Backfill {
 
   /** A node that cannot answer stays silent, and the requester tries another. */
   onRequest(peer: Peer, reader: MessagePackReader, now: number): void {
-    const request = readBackfillRequest(reader);
-    const stream = request && this.streams.table.findBoot(request);
-    if (request === undefined || stream === undefined) return;
-    const { before, ageMs } = request;
+    const [name, before, ageMs] = readStreamControl(reader);
+    const stream = reader.failed ? undefined : this.streams.table.findBoot(name);
+    if (stream === undefined) return;
     const count = this.cache.countSince(stream, before, now - ageMs);
     if (count > 0 || this.knowsOfNone(stream, before, ageMs, now)) {
-      this.peers.send(peer, Priority.control, writeBackfillReply(this.context.writer, stream, before, count));
+      const frame = writeStreamControl(this.context.writer, Frame.backfillReply, stream, before, count);
+      this.peers.send(peer, Priority.control, frame);
     }
   }
 
   /** Returns the stream if its start is now known. */
   onReply(reader: MessagePackReader, now: number): OriginStream | undefined {
-    const reply = readBackfillReply(reader);
-    const stream = reply && this.streams.table.findBoot(reply);
-    if (reply === undefined || stream === undefined) return undefined;
-    const { before, count } = reply;
+    const [name, before, count] = readStreamControl(reader);
+    if (count >= before) reader.fail();
+    const stream = reader.failed ? undefined : this.streams.table.findBoot(name);
+    if (stream === undefined) return undefined;
     const query = this.queries.get(stream);
     if (query === undefined) return undefined;
     const { expectedFrom } = stream.window;
@@ -102,7 +98,8 @@ export class Backfill {
     const peer = chooseHolder(this.peers.broadcastLinks, stream, wanted, query.attempts++);
     if (peer !== undefined) {
       const ageMs = Math.floor(this.streams.expectedSpanMs(now));
-      this.peers.send(peer, Priority.control, writeBackfillRequest(this.context.writer, stream, expectedFrom, ageMs));
+      const frame = writeStreamControl(this.context.writer, Frame.backfillRequest, stream, expectedFrom, ageMs);
+      this.peers.send(peer, Priority.control, frame);
       this.context.counters.backfillsRequested++;
     }
     const roundTripsMs = REPAIR_RETRY_ROUND_TRIPS * (peer?.roundTrip.smoothedMs ?? 0);

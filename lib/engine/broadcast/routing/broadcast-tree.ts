@@ -3,7 +3,7 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { ForwardingMode } from '../../wire/frame.js';
+import { ForwardingMode, Frame } from '../../wire/frame.js';
 import { mayHold } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
 import { ArrivalTimes, MIN_COMPARISONS } from '../stream/arrival-times.js';
@@ -11,7 +11,7 @@ import { LARGE_TREE_IDLE_MS, type OriginStream, type StreamLink } from '../strea
 import { isLargeInFlight } from '../stream/queued-segments.js';
 import { sendModeOf } from '../stream/send-mode.js';
 import { chooseEagerPeers, chooseLazyPeers } from './peer-selection.js';
-import { writeForwardingMode } from '../../wire/stream-control-frames.js';
+import { writeStreamControl } from '../../wire/stream-control-frames.js';
 
 /**
  * Heat is a leaky bucket: plus one per small segment, minus one per `COOLING_MS`. A stream builds a tree from
@@ -360,7 +360,8 @@ export class BroadcastTree {
     link.receiveMode = mode;
     link.recordModeSent(now);
     stream.routing.modeRequested();
-    this.peers.send(peer, Priority.control, writeForwardingMode(this.context.writer, stream, mode, from));
+    const frame = writeStreamControl(this.context.writer, Frame.forwardingMode, stream, mode, from);
+    this.peers.send(peer, Priority.control, frame);
   }
 
   /** The links that can be sources. While the messages are restricted, those of other zones have nothing to offer. */

@@ -8,7 +8,7 @@ import type { OriginTable } from '../stream/origin-table.js';
 import { LEASE_MS, sendModeOf } from '../stream/send-mode.js';
 import type { IhaveSender } from './ihave-sender.js';
 import type { LargeMessages } from './large-messages.js';
-import { readForwardingMode } from '../../wire/stream-control-frames.js';
+import { readStreamControl } from '../../wire/stream-control-frames.js';
 
 /** Min time between cache scans for one link's grafts, ms. If longer, a repeated graft falls back to NACKs. */
 export const MIN_SERVICE_MS = 50;
@@ -34,15 +34,15 @@ export class ForwardingRequests {
   ) {}
 
   onRequest(peer: Peer, reader: MessagePackReader, now: number): void {
-    const request = readForwardingMode(reader);
-    const stream = request && this.origins.findBoot(request);
-    if (request === undefined || stream === undefined) return;
-    const { mode, from } = request;
+    const [name, mode, from] = readStreamControl(reader);
+    const stream = reader.failed ? undefined : this.origins.findBoot(name);
+    // Higher modes are those of a later version.
+    if (stream === undefined || mode > ForwardingMode.silent) return;
     const link = stream.link(peer);
     const before = sendModeOf(stream, peer, now);
     if (peer.isBorder) link.lease(mode <= ForwardingMode.eager, now + LEASE_MS);
     else {
-      link.sendMode = mode;
+      link.sendMode = mode as ForwardingMode;
       stream.routing.modeRequested();
     }
     // A link that was already pruned has nothing to retract.

@@ -5,7 +5,7 @@ import { CACHE_BYTES } from '../../context/engine-options.js';
 import { Priority, SEGMENTED_RATIO } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { ForwardingMode } from '../../wire/frame.js';
+import { ForwardingMode, Frame } from '../../wire/frame.js';
 import { MAX_SEGMENT_COUNT, restrictionOf, type Segment } from '../../wire/segment-frame.js';
 import { roundTripMs } from '../repair/holder-selection.js';
 import type { Retransmission } from '../repair/retransmission.js';
@@ -14,7 +14,7 @@ import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import { CACHE_SEGMENTS } from '../stream/segment-cache.js';
 import { isWithheld, sendModeOf } from '../stream/send-mode.js';
 import type { BroadcastTree } from './broadcast-tree.js';
-import { OfferKind, writeOffer } from '../../wire/stream-control-frames.js';
+import { OfferKind, writeStreamControl } from '../../wire/stream-control-frames.js';
 
 /**
  * Min time without a segment before a large message has stalled, ms. A shorter time causes needless grafts; a longer
@@ -169,7 +169,8 @@ export class LargeMessages {
       lacking.sort((a, b) => Number(a.isUnresponsive) - Number(b.isUnresponsive) || roundTripMs(a) - roundTripMs(b));
     }
     for (const peer of lacking) {
-      const frame = writeOffer(this.context.writer, stream, first, count, plain-- > 0 ? kind : OfferKind.standby);
+      const offered = plain-- > 0 ? kind : OfferKind.standby;
+      const frame = writeStreamControl(this.context.writer, Frame.offer, stream, first, count, offered);
       this.peers.send(peer, Priority.control, frame);
     }
   }

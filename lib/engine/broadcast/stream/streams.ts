@@ -2,6 +2,7 @@ import { type NodeId, nodeIdFromBytes, nodeIdToBytes, sameNodeId } from '../../b
 import type { EngineContext } from '../../context/engine-context.js';
 import type { MemberTable } from '../../membership/member-table.js';
 import type { Peer } from '../../peers/peer.js';
+import type { StreamName } from '../../wire/frame.js';
 import type { Segment } from '../../wire/segment-frame.js';
 import { REPAIR_HORIZON_MS } from './gap.js';
 import { LARGE_TREE_IDLE_MS, ORIGIN_IDLE_MS, OriginStream } from './origin-stream.js';
@@ -105,14 +106,8 @@ export class Streams {
   }
 
   /** The stream that an IHAVE names. Undefined if it is of an earlier boot or predates this node's join. */
-  ofIhave(
-    peer: Peer,
-    idBytes: Uint8Array,
-    boot: number,
-    newest: number,
-    ageMs: number,
-    now: number,
-  ): OriginStream | undefined {
+  ofIhave(peer: Peer, name: StreamName, newest: number, ageMs: number, now: number): OriginStream | undefined {
+    const { idBytes, boot } = name;
     const stream = this.table.find(idBytes);
     if (stream !== undefined && (stream === this.own || stream.boot >= boot)) {
       return stream.boot === boot ? stream : undefined;

@@ -2,11 +2,11 @@ import { Timer } from '../../base/timer-heap.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
-import { ForwardingMode, ORIGIN_CLASSES } from '../../wire/frame.js';
+import { ForwardingMode, Frame, ORIGIN_CLASSES } from '../../wire/frame.js';
 import { roundTripMs } from '../repair/holder-selection.js';
 import type { OriginStream, StreamLink } from '../stream/origin-stream.js';
 import { LEASE_MS } from '../stream/send-mode.js';
-import { writeForwardingMode } from '../../wire/stream-control-frames.js';
+import { writeStreamControl } from '../../wire/stream-control-frames.js';
 
 /** A stream has stalled when nothing arrives for this long, ms. A sender that waits for a report pauses for a round trip. */
 export const STALL_MS = 100;
@@ -97,7 +97,8 @@ export class BridgeFailover {
     if (mode === ForwardingMode.eager && (link.peer.roles.bridgeClasses & link.stream.originClass) === 0)
       this.grafted.set(link, 0);
     else this.grafted.delete(link);
-    this.peers.send(link.peer, Priority.control, writeForwardingMode(this.context.writer, link.stream, mode, from));
+    const frame = writeStreamControl(this.context.writer, Frame.forwardingMode, link.stream, mode, from);
+    this.peers.send(link.peer, Priority.control, frame);
   }
 }
 

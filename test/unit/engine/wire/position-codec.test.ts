@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
-import { readPositionRecord, writePositionRecord } from '../../../../lib/engine/wire/position-codec.js';
+import { positionElements, readPositionRecord } from '../../../../lib/engine/wire/position-codec.js';
 
 const ID = new Uint8Array(16).fill(0xab);
 
@@ -31,7 +31,7 @@ it('reads what was written, in at most 74 bytes, and refuses every truncation', 
   fc.assert(
     fc.property(records, fc.nat(), (record, cut) => {
       const writer = new MessagePackWriter(128);
-      writePositionRecord(writer, record);
+      writer.value(positionElements(record));
       const bytes = writer.take();
       expect(bytes.length).toBeLessThanOrEqual(74);
       expect(read(bytes).record).toEqual(record);
