@@ -37,7 +37,7 @@ export function addressPrefix(bytes: Uint8Array): string {
     : String.fromCharCode(...bytes.subarray(0, 7));
 }
 
-function isMappedIpv4(bytes: Uint8Array): boolean {
+export function isMappedIpv4(bytes: Uint8Array): boolean {
   for (let i = 0; i < 10; i++) if (bytes[i] !== 0) return false;
   return bytes[10] === 0xff && bytes[11] === 0xff;
 }

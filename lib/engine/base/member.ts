@@ -1,5 +1,5 @@
 import { type Endpoint, isLoopback } from './endpoint.js';
-import type { NodeId } from './node-id.js';
+import { idWord, type NodeId } from './node-id.js';
 
 /**
  * Member states, in rising precedence at equal incarnation. Only the member itself can return to `up`, by raising its
@@ -70,10 +70,7 @@ export function mergeStatuses(held: MemberStatus, update: MemberStatus): Require
 }
 
 /** Whether a record with `incarnation` and `state` replaces one with those of `held`. */
-export function supersedes(
-  update: Pick<MemberRecord, 'incarnation' | 'state'>,
-  held: Pick<MemberRecord, 'incarnation' | 'state'>,
-): boolean {
+export function supersedes(update: MemberStatus, held: MemberStatus): boolean {
   if (update.incarnation !== held.incarnation) return update.incarnation > held.incarnation;
   return MEMBER_STATES.indexOf(update.state) > MEMBER_STATES.indexOf(held.state);
 }
@@ -126,19 +123,6 @@ export function asSeenFromHere(reported: MemberRecord, sender: Endpoint): Member
 export function isLive(state: MemberState): boolean {
   return state === 'up' || state === 'suspect';
 }
-
-/** The first 32 bits of an id, parsed without allocating. Ids are random, so this serves as a hash. */
-export function idWord(id: NodeId): number {
-  let word = 0;
-  for (let i = 0; i < 8; i++) {
-    const code = id.charCodeAt(i);
-    // The codes of `a` to `f` end in 1 to 6.
-    word = (word << 4) | ((code & 15) + (code > DIGIT_9 ? 9 : 0));
-  }
-  return word >>> 0;
-}
-
-const DIGIT_9 = '9'.charCodeAt(0);
 
 /** 32-bit hash of a live record. The XOR of these hashes is the member table's digest. */
 export function recordHash(id: NodeId, incarnation: number): number {

@@ -62,3 +62,22 @@ const LOWER_A = 0x61;
 export function idPrefix(idBytes: Uint8Array): number {
   return idBytes[0]! | (idBytes[1]! << 8) | (idBytes[2]! << 16) | (idBytes[3]! << 24);
 }
+
+/** The first 32 bits of an id, parsed without allocating. Ids are random, so this serves as a hash. */
+export function idWord(id: NodeId): number {
+  let word = 0;
+  for (let i = 0; i < 8; i++) word = (word << 4) | digitAt(id, i);
+  return word >>> 0;
+}
+
+/** Position in a sorted list of the first id greater than this one; its length when there is none. */
+export function positionAfter(id: NodeId, ring: readonly { readonly id: NodeId }[]): number {
+  let low = 0;
+  let high = ring.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (ring[middle]!.id > id) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,5 +1,6 @@
 import { Fifo } from '../base/fifo.js';
 import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
+import { randomUnit } from '../base/random.js';
 import { TimerHeap } from '../base/timer-heap.js';
 import { MessagePackWriter } from '../wire/message-pack-writer.js';
 import { Counters } from './counters.js';
@@ -20,4 +21,9 @@ export class EngineContext {
   readonly writer = new MessagePackWriter(2 * NETWORK_DATAGRAM_BYTES, () => new ArrayBuffer(FRAME_SLAB_BYTES));
 
   constructor(readonly options: EngineOptions) {}
+
+  /** Varies a delay by up to 25 %, so that nodes do not act in step. */
+  jittered(ms: number): number {
+    return ms * (0.75 + 0.5 * randomUnit(this.options.random));
+  }
 }

@@ -5,25 +5,38 @@ import type { Progress } from '../wire/flow-frames.js';
 
 /** Events that the engine reports to its host, in order. */
 export type EngineEvent =
-  | BroadcastEvent
-  | ChannelEvent
-  | UnicastEvent
-  | UnicastPathEvent
-  | UnicastRelayedEvent
-  | UnicastFailedEvent
-  | MessageLostEvent
-  | MissedEvent
-  | GapSkippedEvent
-  | UndeliveredEvent
-  | ProgressEvent
-  | LeftBehindEvent
-  | MemberEvent
-  | ReadinessEvent
-  | SeedVacantEvent
-  | NoKeyFitsEvent
-  | ClockSkewEvent
-  | NarrowPathEvent
-  | RunsDroppedEvent;
+  BroadcastEvent | ChannelEvent | UnicastEvent | MissedEvent | MemberEvent | Readonly<PlainEvent>;
+
+type PlainEvent =
+  /** A partly received message was discarded. */
+  | { type: 'message_lost'; message: LostMessage }
+  /** The events that follow have overtaken a gap that was only just reported. */
+  | { type: 'gap_skipped' }
+  /** Own messages were discarded before any peer had confirmed them. */
+  | { type: 'undelivered'; count: number }
+  /** A listener's report on this node's broadcasts. */
+  | { type: 'progress'; progress: Progress }
+  /** An origin has stopped waiting for this node. Repeated while that lasts. */
+  | { type: 'left_behind'; origin: NodeId }
+  /** The node gained its first feed and subscriber, or lost the last. */
+  | { type: 'ready' | 'unready' }
+  /** No live member is known at a seed's address, so its name may need resolving again. */
+  | { type: 'seed_vacant' }
+  /** No key opens the handshake-sized datagrams from this endpoint. Emitted at most every 10 s. */
+  | { type: 'no_key_fits'; endpoint: Endpoint }
+  /** A node with a valid key exceeded the clock skew limit. Emitted at most every 10 s. */
+  | { type: 'clock_skew'; endpoint: Endpoint; skewMs: number }
+  /**
+   * The path to a peer drops datagrams above `maxBytes`, which is too small for a full segment. Once per path and size.
+   */
+  | { type: 'narrow_path'; id: NodeId; endpoint: Endpoint; maxBytes: number }
+  /** The path to a peer drops runs of datagrams, but passes single ones. Once per peer. */
+  | { type: 'runs_dropped'; id: NodeId }
+  | { type: 'unicast_path'; id: NodeId; state: PathState }
+  /** The direct path to a member is cut while a relay carries its stream, or it works again. */
+  | { type: 'unicast_relayed'; id: NodeId; isCut: boolean }
+  /** Messages to a member cannot be delivered, and the host must abandon them. `replaced`: another node has its address. */
+  | { type: 'unicast_failed'; id: NodeId; reason: 'unsupported' | 'unreachable' | 'replaced' };
 
 /**
  * Metadata of a received broadcast.
@@ -109,12 +122,6 @@ const NO_BYTES = new Uint8Array(0);
 let viewed: Uint8Array = NO_BYTES;
 let { buffer: memory, byteOffset: offset } = viewed;
 
-/** A partly received message was discarded. */
-interface MessageLostEvent {
-  readonly type: 'message_lost';
-  readonly message: LostMessage;
-}
-
 /**
  * A segmented message that was discarded before it was complete.
  *
@@ -174,29 +181,6 @@ export interface MissedEvent extends MissedInfo {
   readonly channel?: string | null | undefined;
 }
 
-/** The events that follow have overtaken a gap that was only just reported. */
-interface GapSkippedEvent {
-  readonly type: 'gap_skipped';
-}
-
-/** Own messages were discarded before any peer had confirmed them. */
-interface UndeliveredEvent {
-  readonly type: 'undelivered';
-  readonly count: number;
-}
-
-/** A listener's report on this node's broadcasts. */
-interface ProgressEvent {
-  readonly type: 'progress';
-  readonly progress: Progress;
-}
-
-/** An origin has stopped waiting for this node. Repeated while that lasts. */
-interface LeftBehindEvent {
-  readonly type: 'left_behind';
-  readonly origin: NodeId;
-}
-
 /** The node that made a broadcast. Its zone is undefined as long as it is not known. */
 export interface BroadcastOrigin {
   /** The node's id, which is new at each start. */
@@ -208,45 +192,6 @@ export interface BroadcastOrigin {
 export interface MemberEvent {
   readonly type: 'up' | 'suspect' | 'down' | 'left';
   readonly member: Member;
-}
-
-/** The node gained its first feed and subscriber, or lost the last. */
-interface ReadinessEvent {
-  readonly type: 'ready' | 'unready';
-}
-
-/** No live member is known at a seed's address, so its name may need resolving again. */
-export interface SeedVacantEvent {
-  readonly type: 'seed_vacant';
-}
-
-/** No key opens the handshake-sized datagrams from this endpoint. Emitted at most every 10 s. */
-interface NoKeyFitsEvent {
-  readonly type: 'no_key_fits';
-  readonly endpoint: Endpoint;
-}
-
-/** A node with a valid key exceeded the clock skew limit. Emitted at most every 10 s. */
-interface ClockSkewEvent {
-  readonly type: 'clock_skew';
-  readonly endpoint: Endpoint;
-  readonly skewMs: number;
-}
-
-/**
- * The path to a peer drops datagrams above `maxBytes`, which is too small for a full segment. Once per path and size.
- */
-interface NarrowPathEvent {
-  readonly type: 'narrow_path';
-  readonly id: NodeId;
-  readonly endpoint: Endpoint;
-  readonly maxBytes: number;
-}
-
-/** The path to a peer drops runs of datagrams, but passes single ones. Once per peer. */
-interface RunsDroppedEvent {
-  readonly type: 'runs_dropped';
-  readonly id: NodeId;
 }
 
 /** A broadcast to a zone for which `isChannelOpen` holds. */
@@ -274,23 +219,3 @@ export interface UnicastEvent {
  * - `cut`: it has stayed silent, although other members reach it.
  */
 export type PathState = 'responsive' | 'silent' | 'cut';
-
-interface UnicastPathEvent {
-  readonly type: 'unicast_path';
-  readonly id: NodeId;
-  readonly state: PathState;
-}
-
-/** The direct path to a member is cut while a relay carries its stream, or it works again. */
-interface UnicastRelayedEvent {
-  readonly type: 'unicast_relayed';
-  readonly id: NodeId;
-  readonly isCut: boolean;
-}
-
-/** Messages to a member cannot be delivered, and the host must abandon them. `replaced`: another node has its address. */
-interface UnicastFailedEvent {
-  readonly type: 'unicast_failed';
-  readonly id: NodeId;
-  readonly reason: 'unsupported' | 'unreachable' | 'replaced';
-}

@@ -1,6 +1,6 @@
 import { type Endpoint, sameEndpoint } from '../base/endpoint.js';
 import { isLive, Member, type MemberRecord, mergeStatuses, recordHash, supersedes } from '../base/member.js';
-import type { NodeId } from '../base/node-id.js';
+import { type NodeId, positionAfter } from '../base/node-id.js';
 
 /** Max live members: well above the intended thousands. At about 400 bytes each, bounds the table to 8 MB. */
 export const MAX_MEMBERS = 20_000;
@@ -126,14 +126,7 @@ export class MemberTable {
 
   /** Position in `live` of the first id greater than this one; `live.length` when there is none. */
   positionAfter(id: NodeId): number {
-    let low = 0;
-    let high = this.ring.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.ring[middle]!.id > id) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return positionAfter(id, this.ring);
   }
 
   /** A live member, and those before and after it on the ring. */

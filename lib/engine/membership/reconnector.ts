@@ -43,7 +43,7 @@ export class Reconnector {
 
   /** A member was lost. */
   lost(now: number): void {
-    this.context.timers.setEarlier(this.timer, now + this.pause());
+    this.context.timers.setEarlier(this.timer, now + this.context.jittered(CONSIDER_MS));
   }
 
   /** All members were lost at once, and are not in the table any more. */
@@ -64,7 +64,7 @@ export class Reconnector {
     );
     const lost = table.lostCount + this.forgotten.length;
     if (lost === 0) return;
-    this.context.timers.set(this.timer, now + this.pause());
+    this.context.timers.set(this.timer, now + this.context.jittered(CONSIDER_MS));
     const { id, random } = this.context.options;
     const alive = table.live.length + 1;
     const position = table.positionAfter(id);
@@ -91,9 +91,5 @@ export class Reconnector {
       taken.add(address);
     }
     return recent;
-  }
-
-  private pause(): number {
-    return CONSIDER_MS * (0.75 + 0.5 * randomUnit(this.context.options.random));
   }
 }

@@ -3,7 +3,6 @@ import type { NodeId } from '../base/node-id.js';
 import { randomUint32, randomUnit } from '../base/random.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
-import type { SeedVacantEvent } from '../context/engine-event.js';
 import type { Dialer } from '../crypto/handshake/handshakes.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { MemberTable } from './member-table.js';
@@ -25,8 +24,6 @@ export const VACANT_SEED_MS = 2_500;
 
 /** Most seeds tried at once: a long list must not become a burst. */
 export const SEEDS_AT_ONCE = 8;
-
-const VACANT: SeedVacantEvent = { type: 'seed_vacant' };
 
 /** Dials the seeds: often until one answers, and occasionally after that. */
 export class Seeds {
@@ -115,7 +112,7 @@ export class Seeds {
     const vacant = unconnected.filter(seed => !this.isInhabited(seed, now));
     const wanted = vacant.length > 0 ? vacant : unconnected;
     if (wanted.length > 0) this.dialer.dial(now, wanted[randomUint32(random) % wanted.length]!);
-    if (vacant.length > 0) this.context.events.push(VACANT);
+    if (vacant.length > 0) this.context.events.push({ type: 'seed_vacant' });
     const chance = randomUnit(random);
     const pauseMs = vacant.length > 0 ? this.vacantPauseMs * (0.5 + chance) : REJOIN_MS * (0.9 + 0.2 * chance);
     this.context.timers.set(this.timer, now + pauseMs);

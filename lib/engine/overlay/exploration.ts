@@ -1,7 +1,7 @@
 import type { Endpoint } from '../base/endpoint.js';
 import type { Member } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
-import { randomUint32, randomUnit } from '../base/random.js';
+import { randomUint32 } from '../base/random.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { DialResult } from '../crypto/handshake/handshake-events.js';
@@ -64,8 +64,9 @@ export class Exploration {
       this.intervalMs = QUICK_PROBE_MS;
       this.quickProbes = 0;
     }
-    if (!this.isNearEnough()) this.context.timers.setEarlier(this.timer, now + this.varied(this.intervalMs));
-    else if (!this.timer.isSet) this.context.timers.set(this.timer, now + this.varied(SLOW_PROBE_MS));
+    const { timers } = this.context;
+    if (!this.isNearEnough()) timers.setEarlier(this.timer, now + this.context.jittered(this.intervalMs));
+    else if (!this.timer.isSet) timers.set(this.timer, now + this.context.jittered(SLOW_PROBE_MS));
   }
 
   /** The round trip of a member was measured, by a probe of ours or otherwise. */
@@ -87,7 +88,7 @@ export class Exploration {
     if (isHurried && ++this.quickProbes >= QUICK_PROBES) {
       this.intervalMs = Math.min(this.intervalMs * PROBE_BACKOFF, SLOW_PROBE_MS);
     }
-    this.context.timers.set(this.timer, now + this.varied(isHurried ? this.intervalMs : SLOW_PROBE_MS));
+    this.context.timers.set(this.timer, now + this.context.jittered(isHurried ? this.intervalMs : SLOW_PROBE_MS));
     this.ticked(now);
   }
 
@@ -127,9 +128,5 @@ export class Exploration {
       else second ??= member;
     }
     return second ?? third;
-  }
-
-  private varied(ms: number): number {
-    return ms * (0.75 + 0.5 * randomUnit(this.context.options.random));
   }
 }

@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/node-id.js';
+import { type NodeId, positionAfter } from '../base/node-id.js';
 import type { Strategy } from '../context/engine-options.js';
 import { best, type Candidate } from './candidate.js';
 import { chooseNearest } from './nearest.js';
@@ -20,6 +20,9 @@ export interface Selection {
  */
 export const PREFERRED_RATIO = 2 / 3;
 
+/** `hub-and-spoke` takes remote feeds only if the own zone has too few. Bridges replace some feeds on the hubs. */
+const LOCAL_SHARES = { 'hub-and-spoke': 1, 'prefer-local': PREFERRED_RATIO, 'prefer-remote': 1 - PREFERRED_RATIO };
+
 /**
  * Chooses the feeds among the candidates, which are in order of id and may all be used. The first is the predecessor on
  * the ring of ids: it keeps the graph connected and gives every node at least one subscriber. The others are the
@@ -35,50 +38,21 @@ export function selectFeeds<T extends Candidate>(
   const ring = ringPredecessor(selection.self, candidates);
   if (ring === undefined) return [];
   const slots = Math.min(selection.count, candidates.length) - 1;
-  const others = slots > 0 ? CHOOSERS[selection.strategy](selection, slots, forSlots, ring) : [];
-  return [ring, ...others];
+  if (slots <= 0) return [ring];
+  const { strategy, zone, near = new Set() } = selection;
+  if (strategy === 'uniform') return [ring, ...best(slots, forSlots, member => member !== ring)];
+  if (strategy === 'nearest') return [ring, ...chooseNearest(zone, slots, forSlots, ring, near)];
+  return [ring, ...choosePreferred(selection, slots, forSlots, ring, LOCAL_SHARES[strategy])];
 }
 
 /** The candidate with the greatest id below `self`; the greatest of all when there is none. */
 export function ringPredecessor<T extends Candidate>(self: NodeId, candidates: readonly T[]): T | undefined {
-  return candidates.at(placeOnRing(self, candidates) - 1);
+  return candidates.at(positionAfter(self, candidates) - 1);
 }
 
 /** The candidate with the least id above `self`, whose predecessor we are; the least of all when there is none. */
 export function ringSuccessor<T extends Candidate>(self: NodeId, candidates: readonly T[]): T | undefined {
-  return candidates[placeOnRing(self, candidates)] ?? candidates[0];
-}
-
-/** How many candidates have a lesser id. */
-function placeOnRing(self: NodeId, candidates: readonly Candidate[]): number {
-  let low = 0;
-  let high = candidates.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (candidates[middle]!.id < self) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-type Chooser = <T extends Candidate>(selection: Selection, slots: number, candidates: readonly T[], ring: T) => T[];
-
-const CHOOSERS: Record<Strategy, Chooser> = {
-  uniform: (_selection, slots, candidates, ring) => best(slots, candidates, member => member !== ring),
-  'hub-and-spoke': chooseLocal,
-  'prefer-local': (selection, slots, candidates, ring) =>
-    choosePreferred(selection, slots, candidates, ring, PREFERRED_RATIO),
-  'prefer-remote': (selection, slots, candidates, ring) =>
-    choosePreferred(selection, slots, candidates, ring, 1 - PREFERRED_RATIO),
-  nearest: ({ zone, near = NONE }, slots, candidates, ring) => chooseNearest(zone, slots, candidates, ring, near),
-};
-
-const NONE: ReadonlySet<NodeId> = new Set();
-
-/** Feeds of the own zone, and others only if it has too few. Bridges replace some of them on the hubs. */
-function chooseLocal<T extends Candidate>({ zone }: Selection, slots: number, candidates: readonly T[], ring: T): T[] {
-  const local = best(slots, candidates, member => member !== ring && member.zone === zone);
-  return [...local, ...best(slots - local.length, candidates, member => member !== ring && member.zone !== zone)];
+  return candidates[positionAfter(self, candidates)] ?? candidates[0];
 }
 
 /** Each slot picks local or remote by a fixed draw, and falls back to the other side if none is left. */

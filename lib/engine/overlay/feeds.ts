@@ -1,7 +1,6 @@
 import { isLoopback } from '../base/endpoint.js';
 import type { FeedHistory, Member } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
-import { randomUnit } from '../base/random.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Dialer } from '../crypto/handshake/handshakes.js';
@@ -208,7 +207,7 @@ export class Feeds {
       const delivering = [...this.nearHeld].filter(id => this.peers.get(id)?.roles.isFeedActive);
       this.nearHeld = new Set([...this.near, ...delivering]);
       this.exploration.feedsChosen(now);
-      if (!this.reviewTimer.isSet) this.context.timers.set(this.reviewTimer, now + this.reviewDelay());
+      if (!this.reviewTimer.isSet) this.context.timers.set(this.reviewTimer, now + this.context.jittered(REVIEW_MS));
     }
     this.connect(now);
     this.monitorObserver(now);
@@ -305,8 +304,7 @@ export class Feeds {
   private makeRoom(now: number): void {
     const limit = feedLimit(this.context.options.subscriptions);
     const unchosen = this.unchosen().sort((a, b) => Number(b.roles.isFeedActive) - Number(a.roles.isFeedActive));
-    let feeds = 0;
-    for (const link of this.peers.links) if (link.roles.isFeed) feeds++;
+    let feeds = this.peers.links.filter(link => link.roles.isFeed).length;
     for (; feeds >= limit && unchosen.length > 0; feeds--) this.release(unchosen.pop()!, now);
   }
 
@@ -365,7 +363,7 @@ export class Feeds {
 
   /** Replaces a far feed that is clearly the least useful. */
   private review(now: number): void {
-    this.context.timers.set(this.reviewTimer, now + this.reviewDelay());
+    this.context.timers.set(this.reviewTimer, now + this.context.jittered(REVIEW_MS));
     // A small cluster may have no replacement.
     if (this.table.live.length <= 2 * this.context.options.subscriptions) return;
     const feeds = this.peers.links.filter(link => link.roles.isFeedActive && this.chosenIds.has(link.id));
@@ -381,10 +379,6 @@ export class Feeds {
     this.restrictedUntil = Math.max(this.restrictedUntil, passedOverUntil);
     // The old feed stays until its replacement is active.
     this.membersChanged(now);
-  }
-
-  private reviewDelay(): number {
-    return REVIEW_MS * (0.75 + 0.5 * randomUnit(this.context.options.random));
   }
 }
 

@@ -1,5 +1,5 @@
 import { isObserverId, type NodeId } from '../base/node-id.js';
-import { type Strategy, usesBridges } from '../context/engine-options.js';
+import { type EngineOptions, usesBridges } from '../context/engine-options.js';
 import type { ZoneLayout } from '../peers/peer-table.js';
 import { ORIGIN_CLASSES } from '../wire/frame.js';
 import type { Candidate } from './candidate.js';
@@ -29,12 +29,7 @@ export const NO_ZONE_FEEDS: ZoneFeeds<never> = {
   bridges: new Map(),
 };
 
-interface Chooser {
-  readonly id: NodeId;
-  readonly zone: string;
-  readonly strategy: Strategy;
-  readonly subscriptions: number;
-}
+type Chooser = Pick<EngineOptions, 'id' | 'zone' | 'strategy' | 'subscriptions'>;
 
 /**
  * Derives this node's bridges from the member list. Of two zones, the larger subscribes to the smaller, and its members

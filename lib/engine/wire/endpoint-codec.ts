@@ -1,4 +1,5 @@
-import { addressToBytes, writeIpv4 } from '../base/address-bytes.js';
+import { addressToBytes, isMappedIpv4, writeIpv4 } from '../base/address-bytes.js';
+import { readUint, writeUint } from '../base/byte-order.js';
 import type { Endpoint } from '../base/endpoint.js';
 
 /** Bytes of an endpoint on the wire: the address (IPv4 4, IPv6 16) and the port, big endian. */
@@ -16,8 +17,7 @@ export function encodeEndpoint({ address, port }: Endpoint): Uint8Array | undefi
     if (ipv6 === undefined) return undefined;
     bytes.set(ipv6);
   }
-  bytes[bytes.length - 2] = port >> 8;
-  bytes[bytes.length - 1] = port & 0xff;
+  writeUint(bytes, bytes.length - 2, 2, port);
   return bytes;
 }
 
@@ -27,26 +27,17 @@ export function encodeEndpoint({ address, port }: Endpoint): Uint8Array | undefi
  */
 export function decodeEndpoint(bytes: Uint8Array): Endpoint | undefined {
   if (bytes.length !== IPV4_BYTES && bytes.length !== IPV6_BYTES) return undefined;
-  const port = bytes[bytes.length - 2]! * 256 + bytes[bytes.length - 1]!;
+  const port = readUint(bytes, bytes.length - 2, 2);
   if (port === 0) return undefined;
   const isIpv4 = bytes.length === IPV4_BYTES;
   const first = bytes[0]!;
-  if (isIpv4 ? first === 0 || first >= 224 : first === 0xff || isUnspecified(bytes) || isMapped(bytes))
+  if (isIpv4 ? first === 0 || first >= 224 : first === 0xff || isUnspecified(bytes) || isMappedIpv4(bytes))
     return undefined;
   return { address: isIpv4 ? formatIpv4(bytes) : formatIpv6(bytes), port };
 }
 
 function isUnspecified(bytes: Uint8Array): boolean {
-  return startsWithZeros(bytes, 16);
-}
-
-function isMapped(bytes: Uint8Array): boolean {
-  return startsWithZeros(bytes, 10) && bytes[10] === 0xff && bytes[11] === 0xff;
-}
-
-function startsWithZeros(bytes: Uint8Array, count: number): boolean {
-  for (let i = 0; i < count; i++) if (bytes[i] !== 0) return false;
-  return true;
+  return bytes.subarray(0, 16).every(byte => byte === 0);
 }
 
 function formatIpv4(bytes: Uint8Array): string {
@@ -55,22 +46,6 @@ function formatIpv4(bytes: Uint8Array): string {
 
 /** RFC 5952: lower case, no leading zeros, the longest run of two or more zero groups (the first of equals) as `::`. */
 function formatIpv6(bytes: Uint8Array): string {
-  const groups: number[] = [];
-  for (let i = 0; i < 16; i += 2) groups.push(bytes[i]! * 256 + bytes[i + 1]!);
-  let bestStart = -1;
-  let bestLength = 1;
-  for (let start = 0; start < 8; start++) {
-    let length = 0;
-    while (start + length < 8 && groups[start + length] === 0) length++;
-    if (length > bestLength) {
-      bestStart = start;
-      bestLength = length;
-    }
-  }
-  const text = (from: number, to: number) =>
-    groups
-      .slice(from, to)
-      .map(group => group.toString(16))
-      .join(':');
-  return bestStart < 0 ? text(0, 8) : `${text(0, bestStart)}::${text(bestStart + bestLength, 8)}`;
+  const groups = Array.from({ length: 8 }, (_, i) => readUint(bytes, 2 * i, 2).toString(16));
+  return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  idWord,
   isLive,
   MAX_SUSPECTERS,
   MEMBER_STATES,
@@ -12,7 +11,7 @@ import {
   type MemberStatus,
   supersedes,
 } from '../../../../lib/engine/base/member.js';
-import { randomNodeId } from '../../../../lib/engine/base/node-id.js';
+import { idWord, randomNodeId } from '../../../../lib/engine/base/node-id.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 
 const news = fc.record({ incarnation: fc.nat(3), state: fc.constantFrom(...MEMBER_STATES) });
