@@ -1,11 +1,7 @@
-import type { MemberRecord } from '../base/member.js';
-import { type NodeId, nodeIdFromBytes } from '../base/node-id.js';
+import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Peer } from '../peers/peer.js';
-import type { MessagePackWriter } from '../wire/message-pack-writer.js';
-import { writeMembersPage } from '../wire/member-frames.js';
-import type { MemberTable } from './member-table.js';
 
 /** Min time between syncs, ms. While a cluster forms, all digests differ and every heartbeat would start one. */
 export const SYNC_PAUSE_MS = 1_000;
@@ -33,11 +29,6 @@ const RECENT_DIGESTS = 32;
 
 /** How long a peer may lag before that counts as a difference, ms. Covers several hops with loss. */
 export const BEHIND_MS = 3_000;
-
-/** Time allowed for updates to reach a node that has finished joining, ms. */
-export function propagationMs(areMany: boolean): number {
-  return areMany ? BUSY_PROPAGATION_MS : PROPAGATION_MS;
-}
 
 /**
  * Pages per request: about a hundred members per round trip, without a large burst. Wire constant: the requester counts
@@ -82,7 +73,8 @@ export class AntiEntropy {
   private ours = 0;
   private readonly fetched = new Map<number, { times: number; at: number }>();
   private readonly tables = new WeakMap<Peer, RemoteTable>();
-  private readonly recentDigests = new RecentDigests();
+  /** Recent local digests. A peer that reports one of them is only lagging, so a sync would gain nothing. */
+  private readonly recentDigests: { digest: number; replacedAt: number }[] = [];
   private readonly timer = new Timer(now => this.retry(now));
 
   constructor(
@@ -93,12 +85,14 @@ export class AntiEntropy {
 
   /** Records the local digest that has just been superseded. */
   digestReplaced(digest: number, now: number): void {
-    this.recentDigests.replaced(digest, now);
+    if (this.recentDigests.push({ digest, replacedAt: now }) > RECENT_DIGESTS) this.recentDigests.shift();
   }
 
   /** @param graceMs how long the digests may differ before a sync starts; 0 for a node that has just joined. */
   digestReceived(peer: Peer, digest: number, graceMs: number, now: number): void {
-    const isKnown = digest === this.ownDigest() || this.recentDigests.has(digest, now);
+    const isKnown =
+      digest === this.ownDigest() ||
+      this.recentDigests.some(past => past.digest === digest && now - past.replacedAt <= BEHIND_MS);
     const table = this.tableOf(peer);
     table.digest = digest;
     table.differsSince = isKnown ? Infinity : Math.min(table.differsSince, now);
@@ -197,46 +191,4 @@ export class AntiEntropy {
 
 function missingPackets({ current }: Peer): number {
   return current.highestReceived + 1 - current.receivedCount;
-}
-
-/**
- * Yields the page frames that answer one request.
- * @param after the id to continue after. Empty for the first request, whose answer starts with this node's record.
- */
-export function* pagesAfter(
-  after: Uint8Array,
-  table: MemberTable,
-  own: MemberRecord,
-  writer: MessagePackWriter,
-  maxBytes: number,
-): Generator<Uint8Array> {
-  const { live } = table;
-  const isFirst = after.length === 0;
-  let position = isFirst ? 0 : table.positionAfter(nodeIdFromBytes(after));
-  for (let page = 1; page <= PAGES_PER_REQUEST; page++) {
-    const { frame, end } = writeMembersPage(writer, live, position, page === 1 && isFirst ? own : undefined, maxBytes);
-    yield frame;
-    position = end;
-    if (position >= live.length) return;
-  }
-}
-
-/** Recent local digests. A peer that reports one of them is only lagging, so a sync would gain nothing. */
-class RecentDigests {
-  private readonly digests = new Float64Array(RECENT_DIGESTS).fill(-1);
-  private readonly replacedAt = new Float64Array(RECENT_DIGESTS).fill(-Infinity);
-  private next = 0;
-
-  replaced(digest: number, now: number): void {
-    this.digests[this.next] = digest;
-    this.replacedAt[this.next] = now;
-    this.next = (this.next + 1) % RECENT_DIGESTS;
-  }
-
-  has(digest: number, now: number): boolean {
-    for (let i = 0; i < RECENT_DIGESTS; i++) {
-      if (this.digests[i] === digest && now - this.replacedAt[i]! <= BEHIND_MS) return true;
-    }
-    return false;
-  }
 }

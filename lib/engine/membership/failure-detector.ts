@@ -50,11 +50,6 @@ export function detectionMs({ intervalMs, missed }: HeartbeatOptions): number {
   return intervalMs * missed;
 }
 
-/** Stall length after which a node assumes that it is suspected, ms. */
-export function stallThresholdMs(heartbeat: HeartbeatOptions): number {
-  return STALL_RATIO * detectionMs(heartbeat);
-}
-
 /** Consecutive unanswered heartbeats needed to rule out random loss at this answer rate. */
 export function triesForVerdict(answerRate: number): number {
   const rate = Math.min(Math.max(answerRate, MIN_ANSWER_RATE), MAX_ANSWER_RATE);
@@ -164,9 +159,12 @@ export class FailureDetector {
     this.startRound(fresh, now);
   }
 
-  /** Called when the member proves to be alive, by a handshake or a refutation. */
+  /** Ends the probe. Also called when the member proves to be alive, by a handshake or a refutation. */
   cancelProbe(id: NodeId): void {
-    this.close(id);
+    const known = this.probes.get(id);
+    if (known === undefined) return;
+    this.context.timers.cancel(known.timer);
+    this.probes.delete(id);
   }
 
   /** Adds a new peer as a helper to probes that have too few responsive ones. */
@@ -228,7 +226,7 @@ export class FailureDetector {
     const peer = this.peers.get(id);
     const isHeard = peer === undefined ? this.host.isAnswering(id, since) : peer.lastReceivedAt > since;
     // A peer that is no longer a link is expected to be silent.
-    if (isHeard || peer?.isLink === false) return this.close(id);
+    if (isHeard || peer?.isLink === false) return this.cancelProbe(id);
     // A lossy link needs more heartbeat retries before its silence is significant.
     if (peer !== undefined && peer.heartbeat.pings < triesForVerdict(peer.heartbeat.answerRate)) {
       return timers.set(probe.timer, now + RECHECK_MS);
@@ -238,7 +236,7 @@ export class FailureDetector {
       this.health.penalize(now);
       if (probe.round < ROUNDS) return this.startRound(probe, now);
     }
-    this.close(id);
+    this.cancelProbe(id);
     this.host.judged(id, verdict === 'suspect' && !this.maySuspect(id, now) ? 'local_fault' : verdict, now);
   }
 
@@ -254,13 +252,6 @@ export class FailureDetector {
     }
     this.raisedSuspicions.push({ id, at: now });
     return true;
-  }
-
-  private close(id: NodeId): void {
-    const known = this.probes.get(id);
-    if (known === undefined) return;
-    this.context.timers.cancel(known.timer);
-    this.probes.delete(id);
   }
 }
 

@@ -12,13 +12,6 @@ export const ALONE_FACTOR = 10;
 /** Random members dialled per detection time while isolated. Enough to find a survivor of a mass failure in time. */
 export const RECONNECT_DIALS = 8;
 
-interface IsolationHost {
-  /** Starts a handshake with the member. */
-  reconnect(member: Member, now: number): void;
-  /** Called when no member has answered within `ALONE_FACTOR` detection times. */
-  allLost(now: number): void;
-}
-
 /** Determines whether a node without links is cut off, or only its linked peers failed. */
 export class Isolation {
   private since = 0;
@@ -29,7 +22,9 @@ export class Isolation {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly table: MemberTable,
-    private readonly host: IsolationHost,
+    private readonly dial: (member: Member, now: number) => void,
+    /** Called when no member has answered within `ALONE_FACTOR` detection times. */
+    private readonly allLost: (now: number) => void,
   ) {}
 
   linksChanged(now: number): void {
@@ -48,7 +43,7 @@ export class Isolation {
     const { live } = this.table;
     if (live.length === 0) return;
     for (const peer of this.peers.all()) if (peer.lastReceivedAt > this.since) this.since = peer.lastReceivedAt;
-    if (now >= this.lostAt) return this.host.allLost(now);
+    if (now >= this.lostAt) return this.allLost(now);
     this.reconnect(now);
     this.wait(now);
   }
@@ -57,7 +52,7 @@ export class Isolation {
     const { live } = this.table;
     this.reconnectedAt = now;
     for (let i = 0; i < RECONNECT_DIALS && live.length > 0; i++) {
-      this.host.reconnect(live[randomUint32(this.context.options.random) % live.length]!, now);
+      this.dial(live[randomUint32(this.context.options.random) % live.length]!, now);
     }
   }
 

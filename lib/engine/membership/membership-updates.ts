@@ -110,7 +110,7 @@ export class MembershipUpdates {
   flush(now: number): void {
     if (this.fanout === 0 || now < this.dueAt) return;
     this.forgetOld(now);
-    this.pauseMs = updatePauseMs(this.items.size);
+    this.pauseMs = Math.min(Math.max(UPDATE_PAUSE_MS, PAUSE_PER_UPDATE_MS * this.items.size), MAX_UPDATE_PAUSE_MS);
     this.flushedAt = now;
     const { links } = this.peers;
     for (let i = 0; i < links.length && this.fanout > 0; i++) {
@@ -132,6 +132,17 @@ export class MembershipUpdates {
   piggyback(peer: Peer, now: number): void {
     const unsent = this.unsentTo(peer, now);
     if (unsent.length > 0) this.send(peer, unsent);
+  }
+
+  /** Sends the local records of these members. */
+  sendHeld(peer: Peer, ids: readonly NodeId[]): void {
+    const held = ids.map(this.recordFor).filter(record => record !== undefined);
+    this.sendRecords(peer, held);
+  }
+
+  sendRecords(peer: Peer, records: readonly MemberRecord[]): void {
+    const frames = writeUpdates(this.context.writer, records, peer.datagramSize.frameBytes);
+    for (const frame of frames) this.peers.send(peer, Priority.control, frame);
   }
 
   private unsentTo(peer: Peer, now: number): readonly Item[] {
@@ -156,15 +167,10 @@ export class MembershipUpdates {
   }
 
   private send(peer: Peer, updates: readonly Item[]): void {
-    const records: MemberRecord[] = [];
-    for (const { id, knownBy } of updates) {
-      knownBy.push(peer);
-      const record = this.recordFor(id);
-      if (record !== undefined) records.push(record);
-    }
+    for (const { knownBy } of updates) knownBy.push(peer);
     this.caughtUpTo.set(peer, this.count);
-    const frames = writeUpdates(this.context.writer, records, peer.datagramSize.frameBytes);
-    for (const frame of frames) this.peers.send(peer, Priority.control, frame);
+    const ids = updates.map(({ id }) => id);
+    this.sendHeld(peer, ids);
   }
 
   private fanoutOf(id: NodeId, result: 'changed' | 'confirmed'): number {
@@ -193,11 +199,6 @@ export class MembershipUpdates {
     this.fanout = Math.max(this.fanout, fanout);
     if (this.dueAt > now) this.context.timers.setEarlier(this.timer, this.dueAt);
   }
-}
-
-/** Pause between flushes with `count` pending updates. */
-function updatePauseMs(count: number): number {
-  return Math.min(Math.max(UPDATE_PAUSE_MS, PAUSE_PER_UPDATE_MS * count), MAX_UPDATE_PAUSE_MS);
 }
 
 const NONE: readonly Item[] = [];

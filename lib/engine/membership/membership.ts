@@ -11,7 +11,7 @@ import {
   recordOf,
   suspectFirst,
 } from '../base/member.js';
-import { NODE_ID_BYTES, type NodeId } from '../base/node-id.js';
+import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
 import { isFresh } from '../peers/heartbeats.js';
 import { Priority } from '../peers/outbox.js';
@@ -19,11 +19,11 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { readMemberRecord } from '../wire/member-codec.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
-import { AntiEntropy, pagesAfter, propagationMs } from './anti-entropy.js';
-import { detectionMs, stallThresholdMs } from './failure-detector.js';
+import { AntiEntropy, BUSY_PROPAGATION_MS, PAGES_PER_REQUEST, PROPAGATION_MS } from './anti-entropy.js';
+import { detectionMs, STALL_RATIO } from './failure-detector.js';
 import { Isolation } from './isolation.js';
 import type { LocalHealth } from './local-health.js';
-import { writeMembersRequest, writeUpdates } from '../wire/member-frames.js';
+import { writeMembersPage, writeMembersRequest } from '../wire/member-frames.js';
 import { MemberTable } from './member-table.js';
 import { MembershipUpdates, type UpdateResult } from './membership-updates.js';
 import { OwnRecord } from './own-record.js';
@@ -77,7 +77,7 @@ export class Membership {
     );
     const { table } = this;
     const reconnect = (member: Member, now: number) => listener.handshakeNeeded(member, now);
-    this.isolation = new Isolation(context, peers, table, { reconnect, allLost: now => this.forgetAll(now) });
+    this.isolation = new Isolation(context, peers, table, reconnect, now => this.forgetAll(now));
     this.reconnector = new Reconnector(context, table, reconnect);
     this.suspicions = new Suspicions(context, health, {
       liveCount: () => table.live.length + 1,
@@ -129,7 +129,7 @@ export class Membership {
       this.table.move(held, endpoint);
     }
     // Send the member the record that supersedes its own, so that it can refute it.
-    if (result === 'stale') this.sendHeld(peer, [peer.id]);
+    if (result === 'stale') this.updates.sendHeld(peer, [peer.id]);
   }
 
   /** Handles a validated address change. Sends the peer a suspicion, whose refutation spreads the new address. */
@@ -138,7 +138,7 @@ export class Membership {
     if (member === undefined || !isLive(member.state) || peer.address.isAdvertised) return;
     const hasMoved = peer.address.movedFrom(member.endpoint, member.incarnation);
     this.table.move(member, peer.endpoint);
-    if (hasMoved) this.send(peer, [asSuspect(member, this.context.options.id)]);
+    if (hasMoved) this.updates.sendRecords(peer, [asSuspect(member, this.context.options.id)]);
   }
 
   /** Applies records without gossiping them. */
@@ -150,16 +150,13 @@ export class Membership {
   digestReceived(peer: Peer, digest: number, now: number): void {
     const member = this.table.get(peer.id);
     // The suspect is alive and may have missed the suspicion. Resend it, so that it can be refuted.
-    if (member?.state === 'suspect') this.send(peer, [recordOf(member)]);
+    if (member?.state === 'suspect') this.updates.sendRecords(peer, [recordOf(member)]);
     // The suspicion sent by `moved` may have been lost too.
     else if (member?.incarnation === peer.address.movedUnder)
-      this.send(peer, [asSuspect(member, this.context.options.id)]);
-    this.antiEntropy.digestReceived(
-      peer,
-      digest,
-      this.hasSettled(now) ? propagationMs(this.updates.areMany(now)) : 0,
-      now,
-    );
+      this.updates.sendRecords(peer, [asSuspect(member, this.context.options.id)]);
+    let graceMs = 0;
+    if (this.hasSettled(now)) graceMs = this.updates.areMany(now) ? BUSY_PROPAGATION_MS : PROPAGATION_MS;
+    this.antiEntropy.digestReceived(peer, digest, graceMs, now);
   }
 
   /** Records timer lateness. After a stall, refutes possible suspicions preemptively if `mayAnnounce` allows it. */
@@ -167,9 +164,9 @@ export class Membership {
     // Announcements from starting or constantly stalling nodes would flood the cluster and add to the load.
     const isWell = this.hasSettled(now) && !this.updates.areMany(now) && this.health.isSteady;
     this.health.woke(now, lateMs);
-    if (!isWell || lateMs < stallThresholdMs(this.context.options.heartbeat)) return;
+    if (!isWell || lateMs < STALL_RATIO * detectionMs(this.context.options.heartbeat)) return;
     this.updates.hurry(now);
-    if (!this.self.hasLeft && !this.self.hasRefutedSince(now - lateMs) && mayAnnounce()) this.refute(0, now);
+    if (!this.self.hasLeft && this.self.refutedAt <= now - lateMs && mayAnnounce()) this.refute(0, now);
   }
 
   /** Suspects a member that failed direct and indirect probes. */
@@ -206,19 +203,21 @@ export class Membership {
     this.readRecords(peer, reader, length - 1, true, now);
   }
 
+  /** Sends the pages after an id. That of the first request is empty, and its answer starts with this node's record. */
   onRequest(peer: Peer, reader: MessagePackReader): void {
     const after = reader.bytes();
     if (after.length !== 0 && after.length !== NODE_ID_BYTES) reader.fail();
     // The last request is still being served: one small datagram of many requests must not fetch the table many times.
     if (reader.failed || peer.outbox.hasControl) return;
-    for (const page of pagesAfter(
-      after,
-      this.table,
-      this.ownRecord,
-      this.context.writer,
-      peer.datagramSize.frameBytes,
-    )) {
-      this.peers.send(peer, Priority.control, page);
+    const { table, context } = this;
+    const isFirst = after.length === 0;
+    let position = isFirst ? 0 : table.positionAfter(nodeIdFromBytes(after));
+    for (let page = 1; page <= PAGES_PER_REQUEST; page++) {
+      const own = page === 1 && isFirst ? this.ownRecord : undefined;
+      const { frame, end } = writeMembersPage(context.writer, table.live, position, own, peer.datagramSize.frameBytes);
+      this.peers.send(peer, Priority.control, frame);
+      position = end;
+      if (position >= table.live.length) return;
     }
   }
 
@@ -243,7 +242,7 @@ export class Membership {
       if (result === 'stale') stale.push(record.id);
       else if (shouldGossip) this.updates.record(record, result, now, peer);
     }
-    if (stale.length > 0) this.sendHeld(peer, stale);
+    if (stale.length > 0) this.updates.sendHeld(peer, stale);
   }
 
   /** Merges one record and acts on what changed. */
@@ -271,16 +270,11 @@ export class Membership {
     const isDenied = isReported && !isLive(reported.state) && sender.id !== reported.id;
     if (isDenied && isResponsive) {
       // The member still responds, so let it refute the report. If it has left, it will fall silent.
-      this.send(peer, [reported]);
+      this.updates.sendRecords(peer, [reported]);
       return 'known';
     }
     // Other nodes have learned the peer's current address.
-    if (
-      isReported &&
-      updates.endpoint !== undefined &&
-      peer !== undefined &&
-      sameEndpoint(updates.endpoint, peer.endpoint)
-    )
+    if (isReported && updates.endpoint && peer && sameEndpoint(updates.endpoint, peer.endpoint))
       peer.address.listingUpdated();
     const before = held === undefined ? undefined : { state: held.state, incarnation: held.incarnation };
     const { digest } = this;
@@ -357,22 +351,11 @@ export class Membership {
   private hasReceivedSince(member: Member, since: number): boolean {
     const peer = this.peers.get(member.id);
     if (peer === undefined || peer.lastReceivedAt <= since) return false;
-    this.send(peer, [recordOf(member)]);
+    this.updates.sendRecords(peer, [recordOf(member)]);
     return true;
   }
 
   private recordFor(id: NodeId): MemberRecord | undefined {
     return id === this.context.options.id ? this.ownRecord : this.table.get(id);
-  }
-
-  /** Sends the local records of these members to a peer that has stale ones. */
-  private sendHeld(peer: Peer, ids: readonly NodeId[]): void {
-    const held = ids.flatMap(id => this.recordFor(id) ?? []);
-    this.send(peer, held);
-  }
-
-  private send(peer: Peer, records: readonly MemberRecord[]): void {
-    const frames = writeUpdates(this.context.writer, records, peer.datagramSize.frameBytes);
-    for (const frame of frames) this.peers.send(peer, Priority.control, frame);
   }
 }

@@ -1,42 +1,32 @@
-import { MAX_INCARNATION, type MemberRecord, type MemberState, recordHash } from '../base/member.js';
+import { MAX_INCARNATION, type MemberRecord, recordHash } from '../base/member.js';
 import type { EngineOptions } from '../context/engine-options.js';
 
 /** This node's own member record. */
 export class OwnRecord {
   /** This record's part of the digest, cached because every heartbeat needs it. */
   hash: number;
-  private state: MemberState = 'up';
-  private refutedAt = -Infinity;
+  /** The wire record. Without an advertised endpoint, peers use the address they observe. */
+  record: MemberRecord;
+  refutedAt = -Infinity;
 
-  constructor(
-    private readonly options: EngineOptions,
-    private incarnation: number,
-  ) {
-    this.hash = recordHash(options.id, incarnation);
+  constructor({ id, zone, advertised }: EngineOptions, incarnation: number) {
+    this.record = { id, zone, incarnation, state: 'up', endpoint: advertised };
+    this.hash = recordHash(id, incarnation);
   }
 
   get hasLeft(): boolean {
-    return this.state === 'left';
-  }
-
-  /** The wire record. Without an advertised endpoint, peers use the address they observe. */
-  get record(): MemberRecord {
-    const { id, zone, advertised } = this.options;
-    return { id, zone, incarnation: this.incarnation, state: this.state, endpoint: advertised };
+    return this.record.state === 'left';
   }
 
   leave(): void {
-    this.state = 'left';
-  }
-
-  hasRefutedSince(since: number): boolean {
-    return this.refutedAt > since;
+    this.record = { ...this.record, state: 'left' };
   }
 
   /** Raises the incarnation above both the given and the current one. */
-  refute(incarnation: number, now: number): void {
-    this.incarnation = Math.min(Math.max(incarnation, this.incarnation) + 1, MAX_INCARNATION);
-    this.hash = recordHash(this.options.id, this.incarnation);
+  refute(reported: number, now: number): void {
+    const incarnation = Math.min(Math.max(reported, this.record.incarnation) + 1, MAX_INCARNATION);
+    this.record = { ...this.record, incarnation };
+    this.hash = recordHash(this.record.id, incarnation);
     this.refutedAt = now;
   }
 }

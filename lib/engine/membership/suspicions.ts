@@ -73,17 +73,14 @@ export class Suspicions {
    */
   changed(member: Member, isNewIncarnation: boolean, now: number, isReportedDown = false): void {
     const suspicion = this.byId.get(member.id);
-    if (member.state !== 'suspect') {
-      if (suspicion === undefined) return;
-      this.context.timers.cancel(suspicion.timer);
-      this.byId.delete(member.id);
-      return;
-    }
-    if (suspicion !== undefined && !isNewIncarnation) {
+    const isSuspect = member.state === 'suspect';
+    if (isSuspect && suspicion !== undefined && !isNewIncarnation) {
       suspicion.isReportedDown ||= isReportedDown;
       return this.schedule(suspicion, member, now);
     }
     if (suspicion !== undefined) this.context.timers.cancel(suspicion.timer);
+    this.byId.delete(member.id);
+    if (!isSuspect) return;
     const fresh: Suspicion = { since: now, isReportedDown, timer: new Timer(at => this.expire(fresh, member, at)) };
     this.byId.set(member.id, fresh);
     this.schedule(fresh, member, now);
