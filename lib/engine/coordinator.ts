@@ -82,7 +82,7 @@ export class Coordinator
 
     this.dissemination = new Dissemination(context, peers, members, incarnation, clock.now);
     const { streams } = this.dissemination;
-    this.reconciliation = new Reconciliation(context, peers, members, streams.positions, this.dissemination);
+    this.reconciliation = new Reconciliation(context, peers, members, streams, this.dissemination);
     this.flow = new ProgressReporter(context, peers, members, this.dissemination.streams, this.dissemination.tree);
     this.poller = new Poller(context, peers, this.dissemination, this.flow, clock.now);
     this.unicast = new Unicast(context, peers, members, handshakes, this.liveness.probes, this.transmits);

@@ -60,10 +60,9 @@ export class FrameDispatch {
       isUnicast &&= type === Frame.unicastData || type === Frame.unicastAck;
       switch (type) {
         case Frame.segment:
-          dissemination.onSegment(peer, plaintext, start, reader, length, now);
-          continue;
+        case Frame.batch:
         case Frame.continuation:
-          dissemination.onContinuation(peer, plaintext, start, reader, length, now);
+          dissemination.onSegment(peer, plaintext, start, reader, length, now);
           continue;
         case Frame.unicastData:
           unicast.onData(peer, reader, length, now);
@@ -74,9 +73,6 @@ export class FrameDispatch {
         case Frame.relayed:
           unicast.onRelayed(peer, reader, now);
           break;
-        case Frame.batch:
-          dissemination.onBatch(peer, plaintext, start, reader, length, now);
-          continue;
         case Frame.heartbeat:
           heartbeats.onHeartbeat(peer, reader, session, counter, now);
           break;

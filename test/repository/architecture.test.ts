@@ -101,7 +101,6 @@ const OWNERS: Record<string, RegExp> = {
   'receiver-reports': /^peer\.reportRequestedAt$/,
   packer: /^peer\.(runLength|unpaddedLength|equalDatagrams)$/,
   unicast: /^peer\.unicastAt$/,
-  'origin-table': /^stream\.next$/,
   streams: /^stream\.(position|memberUntil|isIdle|zone|isLocal)/,
   markers: /^stream\.(scopes|skipped)$/,
   backfill: /^stream\.isBackfilling$/,

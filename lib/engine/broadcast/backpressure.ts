@@ -51,10 +51,6 @@ export class Backpressure {
 }
 
 function hasCapacity({ outbox, flow }: Peer): boolean {
-  return outbox.bytes < MIN_QUEUE_CAPACITY_BYTES || outbox.bytes < capacityOf(flow.drainRate);
-}
-
-/** Queue capacity for a link of this rate, bytes. */
-function capacityOf(rate: number): number {
-  return Math.min(MAX_QUEUE_CAPACITY_BYTES, Math.max(MIN_QUEUE_CAPACITY_BYTES, QUEUE_CAPACITY_MS * rate));
+  if (outbox.bytes < MIN_QUEUE_CAPACITY_BYTES) return true;
+  return outbox.bytes < Math.min(MAX_QUEUE_CAPACITY_BYTES, QUEUE_CAPACITY_MS * flow.drainRate);
 }

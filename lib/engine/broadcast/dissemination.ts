@@ -6,9 +6,9 @@ import type { MemberTable } from '../membership/member-table.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { splitBatch } from '../wire/batch-frame.js';
-import { ForwardingMode } from '../wire/frame.js';
+import { ForwardingMode, Frame } from '../wire/frame.js';
 import { Capability } from '../wire/hello-payload.js';
-import { MessagePackReader } from '../wire/message-pack-reader.js';
+import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import {
   HOPS_OFFSET,
   isCanonical,
@@ -20,6 +20,7 @@ import {
   readSegment,
   restrictionOf,
   Segment,
+  segmentOf,
 } from '../wire/segment-frame.js';
 import { OfferKind, readStreamControl } from '../wire/stream-control-frames.js';
 import { Backpressure } from './backpressure.js';
@@ -97,7 +98,7 @@ export class Dissemination {
     const { table } = this.streams;
     this.cache = new SegmentCache(context.options.repairCache);
     this.segmentation = new Segmentation(context, own, peers, this.cache);
-    this.delivery = new Delivery(context, peers, members, this.cache);
+    this.delivery = new Delivery(context, peers, this.streams, this.cache);
     this.retransmission = new Retransmission(context, peers);
     this.cacheServer = new CacheServer(context, peers, table, this.cache);
     this.failover = new BridgeFailover(context, peers, (stream, sequence, at) => this.expect(stream, sequence, at));
@@ -230,7 +231,7 @@ export class Dissemination {
     return this.segmentation.sequence + this.early.segments;
   }
 
-  /** `[6, hops, origin, boot, sequence, index, count, payload, zones]` */
+  /** Reads a segment, batch or continuation. It must be canonical, because its bytes are forwarded. */
   onSegment(
     peer: Peer,
     bytes: Uint8Array,
@@ -239,29 +240,15 @@ export class Dissemination {
     length: number,
     now: number,
   ): void {
-    if (!readSegment(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
-    const stream = this.streams.ofSegment(this.segment, now);
-    if (stream !== undefined) this.receiveSegment(stream, peer, bytes, start, reader.position, now);
-  }
-
-  /** `[40, hops, origin, boot, sequence, payloads, zones]` */
-  onBatch(peer: Peer, bytes: Uint8Array, start: number, reader: MessagePackReader, length: number, now: number): void {
-    if (!readBatch(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
-    const stream = this.streams.ofSegment(this.segment, now);
-    if (stream !== undefined) this.receiveSegment(stream, peer, bytes, start, reader.position, now);
-  }
-
-  /** `[17, hops, tag, sequence, index, count, payload]` */
-  onContinuation(
-    peer: Peer,
-    bytes: Uint8Array,
-    start: number,
-    reader: MessagePackReader,
-    length: number,
-    now: number,
-  ): void {
-    if (!readContinuation(reader, length, this.segment) || !this.isProper(bytes, start, reader)) return;
-    const stream = this.streams.ofTag(this.segment.tag);
+    const { segment, streams } = this;
+    const type = bytes[start + 1];
+    if (type === Frame.segment) readSegment(reader, length, segment);
+    else if (type === Frame.batch) readBatch(reader, length, segment);
+    else readContinuation(reader, length, segment);
+    if (reader.position - start > MAX_FRAME_BYTES || !isCanonical(bytes, start, segment)) reader.fail();
+    if (reader.failed) return;
+    this.context.counters.segmentsReceived += segment.span;
+    const stream = type === Frame.continuation ? streams.ofTag(segment.tag) : streams.ofSegment(segment, now);
     if (stream !== undefined) this.receiveSegment(stream, peer, bytes, start, reader.position, now);
   }
 
@@ -287,13 +274,6 @@ export class Dissemination {
   /** Call after the last frame of a datagram. */
   datagramRead(peer: Peer, now: number): void {
     this.delivery.datagramRead(peer, now);
-  }
-
-  /** Validates and counts the segment just read. It must be canonical, because its bytes are forwarded. */
-  private isProper(bytes: Uint8Array, start: number, reader: MessagePackReader): boolean {
-    if (reader.position - start > MAX_FRAME_BYTES || !isCanonical(bytes, start, this.segment)) reader.fail();
-    else this.context.counters.segmentsReceived += this.segment.span;
-    return !reader.failed;
   }
 
   /** Deduplicates a segment or batch, forwards it without re-encoding, then delivers the complete messages. */
@@ -360,12 +340,8 @@ export class Dissemination {
 
   /** Receives the segments of a batch one by one, because only some of them are new. */
   private receiveEachSegment(stream: OriginStream, peer: Peer, batch: Uint8Array, now: number): void {
-    const reader = new MessagePackReader();
     for (const frame of splitBatch(batch)) {
-      reader.reset(frame);
-      const length = reader.array();
-      reader.uint();
-      readSegment(reader, length, this.segment);
+      Object.assign(this.segment, segmentOf(frame));
       this.receiveSegment(stream, peer, frame, 0, frame.length, now);
     }
   }
@@ -381,7 +357,7 @@ export class Dissemination {
       const link = stream.link(peer);
       link.provedToHold(stream === this.streams.own ? Math.min(newest, stream.newest) : newest);
       if (stream === this.streams.own) {
-        if (!peer.supports(Capability.positions)) this.handover.confirmed(link.held);
+        if (!peer.supports(Capability.positions)) this.handover.settle(link.held);
         continue;
       }
       if (newest === link.ihaveSequence) this.ihaves.ihaveRepeated(link, newest, now);

@@ -2,12 +2,9 @@ import type { Dissemination } from '../broadcast/dissemination.js';
 import { isQueuedForUs } from '../broadcast/stream/queued-segments.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
-import type { EngineContext } from '../context/engine-context.js';
-import type { MissedReason } from '../context/engine-event.js';
-import type { MemberTable } from '../membership/member-table.js';
+import type { Streams } from '../broadcast/stream/streams.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
-import type { PositionTable } from '../broadcast/stream/position-table.js';
 
 /** The detector counts ticks of this many ms instead of reading the clock, so that a stalled process loses no time. */
 export const RECONCILE_TICK_MS = 250;
@@ -40,10 +37,8 @@ export class LossDetector {
   private readonly watches = new Map<StreamPosition, Watch>();
 
   constructor(
-    private readonly context: EngineContext,
     private readonly peers: PeerTable,
-    private readonly members: MemberTable,
-    private readonly positions: PositionTable,
+    private readonly streams: Streams,
     private readonly dissemination: Dissemination,
   ) {}
 
@@ -60,7 +55,7 @@ export class LossDetector {
   sourceFound(position: StreamPosition, peer: Peer, settled: number, now: number): void {
     this.watch(position);
     const watch = this.watches.get(position)!;
-    const stream = this.dissemination.streams.ofPosition(position);
+    const stream = this.streams.ofPosition(position);
     const isNew = (watch.sources?.get(peer) ?? 0) <= this.settledOf(position);
     if (stream !== undefined && isNew) this.dissemination.retransmission.holderFound(stream, now);
     (watch.sources ??= new WeakMap()).set(peer, settled);
@@ -68,7 +63,7 @@ export class LossDetector {
 
   /** The sequence up to which everything was delivered, was reported, or precedes the join. */
   settledOf(position: StreamPosition): number {
-    const window = this.dissemination.streams.ofPosition(position)?.window;
+    const window = this.streams.ofPosition(position)?.window;
     const start = startOf(position);
     if (window === undefined) return start;
     window.excuse(start);
@@ -79,7 +74,7 @@ export class LossDetector {
   /** @param onCaughtUp called for each stream whose gap has closed after links may have heard of it. */
   tick(now: number, onCaughtUp: (position: StreamPosition) => void): void {
     for (const [position, watch] of this.watches) {
-      const isCurrent = this.positions.get(position.id) === position;
+      const isCurrent = this.streams.positions.get(position.id) === position;
       if (isCurrent && this.examine(position, watch, now)) continue;
       this.watches.delete(position);
       if (isCurrent && watch.sources !== undefined && watch.ticks > 1) onCaughtUp(position);
@@ -88,7 +83,7 @@ export class LossDetector {
 
   /** Returns whether something is still missing. */
   private examine(position: StreamPosition, watch: Watch, now: number): boolean {
-    const { streams } = this.dissemination;
+    const { streams } = this;
     const isStartKnown = ++watch.ticks > BASELINE_TICKS || position.isBaselineExact;
     const start = this.settledOf(position);
     let stream = streams.ofPosition(position);
@@ -104,7 +99,7 @@ export class LossDetector {
 
     const highest = Math.max(position.highest, stream.window.highest, stream.large?.last ?? 0);
     if (isStartKnown) this.reportExpired(stream, watch);
-    this.report('lost', stream, stream.window.takeUnreported());
+    this.streams.reportMissed('lost', stream, stream.window.takeUnreported());
     if (this.isSourceReachable(position, watch, now)) this.reportDelayed(stream, watch, highest);
     return this.settledOf(position) < highest;
   }
@@ -115,7 +110,7 @@ export class LossDetector {
     window.excuse(startOf(position));
     this.dissemination.retransmission.expectFrom(stream, window.excused + 1, now);
     // What lies behind the dedupe window cannot be accepted any more.
-    this.report('lost', stream, window.expectedFrom - 1 - window.excused);
+    this.streams.reportMissed('lost', stream, window.expectedFrom - 1 - window.excused);
     window.excuse(window.expectedFrom - 1);
   }
 
@@ -126,13 +121,13 @@ export class LossDetector {
     watch.settled = settled;
     if (watch.expiredTicks < EXPIRED_TICKS) return;
     // Only reported: a node with a larger cache may still retransmit some of it.
-    this.report('lost', stream, window.countUnexcused(position.expired));
+    this.streams.reportMissed('lost', stream, window.countUnexcused(position.expired));
     window.excuse(position.expired);
   }
 
   private reportDelayed(stream: OriginStream, { marks }: Watch, highest: number): void {
     if (marks.push(highest) <= DELAYED_TICKS || marks.shift()! <= this.settledOf(stream.position)) return;
-    this.report('delayed', stream, stream.window.countUnexcused(highest));
+    this.streams.reportMissed('delayed', stream, stream.window.countUnexcused(highest));
     stream.window.excuse(highest);
   }
 
@@ -143,12 +138,6 @@ export class LossDetector {
       peer =>
         now - peer.lastReceivedAt < RESPONSIVE_MS && (peer.id === position.id || (sources?.get(peer) ?? 0) > settled),
     );
-  }
-
-  private report(reason: MissedReason, stream: OriginStream, count: number): void {
-    if (count <= 0) return;
-    const origin = stream.originIn(this.members.get(stream.id)?.zone);
-    this.context.events.push({ type: 'missed', reason, origin, count });
   }
 }
 

@@ -3,6 +3,7 @@ import type { Dissemination } from '../broadcast/dissemination.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import { commonZones, isWithheld } from '../broadcast/stream/send-mode.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
+import type { Streams } from '../broadcast/stream/streams.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { MemberTable } from '../membership/member-table.js';
 import { Priority } from '../peers/outbox.js';
@@ -13,7 +14,6 @@ import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { type PositionRecord, readPositions, readPositionsAck, writePositionsAck } from '../wire/position-codec.js';
 import { LossDetector, RECONCILE_TICK_MS } from './loss-detector.js';
 import { PositionSender, type PositionSource } from './position-sender.js';
-import type { PositionTable } from '../broadcast/stream/position-table.js';
 
 /** A sequence first heard of at this age in ms has slipped past the broadcast, and links are told without delay. */
 const OVERDUE_MS = 2_000;
@@ -53,11 +53,11 @@ export class Reconciliation implements PositionSource {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly members: MemberTable,
-    private readonly positions: PositionTable,
+    private readonly streams: Streams,
     private readonly dissemination: Dissemination,
   ) {
-    this.detector = new LossDetector(context, peers, members, positions, dissemination);
-    positions.watch(now => this.tickSoon(now));
+    this.detector = new LossDetector(peers, streams, dissemination);
+    this.streams.positions.watch(now => this.tickSoon(now));
   }
 
   get memberCount(): number {
@@ -78,7 +78,7 @@ export class Reconciliation implements PositionSource {
     } else if (reconciles(peer) && !this.senders.has(peer)) {
       const sender = new PositionSender(this.context, this.peers, peer, this, () => ++this.pages);
       this.senders.set(peer, sender);
-      for (const position of this.positions.reported()) sender.sendBy(position, now);
+      for (const position of this.streams.positions.reported()) sender.sendBy(position, now);
     }
   }
 
@@ -94,8 +94,8 @@ export class Reconciliation implements PositionSource {
 
   /** Asks the links that have not confirmed all own messages to do so. Returns whether there are none. */
   requestConfirmations(now: number): boolean {
-    const { streams, handover, markers } = this.dissemination;
-    const { own } = streams;
+    const { handover, markers } = this.dissemination;
+    const { own } = this.streams;
     if (handover.unconfirmed === 0 && now - own.position.highestAt > RECENT_MS) return true;
     this.closingSince = Math.min(this.closingSince, now);
     // Other zones cannot confirm restricted messages before their marker, which may be 10 s away.
@@ -123,15 +123,16 @@ export class Reconciliation implements PositionSource {
   }
 
   onAck(peer: Peer, reader: MessagePackReader, now: number): void {
-    const { streams, handover, markers } = this.dissemination;
+    const { handover, markers } = this.dissemination;
     const ack = readPositionsAck(reader);
     if (ack === undefined) return;
-    const received = Math.min(ack.received, streams.own.newest);
+    const received = Math.min(ack.received, this.streams.own.newest);
     if (received > this.confirmedBy(peer)) this.confirmations.set(peer, received);
-    handover.confirmed(Math.min(received, markers.firstWithheld(peer, handover.settled + 1, received, now) - 1));
+    handover.settle(Math.min(received, markers.firstWithheld(peer, handover.settled + 1, received, now) - 1));
     const sender = this.senders.get(peer);
     sender?.acknowledged(ack.pageId, ack.memberForMs, now);
-    if (received < streams.own.newest && handover.unconfirmed > 0) sender?.queue(streams.own.position, false, now);
+    if (received < this.streams.own.newest && handover.unconfirmed > 0)
+      sender?.queue(this.streams.own.position, false, now);
   }
 
   recordFor(
@@ -141,10 +142,10 @@ export class Reconciliation implements PositionSource {
     isRoutine: boolean,
     now: number,
   ): PositionRecord | undefined {
-    const { streams, cache } = this.dissemination;
+    const { cache } = this.dissemination;
     const { id, boot, highest, highestAt, expired, isTracked } = position;
-    if (id === peer.id || highest === 0 || this.positions.get(id) !== position) return undefined;
-    const stream = streams.ofPosition(position);
+    if (id === peer.id || highest === 0 || this.streams.positions.get(id) !== position) return undefined;
+    const stream = this.streams.ofPosition(position);
     if (isRoutine && (stream?.links.get(peer)?.held ?? 0) >= highest) return undefined;
 
     const baseline = stream === undefined ? position.emittedBy(joinedAt) : this.emittedBy(stream, joinedAt);
@@ -156,11 +157,11 @@ export class Reconciliation implements PositionSource {
 
   /** The application has got this message, so all later ones must arrive or be reported. */
   expectFrom(origin: string, sequence: number, now: number): void {
-    const position = this.positions.get(origin);
+    const position = this.streams.positions.get(origin);
     const baseline = position?.baseline ?? 0;
     position?.limitBaseline(sequence - 1);
     if (position === undefined || baseline < sequence) return;
-    const window = this.dissemination.streams.ofPosition(position)?.window;
+    const window = this.streams.ofPosition(position)?.window;
     // Beyond the baseline, a loss was reported.
     if (window !== undefined && window.excused <= baseline) window.excused = Math.min(window.excused, sequence - 1);
     this.detector.watch(position);
@@ -187,10 +188,9 @@ export class Reconciliation implements PositionSource {
   }
 
   private merge(peer: Peer, record: PositionRecord, now: number): void {
-    const { streams } = this.dissemination;
-    const position = streams.positionOf(record.id, record.boot);
+    const position = this.streams.positionOf(record.id, record.boot);
     if (position === undefined) return;
-    const stream = streams.ofPosition(position);
+    const stream = this.streams.ofPosition(position);
     const { highest, expired, isTracked } = position;
     position.advance(record.highest, now - record.ageMs);
     position.expire(record.expired);
@@ -238,15 +238,14 @@ export class Reconciliation implements PositionSource {
   }
 
   private tick(now: number): void {
-    const { streams } = this.dissemination;
-    const { own } = streams;
-    for (const position of this.positions.takeChanged()) {
+    const { own } = this.streams;
+    for (const position of this.streams.positions.takeChanged()) {
       if (position !== own.position) this.detector.watch(position);
       // The own position asks for a confirmation, and a new one carries a baseline that the link may lack.
       const { reported, highest } = position;
       const isRoutine = position !== own.position && reported > 0;
       position.reported = highest;
-      const stream = reported > 0 ? streams.ofPosition(position) : undefined;
+      const stream = reported > 0 ? this.streams.ofPosition(position) : undefined;
       // Other zones have no use for a position that only restricted messages have moved.
       const zones = stream && commonZones(stream, Math.min(reported + 1, highest), highest);
       for (const [peer, sender] of this.senders) {
@@ -267,9 +266,8 @@ export class Reconciliation implements PositionSource {
 
   /** The sequence up to which nothing of the peer's own stream is awaited. */
   private receivedFrom(peer: Peer): number {
-    const { streams } = this.dissemination;
-    const position = this.positions.get(peer.id);
-    const window = position && streams.ofPosition(position)?.window;
+    const position = this.streams.positions.get(peer.id);
+    const window = position && this.streams.ofPosition(position)?.window;
     // Without a baseline, earlier sequences may still turn out to be wanted.
     if (position === undefined || (position.baseline === undefined && window?.expectedFrom !== 1)) return 0;
     return Math.min(this.detector.settledOf(position), window?.settled ?? Infinity);
@@ -277,7 +275,7 @@ export class Reconciliation implements PositionSource {
 
   /** A peer without reconciliation shows only the highest sequence that it holds. */
   private confirmedBy(peer: Peer): number {
-    const { own } = this.dissemination.streams;
+    const { own } = this.streams;
     return (reconciles(peer) ? this.confirmations.get(peer) : own.links.get(peer)?.held) ?? 0;
   }
 }

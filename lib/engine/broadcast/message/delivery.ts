@@ -1,12 +1,12 @@
 import type { EngineContext } from '../../context/engine-context.js';
-import { BroadcastEvent, type BroadcastOrigin, type MissedReason } from '../../context/engine-event.js';
-import type { MemberTable } from '../../membership/member-table.js';
-import { type Peer, RESPONSIVE_MS } from '../../peers/peer.js';
+import { BroadcastEvent, type MissedReason } from '../../context/engine-event.js';
+import type { Peer } from '../../peers/peer.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import { MessagePackReader } from '../../wire/message-pack-reader.js';
 import type { Segment } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
+import type { Streams } from '../stream/streams.js';
 import { MessageRun } from './message-run.js';
 import { Ordering } from './ordering.js';
 import { type IncompleteMessage, Reassembly } from './reassembly.js';
@@ -23,7 +23,7 @@ export class Delivery {
   constructor(
     private readonly context: EngineContext,
     peers: PeerTable,
-    private readonly members: MemberTable,
+    private readonly streams: Streams,
     private readonly cache: SegmentCache,
   ) {
     const { options, counters } = context;
@@ -33,11 +33,7 @@ export class Delivery {
       message => this.lost(message),
       (stream, zones) => this.missed('too_large', stream, zones),
     );
-    this.ordering = new Ordering(context, {
-      hasResponsiveLink: now => peers.broadcastLinks.some(peer => now - peer.lastReceivedAt < RESPONSIVE_MS),
-      missed: (reason, stream, count, channel) =>
-        context.events.push({ type: 'missed', reason, origin: this.originOf(stream), count, channel }),
-    });
+    this.ordering = new Ordering(context, peers, streams);
   }
 
   /** Adds a new segment or batch, whose frame spans `start` to `end`, and delivers the complete messages. */
@@ -91,7 +87,7 @@ export class Delivery {
 
   private deliverBatch(stream: OriginStream, segment: Segment, peer: Peer, datagram: Uint8Array): void {
     const { reader } = this;
-    const origin = this.originOf(stream);
+    const origin = this.streams.originOf(stream);
     reader.reset(datagram);
     reader.position = segment.payloadStart;
     for (let i = 0; i < segment.span; i++) {
@@ -109,7 +105,7 @@ export class Delivery {
     start: number,
     end: number,
     offset = 0,
-    origin = this.originOf(stream),
+    origin = this.streams.originOf(stream),
   ): void {
     const { options, counters, events } = this.context;
     if (end - start > options.maxMessageBytes) {
@@ -130,10 +126,6 @@ export class Delivery {
     events.push(event);
   }
 
-  private originOf(stream: OriginStream): BroadcastOrigin {
-    return stream.originIn(this.members.get(stream.id)?.zone);
-  }
-
   private isAddressed(zones: readonly string[] | undefined): boolean {
     const { zone, isChannelOpen } = this.context.options;
     return zones === undefined || zones.includes(zone) || (zones.length === 1 && isChannelOpen?.(zones[0]!) === true);
@@ -143,16 +135,15 @@ export class Delivery {
     const { events } = this.context;
     const zones = received ?? stream.scopes?.find(message.sequence)?.zones;
     if (!this.isAddressed(zones)) return;
-    events.push({ type: 'message_lost', message: { origin: this.originOf(stream), ...message } });
+    events.push({ type: 'message_lost', message: { origin: this.streams.originOf(stream), ...message } });
     if (message.sequence <= stream.window.excused) return;
     this.missed(message.reason === 'stalled' ? 'lost' : 'overload', stream, zones);
   }
 
   private missed(reason: MissedReason, stream: OriginStream, zones: readonly string[] | undefined): void {
-    const { events } = this.context;
     if (!this.isAddressed(zones)) return;
     // Without zones, the first segment may not have arrived.
     const channel = zones?.includes(this.context.options.zone) ? null : zones?.[0];
-    events.push({ type: 'missed', reason, origin: this.originOf(stream), count: 1, channel });
+    this.streams.reportMissed(reason, stream, 1, channel);
   }
 }

@@ -50,11 +50,6 @@ export class Handover {
     this.lastSequence = lastSequence;
   }
 
-  /** A peer has everything up to this sequence. */
-  confirmed(sequence: number): void {
-    this.remove(sequence);
-  }
-
   /** Messages up to this sequence can no longer be sent. */
   discarded(sequence: number): void {
     const count = this.countUndelivered(sequence);
@@ -63,7 +58,7 @@ export class Handover {
 
   /** Like `discarded()`, but returns the count instead of raising an event. */
   countUndelivered(sequence: number): number {
-    const count = this.remove(sequence);
+    const count = this.settle(sequence);
     this.context.counters.broadcastsUndelivered += count;
     return count;
   }
@@ -81,8 +76,8 @@ export class Handover {
     this.discarded(Math.min(sequence, evicted));
   }
 
-  /** Returns how many messages ended at or before the sequence. */
-  private remove(sequence: number): number {
+  /** Stops tracking the messages that end by this sequence, as when a peer confirms them. Returns their number. */
+  settle(sequence: number): number {
     const before = this.unconfirmed;
     this.settled = Math.max(this.settled, sequence);
     for (let run = this.runs.peek(); run !== undefined; run = this.runs.peek()) {

@@ -1,7 +1,10 @@
 import { Timer } from '../../base/timer-heap.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import type { BroadcastEvent, ChannelEvent, MissedReason } from '../../context/engine-event.js';
+import type { PeerTable } from '../../peers/peer-table.js';
+import { RESPONSIVE_MS } from '../../peers/peer.js';
 import type { OriginStream } from '../stream/origin-stream.js';
+import type { Streams } from '../stream/streams.js';
 import { HeldMessages } from './held-messages.js';
 
 /** Waits are counted in ticks of this many ms instead of by the clock, so that a stalled process loses no time. */
@@ -35,11 +38,6 @@ class Hold {
   graceTicks = 0;
 }
 
-interface OrderingHost {
-  hasResponsiveLink(now: number): boolean;
-  missed(reason: MissedReason, stream: OriginStream, count: number, channel?: string | null): void;
-}
-
 /** Delivers each origin's messages in the order of their sequences. A gap holds later ones until it is repaired or reported. */
 export class Ordering {
   /** Memory of the held messages. */
@@ -51,7 +49,8 @@ export class Ordering {
 
   constructor(
     private readonly context: EngineContext,
-    private readonly host: OrderingHost,
+    private readonly peers: PeerTable,
+    private readonly streams: Streams,
   ) {}
 
   /** Call for each new segment or batch, before its messages are added. */
@@ -135,11 +134,11 @@ export class Ordering {
     // Next to release 0.1.0, backfill has decided where the join lies. A later baseline is only a cautious estimate.
     const joined = beganUnreconciled ? order.start : 0;
     if (sequence <= Math.max(position.baseline ?? 0, joined)) return;
-    this.host.missed('lost', stream, 1, event.type === 'channel' ? event.zone : null);
+    this.streams.reportMissed('lost', stream, 1, event.type === 'channel' ? event.zone : null);
   }
 
   private tick(now: number): void {
-    const isConnected = this.host.hasResponsiveLink(now);
+    const isConnected = this.peers.broadcastLinks.some(peer => now - peer.lastReceivedAt < RESPONSIVE_MS);
     for (const stream of this.holds.keys()) this.advance(stream);
     for (const [stream, hold] of this.holds) {
       const { order, window } = stream;
@@ -174,7 +173,7 @@ export class Ordering {
     // Sequences before a start that is still unknown may have been promised too.
     const before = stream.order.passed < 0 ? Math.max(0, window.expectedFrom - 1 - knownStartOf(stream)) : 0;
     const count = before + window.countUnexcused(messages.highest);
-    if (count > 0) this.host.missed(reason, stream, count);
+    this.streams.reportMissed(reason, stream, count);
     window.excuse(messages.highest);
   }
 }

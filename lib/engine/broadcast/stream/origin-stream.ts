@@ -93,8 +93,6 @@ export class OriginStream {
   /** The large message in flight. */
   large: LargeMessage | undefined;
   private origin: BroadcastOrigin | undefined;
-  /** Next stream whose id begins with the same 32 bits. */
-  next: OriginStream | undefined = undefined;
 
   /** @param expectedFrom the first sequence this node wants. */
   constructor(

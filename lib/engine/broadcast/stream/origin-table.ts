@@ -1,4 +1,4 @@
-import { idPrefix, sameNodeId } from '../../base/node-id.js';
+import { idPrefix, type NodeId, sameNodeId } from '../../base/node-id.js';
 import type { OriginStream } from './origin-stream.js';
 import type { StreamName } from '../../wire/frame.js';
 
@@ -13,17 +13,24 @@ const MAX_BUCKET_SIZE = 8;
 
 /** All streams, found by the bytes of the origin's id without making a string of them. */
 export class OriginTable {
-  private readonly byWord = new Map<number, OriginStream>();
+  private readonly byId = new Map<NodeId, OriginStream>();
+  private readonly byPrefix = new Map<number, readonly OriginStream[]>();
   /** Lookup cache, compared by identity: callers often pass the stream's own `idBytes`. */
   private last: OriginStream | undefined;
-  size = 0;
+
+  get size(): number {
+    return this.byId.size;
+  }
+
+  get(id: NodeId): OriginStream | undefined {
+    return this.byId.get(id);
+  }
 
   find(idBytes: Uint8Array): OriginStream | undefined {
     if (this.last?.idBytes === idBytes) return this.last;
-    let stream = this.byWord.get(idPrefix(idBytes));
-    while (stream !== undefined && !sameNodeId(stream.idBytes, idBytes)) stream = stream.next;
-    this.last = stream;
-    return stream;
+    const bucket = this.byPrefix.get(idPrefix(idBytes)) ?? [];
+    for (let i = 0; i < bucket.length; i++) if (sameNodeId(bucket[i]!.idBytes, idBytes)) return (this.last = bucket[i]);
+    return undefined;
   }
 
   /** The stream that a frame names. Undefined if this boot of the origin is unknown. */
@@ -35,42 +42,23 @@ export class OriginTable {
   /** False when the table is full. */
   add(stream: OriginStream): boolean {
     const key = idPrefix(stream.idBytes);
-    const first = this.byWord.get(key);
-    let alike = 0;
-    for (let other = first; other !== undefined; other = other.next) alike++;
-    if (this.size >= MAX_ORIGINS || alike >= MAX_BUCKET_SIZE) return false;
-    stream.next = first;
-    this.byWord.set(key, stream);
-    this.size++;
+    const bucket = this.byPrefix.get(key) ?? [];
+    if (this.size >= MAX_ORIGINS || bucket.length >= MAX_BUCKET_SIZE) return false;
+    this.byPrefix.set(key, bucket.concat(stream));
+    this.byId.set(stream.id, stream);
     return true;
   }
 
   remove(stream: OriginStream): void {
     if (this.last === stream) this.last = undefined;
     const key = idPrefix(stream.idBytes);
-    const first = this.byWord.get(key);
-    if (first === stream) {
-      if (stream.next === undefined) this.byWord.delete(key);
-      else this.byWord.set(key, stream.next);
-      this.size--;
-      return;
-    }
-    for (let before = first; before !== undefined; before = before.next) {
-      if (before.next !== stream) continue;
-      before.next = stream.next;
-      this.size--;
-      return;
-    }
+    const others = this.byPrefix.get(key)?.filter(other => other !== stream) ?? [];
+    if (others.length > 0) this.byPrefix.set(key, others);
+    else this.byPrefix.delete(key);
+    this.byId.delete(stream.id);
   }
 
-  *[Symbol.iterator](): IterableIterator<OriginStream> {
-    for (const first of this.byWord.values()) {
-      let stream: OriginStream | undefined = first;
-      while (stream !== undefined) {
-        const { next }: OriginStream = stream;
-        yield stream;
-        stream = next;
-      }
-    }
+  [Symbol.iterator](): IterableIterator<OriginStream> {
+    return this.byId.values();
   }
 }

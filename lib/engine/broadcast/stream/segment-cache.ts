@@ -132,12 +132,8 @@ export class SegmentCache {
     for (let i = 0; i < count; i++) {
       const number = (oldest + i) | 0;
       const { entries } = this;
-      if (
-        entries.streamOf(number) !== stream ||
-        entries.bootOf(number) !== stream.boot ||
-        this.entries.isSkipped(number)
-      )
-        continue;
+      const isOfStream = entries.streamOf(number) === stream && entries.bootOf(number) === stream.boot;
+      if (!isOfStream || entries.isSkipped(number)) continue;
       if (entries.spanOf(number) > 1) yield* this.split(number, first);
       else if (entries.sequenceOf(number) >= first) yield this.frameOf(number);
     }

@@ -1,5 +1,6 @@
 import { type NodeId, nodeIdFromBytes, nodeIdToBytes, sameNodeId } from '../../base/node-id.js';
 import type { EngineContext } from '../../context/engine-context.js';
+import type { BroadcastOrigin, MissedReason } from '../../context/engine-event.js';
 import type { MemberTable } from '../../membership/member-table.js';
 import type { Peer } from '../../peers/peer.js';
 import type { StreamName } from '../../wire/frame.js';
@@ -15,7 +16,6 @@ import type { StreamPosition } from './stream-position.js';
 export class Streams {
   readonly table = new OriginTable();
   readonly positions = new PositionTable();
-  private readonly byId = new Map<NodeId, OriginStream>();
   private readonly byTag = new Map<number, OriginStream>();
   /** Lookup cache: consecutive continuations usually belong to one message. */
   private last: OriginStream | undefined;
@@ -46,11 +46,20 @@ export class Streams {
   }
 
   ofOrigin(id: NodeId): OriginStream | undefined {
-    return this.byId.get(id);
+    return this.table.get(id);
   }
 
   ofPosition({ id }: StreamPosition): OriginStream | undefined {
-    return this.byId.get(id);
+    return this.table.get(id);
+  }
+
+  originOf(stream: OriginStream): BroadcastOrigin {
+    return stream.originIn(this.members.get(stream.id)?.zone);
+  }
+
+  /** Raises `missed`, if there is anything to count. */
+  reportMissed(reason: MissedReason, stream: OriginStream, count: number, channel?: string | null): void {
+    if (count > 0) this.context.events.push({ type: 'missed', reason, origin: this.originOf(stream), count, channel });
   }
 
   /** The position that a link reports on. Undefined for another boot than the known one, or if the table is full. */
@@ -144,12 +153,11 @@ export class Streams {
       this.ended(stream);
       this.table.remove(stream);
       this.byTag.delete(stream.tag);
-      this.byId.delete(stream.id);
       if (this.last === stream) this.last = undefined;
       stream.position.retired = stream.window.highest;
       if (stream.hasStaleSegments && this.members.isLive(stream.id)) this.positions.remove(stream.id);
     }
-    this.positions.sweep(id => this.byId.has(id) || this.members.isLive(id), now);
+    this.positions.sweep(id => this.table.get(id) !== undefined || this.members.isLive(id), now);
   }
 
   private begin(idBytes: Uint8Array, boot: number, expectedFrom: number, now: number): OriginStream | undefined {
@@ -166,7 +174,6 @@ export class Streams {
   private register(stream: OriginStream, position: StreamPosition): void {
     stream.position = position;
     this.locate(stream);
-    this.byId.set(stream.id, stream);
     this.byTag.set(stream.tag, stream);
   }
 

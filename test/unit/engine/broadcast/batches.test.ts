@@ -24,7 +24,7 @@ const range = (first: number, last: number) => Array.from({ length: last - first
 function receive(lab: BroadcastLab, from: Peer, first: number, last: number, now = 0): void {
   const fields = [Frame.batch, 1, ORIGIN, BOOT, first, range(first, last).map(sequence => Uint8Array.of(sequence))];
   const { reader, length } = frameReader(fields);
-  lab.dissemination.onBatch(from, Uint8Array.from(pack(fields)), 0, reader, length, now);
+  lab.dissemination.onSegment(from, Uint8Array.from(pack(fields)), 0, reader, length, now);
   lab.dissemination.datagramRead(from, now);
 }
 

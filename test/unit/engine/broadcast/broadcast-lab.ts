@@ -68,7 +68,7 @@ export class BroadcastLab extends EngineLab {
   continuation(from: Peer, tag: number, sequence: number, now: number, index = 1, count = 2): void {
     const frame = pack([Frame.continuation, 1, tag, sequence, index, count, new Uint8Array(600)]);
     const { reader, length } = readerOf(frame);
-    this.dissemination.onContinuation(from, frame, 0, reader, length, now);
+    this.dissemination.onSegment(from, frame, 0, reader, length, now);
     this.dissemination.datagramRead(from, now);
   }
 

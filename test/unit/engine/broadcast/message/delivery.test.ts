@@ -19,9 +19,8 @@ function read({ dissemination }: BroadcastLab, from: Peer, datagram: Uint8Array,
   while (!reader.isAtEnd) {
     const start = reader.position;
     const length = reader.array();
-    const isFirst = reader.uint() === Frame.segment;
-    if (isFirst) dissemination.onSegment(from, datagram, start, reader, length, now);
-    else dissemination.onContinuation(from, datagram, start, reader, length, now);
+    reader.uint();
+    dissemination.onSegment(from, datagram, start, reader, length, now);
   }
   expect(reader.failed).toBe(false);
   dissemination.datagramRead(from, now);
