@@ -16,10 +16,10 @@ import {
   writeUnicastAck,
   writeUnicastData,
 } from '../wire/unicast-frames.js';
-import { FRAGMENT_BYTES, InterleavedParser, PROBE_KIND } from './message-framing.js';
+import { FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
-import { PathMonitor } from './path-monitor.js';
-import { ReceiveStream } from './receive-stream.js';
+import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
+import { ACK_DELAY_MS, PATIENT_ACK_DELAY_MS, PATIENT_BYTES, ReceiveStream } from './receive-stream.js';
 import { Route, type RouteHost } from './route.js';
 import { SendStream } from './send-stream.js';
 
@@ -29,25 +29,13 @@ export const UNICAST_EXTRA_BYTES = 131_072;
 /** A member that acknowledges nothing for this long is reported as unreachable. */
 export const UNREACHABLE_MS = 20_000;
 
-/** An ack waits this long, or for this many bytes, for data to share its datagram. */
-const ACK_DELAY_MS = 10;
-const ACK_BYTES = 32_768;
-
-/**
- * At a low rate, an ack for each message would double the packets. If no message is urgent, little is in flight and
- * nothing was lost for a while, the sender therefore lets acks wait this long. A lost last packet then costs as much as in TCP.
- */
-const PATIENT_ACK_DELAY_MS = 200;
-const PATIENT_BYTES = 16_384;
-
 /**
  * An event is lone if a patient ack would save little: it comes this many ms after the last, or after the ack's delay
  * while the member sends no data that could carry the ack.
  */
 const LONE_MS = 900;
 
-/** A prompt ack lets the handlers go first. Without it, the sender sends so many tail loss probes (RFC 8985). */
-const PROMPT_ACK_DELAY_MS = 0.25;
+/** Without a prompt ack, the sender sends so many tail loss probes (RFC 8985). */
 const LOSS_PROBES = 3;
 
 /** A new way to the member gets so many unacknowledged frames at once, which saves the later ones a round trip. */
@@ -66,11 +54,6 @@ const SPARSE_MS = 5;
 const AHEAD_MS = 4;
 const MIN_AHEAD_BYTES = 16_384;
 const MAX_AHEAD_BYTES = 56_000;
-
-/** Retransmissions back off to the first interval while a silence is new, and then to the second, ms. */
-const EARLY_BACKOFF_MS = 250;
-const MAX_BACKOFF_MS = 1_000;
-const EARLY_SILENCE_MS = 4_000;
 
 /** A message waits this long at most for another lane, ms. */
 const MAX_BEHIND_MS = 250;
@@ -128,7 +111,7 @@ export class Connection {
   busySince = 0;
   readonly path: PathMonitor;
   readonly route: Route;
-  readonly parser: InterleavedParser;
+  readonly parser: MessageParser;
   private readonly incoming: ReceiveStream;
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */
@@ -136,7 +119,6 @@ export class Connection {
   /** Writes the frames of a large transfer. */
   private bulkWriter: MessagePackWriter | undefined;
   private readonly timer = new Timer(now => this.timeout(now));
-  private ackAt = Infinity;
   private retryAt = Infinity;
   private lossProbeAt = Infinity;
   private lossProbes = 0;
@@ -151,8 +133,6 @@ export class Connection {
   private via: NodeId | undefined;
   /** The relays that have brought data since the last ack. */
   private readonly ackVia = new Set<NodeId>();
-  /** The session that direct data last came in, by its start. Frames that were sent without one are no loss. */
-  private connectedAt = -Infinity;
   private aheadBytes = MIN_AHEAD_BYTES;
   /** Whether the last message came long after the one before. */
   private isSparse = true;
@@ -166,7 +146,7 @@ export class Connection {
     private readonly bases: { next: number },
   ) {
     const { events, options } = context;
-    this.parser = new InterleavedParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
+    this.parser = new MessageParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
       events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length }),
     );
     this.incoming = new ReceiveStream(this.parser);
@@ -212,14 +192,8 @@ export class Connection {
     if (isDirect) stream.write(kind, id, body, prefix);
     else {
       const turn = behind === undefined ? undefined : { behind, until: now + MAX_BEHIND_MS };
-      queued = (this.queue ??= new MessageQueue()).push(
-        lane,
-        kind,
-        id,
-        isStable ? body : new Uint8Array(body),
-        turn,
-        prefix,
-      );
+      this.queue ??= new MessageQueue();
+      queued = this.queue.push(lane, kind, id, isStable ? body : new Uint8Array(body), turn, prefix);
     }
     this.recount();
     const end = stream.acked + this.queuedBytes;
@@ -280,21 +254,10 @@ export class Connection {
       this.ackVia.add(peer.id);
       return this.host.activate(this);
     }
-    if (data.number > incoming.directNumber + 1 && this.connectedAt === peer.connectedAt) {
-      // The acks of a stream do the job of a broadcast's NACK.
-      this.context.counters.repairsRequested++;
-      incoming.skipped += data.number - incoming.directNumber - 1;
-    } else if (data.number < incoming.directNumber) incoming.skipped--;
-    this.connectedAt = peer.connectedAt;
-    incoming.directNumber = Math.max(incoming.directNumber, data.number);
-    if (result === 'out_of_order' || incoming.unackedBytes >= (data.isPatient ? PATIENT_BYTES / 2 : ACK_BYTES)) {
-      this.ackAt = now;
-      this.host.activate(this);
-    } else {
-      const delayMs = data.isPrompt ? PROMPT_ACK_DELAY_MS : data.isPatient ? PATIENT_ACK_DELAY_MS : ACK_DELAY_MS;
-      this.ackAt = Math.min(this.ackAt, now + delayMs);
-      this.wakeAt(this.ackAt);
-    }
+    // The acks of a stream do the job of a broadcast's NACK.
+    if (incoming.recordDirect(data.number, peer.connectedAt)) this.context.counters.repairsRequested++;
+    if (incoming.scheduleAck(data, result === 'in_order', now)) this.host.activate(this);
+    else this.wakeAt(incoming.ackAt);
   }
 
   /** Early data gets no ack of its own: its relayed copy does, or its repetition after the handshake. */
@@ -345,14 +308,8 @@ export class Connection {
       this.wakeAt(Math.min(this.retryAt, this.lossProbeAt));
     }
     if (this.ackVia.size > 0) this.ackRelayed();
-    if (this.ackAt <= now) {
-      const { writer } = this.context;
-      writer.reset();
-      this.writeAck(writer);
-      if (peer?.isQuiet(now)) this.host.transmits.sendAlone(peer, writer.take(), now);
-      else if (peer !== undefined) this.peers.send(peer, Priority.control, writer.take());
-    }
-    this.wakeAt(this.ackAt);
+    if (this.incoming.ackAt <= now) this.ackDirectly(peer, now);
+    this.wakeAt(this.incoming.ackAt);
     this.postponeTimer();
     return isDone;
   }
@@ -399,11 +356,21 @@ export class Connection {
     return true;
   }
 
-  private ackRelayed(): void {
-    const { writer, options } = this.context;
+  private ackDirectly(peer: Peer | undefined, now: number): void {
+    const frame = this.takeAck(true);
+    if (peer?.isQuiet(now)) this.host.transmits.sendAlone(peer, frame, now);
+    else if (peer !== undefined) this.peers.send(peer, Priority.control, frame);
+  }
+
+  private takeAck(isDirect: boolean): Uint8Array {
+    const { writer } = this.context;
     writer.reset();
-    writeUnicastAck(writer, this.incoming.takeAck());
-    const relayed = { from: options.id, to: this.id, flags: 0, frame: writer.take() };
+    writeUnicastAck(writer, this.incoming.takeAck(isDirect));
+    return writer.take();
+  }
+
+  private ackRelayed(): void {
+    const relayed = { from: this.context.options.id, to: this.id, flags: 0, frame: this.takeAck(false) };
     for (const id of this.ackVia) {
       const relay = this.peers.get(id);
       if (relay !== undefined) this.host.relays.send(relay, relayed);
@@ -432,7 +399,7 @@ export class Connection {
   private nextFrame(stream: SendStream, maxBytes: number, now: number, writer = this.context.writer): Uint8Array {
     const data = this.nextData(stream, maxBytes, now, this.queuedBytes > MAX_AHEAD_BYTES);
     writer.reset();
-    if (this.ackAt < Infinity && !this.incoming.hasGap) this.writeAck(writer);
+    if (this.incoming.ackAt < Infinity && !this.incoming.hasGap) writeUnicastAck(writer, this.incoming.takeAck(true));
     writeUnicastData(writer, data);
     return writer.take();
   }
@@ -466,11 +433,6 @@ export class Connection {
     stream.write(PROBE_KIND, 0, NO_BYTES);
     this.impatientUntil = Math.max(this.impatientUntil, stream.end);
     this.recount();
-  }
-
-  private writeAck(writer: MessagePackWriter): void {
-    writeUnicastAck(writer, this.incoming.takeAck(true));
-    this.ackAt = Infinity;
   }
 
   private timeout(now: number): void {
@@ -527,13 +489,10 @@ export class Connection {
   /** The retransmission timeout, with exponential backoff. */
   private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
     if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.route.roundTripMs);
-    const { progressAt, retries } = this.path;
     const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
     // The ack's delay has run since the oldest frame.
     const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;
-    const timeoutMs = expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs;
-    const maxMs = now - progressAt < EARLY_SILENCE_MS ? EARLY_BACKOFF_MS : MAX_BACKOFF_MS;
-    return Math.max(timeoutMs, Math.min(maxMs, timeoutMs * 2 ** retries));
+    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs, now);
   }
 
   private recount(): void {
@@ -552,7 +511,7 @@ export class Connection {
       (outgoing && (outgoing.bufferBytes > PATIENT_BYTES || outgoing.isOvertaken))
     )
       return;
-    const at = Math.min(this.ackAt, queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : Infinity);
+    const at = Math.min(this.incoming.ackAt, queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : Infinity);
     if (at === Infinity) this.context.timers.cancel(this.timer);
     else if (at > this.timer.at) this.context.timers.set(this.timer, at);
   }

@@ -37,7 +37,7 @@ export function writeHeader(target: Uint8Array, at: number, kind: number, id: nu
   writeUint(target, at + 5, 6, id);
 }
 
-/** Splits a byte stream into messages. A body that arrives in one piece is not copied. */
+/** Splits a byte stream into messages, and joins their fragments. A body that arrives in one piece is not copied. */
 export class MessageParser {
   private headerBytes = 0;
   private length = 0;
@@ -46,12 +46,13 @@ export class MessageParser {
   private received = 0;
   private body: Uint8Array | undefined;
   private isSkipping = false;
+  /** The fragments of each size class form a nested stream of messages. */
+  private readonly nested: (MessageParser | undefined)[] = [];
 
-  /** @param divert is offered each part of a body. If it takes them, the message is neither buffered nor reported. */
   constructor(
     private readonly maxBodyBytes: number,
     private readonly onMessage: MessageListener,
-    private readonly divert?: (kind: number, id: number, part: Uint8Array) => boolean,
+    private readonly isNested = false,
   ) {}
 
   push(bytes: Uint8Array, start: number): void {
@@ -70,67 +71,45 @@ export class MessageParser {
     }
   }
 
-  get incomplete(): IncompleteUnicast | undefined {
+  get incomplete(): IncompleteUnicast[] {
     const { kind, id, length, body } = this;
-    return body && { kind, id, length, start: body.subarray(0, this.received) };
+    const nested = this.nested.flatMap(parser => parser?.incomplete ?? []);
+    return body === undefined ? nested : [{ kind, id, length, start: body.subarray(0, this.received) }, ...nested];
   }
 
   /** Frees a large incomplete body. The rest of its message will be skipped. */
   discardBody(): void {
+    for (const parser of this.nested) parser?.discardBody();
     if (this.length <= UNICAST_KEPT_BYTES) return;
     this.isSkipping ||= this.body !== undefined;
     this.body = undefined;
   }
 
-  /** The next byte starts a message. */
+  /** The next byte starts a stream. */
   reset(): void {
+    this.nested.length = 0;
+    this.endMessage();
+  }
+
+  private endMessage(): void {
     this.headerBytes = this.length = this.id = this.received = 0;
     this.body = undefined;
     this.isSkipping = false;
   }
 
   private append(part: Uint8Array): void {
-    const { length } = this;
-    const isSkipped = this.isSkipping || this.divert?.(this.kind, this.id, part) === true;
+    const { kind, id, length } = this;
+    const isFragment = kind === FRAGMENT_KIND && !this.isNested;
+    if (isFragment && id < SIZE_CLASSES)
+      (this.nested[id] ??= new MessageParser(this.maxBodyBytes, this.onMessage, true)).push(part, 0);
+    const isSkipped = this.isSkipping || isFragment || kind === PROBE_KIND;
     if (length <= this.maxBodyBytes && !isSkipped) {
       if (part.length === length) this.body = part;
       else (this.body ??= new Uint8Array(length)).set(part, this.received);
     }
     this.received += part.length;
     if (this.received < length) return;
-    if (!isSkipped) this.onMessage(this.kind, this.id, this.body, length);
-    this.reset();
-  }
-}
-
-/** Like `MessageParser`, but joins fragments: those of one size class form a nested stream of messages. */
-export class InterleavedParser {
-  private readonly outer: MessageParser;
-  /** By size class. */
-  private nested: (MessageParser | undefined)[] = [];
-
-  constructor(maxBodyBytes: number, onMessage: MessageListener) {
-    this.outer = new MessageParser(maxBodyBytes, onMessage, (kind, id, part) => {
-      if (kind !== FRAGMENT_KIND) return kind === PROBE_KIND;
-      if (id < SIZE_CLASSES) (this.nested[id] ??= new MessageParser(maxBodyBytes, onMessage)).push(part, 0);
-      return true;
-    });
-  }
-
-  push(bytes: Uint8Array, start: number): void {
-    this.outer.push(bytes, start);
-  }
-
-  get incomplete(): IncompleteUnicast[] {
-    return [this.outer, ...this.nested].flatMap(parser => parser?.incomplete ?? []);
-  }
-
-  discardBody(): void {
-    for (const parser of [this.outer, ...this.nested]) parser?.discardBody();
-  }
-
-  reset(): void {
-    this.outer.reset();
-    this.nested = [];
+    if (!isSkipped) this.onMessage(kind, id, this.body, length);
+    this.endMessage();
   }
 }

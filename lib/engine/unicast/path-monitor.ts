@@ -3,6 +3,11 @@ import type { PathState } from '../context/engine-event.js';
 /** Retransmission timeouts in a row after which a member is silent. One may only mean that this node was stalled. */
 const SILENT_RETRIES = 2;
 
+/** Retransmissions back off to the first interval while a silence is new, and then to the second, ms. */
+export const EARLY_BACKOFF_MS = 250;
+const MAX_BACKOFF_MS = 1_000;
+const EARLY_SILENCE_MS = 4_000;
+
 /** A silent member is probed through other members at this interval, ms. */
 const INDIRECT_PROBE_MS = 1_000;
 
@@ -50,6 +55,11 @@ export class PathMonitor {
   /** @param hasSession without one, the timeout is that of a handshake, which is long enough by itself. */
   timedOut(hasSession: boolean): void {
     if (++this.retries >= SILENT_RETRIES || !hasSession) this.fallSilent(hasSession);
+  }
+
+  backOff(timeoutMs: number, now: number): number {
+    const maxMs = now - this.progressAt < EARLY_SILENCE_MS ? EARLY_BACKOFF_MS : MAX_BACKOFF_MS;
+    return Math.max(timeoutMs, Math.min(maxMs, timeoutMs * 2 ** this.retries));
   }
 
   fallSilent(hasSession: boolean): void {

@@ -5,21 +5,39 @@ import { UNICAST_WINDOW_BYTES, UNICAST_WINDOW_CHUNKS } from './send-stream.js';
 /** Leaves room for chunks that the sender had to split. */
 const MAX_HELD_CHUNKS = 4 * UNICAST_WINDOW_CHUNKS;
 
-/** Puts the bytes from one member in order and drops duplicates. */
+/** An ack waits this long, or for this many bytes, for data to share its datagram. */
+export const ACK_DELAY_MS = 10;
+const ACK_BYTES = 32_768;
+
+/**
+ * At a low rate, an ack for each message would double the packets. If no message is urgent, little is in flight and
+ * nothing was lost for a while, the sender therefore lets acks wait this long. A lost last packet then costs as much as in TCP.
+ */
+export const PATIENT_ACK_DELAY_MS = 200;
+export const PATIENT_BYTES = 16_384;
+
+/** A prompt ack lets the handlers go first. */
+const PROMPT_ACK_DELAY_MS = 0.25;
+
+/** Puts the bytes from one member in order, drops duplicates, and decides when to acknowledge them. */
 export class ReceiveStream {
+  /** When an ack is due on the direct path. */
+  ackAt = Infinity;
   /** Bytes received since the last ack. */
-  unackedBytes = 0;
+  private unackedBytes = 0;
   private base = 0;
   private offset = 0;
   /** The highest frame number so far. */
-  number = 0;
+  private number = 0;
   /** The same on the direct path, and the numbers that it has skipped since an ack last said so. */
-  directNumber = 0;
-  skipped = 0;
+  private directNumber = 0;
+  private skipped = 0;
+  /** The session that direct data last came in, by its start. Frames that were sent without one are no loss. */
+  private connectedAt = -Infinity;
   /** Chunks behind a gap, by offset. */
   private readonly held: Pick<UnicastData, 'offset' | 'bytes'>[] = [];
 
-  constructor(private readonly parser: Pick<MessageParser, 'push' | 'discardBody' | 'reset'>) {}
+  constructor(private readonly parser: MessageParser) {}
 
   get hasGap(): boolean {
     return this.held.length > 0;
@@ -42,6 +60,24 @@ export class ReceiveStream {
     return isInOrder ? 'in_order' : 'out_of_order';
   }
 
+  /** Records a frame that took the direct path. Returns whether that path has skipped frames before it. */
+  recordDirect(number: number, connectedAt: number): boolean {
+    const hasSkipped = number > this.directNumber + 1 && this.connectedAt === connectedAt;
+    if (hasSkipped) this.skipped += number - this.directNumber - 1;
+    else if (number < this.directNumber) this.skipped--;
+    this.connectedAt = connectedAt;
+    this.directNumber = Math.max(this.directNumber, number);
+    return hasSkipped;
+  }
+
+  /** Returns whether the frame needs its ack at once. */
+  scheduleAck({ isPatient, isPrompt }: UnicastData, isInOrder: boolean, now: number): boolean {
+    const isDue = !isInOrder || this.unackedBytes >= (isPatient ? PATIENT_BYTES / 2 : ACK_BYTES);
+    const delayMs = isPrompt ? PROMPT_ACK_DELAY_MS : isPatient ? PATIENT_ACK_DELAY_MS : ACK_DELAY_MS;
+    this.ackAt = isDue ? now : Math.min(this.ackAt, now + delayMs);
+    return isDue;
+  }
+
   /** @param isDirect whether the ack takes the direct path, and so reports on it. */
   takeAck(isDirect = false): UnicastAck {
     const ranges: number[] = [];
@@ -54,6 +90,7 @@ export class ReceiveStream {
     const { number, offset } = this;
     if (!isDirect) return { number, offset, ranges };
     this.unackedBytes = 0;
+    this.ackAt = Infinity;
     // While a gap is open, its frames may only have been overtaken.
     const hasLost = this.skipped > 0 && !this.hasGap;
     if (!this.hasGap) this.skipped = 0;

@@ -48,7 +48,7 @@ describe('early data', () => {
   it('drops damaged and repeated packets', () => {
     const [a, b] = createEnds();
     const datagram = a.send(1);
-    for (const each of [datagram.with(-1, datagram.at(-1) ^ 2), datagram, datagram]) b.receive(each);
+    for (const each of [datagram.with(datagram.length - 1, datagram.at(-1) ^ 2), datagram, datagram]) b.receive(each);
     expect(b.received).toEqual([1]);
   });
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { FRAGMENT_BYTES, InterleavedParser } from '../../../../lib/engine/unicast/message-framing.js';
+import { FRAGMENT_BYTES, MessageParser } from '../../../../lib/engine/unicast/message-framing.js';
 import { MessageQueue } from '../../../../lib/engine/unicast/message-queue.js';
 import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
 
@@ -12,7 +12,7 @@ const CONTENT = Buffer.from(Array.from({ length: MAX_BODY + 100 }, (_, i) => i %
 function pipe(mayFragment = true, chunkBytes = 1_200) {
   const queue = new MessageQueue();
   const received = [];
-  const parser = new InterleavedParser(MAX_BODY, (_kind, id, body, length) => {
+  const parser = new MessageParser(MAX_BODY, (_kind, id, body, length) => {
     const isIntact = length > MAX_BODY ? body === undefined : CONTENT.subarray(id, id + length).equals(body);
     received.push({ id, length, isIntact });
   });

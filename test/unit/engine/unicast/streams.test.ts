@@ -14,7 +14,7 @@ function streams(maxBody = MAX_BODY) {
 
 it('delivers each message once and in order, however chunks and acks are cut, lost, repeated or reordered', () => {
   const message = fc.tuple(
-    fc.nat(255),
+    fc.integer({ min: 1, max: 254 }),
     fc.integer({ min: 0, max: 2 ** 48 - 1 }),
     fc.uint8Array({ maxLength: 60, size: 'max' }),
   );
@@ -49,7 +49,7 @@ it.each([
   [UNICAST_KEPT_BYTES + 1, [1, 3]],
 ])('repeats nothing, and skips only a large body, after the receiver has freed its buffers (%i)', (size, ids) => {
   const { sender, receiver, received } = streams(size);
-  for (const id of [1, 2, 3]) sender.write(0, id, new Uint8Array(size));
+  for (const id of [1, 2, 3]) sender.write(1, id, new Uint8Array(size));
   const [first, second] = [sender.next(size + 50, 0), sender.next(2 * size, 0)];
   receiver.receive(first);
   receiver.release();
@@ -60,10 +60,10 @@ it.each([
 
 it('refuses an abandoned stream, and data beyond the window', () => {
   const { sender, receiver, received } = streams();
-  sender.write(0, 1, new Uint8Array(20));
+  sender.write(1, 1, new Uint8Array(20));
   receiver.receive(sender.next(15, 0));
   const next = new SendStream(sender.end + 1);
-  next.write(0, 2, new Uint8Array(1));
+  next.write(1, 2, new Uint8Array(1));
   const chunk = next.next(50, 0);
   receiver.receive(chunk);
   expect(receiver.receive(sender.next(50, 0))).toBe('refused');
