@@ -96,7 +96,7 @@ const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS];
 const OWNERS: Record<string, RegExp> = {
   'peer-table':
     /^peer\.(current|attachedAt|previous|previousUntil|lastReceivedAt|zone|capabilities|isRemote|isBorder|getsMarkers|wasLink|isQueued)$/,
-  heartbeats: /^peer\.heartbeat\./,
+  heartbeats: /^peer\.heartbeat\.|^peer\.roles\.(isFeedActive|isReady|peerBridge)$/,
   'indirect-probes': /^peer\.isProbed$/,
   'receiver-reports': /^peer\.reportRequestedAt$/,
   packer: /^peer\.(runLength|unpaddedLength|equalDatagrams)$/,

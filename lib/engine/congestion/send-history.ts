@@ -14,6 +14,9 @@ const CROWDED_MS = 0.9;
  */
 const MARK_MS = 10_000;
 
+/** The fields of a mark: its time, the counter after its last datagram, and all bytes up to there. */
+const [TIME, END, TOTAL, FIELDS] = [0, 1, 2, 3];
+
 /**
  * Maps a reported packet counter to its send time and cumulative bytes. Datagrams sent at the same time share one mark.
  * The oldest mark is evicted when the ring is full.
@@ -23,10 +26,8 @@ export class SendHistory {
   bytes = 0;
   /** Counter of the next datagram. */
   next = 0;
-  private times: Float64Array | undefined;
-  /** Counter after the last datagram of the mark, and all bytes up to there. */
-  private ends = EMPTY;
-  private totals = EMPTY;
+  private ring = new Float64Array(FIELDS * INITIAL_MARKS);
+  private capacity = INITIAL_MARKS;
   private head = 0;
   private count = 0;
   /** End and total of the last evicted mark. */
@@ -37,77 +38,54 @@ export class SendHistory {
   add(counter: number, bytes: number, now: number): void {
     this.bytes += bytes;
     this.next = counter + 1;
-    this.times ??= this.allocate();
-    const last = (this.head + this.count - 1) & (this.times.length - 1);
     const sharedMs = this.count >= MAX_MARKS / 2 ? CROWDED_MS : 0;
-    if (this.count === 0 || now - this.times[last]! > sharedMs) this.push(now);
-    const at = (this.head + this.count - 1) & (this.times.length - 1);
-    this.ends[at] = this.next;
-    this.totals[at] = this.bytes;
+    if (this.count === 0 || now - this.ring[this.offsetOf(this.count - 1) + TIME]! > sharedMs) this.push(now);
+    const at = this.offsetOf(this.count - 1);
+    this.ring[at + END] = this.next;
+    this.ring[at + TOTAL] = this.bytes;
   }
 
   /** Fills in `found` and evicts earlier marks. Returns false if the counter was evicted or never sent. */
   find(counter: number, found: { sentAt: number; bytes: number }): boolean {
-    const { times } = this;
-    if (times === undefined || counter >= this.next) return false;
-    while (this.count > 1 && this.ends[this.head]! <= counter) this.forgetFirst();
+    if (counter >= this.next) return false;
+    while (this.count > 1 && this.oldest(END) <= counter) this.forgetFirst();
     if (this.count === 0 || counter < this.endBefore) return false;
-    found.sentAt = times[this.head]!;
+    found.sentAt = this.oldest(TIME);
     // Datagrams of one instant are mostly full ones, of one size.
-    const share = (counter + 1 - this.endBefore) / (this.ends[this.head]! - this.endBefore);
-    found.bytes = this.totalBefore + share * (this.totals[this.head]! - this.totalBefore);
+    const share = (counter + 1 - this.endBefore) / (this.oldest(END) - this.endBefore);
+    found.bytes = this.totalBefore + share * (this.oldest(TOTAL) - this.totalBefore);
     return true;
   }
 
   reset(): void {
-    this.bytes = 0;
-    this.next = 0;
-    this.head = 0;
-    this.count = 0;
-    this.endBefore = 0;
-    this.totalBefore = 0;
+    this.bytes = this.next = this.head = this.count = this.endBefore = this.totalBefore = 0;
   }
 
   private forgetFirst(): void {
-    this.endBefore = this.ends[this.head]!;
-    this.totalBefore = this.totals[this.head]!;
-    this.head = (this.head + 1) & (this.ends.length - 1);
+    this.endBefore = this.oldest(END);
+    this.totalBefore = this.oldest(TOTAL);
+    this.head = (this.head + 1) & (this.capacity - 1);
     this.count--;
   }
 
   private push(now: number): void {
-    let times = this.times!;
-    if (this.count === times.length) while (this.count > 0 && times[this.head]! < now - MARK_MS) this.forgetFirst();
-    if (this.count === times.length) {
-      if (times.length < MAX_MARKS) times = this.grow();
-      else this.forgetFirst();
-    }
-    times[(this.head + this.count) & (times.length - 1)] = now;
-    this.count++;
+    if (this.count === this.capacity) while (this.count > 0 && this.oldest(TIME) < now - MARK_MS) this.forgetFirst();
+    if (this.count === MAX_MARKS) this.forgetFirst();
+    else if (this.count === this.capacity) this.grow();
+    this.ring[this.offsetOf(this.count++) + TIME] = now;
   }
 
-  private allocate(): Float64Array {
-    this.ends = new Float64Array(INITIAL_MARKS);
-    this.totals = new Float64Array(INITIAL_MARKS);
-    return new Float64Array(INITIAL_MARKS);
+  /** In two copies of a full ring, the marks follow the head without wrapping. */
+  private grow(): void {
+    this.ring = Float64Array.of(...this.ring, ...this.ring);
+    this.capacity *= 2;
   }
 
-  /** Called when the ring is full: the oldest mark comes first in the larger one. */
-  private grow(): Float64Array {
-    const { head } = this;
-    this.times = doubled(this.times!, head);
-    this.ends = doubled(this.ends, head);
-    this.totals = doubled(this.totals, head);
-    this.head = 0;
-    return this.times;
+  private oldest(field: number): number {
+    return this.ring[FIELDS * this.head + field]!;
   }
-}
 
-const EMPTY = new Float64Array(0);
-
-function doubled(column: Float64Array, head: number): Float64Array<ArrayBuffer> {
-  const larger = new Float64Array(2 * column.length);
-  larger.set(column.subarray(head));
-  larger.set(column.subarray(0, head), column.length - head);
-  return larger;
+  private offsetOf(mark: number): number {
+    return FIELDS * ((this.head + mark) & (this.capacity - 1));
+  }
 }

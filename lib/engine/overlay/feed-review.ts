@@ -33,5 +33,5 @@ export function leastUseful<T extends Reviewed>(replaceable: readonly T[], feeds
 }
 
 function behindMs(feed: Reviewed): number {
-  return feed.timeliness.behindMs ?? 0;
+  return feed.timeliness.behindMs;
 }

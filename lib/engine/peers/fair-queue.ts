@@ -9,8 +9,12 @@ export const LANES = 32;
 /** Bytes per lane and turn. At least the longest frame, so that each turn sends something. */
 export const LANE_QUANTUM_BYTES = 1_200;
 
+export type QueuedFrames = Pick<Fifo<Uint8Array>, 'length' | 'peek' | 'peekLast' | 'forEach'>;
+
+const NO_FRAMES: QueuedFrames = new Fifo();
+
 /** The frames of the origins that share a lane. */
-export class Lane {
+class Lane {
   readonly frames = new Fifo<Uint8Array>();
   bytes = 0;
   /** What is left of its turn, bytes. */
@@ -32,9 +36,7 @@ export class FairQueue {
   private spare: Lane | undefined;
 
   push(number: number, frame: Uint8Array): void {
-    let lane = this.lanes[number];
-    if (lane === undefined) lane = this.open(number);
-    this.append(lane, frame);
+    this.append(this.lanes[number] ?? this.open(number), frame);
   }
 
   /** The frame whose turn it is; undefined when there is none. */
@@ -55,31 +57,12 @@ export class FairQueue {
     const lane = this.turns.peek()!;
     const { length } = this.take(lane);
     lane.deficit -= length;
-    if (lane.frames.length > 0) return;
-    this.turns.shift();
-    this.close(lane);
-    const next = this.turns.peek();
-    if (next !== undefined) next.deficit += LANE_QUANTUM_BYTES;
+    if (lane.frames.length === 0) this.close(lane);
   }
 
-  /** The frame of this lane that waits longest. */
-  firstIn(number: number): Uint8Array | undefined {
-    return this.lanes[number]?.frames.peek();
-  }
-
-  /** The frame of this lane that came last. */
-  lastIn(number: number): Uint8Array | undefined {
-    return this.lanes[number]?.frames.peekLast();
-  }
-
-  /** Calls back with each frame of this lane. */
-  forEachIn(number: number, callback: (frame: Uint8Array) => void): void {
-    this.lanes[number]?.frames.forEach(callback);
-  }
-
-  /** How many frames wait in this lane. */
-  framesIn(number: number): number {
-    return this.lanes[number]?.frames.length ?? 0;
+  /** The frames of this lane, oldest first. Valid until the queue changes. */
+  framesIn(number: number): QueuedFrames {
+    return this.lanes[number]?.frames ?? NO_FRAMES;
   }
 
   /** Bytes that wait in this lane. */
@@ -97,7 +80,7 @@ export class FairQueue {
       this.take(lane);
       dropped++;
     }
-    if (lane.frames.length === 0) this.leave(lane);
+    if (lane.frames.length === 0) this.close(lane);
     return dropped;
   }
 
@@ -111,7 +94,7 @@ export class FairQueue {
       if (!isUnwanted(frame)) this.append(lane, frame);
     }
     const left = lane.frames.length;
-    if (left === 0) this.leave(lane);
+    if (left === 0) this.close(lane);
     return before - left;
   }
 
@@ -147,19 +130,15 @@ export class FairQueue {
     return lane;
   }
 
-  private close(lane: Lane): void {
-    this.lanes[lane.number] = undefined;
-    this.spare = lane;
-  }
-
   /** Removes an empty lane from any position in the service order. */
-  private leave(lane: Lane): void {
+  private close(lane: Lane): void {
     const wasFirst = this.turns.peek() === lane;
-    for (let i = this.turns.length; i > 0; i--) {
+    for (let i = wasFirst ? 1 : this.turns.length; i > 0; i--) {
       const other = this.turns.shift()!;
       if (other !== lane) this.turns.push(other);
     }
-    this.close(lane);
+    this.lanes[lane.number] = undefined;
+    this.spare = lane;
     const next = this.turns.peek();
     if (wasFirst && next !== undefined) next.deficit += LANE_QUANTUM_BYTES;
   }

@@ -161,7 +161,7 @@ export class Heartbeats {
 
   private setActive(peer: Peer, isActive: boolean, now: number): void {
     if (isActive !== peer.roles.isFeedActive) {
-      peer.roles.setFeedActive(isActive);
+      peer.roles.isFeedActive = isActive;
       this.listener.linkChanged(peer, now);
     }
     if (!isActive) this.listener.feedRefused(peer, now);
@@ -171,13 +171,13 @@ export class Heartbeats {
   private applyRoles(peer: Peer, roles: number, now: number): void {
     const isReady = (roles & Role.ready) !== 0;
     if (isReady !== peer.roles.isReady) {
-      peer.roles.setReady(isReady);
+      peer.roles.isReady = isReady;
       this.listener.peerReadinessChanged(now);
     }
     this.applySubscription(peer, roles, now);
     const bridge = peer.roles.isSubscriber ? (roles >> BRIDGE_SHIFT) & (2 ** ORIGIN_CLASSES - 1) : 0;
     if (bridge === peer.roles.peerBridge) return;
-    peer.roles.setPeerBridge(bridge);
+    peer.roles.peerBridge = bridge;
     this.listener.linkChanged(peer, now);
   }
 

@@ -23,17 +23,9 @@ export class LinkRoles {
     this.ownBridge = classes;
   }
 
-  setPeerBridge(classes: number): void {
-    this.peerBridge = classes;
-  }
-
   requestFeed(isRing: boolean): void {
     this.isFeed = true;
     this.isRingFeed = isRing;
-  }
-
-  setFeedActive(isActive: boolean): void {
-    this.isFeedActive = isActive;
   }
 
   releaseFeed(): void {
@@ -45,9 +37,5 @@ export class LinkRoles {
     this.isSubscriber = isSubscriber;
     this.isRingSubscriber = isRing;
     if (!isSubscriber) this.peerBridge = 0;
-  }
-
-  setReady(isReady: boolean): void {
-    this.isReady = isReady;
   }
 }

@@ -1,7 +1,7 @@
 import { Fifo } from '../base/fifo.js';
 import { Frame } from '../wire/frame.js';
 import { isOfStream, messageOfSegment, segmentOf, type StreamIdentity } from '../wire/segment-frame.js';
-import { FairQueue, LANES } from './fair-queue.js';
+import { FairQueue, LANES, type QueuedFrames } from './fair-queue.js';
 
 /** Frame priorities, most urgent first. Control keeps the link alive and is never paced; the others are data. */
 export const Priority = { control: 0, event: 1, bulk: 2, repair: 3, ihave: 4, unicast: 5 } as const;
@@ -100,32 +100,9 @@ export class Outbox {
     return this.queueOf(Priority.repair).frames;
   }
 
-  /** Calls back with each repair that waits in this lane. */
-  forEachRepairIn(lane: number, callback: (frame: Uint8Array) => void): void {
-    this.queueOf(Priority.repair).forEachIn(lane, callback);
-  }
-
-  /** The repair that has waited longest in this lane. */
-  firstRepairIn(lane: number): Uint8Array | undefined {
-    return this.queueOf(Priority.repair).firstIn(lane);
-  }
-
-  /** The lane's oldest single-segment message. */
-  firstEventIn(lane: number): Uint8Array | undefined {
-    return this.queueOf(Priority.event).firstIn(lane);
-  }
-
-  lastEventIn(lane: number): Uint8Array | undefined {
-    return this.queueOf(Priority.event).lastIn(lane);
-  }
-
-  /** The lane's oldest segment of a multi-segment message. */
-  firstBulkIn(lane: number): Uint8Array | undefined {
-    return this.queueOf(Priority.bulk).firstIn(lane);
-  }
-
-  lastBulkIn(lane: number): Uint8Array | undefined {
-    return this.queueOf(Priority.bulk).lastIn(lane);
+  /** The data frames of one priority and lane, oldest first. Valid until the outbox changes. */
+  framesIn(priority: Priority, lane: number): QueuedFrames {
+    return this.queueOf(priority).framesIn(lane);
   }
 
   /** Queues a frame in its origin's lane. Returns false if the outbox is full. */
@@ -157,7 +134,7 @@ export class Outbox {
 
   /** How many frames `retract` would look at. */
   retractionCost(lane: number): number {
-    return this.queueOf(Priority.event).framesIn(lane) + this.queueOf(Priority.bulk).framesIn(lane);
+    return this.framesIn(Priority.event, lane).length + this.framesIn(Priority.bulk, lane).length;
   }
 
   /** Removes a stream's queued segments, except retransmissions. Returns their count. */

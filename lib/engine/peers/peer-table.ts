@@ -84,12 +84,9 @@ export class PeerTable {
   }
 
   get metrics(): Record<string, number> {
-    let datagramsLost = 0;
-    let bytesUnderWay = 0;
-    for (const { flow } of this.byId.values()) {
-      datagramsLost += flow.path.datagramsLost;
-      bytesUnderWay += flow.path.bytesInFlight;
-    }
+    const paths = [...this.all()].map(peer => peer.flow.path);
+    const rates = this.links.filter(link => link.flow.hasRate).map(link => link.flow.rate);
+    const maxOf = (valueOf: (link: Peer) => number): number => Math.max(0, ...this.links.map(valueOf));
     return {
       peers: this.size,
       links: this.links.length,
@@ -97,23 +94,13 @@ export class PeerTable {
       subscribers: this.subscriberCount,
       outboxBytes: this.waitingBytes,
       // Current peers only.
-      datagramsLost,
-      bytesUnderWay,
-      ...this.linkExtremes,
+      datagramsLost: paths.reduce((sum, path) => sum + path.datagramsLost, 0),
+      bytesUnderWay: paths.reduce((sum, path) => sum + path.bytesInFlight, 0),
+      slowestBytesPerSecond: rates.length === 0 ? 0 : 1_000 * Math.min(...rates),
+      fullestOutboxBytes: maxOf(link => link.outbox.bytes),
+      longestPathQueueMs: maxOf(link => link.flow.path.queueMs),
+      worstLossShare: maxOf(link => link.flow.path.lossRatio),
     };
-  }
-
-  /** Worst values over all links. The rate is 0 if no link is paced. */
-  private get linkExtremes(): Record<string, number> {
-    let slowest = Infinity;
-    const worst = { fullestOutboxBytes: 0, longestPathQueueMs: 0, worstLossShare: 0 };
-    for (const { flow, outbox } of this.links) {
-      if (flow.hasRate) slowest = Math.min(slowest, flow.rate);
-      worst.fullestOutboxBytes = Math.max(worst.fullestOutboxBytes, outbox.bytes);
-      worst.longestPathQueueMs = Math.max(worst.longestPathQueueMs, flow.path.queueMs);
-      worst.worstLossShare = Math.max(worst.worstLossShare, flow.path.lossRatio);
-    }
-    return { slowestBytesPerSecond: slowest === Infinity ? 0 : 1_000 * slowest, ...worst };
   }
 
   get(id: NodeId): Peer | undefined {

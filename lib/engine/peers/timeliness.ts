@@ -5,24 +5,20 @@ const SMOOTHING = 1 / 16;
 export class Timeliness {
   /** How many samples there were. */
   samples = 0;
-  private smoothedMs = 0;
-
-  /** Smoothed, ms behind the first; undefined before the first sample. */
-  get behindMs(): number | undefined {
-    return this.samples === 0 ? undefined : this.smoothedMs;
-  }
+  /** Smoothed, ms behind the first; 0 before the first sample. */
+  behindMs = 0;
 
   /** @param behindMs lag of this link's copy or IHAVE, ms; 0 if it was first. */
   sample(behindMs: number): void {
     this.samples++;
     // A plain mean at first: one early sample must not outweigh the next ones.
     const gain = Math.max(SMOOTHING, 1 / this.samples);
-    this.smoothedMs += gain * (behindMs - this.smoothedMs);
+    this.behindMs += gain * (behindMs - this.behindMs);
   }
 
   /** Forgets all samples. */
   reset(): void {
     this.samples = 0;
-    this.smoothedMs = 0;
+    this.behindMs = 0;
   }
 }

@@ -1,3 +1,4 @@
+import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 
 /** Smaller slabs need more reuse checks; larger ones fall out of the CPU cache. */
@@ -44,8 +45,8 @@ export class SegmentSlabs {
   /** Whether no outbox holds a segment in the oldest slab. */
   private isSent(oldest: ArrayBufferLike): boolean {
     for (const { outbox } of this.peers.all()) {
-      if (this.mayBeIn(oldest, outbox.firstEventIn(this.lane)) || this.mayBeIn(oldest, outbox.firstBulkIn(this.lane)))
-        return false;
+      if (this.mayBeIn(oldest, outbox.framesIn(Priority.event, this.lane).peek())) return false;
+      if (this.mayBeIn(oldest, outbox.framesIn(Priority.bulk, this.lane).peek())) return false;
     }
     return true;
   }

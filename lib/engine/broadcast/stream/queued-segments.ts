@@ -1,3 +1,5 @@
+import type { QueuedFrames } from '../../peers/fair-queue.js';
+import { Priority } from '../../peers/outbox.js';
 import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode, Frame } from '../../wire/frame.js';
 import { isOfStream, segmentOf } from '../../wire/segment-frame.js';
@@ -25,15 +27,15 @@ interface QueuedRanges {
 export function queuedRangesOf(stream: OriginStream, { outbox }: Peer): QueuedRanges {
   const { lane } = stream;
   return {
-    small: rangeOf(stream, outbox.firstEventIn(lane), outbox.lastEventIn(lane)),
-    long: rangeOf(stream, outbox.firstBulkIn(lane), outbox.lastBulkIn(lane)),
+    small: rangeOf(stream, outbox.framesIn(Priority.event, lane)),
+    long: rangeOf(stream, outbox.framesIn(Priority.bulk, lane)),
   };
 }
 
 /** Retransmissions queued for the peer. On a slow link it repeats its NACK before they are sent. */
 export function queuedRepairsOf(stream: OriginStream, peer: Peer): ReadonlySet<number> {
   const sequences = new Set<number>();
-  peer.outbox.forEachRepairIn(stream.lane, frame => {
+  peer.outbox.framesIn(Priority.repair, stream.lane).forEach(frame => {
     const sequence = sequenceIn(stream, frame);
     if (sequence !== undefined) sequences.add(sequence);
   });
@@ -58,7 +60,7 @@ export function isLargeInFlight({ large, window, links, lane }: OriginStream): b
   if (large === undefined) return false;
   if (window.settled < large.last) return true;
   for (const { peer, sendMode } of links.values()) {
-    if (sendMode === ForwardingMode.eager && peer.outbox.firstBulkIn(lane) !== undefined) return true;
+    if (sendMode === ForwardingMode.eager && peer.outbox.framesIn(Priority.bulk, lane).length > 0) return true;
   }
   return false;
 }
@@ -74,9 +76,8 @@ export function sendDelayMs(
   for (const { outbox } of links) {
     if (!outbox.hasData) continue;
     for (const stream of streams) {
-      const { lane } = stream;
-      for (const frame of [outbox.firstEventIn(lane), outbox.firstBulkIn(lane), outbox.firstRepairIn(lane)]) {
-        const sequence = sequenceIn(stream, frame);
+      for (const priority of [Priority.event, Priority.bulk, Priority.repair]) {
+        const sequence = sequenceIn(stream, outbox.framesIn(priority, stream.lane).peek());
         if (sequence !== undefined) oldest = Math.min(oldest, cache.arrivalOf(stream, sequence));
       }
     }
@@ -84,8 +85,10 @@ export function sendDelayMs(
   return now - oldest;
 }
 
-/** Empty unless both frames belong to the stream, which shares its lane with others. */
-function rangeOf(stream: OriginStream, first: Uint8Array | undefined, last: Uint8Array | undefined): QueuedRange {
+/** Empty unless the first and last frames belong to the stream, which shares its lane with others. */
+function rangeOf(stream: OriginStream, frames: QueuedFrames): QueuedRange {
+  const first = frames.peek();
+  const last = frames.peekLast();
   if (sequenceIn(stream, first) === undefined || sequenceIn(stream, last) === undefined) return NOTHING;
   const head = segmentOf(first!)!;
   // A marker follows the messages that it stands for.

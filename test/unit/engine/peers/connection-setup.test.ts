@@ -26,7 +26,7 @@ class Side {
   constructor(number: number, keyring?: Keyring) {
     const random = new SeededRandom(number).fill;
     this.endpoint = endpointOf(number);
-    this.hello = { zone: `zone-${number}`, incarnation: number, advertised: undefined };
+    this.hello = { zone: `zone-${number}`, incarnation: number, advertised: undefined, capabilities: 0 };
     this.lab = new EngineLab({ id: idOf(number), random, ...(keyring === undefined ? {} : { keyring }) });
     // Read again for each handshake.
     const hello = () => this.hello;

@@ -8,8 +8,8 @@ function timelinessOf(...samples: number[]): Timeliness {
 }
 
 describe('the timeliness of a link', () => {
-  it('is unknown before the first sample', () => {
-    expect(timelinessOf()).toMatchObject({ behindMs: undefined, samples: 0 });
+  it('is 0 before the first sample', () => {
+    expect(timelinessOf()).toMatchObject({ behindMs: 0, samples: 0 });
   });
 
   it('is the mean of the first samples', () => {
@@ -26,6 +26,6 @@ describe('the timeliness of a link', () => {
   it('begins anew when it is reset', () => {
     const timeliness = timelinessOf(30, 50);
     timeliness.reset();
-    expect(timeliness).toMatchObject({ behindMs: undefined, samples: 0 });
+    expect(timeliness).toMatchObject({ behindMs: 0, samples: 0 });
   });
 });
