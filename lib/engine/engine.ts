@@ -7,6 +7,7 @@ import type { EngineOptions } from './context/engine-options.js';
 import { Coordinator } from './coordinator.js';
 import type { Keyring } from './crypto/keyring.js';
 import type { Poller } from './flow/poller.js';
+import { FrameDispatch } from './frame-dispatch.js';
 import { challengePath } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
 import type { Transmit } from './peers/transmits.js';
@@ -22,6 +23,7 @@ import type { Unicast } from './unicast/unicast.js';
 export class GwyhEngine {
   readonly context: EngineContext;
   private readonly coordinator: Coordinator;
+  private readonly frames: FrameDispatch;
   /** When the last input came, monotonic ms. */
   now: number;
   /** True after a datagram that has left nothing to send, so that the caller may skip `nextTransmit`. */
@@ -33,11 +35,12 @@ export class GwyhEngine {
     this.now = now;
     this.context = new EngineContext(options);
     this.coordinator = new Coordinator(this.context, this);
+    this.frames = new FrameDispatch(this.context, this.coordinator);
   }
 
   /** Processes a datagram and takes ownership of it: the engine decrypts it in place and keeps views of it. */
   receive(now: number, from: Endpoint, datagram: Uint8Array): void {
-    const { sessions, connectionSetup, peers, liveness, transmits, frames, unicast } = this.coordinator;
+    const { sessions, connectionSetup, peers, liveness, transmits, unicast } = this.coordinator;
     this.needsNoAnswer = false;
     // A reply after leaving would make peers add this node again.
     if (this.hasLeft) return;
@@ -62,7 +65,7 @@ export class GwyhEngine {
     if (isProbed) liveness.probes.reached(peer.id);
     const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
     if (hasMoved) transmits.sendOffPath(peer, from, challengePath(peer, from, this.context, now), now);
-    const isUnicast = frames.read(peer, from, plaintext, session, counter, now);
+    const isUnicast = this.frames.read(peer, from, plaintext, session, counter, now);
     this.needsNoAnswer = isUnicast && unicast.isIdle && wasConfirmed && !isProbed && !hasMoved;
   }
 

@@ -1,31 +1,11 @@
 import type { Endpoint } from './base/endpoint.js';
-import type { Dissemination } from './broadcast/dissemination.js';
 import type { EngineContext } from './context/engine-context.js';
+import type { Coordinator } from './coordinator.js';
 import type { Session } from './crypto/session.js';
-import type { ProgressReporter } from './flow/progress-reporter.js';
-import type { Liveness } from './membership/liveness.js';
-import type { Membership } from './membership/membership.js';
-import type { Heartbeats } from './peers/heartbeats.js';
 import { acceptResponse, answerChallenge } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
-import type { ReceiverReports } from './peers/receiver-reports.js';
-import type { Transmits } from './peers/transmits.js';
-import type { Reconciliation } from './reconciliation/reconciliation.js';
-import type { Unicast } from './unicast/unicast.js';
 import { BROADCAST_FRAMES, FIXED_ELEMENTS, Frame, KNOWN_FRAMES } from './wire/frame.js';
 import { MessagePackReader } from './wire/message-pack-reader.js';
-
-interface FrameHandlers {
-  readonly heartbeats: Heartbeats;
-  readonly membership: Membership;
-  readonly liveness: Liveness;
-  readonly dissemination: Dissemination;
-  readonly reconciliation: Reconciliation;
-  readonly flow: ProgressReporter;
-  readonly unicast: Unicast;
-  readonly transmits: Transmits;
-  readonly reports: ReceiverReports;
-}
 
 /** Parses decrypted packets and dispatches each frame to its handler. */
 export class FrameDispatch {
@@ -33,7 +13,7 @@ export class FrameDispatch {
 
   constructor(
     private readonly context: EngineContext,
-    private readonly handlers: FrameHandlers,
+    private readonly handlers: Coordinator,
   ) {}
 
   /**

@@ -65,8 +65,8 @@ export class Membership {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly health: LocalHealth,
-    private readonly listener: MembershipListener,
     incarnation: number,
+    private readonly listener: MembershipListener,
   ) {
     this.self = new OwnRecord(context.options, incarnation);
     this.updates = new MembershipUpdates(context, peers, id => this.recordFor(id));

@@ -48,11 +48,6 @@ export const UNWANTED_MS = 5_000;
 /** A node that stops being a hub keeps its bridge for this long, ms, so that the new hub has time to connect. */
 const HANDOVER_MS = 2_000;
 
-export interface FeedsListener {
-  /** A role of the peer changed. */
-  linkChanged(peer: Peer, now: number): void;
-}
-
 /** Chooses feeds and maintains the links to them. */
 export class Feeds {
   private chosen: readonly Member[] = [];
@@ -84,7 +79,8 @@ export class Feeds {
     private readonly dialer: Dialer,
     private readonly heartbeats: Pick<Heartbeats, 'ping'>,
     private readonly liveness: Pick<Liveness, 'silent'>,
-    private readonly listener: FeedsListener,
+    /** Called when a role of the peer has changed. */
+    private readonly linkChanged: (peer: Peer, now: number) => void,
   ) {
     if (context.options.strategy !== 'nearest' || context.options.subscriptions === 1) return;
     this.exploration = new Exploration(
@@ -295,7 +291,7 @@ export class Feeds {
     peer.roles.requestFeed(isRingFeed);
     peer.roles.requestBridge(bridge);
     this.peers.refreshLink(peer);
-    if (bridge !== ownBridge) this.listener.linkChanged(peer, now);
+    if (bridge !== ownBridge) this.linkChanged(peer, now);
     this.heartbeats.ping(peer, now);
     return peer.roles.isFeedActive;
   }
@@ -310,7 +306,7 @@ export class Feeds {
 
   private release(peer: Peer, now: number): void {
     peer.roles.releaseFeed();
-    this.listener.linkChanged(peer, now);
+    this.linkChanged(peer, now);
     this.heartbeats.ping(peer, now);
   }
 

@@ -9,10 +9,6 @@ import type { PeerTable } from '../peers/peer-table.js';
  */
 export const READY_TIMEOUT_MS = 5_000;
 
-export interface ReadinessListener {
-  readinessChanged(now: number): void;
-}
-
 /**
  * Tracks whether this node can exchange broadcasts with the cluster. A feed and a subscriber are not enough, because
  * nodes that start together may link only to each other. Both must be ready themselves. If no peer is ready, the node
@@ -27,7 +23,7 @@ export class Readiness {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly seeds: Seeds,
-    private readonly listener: ReadinessListener,
+    private readonly onChange: (now: number) => void,
   ) {}
 
   /** A link came or went, or a peer became ready. */
@@ -35,7 +31,7 @@ export class Readiness {
     const isReady = this.evaluate(now);
     if (isReady === this.isReady) return;
     this.isReady = isReady;
-    this.listener.readinessChanged(now);
+    this.onChange(now);
   }
 
   check(): void {

@@ -42,7 +42,7 @@ it('an introduction is not gossiped', () => {
     addressVacated: () => undefined,
     handshakeNeeded: () => undefined,
   };
-  const membership = new Membership(lab.context, lab.peers, new LocalHealth(), host, 1);
+  const membership = new Membership(lab.context, lab.peers, new LocalHealth(), 1, host);
   const peer = lab.meet(1, { isSubscriber: true });
   membership.peerConnected(peer, 1, endpointOf(1), 0);
   membership.updates.flush(0);

@@ -65,7 +65,7 @@ function startMembership({ context, peers }: EngineLab, incarnation = OWN_INCARN
     addressVacated: () => undefined,
     handshakeNeeded: ({ id }: Member) => knocked.push(id),
   };
-  return new Membership(context, peers, health, host, incarnation);
+  return new Membership(context, peers, health, incarnation, host);
 }
 
 /** Connects a node as a link. */

@@ -31,11 +31,9 @@ export class FeedsLab extends EngineLab {
       },
       { ping: peer => this.told.push(peer) },
       { silent: (id, since, now) => this.silences.push({ id, since, now }) },
-      {
-        linkChanged: peer => {
-          this.changed.push(peer);
-          this.peers.refreshLink(peer);
-        },
+      peer => {
+        this.changed.push(peer);
+        this.peers.refreshLink(peer);
       },
     );
   }

@@ -17,7 +17,7 @@ function startWithSeeds(...numbers: number[]): void {
   seeds = new Seeds(lab.context, lab.peers, new MemberTable(), { dial: () => 'started' });
   seeds.set(numbers.map(endpointOf), 0);
   lab.advanceTo(0);
-  readiness = new Readiness(lab.context, lab.peers, seeds, { readinessChanged: now => changes.push(now) });
+  readiness = new Readiness(lab.context, lab.peers, seeds, now => changes.push(now));
 }
 
 /** A link in both roles. */
