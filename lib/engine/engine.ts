@@ -359,15 +359,4 @@ export class GwyhEngine {
       ...dissemination.metrics,
     };
   }
-
-  /** Asserts invariants, for simulations and tests. */
-  check(): void {
-    const { connectionSetup, peers, membership, liveness, dissemination, readiness } = this.coordinator;
-    connectionSetup.check();
-    peers.check();
-    membership.check();
-    liveness.check();
-    dissemination.check();
-    readiness.check();
-  }
 }

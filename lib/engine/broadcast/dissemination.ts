@@ -443,12 +443,6 @@ export class Dissemination {
     };
   }
 
-  check(): void {
-    this.retransmission.check();
-    this.cache.check();
-    this.delivery.reassembly.check();
-  }
-
   private onStreamCreated(stream: OriginStream, now: number): void {
     stream.beganUnreconciled = this.peers.broadcastLinks.some(peer => !peer.supports(Capability.positions));
     this.backfill.onStreamCreated(stream, now);

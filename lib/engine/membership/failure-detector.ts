@@ -186,11 +186,6 @@ export class FailureDetector {
       this.context.timers.setEarlier(known.timer, Math.max(now, known.earliestVerdictAt));
   }
 
-  check(): void {
-    if (this.probes.size > MAX_FAILURE_PROBES) throw new Error('too many failure probes');
-    for (const { id, timer } of this.probes.values()) if (!timer.isSet) throw new Error(`probe of ${id} has no timer`);
-  }
-
   private startRound(probe: Probe, now: number): void {
     probe.round++;
     const { id, since, awaited } = probe;

@@ -85,13 +85,6 @@ export class IndirectProbes {
     this.conclude(id, probe, true);
   }
 
-  check(): void {
-    for (const { timer } of this.relayed.values()) if (!timer.isSet) throw new Error('a relayed probe has no timer');
-    for (const peer of this.peers.all()) {
-      if (peer.isProbed && !this.relayed.has(peer.id)) throw new Error('a probed peer has no relayed probe');
-    }
-  }
-
   private failed(id: NodeId, now: number): void {
     const probe = this.relayed.get(id)!;
     // After a local stall the reply may still be unread, so send no result.

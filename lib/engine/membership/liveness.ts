@@ -106,11 +106,6 @@ export class Liveness {
     return { inquiries: this.detector.size, favours: this.probes.size };
   }
 
-  check(): void {
-    this.detector.check();
-    this.probes.check();
-  }
-
   /** Probes a member by a handshake. An unused session is dropped first, because its silence would prove nothing. */
   private probeUnlinked(id: NodeId, now: number): void {
     const peer = this.peers.get(id);

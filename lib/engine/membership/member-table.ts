@@ -28,12 +28,6 @@ export class MemberTable {
   lostCount = 0;
   /** XOR of the record hashes of all live members. */
   digest = 0;
-  /** Change counts of the table and the ring order, which let `check` skip repeated work. */
-  private changes = 0;
-  private moves = 0;
-  private checkedChanges = -1;
-  private checkedMoves = -1;
-  private checkedSuspects = 0;
 
   get(id: NodeId): Member | undefined {
     return this.byId.get(id);
@@ -154,36 +148,9 @@ export class MemberTable {
     return false;
   }
 
-  /** Asserts invariants and returns the number of suspects. Cached, so that simulations can call it on every input. */
-  check(): number {
-    if (this.checkedChanges === this.changes) return this.checkedSuspects;
-    let digest = 0;
-    let suspects = 0;
-    const hasMoved = this.checkedMoves !== this.moves;
-    for (let i = 0; i < this.ring.length; i++) {
-      const member = this.ring[i]!;
-      if (!isLive(member.state)) throw new Error(`member ${member.id} is ${member.state} and on the ring`);
-      if (hasMoved && i > 0 && this.ring[i - 1]!.id >= member.id) throw new Error('the ring is out of order');
-      digest = (digest ^ recordHash(member.id, member.incarnation)) >>> 0;
-      if (member.state === 'suspect') suspects++;
-    }
-    if (digest !== this.digest) throw new Error('the digest does not match the table');
-    if (this.ring.length + this.tombstones.size !== this.byId.size) throw new Error('a member is in no list');
-    if (this.tombstones.size > MAX_TOMBSTONES) throw new Error('too many tombstones');
-    let lost = 0;
-    for (const { state } of this.tombstones) if (state === 'down') lost++;
-    if (lost !== this.lostCount) throw new Error('the count of lost members is wrong');
-    this.checkedChanges = this.changes;
-    this.checkedMoves = this.moves;
-    this.checkedSuspects = suspects;
-    return suspects;
-  }
-
   private enter(member: Member, now: number): void {
-    this.changes++;
     if (isLive(member.state)) {
       this.ring.splice(this.positionAfter(member.id), 0, member);
-      this.moves++;
       this.toggle(member);
       return;
     }
@@ -207,20 +174,17 @@ export class MemberTable {
   }
 
   private exit(member: Member): void {
-    this.changes++;
     if (!isLive(member.state)) {
       this.tombstones.delete(member);
       if (member.state === 'down') this.lostCount--;
       return;
     }
     this.ring.splice(this.positionAfter(member.id) - 1, 1);
-    this.moves++;
     this.toggle(member);
   }
 
   /** Adds a live record to the digest, or removes it. */
   private toggle({ id, incarnation }: Member): void {
-    this.changes++;
     this.digest = (this.digest ^ recordHash(id, incarnation)) >>> 0;
   }
 }

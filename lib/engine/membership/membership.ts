@@ -227,10 +227,6 @@ export class Membership {
     if (!reader.failed) this.antiEntropy.onPage(peer, next, now);
   }
 
-  check(): void {
-    this.suspicions.check(this.table, this.table.check());
-  }
-
   /** Applies received records, and answers stale ones with the newer local record. */
   private readRecords(peer: Peer, reader: MessagePackReader, count: number, shouldGossip: boolean, now: number): void {
     const stale: NodeId[] = [];

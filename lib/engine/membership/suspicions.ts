@@ -4,7 +4,6 @@ import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import { detectionMs } from './failure-detector.js';
 import type { LocalHealth } from './local-health.js';
-import type { MemberTable } from './member-table.js';
 
 /**
  * Confirmations that reduce the suspicion timeout to its min (2 in memberlist too). With fewer, two unhealthy nodes can
@@ -84,15 +83,6 @@ export class Suspicions {
     const fresh: Suspicion = { since: now, isReportedDown, timer: new Timer(at => this.expire(fresh, member, at)) };
     this.byId.set(member.id, fresh);
     this.schedule(fresh, member, now);
-  }
-
-  /** @param suspects the number of suspects in the member table. */
-  check(members: Pick<MemberTable, 'get'>, suspects: number): void {
-    for (const [id, { timer }] of this.byId) {
-      if (members.get(id)?.state !== 'suspect') throw new Error(`${id} has a suspicion but is not suspected`);
-      if (!timer.isSet) throw new Error(`the suspicion of ${id} has no timer`);
-    }
-    if (suspects !== this.byId.size) throw new Error('a member is suspected without a suspicion');
   }
 
   private schedule(suspicion: Suspicion, member: Member, now: number): void {

@@ -34,10 +34,6 @@ export class Readiness {
     this.onChange(now);
   }
 
-  check(): void {
-    if (this.isReady && !this.isLinked) throw new Error('ready without a feed and a subscriber');
-  }
-
   private get isLinked(): boolean {
     return this.peers.feedCount > 0 && (this.context.options.isObserver || this.peers.subscriberCount > 0);
   }

@@ -7,6 +7,7 @@ import { ForwardingMode, Frame, Role } from '../../../lib/engine/wire/frame.js';
 import { MessagePackWriter } from '../../../lib/engine/wire/message-pack-writer.js';
 import { MAX_SEGMENT_COUNT } from '../../../lib/engine/wire/segment-frame.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { checkEngine } from '../../support/engine/invariants.js';
 import { startCluster, type VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 import { Insider } from './insider.js';
 import { clusterWithInsider, keyring } from './insider-cluster.js';
@@ -78,7 +79,7 @@ describe('a member that sends malformed frames', () => {
     expect(metrics['drop.malformed']).toBeGreaterThan(10_000);
     expect(metrics.timers).toBeLessThan(100);
     expect(metrics.outboxBytes).toBeLessThan(1_000_000);
-    target.engine.check();
+    checkEngine(target.engine);
     cluster.nodes[1]!.broadcast(Uint8Array.of(1));
     cluster.advance(1_000);
     expect(target.arrivals.at(-1)!.payload[0]).toBe(1);
@@ -113,7 +114,7 @@ describe('a member that sends malformed frames', () => {
       if (i % 50 === 0) cluster.advance(2);
     }
     cluster.advance(1_000);
-    target.engine.check();
+    checkEngine(target.engine);
     expect(target.engine.isReady).toBe(true);
   });
 
@@ -283,7 +284,7 @@ describe('a member that sends false membership updates', () => {
       expect(node.engine.metrics().suspects).toBe(0);
       const others = node.engine.members.filter(({ id }) => ids.includes(id));
       expect(others.map(({ state }) => state)).toEqual(['up', 'up']);
-      node.engine.check();
+      checkEngine(node.engine);
     }
   });
 
@@ -401,7 +402,7 @@ describe('a member that requests indirect probes', () => {
       );
       cluster.advance(100);
       expect(target.engine.metrics().favours).toBeLessThanOrEqual(MAX_RELAYED_PROBES);
-      target.engine.check();
+      checkEngine(target.engine);
     }
     expect(target.engine.metrics()['drop.probe_refused']).toBeGreaterThan(10_000);
     cluster.nodes[1]!.broadcast(Uint8Array.of(1));
@@ -432,7 +433,7 @@ describe('a member that requests indirect probes', () => {
     sendRequests(insider, [madeUp(1), bytesOf(target.id), bytesOf(insider.id)]);
     cluster.advance(5_000);
     expect(target.engine.metrics()).toMatchObject({ favours: 0, 'drop.probe_refused': 1, 'drop.malformed': 0 });
-    target.engine.check();
+    checkEngine(target.engine);
   });
 });
 
@@ -559,7 +560,7 @@ describe('a member that sends arbitrary forwarding requests and offers', () => {
       }
       cluster.advance(60_000);
     });
-    target.engine.check();
+    checkEngine(target.engine);
     expect(target.engine.isReady).toBe(true);
     expect(seconds).toBeLessThan(30);
   });
@@ -596,7 +597,7 @@ describe('a member that sends arbitrary forwarding requests and offers', () => {
     expect(metrics['drop.origins_full']).toBeGreaterThan(0);
     expect(metrics.outboxBytes).toBeLessThan(8 * 1_048_576);
     expect(metrics.timers).toBeLessThanOrEqual(2 * MAX_ORIGINS);
-    target.engine.check();
+    checkEngine(target.engine);
     expect(target.engine.isReady).toBe(true);
   });
 
@@ -642,7 +643,7 @@ describe('a member that sends arbitrary forwarding requests and offers', () => {
     });
     expect(seconds).toBeLessThan(5);
     expect(target.engine.metrics().outboxBytes).toBeLessThan(8 * 1_048_576);
-    target.engine.check();
+    checkEngine(target.engine);
   });
 
   it('does not stop the others: broadcasts of both sizes still arrive', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../../lib/engine/crypto/keyring.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { checkEngine } from '../../support/engine/invariants.js';
 import { startCluster, VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 const STRANGER = { address: '10.66.6.6', port: 666 };
@@ -121,7 +122,7 @@ describe('a sender without the key', () => {
     const after = stateOf(target);
     for (const [gauge, value] of Object.entries(before))
       expect([gauge, after[gauge]! <= value + 2]).toEqual([gauge, true]);
-    target.engine.check();
+    checkEngine(target.engine);
     cluster.nodes[0]!.broadcast(Uint8Array.of(77));
     target.broadcast(Uint8Array.of(78));
     cluster.advance(1_000);

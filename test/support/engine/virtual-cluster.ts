@@ -14,6 +14,7 @@ import {
 } from '../../../lib/engine/index.js';
 import { EnginePump } from '../../../lib/runtime/pump/engine-pump.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { checkEngine } from './invariants.js';
 import { SocketBacklog } from './socket-backlog.js';
 import { VirtualNetwork, type VirtualNetworkOptions } from '../../../lib/testing/virtual-network.js';
 
@@ -333,6 +334,6 @@ export class VirtualNode {
   private check(): void {
     if (this.checkEvery === 0 || ++this.unchecked < this.checkEvery) return;
     this.unchecked = 0;
-    this.engine.check();
+    checkEngine(this.engine);
   }
 }

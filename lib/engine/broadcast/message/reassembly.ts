@@ -106,13 +106,6 @@ export class Reassembly {
     }
   }
 
-  check(): void {
-    let bytes = 0;
-    for (const partial of this.partials) bytes += partial.footprint;
-    if (bytes !== this.bytes) throw new Error('the bytes of incomplete messages do not add up');
-    if (this.partials.size > MAX_PARTIALS) throw new Error('too many incomplete messages');
-  }
-
   /** Each step frees one message, so the work per segment is constant on average. */
   private makeRoom(newest: PartialMessage): void {
     const { partials } = this;

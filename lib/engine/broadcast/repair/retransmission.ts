@@ -137,13 +137,6 @@ export class Retransmission {
     return stream.reordering.timeoutMs + 2 * nearest;
   }
 
-  check(): void {
-    for (const stream of this.open) {
-      if (stream.gap === undefined || !stream.gap.timer.isSet) throw new Error('a gap is watched without a timer');
-      if (!stream.window.hasGap) throw new Error('a gap is watched that has closed');
-    }
-  }
-
   /** Records a retransmission. If the gap exceeds one NACK, the next is sent as soon as this answer ends. */
   private answered(stream: OriginStream, request: Nack, sequence: number, now: number): void {
     stream.reordering.retransmitted();

@@ -162,12 +162,6 @@ export class SegmentCache {
     }
   }
 
-  check(): void {
-    if (this.bytes > this.limits.maxBytes || this.length > CACHE_SEGMENTS || (this.count === 0 && this.bytes !== 0)) {
-      throw new Error('the cache is out of bounds');
-    }
-  }
-
   /** Returns false if the frame exceeds the whole cache. */
   private makeRoom(size: number, span: number, now: number): boolean {
     while (this.length + span > CACHE_SEGMENTS) this.dropOldest();

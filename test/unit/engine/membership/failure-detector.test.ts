@@ -22,6 +22,7 @@ import { MAX_PINGS } from '../../../../lib/engine/peers/heartbeats.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
+import { checkDetector } from '../../../support/engine/invariants.js';
 
 /** At an interval of a second and three missed. */
 const VERDICT_MS = 1_200;
@@ -201,7 +202,7 @@ describe('starting a probe', () => {
     for (let number = 0x100; number < 0x100 + MAX_FAILURE_PROBES + 50; number++)
       detector.startProbe(idOf(number), 0, 0);
     expect(detector.size).toBe(MAX_FAILURE_PROBES);
-    detector.check();
+    checkDetector(detector);
     detector.cancelProbe(idOf(0x100));
     detector.startProbe(idOf(0x100 + MAX_FAILURE_PROBES), 0, 10);
     expect(dialled.at(-1)).toBe(0x100 + MAX_FAILURE_PROBES);
@@ -562,7 +563,7 @@ describe('the check', () => {
     detector.startProbe(idOf(1), 0, 0);
     for (const at of [0, VERDICT_MS, 60_000]) {
       lab.advanceTo(at);
-      expect(() => detector.check()).not.toThrow();
+      expect(() => checkDetector(detector)).not.toThrow();
     }
   });
 });

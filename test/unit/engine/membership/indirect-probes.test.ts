@@ -10,6 +10,7 @@ import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
 import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { EngineLab, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { checkProbes } from '../../../support/engine/invariants.js';
 
 const SELF = 0x80;
 /** At a detection time of three seconds. */
@@ -52,7 +53,7 @@ const refused = () => lab.context.counters.drops.probe_refused;
 /** The peer asks us to reach the member. */
 function request(from: Peer, number: number, now = 0): void {
   probes.onRequest(from, frameReader([Frame.probeRequest, bytesOf(number)]).reader, now);
-  probes.check();
+  checkProbes(probes);
 }
 
 describe('a request to a helper', () => {
@@ -148,7 +149,7 @@ describe('a helper', () => {
     const peer = lab.meet(9);
     request(asker, 9);
     lab.peers.remove(peer);
-    probes.check();
+    checkProbes(probes);
     lab.advanceTo(HELP_MS);
     expect(framesTo(asker)).toEqual([[Frame.probeResult, bytesOf(9), 0]]);
   });

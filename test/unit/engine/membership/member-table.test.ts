@@ -15,6 +15,7 @@ import {
   recordHash,
 } from '../../../../lib/engine/base/member.js';
 import { endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { checkTable } from '../../../support/engine/invariants.js';
 
 /** A record whose address and zone depend on its incarnation. */
 function recordOf(
@@ -42,7 +43,7 @@ function tableOf(...batches: MemberRecord[][]): MemberTable {
   const table = new MemberTable();
   for (const record of batches.flat()) {
     table.merge(record, 0);
-    table.check();
+    checkTable(table);
   }
   return table;
 }
@@ -186,7 +187,7 @@ describe('the live members', () => {
     expect(table.merge(recordOf(7, 1, 'down'), 0)).toBe('changed');
     expect(table.merge(recordOf(MAX_MEMBERS), 0)).toBe('new');
     expect(table.merge(recordOf(7, 2), 0)).toBe('full');
-    table.check();
+    checkTable(table);
   });
 });
 
@@ -196,7 +197,7 @@ describe('a member that is forgotten', () => {
     const digest = table.digest;
     table.merge(recordOf(2, 5, state), 0);
     table.forget(table.get(idOf(2))!);
-    table.check();
+    checkTable(table);
     expect(table.get(idOf(2))).toBeUndefined();
     expect([table.live.length, table.tombstoneCount, table.lostCount, table.digest]).toEqual([1, 0, 0, digest]);
   });
@@ -248,15 +249,15 @@ describe('the check', () => {
     for (const [number, state] of (['up', 'suspect', 'down', 'suspect'] as const).entries()) {
       table.merge(recordOf(number, 5, state), 0);
     }
-    expect([table.check(), table.check()]).toEqual([2, 2]);
+    expect([checkTable(table), checkTable(table)]).toEqual([2, 2]);
   });
 
   it('looks at all members again when one came or went', () => {
     for (const number of [1, 2, 3]) table.merge(recordOf(number, 5), 0);
-    table.check();
+    checkTable(table);
     table.get(idOf(1))!.state = 'down';
     table.merge(recordOf(4, 5), 0);
-    expect(() => table.check()).toThrow(`member ${idOf(1)} is down and on the ring`);
+    expect(() => checkTable(table)).toThrow(`member ${idOf(1)} is down and on the ring`);
   });
 });
 
@@ -265,7 +266,7 @@ describe('lost members', () => {
     table.merge(recordOf(1, 5, 'down'), 0);
     table.merge(recordOf(2, 5, 'left'), 0);
     table.merge(recordOf(3, 5, 'down'), 0);
-    table.check();
+    checkTable(table);
     expect(table.lostCount).toBe(2);
     expect(table.lost().map(({ id }) => id)).toEqual([idOf(1), idOf(3)]);
   });
@@ -275,7 +276,7 @@ describe('lost members', () => {
     table.merge(recordOf(2, 5, 'down'), 0);
     table.merge(recordOf(1, 6), 0);
     table.merge(recordOf(2, 5, 'left'), 0);
-    table.check();
+    checkTable(table);
     expect([table.lostCount, table.lost()]).toEqual([0, []]);
   });
 });
@@ -294,14 +295,14 @@ describe('tombstones', () => {
     table.merge(recordOf(3, 5, 'down'), TOMBSTONE_MS);
     expect(table.get(idOf(1))).toBeUndefined();
     expect(table.tombstoneCount).toBe(2);
-    table.check();
+    checkTable(table);
   });
 
   it('are limited in number: the oldest go', () => {
     for (let number = 0; number <= MAX_TOMBSTONES; number++) table.merge(recordOf(number, 1, 'left'), number);
     expect(table.tombstoneCount).toBe(MAX_TOMBSTONES);
     expect([table.get(idOf(0)), table.get(idOf(1))?.id]).toEqual([undefined, idOf(1)]);
-    table.check();
+    checkTable(table);
   });
 
   it('are told apart from live members by their address as well', () => {

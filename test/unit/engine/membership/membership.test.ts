@@ -18,6 +18,7 @@ import type { Peer } from '../../../../lib/engine/peers/peer.js';
 import { encodeEndpoint } from '../../../../lib/engine/wire/endpoint-codec.js';
 import { Frame } from '../../../../lib/engine/wire/frame.js';
 import { EngineLab, endpointOf, frameReader, framesTo, idOf } from '../../../support/engine/engine-lab.js';
+import { checkMembership } from '../../../support/engine/invariants.js';
 
 const SELF = 0x80;
 const OWN_INCARNATION = 1_000;
@@ -104,7 +105,7 @@ const suspicionOf = (number: number, incarnation: number, ...suspectedBy: number
 function hear(from: Peer, records: unknown[], now = clock): void {
   const { reader, length } = frameReader([Frame.membershipUpdates, ...records]);
   membership.onUpdates(from, reader, length, now);
-  membership.check();
+  checkMembership(membership);
 }
 
 function page(from: Peer, next: number | undefined, records: unknown[], now = clock): void {
@@ -381,7 +382,7 @@ describe('a suspicion', () => {
 
   it('raised locally is sent to all links with the local id', () => {
     membership.suspect(idOf(9), clock);
-    membership.check();
+    checkMembership(membership);
     expect([stateOf(9), eventsSince(), newsTo(peer)]).toEqual(['suspect', ['suspect 9'], ['9 5 suspect by 80']]);
     expect(membership.suspects).toBe(1);
   });
@@ -478,7 +479,7 @@ describe('a suspicion', () => {
     clock = end;
     expect([stateOf(9), newsTo(peer), membership.table.lostCount]).toEqual(['down', ['9 5 down'], 1]);
     expect(eventsSince()).toEqual(['suspect 9', 'down 9']);
-    membership.check();
+    checkMembership(membership);
   });
 
   it('with enough confirmations ends in down after the detection time', () => {
@@ -523,7 +524,7 @@ describe('a stalled node', () => {
     expect(lab.context.counters.refutations).toBe(0);
     hear(peer, [suspicionOf(SELF, OWN_INCARNATION, 1)]);
     expect(refutations()).toBe(1);
-    membership.check();
+    checkMembership(membership);
   });
 
   it('does not refute when its host disallows it', () => {
@@ -740,7 +741,7 @@ describe('a node without any link', () => {
     expect(membership.table.live.map(({ id }) => id)).toContain(idOf(9));
     eventsSince();
     lab.advanceTo(1_000 + ALONE_MS);
-    membership.check();
+    checkMembership(membership);
     expect(membership.table.live).toEqual([]);
     expect(eventsSince().toSorted()).toEqual(['down 1', 'down 9']);
     expect(membership.suspects).toBe(0);

@@ -16,6 +16,7 @@ import {
   UNCONFIRMED_FACTOR,
 } from '../../../../lib/engine/membership/suspicions.js';
 import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { checkSuspicions } from '../../../support/engine/invariants.js';
 
 const LEAST = 3_000;
 const MOST = UNCONFIRMED_FACTOR * LEAST;
@@ -190,7 +191,7 @@ describe('a suspicion', () => {
     const other = new Member(idOf(2), { incarnation: 5, state: 'up', zone: 'here' }, endpointOf(2), 0);
     become(member, 'suspect', 0, [7]);
     become(other, 'suspect', 500, [7, 8, 9]);
-    suspicions.check(membersOf(member, other), 2);
+    checkSuspicions(suspicions, membersOf(member, other), 2);
     lab.advanceTo(60_000);
     expect(expired).toEqual([
       [other.id, 500 + LEAST],
@@ -291,9 +292,9 @@ describe('a member that was heard since it is suspected', () => {
 describe('the check', () => {
   it('finds a suspicion without a suspect, and a suspect without a suspicion', () => {
     become(member, 'suspect', 0, [7]);
-    suspicions.check(membersOf(member), 1);
-    expect(() => suspicions.check(membersOf(), 0)).toThrow('not suspected');
-    expect(() => suspicions.check(membersOf(member), 2)).toThrow('without a suspicion');
+    checkSuspicions(suspicions, membersOf(member), 1);
+    expect(() => checkSuspicions(suspicions, membersOf(), 0)).toThrow('not suspected');
+    expect(() => checkSuspicions(suspicions, membersOf(member), 2)).toThrow('without a suspicion');
   });
 });
 

@@ -11,6 +11,7 @@ import {
 } from '../../../../../lib/engine/broadcast/message/reassembly.js';
 import { Counters } from '../../../../../lib/engine/context/counters.js';
 import { Segment } from '../../../../../lib/engine/wire/segment-frame.js';
+import { checkReassembly } from '../../../../support/engine/invariants.js';
 
 const MAX_MESSAGE = 10_000;
 const stream = new OriginStream(new Uint8Array(16), 5, 1, 0);
@@ -38,7 +39,7 @@ function segment(start: number, index: number, count: number, payload: Uint8Arra
 
 const add = (piece: Segment, now = 0) => {
   const message = reassembly.add(stream, piece, now);
-  reassembly.check();
+  checkReassembly(reassembly);
   return message;
 };
 
@@ -152,7 +153,7 @@ describe('incomplete messages', () => {
     ]);
     expect(reassembly.pending).toBe(1);
     expect(add(segment(1, 2, 3), REASSEMBLY_STALL_MS)?.payload.length).toBe(3);
-    reassembly.check();
+    checkReassembly(reassembly);
   });
 
   it('are forgotten without being counted again when they were refused before', () => {
@@ -197,14 +198,14 @@ describe('incomplete messages', () => {
 
   it('are bounded in number, however small', () => {
     for (let i = 0; i < MAX_PARTIALS + 50; i++) reassembly.add(stream, segment(1 + 10 * i, 0, 2, 0), 0);
-    reassembly.check();
+    checkReassembly(reassembly);
     expect(reassembly.pending).toBe(MAX_PARTIALS);
     expect(counters.drops.reassembly_full).toBe(50);
   });
 
   it('are bounded in number even when each is refused at once', () => {
     for (let i = 0; i < MAX_PARTIALS + 50; i++) reassembly.add(stream, segment(1 + 10 * i, 0, 2, MAX_MESSAGE + 1), 0);
-    reassembly.check();
+    checkReassembly(reassembly);
     expect(reassembly.pending).toBe(MAX_PARTIALS);
     expect(counters.drops.message_refused).toBe(MAX_PARTIALS + 50);
   });

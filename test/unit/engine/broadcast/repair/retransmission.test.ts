@@ -21,6 +21,7 @@ import { REPAIR_SEGMENTS } from '../../../../../lib/engine/wire/nack-frame.js';
 import { MessagePackWriter } from '../../../../../lib/engine/wire/message-pack-writer.js';
 import { Segment, writeSegment } from '../../../../../lib/engine/wire/segment-frame.js';
 import { EngineLab, frameReader, framesTo, idOf } from '../../../../support/engine/engine-lab.js';
+import { checkRepair } from '../../../../support/engine/invariants.js';
 
 const BOOT = 5;
 const ORIGIN = nodeIdToBytes(idOf(0x77));
@@ -197,7 +198,7 @@ describe('a NACK', () => {
     repair.forget(stream);
     lab.advanceTo(60_000);
     expect(requestsTo(peer)).toEqual([]);
-    repair.check();
+    checkRepair(repair);
   });
 
   it('has its own timeout, independent of other NACKs', () => {

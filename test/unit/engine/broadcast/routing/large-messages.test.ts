@@ -12,6 +12,7 @@ import { OUTBOX_BYTES } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { ForwardingMode } from '../../../../../lib/engine/wire/frame.js';
 import { idOf } from '../../../../support/engine/engine-lab.js';
+import { checkDissemination } from '../../../../support/engine/invariants.js';
 import { BOOT, BroadcastLab, takeFrom } from '../broadcast-lab.js';
 
 const COUNT = 60;
@@ -339,7 +340,7 @@ describe('a large message that stalls', () => {
     lab.dissemination.linkChanged(a, 150);
     lab.advanceTo(120_000);
     expect(lab.context.counters.drops.segment_lost).toBe(COUNT);
-    lab.dissemination.check();
+    checkDissemination(lab.dissemination);
   });
 });
 

@@ -7,6 +7,7 @@ import { CACHE_BYTES, CACHE_MS } from '../../../../../lib/engine/context/engine-
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
 import { segmentOf } from '../../../../../lib/engine/wire/segment-frame.js';
 import { pack } from '../../../../support/engine/insider.js';
+import { checkCache } from '../../../../support/engine/invariants.js';
 
 let cache: SegmentCache;
 let stream: OriginStream;
@@ -64,7 +65,7 @@ describe('the segment cache', () => {
     cache.settle();
     datagram.fill(9);
     expect([...cache.from(stream, 1)]).toEqual([Uint8Array.of(1, 1), Uint8Array.of(2), Uint8Array.of(3, 3)]);
-    cache.check();
+    checkCache(cache);
   });
 
   it('holds what it should of datagrams of any number and size of segments, when it has room for few', () => {
@@ -93,7 +94,7 @@ describe('the segment cache', () => {
             cache.settle();
             datagram.fill(0);
           }
-          cache.check();
+          checkCache(cache);
           let kept = 0;
           const newest = frames.findLastIndex(frame => (kept += frame.length) > maxBytes) + 1;
           expect(Buffer.concat([...cache.from(stream, 1)]).equals(Buffer.concat(frames.slice(newest)))).toBe(true);
@@ -151,7 +152,7 @@ describe('the segment cache', () => {
     add(1, new Uint8Array(1_024));
     const most = CACHE_BYTES / 1_024;
     for (let sequence = 1; sequence <= most; sequence++) add(sequence, new Uint8Array(1_024), sequence / 1_000, other);
-    cache.check();
+    checkCache(cache);
     expect(cache.get(stream, 1)).toBeUndefined();
     expect(held(1, other).length).toBe(most);
     expect(cache.bytes).toBe(CACHE_BYTES);
@@ -188,7 +189,7 @@ describe('many small segments', () => {
     for (let sequence = 1; sequence <= CACHE_SEGMENTS + 1_000; sequence++) {
       add(sequence, Uint8Array.of(sequence & 255), sequence / 100);
     }
-    cache.check();
+    checkCache(cache);
     expect(cache).toMatchObject({ length: CACHE_SEGMENTS, bytes: CACHE_SEGMENTS });
     expect(held().length).toBe(CACHE_SEGMENTS);
     expect([cache.get(stream, 1_000), cache.get(stream, 1_001)]).toEqual([undefined, Uint8Array.of(1_001 & 255)]);
@@ -204,7 +205,7 @@ describe('segments far apart', () => {
 
   it('do not make the cache grow beyond its bounds, and the latest are found', () => {
     for (let i = 1; i <= 2_000; i++) add(i * 65_536, Uint8Array.of(i & 255));
-    cache.check();
+    checkCache(cache);
     expect(cache.get(stream, 2_000 * 65_536)).toEqual(Uint8Array.of(2_000 & 255));
     const { slots } = stream.cached as unknown as { slots: Int32Array };
     expect(slots.length).toBeLessThanOrEqual(32 * 2_000);
@@ -235,7 +236,7 @@ describe('any order of segments', () => {
             const frame = new Uint8Array(bytes).fill(sequence);
             add(sequence, frame, now, of);
             model.push({ of, sequence, frame, at: now });
-            cache.check();
+            checkCache(cache);
           }
           while (model.length > 0 && model[0]!.at <= now - 500) model.shift();
           for (let sum = model.reduce((bytes, { frame }) => bytes + frame.length, 0); sum > maxBytes;) {
@@ -262,7 +263,7 @@ describe('batches in the cache', () => {
       stream.arrived(first + span - 1, 0);
       cache.add(stream, first, 0, frame, 0, frame.length, span);
     }
-    cache.check();
+    checkCache(cache);
     const kept = span * Math.floor(CACHE_SEGMENTS / span);
     const evicted = stream.newest - kept;
     expect([cache.length, stream.position.evicted]).toEqual([kept, evicted]);

@@ -3,6 +3,7 @@ import { nodeIdToBytes } from '../../../../../lib/engine/base/node-id.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { streamTag } from '../../../../../lib/engine/wire/segment-frame.js';
 import { idOf } from '../../../../support/engine/engine-lab.js';
+import { checkDissemination } from '../../../../support/engine/invariants.js';
 import { BOOT, BroadcastLab, ORIGIN, takeFrom } from '../broadcast-lab.js';
 
 const OWN = nodeIdToBytes(idOf(0x80));
@@ -206,7 +207,7 @@ describe('an origin that was silent for long', () => {
     expect([lab.stream(), lab.stream(new Uint8Array(16).fill(3))]).toEqual([undefined, undefined]);
     // What is left is the sweep itself.
     expect(lab.context.timers.size).toBe(1);
-    lab.dissemination.check();
+    checkDissemination(lab.dissemination);
   });
 
   it('keeps its held messages through the first sweep after a freeze, so that the gap is reported first', () => {
