@@ -35,7 +35,13 @@ export class Insider {
       random,
       wallClock: () => network.wallClock(),
       timeLockMs: 60_000,
-      payload: () => encodeHelloPayload({ zone: 'insider', incarnation: network.wallClock(), advertised: undefined }),
+      payload: () =>
+        encodeHelloPayload({
+          zone: 'insider',
+          incarnation: network.wallClock(),
+          advertised: undefined,
+          capabilities: 0,
+        }),
     });
     network.listen(this.endpoint, (from, datagram) => {
       if (this.session === undefined) this.handshakes.receive(network.now(), from, datagram);
