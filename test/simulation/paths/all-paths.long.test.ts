@@ -2,4 +2,5 @@
 import { seedsUpTo } from '../../support/seeds.js';
 import { testPaths } from './paths-suite.js';
 
-testPaths(seedsUpTo(10), true);
+// A seed takes minutes. After a change to the paths, run more of them with SEEDS=1-10.
+testPaths(seedsUpTo(1), true);
