@@ -15,7 +15,7 @@ import type { EarlyData } from './early-data.js';
 import { CUT_MS, CUT_WITHOUT_SESSION_MS } from './path-monitor.js';
 import type { Relays } from './relays.js';
 
-/** After a loss, acks are prompt for this many ms, and this many prompt frames are raced, or a quarter on a near path. */
+/** After a loss, acks are prompt for this many ms, and this many prompt frames are raced unless the path is near. */
 const LOSS_MEMORY_MS = 60_000;
 const RACED_AFTER_LOSS = 32;
 
@@ -139,7 +139,7 @@ export class Route {
 
   recordLoss(now: number): void {
     this.lostAt = now;
-    this.racesLeft = this.roundTripMs > NEAR_MS ? RACED_AFTER_LOSS : RACED_AFTER_LOSS / 4;
+    this.racesLeft = this.roundTripMs > NEAR_MS ? RACED_AFTER_LOSS : 0;
     this.safeIdleMs = IDLE_MS;
   }
 
@@ -245,12 +245,21 @@ export class Route {
       this.samples = 0;
     }
     if (this.searchesLeft > 0) {
-      const nearer = this.candidates().filter(link => isSlower(roundTripMs, link.roundTrip.minimumMs));
-      this.plan(nearer, --this.searchesLeft > 0 ? RelayFlag.dial : 0, now);
+      this.plan(this.shortcuts(), --this.searchesLeft > 0 ? RelayFlag.dial : 0, now);
     } else if (this.racesLeft > 0 && this.relay === undefined) {
       this.racesLeft >>= 1;
       this.plan(this.candidates().slice(0, 2), RelayFlag.dial, now);
     }
+  }
+
+  /** The links that may be on a quicker route. */
+  private shortcuts(): Peer[] {
+    const links = this.candidates();
+    const nearer = links.filter(link => isSlower(this.roundTripMs, link.roundTrip.minimumMs));
+    if (nearer.length === links.length) return nearer;
+    // Other links are as far, so distance is the likely cause. It is the same for all links on this LAN, and one will do.
+    const local = nearer.filter(link => link.roundTrip.minimumMs <= NEAR_MS);
+    return nearer.slice(Math.max(0, local.length - 1));
   }
 
   private candidates(): Peer[] {

@@ -166,3 +166,28 @@ it('early data survives a new key, but not the removal of its own', async () => 
   }
   expect(slowest).toEqual([10, 20]);
 });
+
+it('only one neighbour joins the search for a quicker route to another region', async () => {
+  const mesh = await startMesh(1, 12, 'regions', 1);
+  const { node } = mesh.members[0];
+  const from = mesh.members.findIndex((each, i) => i % 3 > 0 && node.links().some(({ id }) => id === each.node.id));
+  const relays = new Set();
+  mesh.fault = (a, b, bytes) => void (a === from && b !== 0 && bytes > 900 && relays.add(b));
+  await mesh.stream(from, 5, 1_000, 900);
+  expect(relays.size).toBe(1);
+});
+
+it.each([
+  ['lan', 0],
+  ['metro', 10],
+])('after a loss (%s), a relay gets %i of the next ten events', async (layout, copies) => {
+  const mesh = await startMesh(1, 3, layout, 1);
+  await mesh.stream(2, 3, 1_000);
+  let sent = 0;
+  mesh.fault = between(0, 2, (_from, bytes) => (bytes > 900 && sent++ === 0 ? Infinity : undefined));
+  await mesh.stream(2, 1, 1_000, 900);
+  let relayed = 0;
+  mesh.fault = between(1, 2, (_from, bytes) => void (relayed += Number(bytes > 900)));
+  await mesh.stream(2, 10, 100, 900);
+  expect(relayed).toBe(copies);
+});
