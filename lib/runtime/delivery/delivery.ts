@@ -55,7 +55,7 @@ export class Delivery {
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.groupReceiver = new GroupReceiver(parts);
-    this.groupSender = new GroupSender(parts, pacer, this.lost, group => this.groupReceiver.countRunning(group));
+    this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver);
     this.groups = new GroupEmitter(parts, sender, this.groupSender, this.lost);
     this.services = new ServiceEmitter(parts, this.groups, this.groupSender, this.lost);
     this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups);

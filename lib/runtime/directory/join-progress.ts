@@ -6,7 +6,7 @@ import { SILENCE_MS } from '../warnings/connection-warnings.js';
 export const PROPAGATION_MS = 250;
 
 /** After this time a node takes its member list for complete, even if it is empty or still growing. */
-const JOIN_MS = 5_000;
+export const JOIN_MS = 5_000;
 
 /** The first pause between two comparisons of member lists. It doubles up to `PROPAGATION_MS`. */
 const COMPARE_MS = 8;

@@ -30,8 +30,8 @@ export interface RouteQuery {
   readonly service: ServiceName;
   readonly startedAt: number;
   readonly zones: readonly string[] | undefined;
-  readonly tags: readonly (readonly [string, string])[] | undefined;
-  readonly member: NodeId | undefined;
+  readonly tags?: readonly (readonly [string, string])[] | undefined;
+  readonly member?: NodeId | undefined;
   readonly mustAdvertise: boolean;
   /** Only members with this `service` option. */
   readonly application?: string | undefined;

@@ -1,4 +1,4 @@
-import type { GwyhEngine, NodeId, QueuedMessage, UnicastEvent } from '../../engine/index.js';
+import { type GwyhEngine, isLive, type NodeId, type QueuedMessage, type UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { EnginePump } from '../pump/engine-pump.js';
 import { EVENT_LANE } from './group-messages.js';
@@ -48,6 +48,11 @@ export class Messenger {
     if (total < this.maxBytes / 2) return false;
     const bytes = this.queuedFor(id) + moreForMember;
     return bytes >= this.maxBytes / 2 || (total >= this.maxBytes && bytes >= this.settings.maxMessageBytes);
+  }
+
+  /** Whether it is this node, or a member that is up or suspected. */
+  isLive(id: NodeId): boolean {
+    return id === this.self.id || isLive(this.engine.member(id)?.state ?? 'down');
   }
 
   identify(id: NodeId): MemberIdentity {

@@ -1,4 +1,4 @@
-import { isLive, type NodeId } from '../../engine/index.js';
+import type { NodeId } from '../../engine/index.js';
 import { GwyhQueueFullError } from '../base/errors.js';
 import { failureError, meterOf, type RequestParts } from './call.js';
 import { Kind } from '../messaging/messages.js';
@@ -16,13 +16,14 @@ export class OneWaySender {
 
   /** Ignores members that are down or unknown. */
   get hasUnacked(): boolean {
-    return [...this.sentAt].some(([id, at]) => this.parts.engine.unicast.busySince(id) <= at && this.isLive(id));
+    const { engine, messenger } = this.parts;
+    return [...this.sentAt].some(([id, at]) => engine.unicast.busySince(id) <= at && messenger.isLive(id));
   }
 
   /** A member that is not known yet is accepted: its broadcast may arrive before the news of its join. */
   send(to: NodeId, query: Query): void {
     const { engine, messenger, directory, reachability } = this.parts;
-    const isGone = engine.member(to) !== undefined && !this.isLive(to) && !reachability.isLingering(to);
+    const isGone = engine.member(to) !== undefined && !messenger.isLive(to) && !reachability.isLingering(to);
     if (isGone) throw failureError(this.parts, query, 'absent', to);
     if (directory.isUnsupported(to)) throw failureError(this.parts, query, 'unsupported', to);
     if (messenger.isCrowded(to)) throw new GwyhQueueFullError('message');
@@ -35,9 +36,5 @@ export class OneWaySender {
 
   abandoned(id: NodeId): void {
     this.sentAt.delete(id);
-  }
-
-  private isLive(id: NodeId): boolean {
-    return isLive(this.parts.engine.member(id)?.state ?? 'down');
   }
 }

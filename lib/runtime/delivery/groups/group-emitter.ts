@@ -1,12 +1,11 @@
-import { announcesInterest, isLive, type NodeId, Timer } from '../../../engine/index.js';
+import { announcesInterest, type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
-import { PROPAGATION_MS } from '../../directory/join-progress.js';
+import { JOIN_MS, PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { decodeAge, decodeVacancies, type Vacancy } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
 import type { Topic } from '../log/topic.js';
-import { afterBoth } from '../pacing/pacer.js';
 import type { GroupSender } from './group-sender.js';
 import { FORGET_MS, type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
@@ -25,10 +24,8 @@ const OLDER_MEMBERS_MS = 600_000;
 /** So that a message fits every member's limit. */
 const VACANCIES_PER_MESSAGE = 64;
 
-/** The longest time that a node takes after it became ready to learn the groups that were there, ms. */
-const JOIN_MS = 5_000;
-
-const SURVEY_POLL_MS = 25;
+/** Interval at which a joining node checks whether it knows the members, ms. */
+export const SURVEY_POLL_MS = 25;
 
 /** A node that emits right after its join asks up to this many members for their profiles. Each costs a handshake. */
 const MAX_MEMBERS_ASKED = 32;
@@ -92,11 +89,7 @@ export class GroupEmitter {
     if (sequence === 1) scheduler.after(this.surveyTimer, 0);
     const destinations = this.known.find(pattern, topic.zones);
     if (destinations.length === 0) return undefined;
-    const now = scheduler.now();
-    let pressure: Promise<void> | undefined;
-    for (const destination of destinations)
-      pressure = afterBoth(pressure, this.sender.send(destination, topic, sequence, payload, now));
-    return pressure;
+    return this.sender.send(destinations, { sequence, payload }, topic, scheduler.now());
   }
 
   /** Numbers an event that stays out of the log. */
@@ -107,7 +100,7 @@ export class GroupEmitter {
 
   /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
   refuseUnrouted(pattern: string, payload: Uint8Array): Error | undefined {
-    if (this.known.find(pattern, undefined).length === 0) return undefined;
+    if (!this.hasGroups(pattern, undefined)) return undefined;
     return new GwyhMessageTooLargeError(payload.length + 2, this.parts.settings.maxMessageBytes);
   }
 
@@ -125,10 +118,9 @@ export class GroupEmitter {
   memberChanged(id: NodeId): void {
     const { engine, directory, messenger, scheduler } = this.parts;
     const { registrations } = this.sender;
-    const isSelf = id === messenger.self.id;
-    const member = isSelf ? undefined : engine.member(id);
-    const { zone } = member ?? messenger.self;
-    const { catalog } = isSelf || isLive(member?.state ?? 'down') ? directory.profileOf(id) : EMPTY_PROFILE;
+    const member = id === messenger.self.id ? undefined : engine.member(id);
+    const { zone } = messenger.identify(id);
+    const { catalog } = messenger.isLive(id) ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
     if (catalog === EMPTY_PROFILE.catalog) this.told.delete(id);
     if (this.asked.has(id)) return;
@@ -139,14 +131,11 @@ export class GroupEmitter {
       return registrations.requestFrom(id, now);
     }
     const hasChanged = this.known.update(id, zone, catalog, now);
-    this.catchUp(
-      this.known.subscriptionsOf(id),
-      this.isNew(now) ? -Infinity : engine.now - this.parts.settings.repairCache.maxAgeMs,
-      Infinity,
-    );
+    const subscriptions = this.known.subscriptionsOf(id);
+    this.catchUp(subscriptions, this.isNew(now) ? -Infinity : engine.now - this.parts.settings.repairCache.maxAgeMs);
     // The member may be older than those that its groups have caught up from.
-    const hasGap = this.known.subscriptionsOf(id).some(({ since }) => since > now - OLDER_MEMBERS_MS);
-    if (hasGap && !isSelf && (hasChanged || !registrations.has(id))) registrations.requestFrom(id, now);
+    const hasGap = subscriptions.some(({ since }) => since > now - OLDER_MEMBERS_MS);
+    if (hasGap && member !== undefined && (hasChanged || !registrations.has(id))) registrations.requestFrom(id, now);
     this.forget(now);
   }
 
@@ -184,11 +173,8 @@ export class GroupEmitter {
 
   learnVacancies(vacancies: readonly Vacancy[], now: number): void {
     // The margin keeps members from reminding each other of a group that they are about to forget.
-    const added = this.known.addVacancies(
-      vacancies.filter(each => each[3] < FORGET_MS - JOIN_MS),
-      now,
-    );
-    this.catchUp(added, this.owedSince(now), Infinity);
+    const recent = vacancies.filter(each => each[3] < FORGET_MS - JOIN_MS);
+    this.catchUp(this.known.addVacancies(recent, now), this.owedSince(now));
     this.forget(now);
   }
 
@@ -258,7 +244,7 @@ export class GroupEmitter {
    * Passes groups the events since a time that they have not got yet.
    * @param joinedBy a group that has the events since an earlier time gets nothing, since `since` is only an estimate.
    */
-  private catchUp(subscriptions: readonly Subscription[], from: number, joinedBy: number): void {
+  private catchUp(subscriptions: readonly Subscription[], from: number, joinedBy = Infinity): void {
     const { known, sender } = this;
     const { log } = this.direct;
     const since = Math.max(from, this.forgottenAt);
@@ -279,10 +265,11 @@ export class GroupEmitter {
         for (const { pattern } of batch.topics ?? [batch.topic]) skipped.add(groupPattern ?? pattern!);
         continue;
       }
-      for (const { topic, groupSequence, payloads } of splitBatch(batch))
+      for (const { topic, groupSequence, payloads } of splitBatch(batch)) {
+        const event = { sequence: groupSequence, payload: payloads.subarray(LENGTH_BYTES) };
         for (const { destination, until } of gapsOf(groupPattern ?? topic.pattern!, topic.zones))
-          if (at < until)
-            sender.sendLate(destination, groupSequence, payloads.subarray(LENGTH_BYTES), until < Infinity, now);
+          if (at < until) sender.sendLate(destination, event, until < Infinity, now);
+      }
     }
     for (const pattern of log.discarded.patterns) {
       for (const { destination, until } of gapsOf(pattern)) {

@@ -115,8 +115,11 @@ export class GroupReceiver {
     let hasBegun = false;
     const end = (kind: number, outcome?: Uint8Array): void => {
       if (hasBegun) this.running.set(group, this.countRunning(group) - 1);
-      if (group !== NO_GROUP && emitter.events.has(id)) this.size--;
-      this.end(emitter, id, kind, outcome);
+      const isFollowed = emitter.events.get(id) === 'followed';
+      if (!emitter.events.delete(id)) return;
+      if (group !== NO_GROUP) this.size--;
+      if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id, outcome);
+      if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(emitter.identity.id);
     };
     const event: IncomingGroupEvent = {
       from: emitter.identity,
@@ -146,13 +149,6 @@ export class GroupReceiver {
     const from = emitter.identity.id;
     const isUp = from === this.parts.messenger.self.id || this.parts.engine.member(from)?.state === 'up';
     return isUp && !emitter.isGone && emitter.events.get(id) === 'followed';
-  }
-
-  private end(emitter: Emitter, id: number, kind: number, body = NO_BYTES): void {
-    const isFollowed = emitter.events.get(id) === 'followed';
-    if (!emitter.events.delete(id)) return;
-    if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id, body);
-    if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(emitter.identity.id);
   }
 
   private answer(emitter: Emitter, kind: number, id: number, body = NO_BYTES): void {

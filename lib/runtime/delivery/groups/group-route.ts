@@ -1,12 +1,15 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { Attempt } from '../../load-balancing/attempts.js';
 import type { Loss } from './lost-events.js';
-import type { Account } from '../../messaging/memory-budget.js';
+import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
-import { groupService } from '../../messaging/group-messages.js';
+import { encodeGroupMessage, type GroupMessage, groupService } from '../../messaging/group-messages.js';
 import { describeValue } from '../../base/errors.js';
-import { Consumer } from '../pacing/consumer.js';
+import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Destination } from './known-groups.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import { STUCK_MS } from '../pacing/pacer.js';
+import type { GroupReceiver } from './group-receiver.js';
 
 /** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
 const WINDOW_EVENTS = 1_024;
@@ -15,21 +18,43 @@ const WINDOW_BYTES = 4_194_304;
 /** After a refusal, the number of events that a member gets at a time grows by this much with each finished one. */
 const LIMIT_GAIN = 1 / 8;
 
+/** Estimated memory of an unfinished event besides its body. */
+export const EVENT_OVERHEAD_BYTES = 512;
+
+/** An emitted event, of which each destination gets a copy. */
+export interface GroupEvent extends Pick<GroupMessage, 'sequence' | 'payload'> {
+  readonly owner?: EventOwner;
+}
+
 /** An event on its way to a group. */
-export interface OutgoingEvent {
-  route: GroupRoute;
+export class OutgoingEvent {
   readonly sequence: number;
-  readonly pattern: string;
+  readonly owner: EventOwner | undefined;
   body: Uint8Array;
-  /** When it began to wait for a member. */
-  since: number;
   /** Set while a member has it. */
   sent: Attempt<OutgoingEvent> | undefined;
   /** The attempts that may have run, and the member of the last one. */
-  runs: number;
+  runs = 0;
   ranAt: NodeId | undefined;
-  readonly owner: EventOwner | undefined;
+
+  /** @param since when it began to wait for a member. */
+  constructor(
+    public route: GroupRoute,
+    readonly pattern: string,
+    { sequence, payload, owner }: GroupEvent,
+    public since: number,
+  ) {
+    this.sequence = sequence;
+    this.owner = owner;
+    this.body = encodeGroupMessage({ sequence, group: route.group, attempt: 1, pattern, payload });
+  }
+
+  get bytes(): number {
+    return this.body.length + EVENT_OVERHEAD_BYTES;
+  }
 }
+
+export type Failure = Pick<Loss, 'reason'> & Partial<Loss>;
 
 /** Follows the copies of an event for one service. */
 export interface EventOwner {
@@ -37,7 +62,7 @@ export interface EventOwner {
   /** The unfinished ones. */
   readonly copies: Set<OutgoingEvent>;
   /** A copy has run, or was given up. */
-  settle(loss?: Loss): void;
+  settle(failure?: Failure): void;
 }
 
 /** A route's unfinished events at one member. */
@@ -46,15 +71,6 @@ interface Load {
   bytes: number;
   /** Finite once the member has refused an event. */
   limit: number;
-}
-
-export interface RouteHost {
-  isMemoryShort(route: GroupRoute): boolean;
-  /** A member that is worth waiting for. */
-  findWorker(route: GroupRoute, now: number): NodeId | undefined;
-  nameOf(id: NodeId): string;
-  /** Counts this node's running handlers of the group. */
-  countRunning(group: string): number;
 }
 
 /** The unfinished events of one destination. Times are monotonic ms. */
@@ -81,24 +97,15 @@ export class GroupRoute extends Consumer implements Account {
 
   constructor(
     readonly destination: Destination,
-    private readonly host: RouteHost,
+    private readonly parts: MessagingParts,
+    private readonly budget: MemoryBudget,
+    private readonly receiver: GroupReceiver,
   ) {
     super();
-    const { key, group, pattern, zones, service: application, member, accepts } = destination;
+    const { group, pattern, application, member } = destination;
     this.group = group;
     this.order = application === undefined ? group : `\0${application}`;
-    const service = groupService(group, pattern);
-    this.query = {
-      service,
-      zones,
-      routeKey: key,
-      startedAt: 0,
-      tags: undefined,
-      member,
-      mustAdvertise: member === undefined,
-      application,
-      accepts,
-    };
+    this.query = { ...destination, service: groupService(group, pattern), startedAt: 0, mustAdvertise: !member };
   }
 
   get waiting(): number {
@@ -170,7 +177,8 @@ export class GroupRoute extends Consumer implements Account {
   }
 
   get isMemoryShort(): boolean {
-    return this.host.isMemoryShort(this);
+    const { maxBytes } = this.parts.messenger;
+    return this.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(this, maxBytes / 2);
   }
 
   /** If memory is short, the window is one event. */
@@ -181,19 +189,25 @@ export class GroupRoute extends Consumer implements Account {
   }
 
   isFollowed(now: number): boolean {
-    const worker = this.host.findWorker(this, now);
+    const { settings, reachability, router } = this.parts;
+    const { query, isMemoryShort } = this;
+    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
+    if (now - this.progressAt >= Math.min(settings.requestTimeoutMs, isMemoryShort ? Infinity : STUCK_MS)) return false;
+    const isAwaited = (id: NodeId): boolean => isMemoryShort || reachability.pathOf(id) === 'responsive';
+    if (query.member !== undefined) return isAwaited(query.member);
+    const worker = this.member ?? router.candidatesOf(query).find(({ member }) => isAwaited(member.id))?.member.id;
     this.awaited = worker ?? this.awaited;
     return worker !== undefined;
   }
 
   override describe(): string {
-    if (this.query.member !== undefined) return this.host.nameOf(this.query.member);
-    return `queue group ${describeValue(this.group)} at ${this.host.nameOf(this.awaited)}`;
+    if (this.query.member !== undefined) return this.parts.labels.nameOf(this.query.member);
+    return `queue group ${describeValue(this.group)} at ${this.parts.labels.nameOf(this.awaited)}`;
   }
 
   /** An emit does not tell who called it. Tracking that with AsyncLocalStorage would slow every promise up to Node.js 22. */
   override isBlockedBy(callers: number): boolean {
-    const running = this.host.countRunning(this.group);
+    const running = this.receiver.countRunning(this.group);
     return running > 0 && callers >= running;
   }
 

@@ -7,17 +7,14 @@ import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Target } from '../../load-balancing/router.js';
 import { decodeGroupMessage, encodeGroupMessage, EVENT_LANE } from '../../messaging/group-messages.js';
 import type { Topic } from '../log/topic.js';
-import { MEMORY_SHARE } from '../pacing/consumer.js';
-import { type Pacer, STUCK_MS } from '../pacing/pacer.js';
-import { type EventOwner, GroupRoute, type OutgoingEvent } from './group-route.js';
+import { afterBoth, type Pacer } from '../pacing/pacer.js';
+import { GroupRoute, type GroupEvent, OutgoingEvent } from './group-route.js';
 import type { Destination } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { GwyhUndeliveredReason } from './delivery-error.js';
 import { Registrations } from './registrations.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
-
-/** Estimated memory of an unfinished event besides its body. */
-export const EVENT_OVERHEAD_BYTES = 512;
+import type { GroupReceiver } from './group-receiver.js';
 
 /** Interval at which routes are reviewed while events wait for a member, ms. */
 const REVIEW_MS = 50;
@@ -52,7 +49,7 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     parts: MessagingParts,
     private readonly pacer: Pacer,
     private readonly lost: LostEvents,
-    readonly countRunning: (group: string) => number,
+    private readonly receiver: GroupReceiver,
   ) {
     super(parts);
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
@@ -66,32 +63,34 @@ export class GroupSender extends Attempts<OutgoingEvent> {
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event, but never without a topic. */
   send(
-    destination: Destination,
+    to: readonly Destination[],
+    emitted: GroupEvent,
     topic: Topic | undefined,
-    sequence: number,
-    payload: Uint8Array,
     now: number,
-    owner?: EventOwner,
   ): Promise<void> | undefined {
-    const event = this.admit(destination, sequence, payload, now, owner);
-    if (event === undefined) return undefined;
-    const { route } = event;
-    // Older events of other patterns go first.
-    const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, route.order));
-    const choice = isNext ? this.choose(event, now) : undefined;
-    const target = choice === 'soon' ? undefined : choice;
-    if (target === undefined) this.enqueue(event);
-    else this.begin(event, target, now);
-    route.member = target?.member.id;
-    return topic && this.pacer.check(topic, [route], 0, now);
+    let wait: Promise<void> | undefined;
+    for (const destination of to) {
+      const event = this.admit(destination, emitted, now);
+      if (event === undefined) continue;
+      const { route } = event;
+      // Older events of other patterns go first.
+      const isNext = route.waiting === 0 && (this.blocked.size === 0 || this.flush(now, route.order));
+      const choice = isNext ? this.choose(event, now) : undefined;
+      const target = choice === 'soon' ? undefined : choice;
+      if (target === undefined) this.enqueue(event);
+      else this.begin(event, target, now);
+      route.member = target?.member.id;
+      wait = afterBoth(wait, topic && this.pacer.check(topic, [route], 0, now));
+    }
+    return wait;
   }
 
   /**
    * The same for an earlier event, which takes its place among the waiting ones.
    * @param isOvertaken whether the group may already have later events of the pattern.
    */
-  sendLate(destination: Destination, sequence: number, payload: Uint8Array, isOvertaken: boolean, now: number): void {
-    const event = this.admit(destination, sequence, payload, now);
+  sendLate(destination: Destination, emitted: GroupEvent, isOvertaken: boolean, now: number): void {
+    const event = this.admit(destination, emitted, now);
     if (event === undefined) return;
     if (isOvertaken) this.counters.groupEventsRerouted++;
     this.enqueue(event);
@@ -201,28 +200,6 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const route of this.blocked) while (route.waiting > 0) this.lose(this.dequeue(route), 'closed');
   }
 
-  isMemoryShort(route: GroupRoute): boolean {
-    const { maxBytes } = this.parts.messenger;
-    return route.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(route, maxBytes / 2);
-  }
-
-  findWorker({ member, query, progressAt, isMemoryShort }: GroupRoute, now: number): NodeId | undefined {
-    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
-    if (now - progressAt >= Math.min(this.parts.settings.requestTimeoutMs, isMemoryShort ? Infinity : STUCK_MS))
-      return undefined;
-    if (query.member !== undefined)
-      return isMemoryShort || this.parts.reachability.pathOf(query.member) === 'responsive' ? query.member : undefined;
-    return (
-      member ??
-      this.parts.router.candidatesOf(query).find(({ health }) => isMemoryShort || health.path === 'responsive')?.member
-        .id
-    );
-  }
-
-  nameOf(id: NodeId): string {
-    return this.parts.labels.nameOf(id);
-  }
-
   override begin(event: OutgoingEvent, target: Target, now: number): Attempt<OutgoingEvent> {
     const attempt = (event.sent = super.begin(event, target, now));
     event.route.sent(event, target.member.id);
@@ -246,41 +223,25 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
   }
 
-  private admit(
-    to: Destination,
-    sequence: number,
-    payload: Uint8Array,
-    now: number,
-    owner?: EventOwner,
-  ): OutgoingEvent | undefined {
-    const { group, pattern } = to;
-    const route = this.routes.get(to.key) ?? this.addRoute(to);
-    const body = encodeGroupMessage({ sequence, group, attempt: 1, pattern, payload });
-    const event: OutgoingEvent = {
-      route,
-      sequence,
-      pattern,
-      body,
-      since: now,
-      sent: undefined,
-      runs: 0,
-      ranAt: undefined,
-      owner,
-    };
+  private admit(to: Destination, emitted: GroupEvent, now: number): OutgoingEvent | undefined {
+    const route = this.routeOf(to);
+    const event = new OutgoingEvent(route, to.pattern, emitted, now);
     this.counters.groupEventsSent++;
-    if (!this.budget.admits(route, bytesOf(event))) return void this.report(event, 'full');
+    if (!this.budget.admits(route, event.bytes)) return void this.report(event, 'full');
     if (route.bytes === 0) [route.progressAt, route.allowed] = [now, 0];
-    this.budget.charge(route, bytesOf(event));
+    this.budget.charge(route, event.bytes);
     this.size++;
-    owner?.copies.add(event);
+    event.owner?.copies.add(event);
     return event;
   }
 
-  private addRoute(destination: Destination): GroupRoute {
+  private routeOf(destination: Destination): GroupRoute {
     const { routes } = this;
+    let route = routes.get(destination.routeKey);
+    if (route !== undefined) return route;
     if (routes.size >= MAX_ROUTES) for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
-    const route = new GroupRoute(destination, this);
-    routes.set(destination.key, route);
+    route = new GroupRoute(destination, this.parts, this.budget, this.receiver);
+    routes.set(destination.routeKey, route);
     return route;
   }
 
@@ -383,10 +344,10 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     event.ranAt = attempt.member.id;
     if (++event.runs >= this.countAttempts(attempt)) return this.lose(event, reason);
     this.counters.groupEventsRetried++;
-    this.budget.charge(event.route, -bytesOf(event));
+    this.budget.charge(event.route, -event.bytes);
     if (event.runs === 1) event.route = this.findRetryRoute(event.route.destination);
     event.body = encodeGroupMessage({ ...decodeGroupMessage(event.body)!, attempt: event.runs + 1 });
-    this.budget.charge(event.route, bytesOf(event));
+    this.budget.charge(event.route, event.bytes);
     const timer = new Timer(now => {
       this.backoffs.delete(event);
       event.since = now;
@@ -399,11 +360,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
 
   /** During a deployment, the handlers of some members may not be safe to repeat. */
   private findRetryRoute(to: Destination): GroupRoute {
-    const key = `retry ${to.key}`;
-    return (
-      this.routes.get(key) ??
-      this.addRoute({ ...to, key, accepts: ({ handling }) => countAttempts(handling, to.group, to.pattern) > 1 })
-    );
+    const accepts: Destination['accepts'] = ({ handling }) => countAttempts(handling, to.group, to.pattern) > 1;
+    return this.routeOf({ ...to, routeKey: `retry ${to.routeKey}`, accepts });
   }
 
   private lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
@@ -411,11 +369,9 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     this.report(event, reason, member);
   }
 
-  private report(
-    { route, sequence, pattern, body, runs, ranAt, owner }: OutgoingEvent,
-    reason: GwyhUndeliveredReason,
-    member = ranAt ?? route.query.member,
-  ): void {
+  private report(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
+    const { route, sequence, pattern, body, runs, ranAt, owner } = event;
+    member ??= ranAt ?? route.query.member;
     const { payload } = decodeGroupMessage(body)!;
     const loss = { pattern, sequence, payload, group: route.group || undefined, member, reason, mayHaveRun: runs > 0 };
     if (owner === undefined) this.lost.add(loss);
@@ -425,10 +381,6 @@ export class GroupSender extends Attempts<OutgoingEvent> {
   private finish(event: OutgoingEvent): void {
     event.owner?.copies.delete(event);
     this.size--;
-    this.budget.charge(event.route, -bytesOf(event));
+    this.budget.charge(event.route, -event.bytes);
   }
-}
-
-function bytesOf({ body }: OutgoingEvent): number {
-  return body.length + EVENT_OVERHEAD_BYTES;
 }

@@ -3,6 +3,7 @@ import type { Catalog } from '../../directory/profile.js';
 import type { Vacancy } from '../../messaging/group-messages.js';
 import { compilePattern } from '../../messaging/wildcards.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
+import type { RouteQuery } from '../../load-balancing/router.js';
 
 /** Subscriptions without a member that are remembered. */
 const MAX_VACANT = 4_096;
@@ -29,18 +30,12 @@ export interface Subscription {
 }
 
 /** A group, or one member's handlers outside groups, that must get an event. */
-export interface Destination {
-  /** Equal for events that the same members can handle. */
-  readonly key: string;
+export interface Destination extends Omit<RouteQuery, 'service' | 'startedAt' | 'mustAdvertise'> {
+  /** `NO_GROUP` if `member` is set. */
   readonly group: string;
   readonly pattern: string;
-  readonly zones: readonly string[] | undefined;
-  /** Only members of this service, and how many ms events wait for one. */
-  readonly service?: string;
+  /** How many ms events wait for a member of `application`. */
   readonly timeoutMs?: number;
-  /** Set for `NO_GROUP`. */
-  readonly member?: NodeId;
-  readonly accepts?: (catalog: Catalog) => boolean;
 }
 
 /** The earlier events that a group has not got. */
@@ -155,7 +150,7 @@ export class KnownGroups {
       patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
     }
     return [...patternsByGroup].map(([group, patterns]) => ({
-      key: JSON.stringify([GROUP_NAMESPACE + group, [...patterns], zones]),
+      routeKey: JSON.stringify([GROUP_NAMESPACE + group, [...patterns], zones]),
       group,
       pattern,
       zones,

@@ -1,12 +1,11 @@
-import { isLive, type NodeId, Timer } from '../../../engine/index.js';
+import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { decodeGroupMessage } from '../../messaging/group-messages.js';
-import { afterBoth } from '../pacing/pacer.js';
-import { GwyhDeliveryError, type GwyhUndeliveredReason } from './delivery-error.js';
-import type { GroupEmitter } from './group-emitter.js';
-import type { EventOwner } from './group-route.js';
-import { EVENT_OVERHEAD_BYTES, type GroupSender } from './group-sender.js';
+import { GwyhDeliveryError } from './delivery-error.js';
+import { type GroupEmitter, SURVEY_POLL_MS } from './group-emitter.js';
+import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure } from './group-route.js';
+import type { GroupSender } from './group-sender.js';
 import type { Destination } from './known-groups.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
 import { type Recipients, ServiceMembers } from './service-members.js';
@@ -15,10 +14,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 /** Idle services are remembered until there are this many. */
 const MAX_SERVICES = 256;
 
-/** Interval at which a joining node checks whether it knows the members, ms. */
-const JOIN_POLL_MS = 25;
-
-/** Until it does, emits are slowed once so many bytes wait for a service. */
+/** Until a joining node knows the members, emits are slowed once so many bytes wait for a service. */
 const JOIN_BYTES = 1_048_576;
 
 /** The failures that an error's message names. */
@@ -99,7 +95,7 @@ export class ServiceEmitter {
       hasRun: false,
       losses: [],
       caller: undefined,
-      settle: loss => this.settle(event, loss),
+      settle: failure => this.settle(event, failure),
     };
     service.unfinished++;
     const outcome = confirm ? new Promise<void>((resolve, reject) => (event.caller = { resolve, reject })) : undefined;
@@ -112,7 +108,7 @@ export class ServiceEmitter {
     if (recipients !== undefined) return this.send(event, recipients, payload, now) ?? outcome;
     this.hold(event, new Uint8Array(payload));
     if (!isJoining) return outcome;
-    this.parts.scheduler.after(this.reviewTimer, JOIN_POLL_MS);
+    this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
     return outcome ?? (service.bytes > JOIN_BYTES ? new Promise(resolve => this.paused.push(resolve)) : undefined);
   }
 
@@ -153,31 +149,30 @@ export class ServiceEmitter {
     for (const resume of this.paused.splice(0)) resume();
     this.settleStranded();
     if (this.waiting === 0) return;
-    if (this.isJoining(now)) return this.parts.scheduler.after(this.reviewTimer, JOIN_POLL_MS);
+    if (this.isJoining(now)) return this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
     for (const service of this.services.values()) if (service.hasChanged) this.sendWaiting(service, now);
   }
 
   /** A replica that has shut down needs no event. If it was the only recipient, the event waits for its successor. */
   private settleStranded(): void {
-    const isStranded = ({ service, member, pattern }: Destination): boolean =>
-      !this.services.get(service!)!.members.hasPlainHandler(member!, pattern);
+    const isStranded = ({ application, member, pattern }: Destination): boolean =>
+      !this.services.get(application!)!.members.hasPlainHandler(member!, pattern);
     for (const { owner, body, route } of this.sender.takeStranded(isStranded)) {
       const event = owner as ServiceEvent;
       const { payload } = decodeGroupMessage(body)!;
       const member = route.query.member!;
-      const state =
-        member === this.parts.messenger.self.id ? 'up' : (this.parts.engine.member(member)?.state ?? 'down');
+      const isDown = !this.parts.messenger.isLive(member) && this.parts.engine.member(member)?.state !== 'left';
       if (event.open === 1 && !event.hasRun && event.losses.length === 0) {
         event.service.hasChanged = true;
         this.hold(event, payload);
-      } else if (state !== 'left' && !isLive(state)) this.refuse(event, payload, 'memberLost', { member });
+      } else if (isDown) event.settle({ payload, reason: 'memberLost', member });
       else if (--event.open === 0) this.finish(event);
     }
   }
 
   private hold(event: ServiceEvent, payload: Uint8Array): void {
     const { service } = event;
-    if (!this.sender.budget.admits(service, bytesOf(payload))) return this.refuse(event, payload, 'full');
+    if (!this.sender.budget.admits(service, bytesOf(payload))) return event.settle({ payload, reason: 'full' });
     this.sender.budget.charge(service, bytesOf(payload));
     service.waiting.set(event, payload);
     this.parts.scheduler.after(event.timer, event.timeoutMs);
@@ -207,14 +202,9 @@ export class ServiceEmitter {
     isPaced = !event.confirm,
   ): Promise<void> | undefined {
     event.open = destinations.length + unsupported.length;
-    for (const member of unsupported) this.refuse(event, new Uint8Array(payload), 'unsupported', { member });
-    let pressure: Promise<void> | undefined;
-    for (const to of destinations)
-      pressure = afterBoth(
-        pressure,
-        this.sender.send(to, isPaced ? topic : undefined, event.sequence, payload, now, event),
-      );
-    return pressure;
+    for (const member of unsupported) event.settle({ payload: new Uint8Array(payload), reason: 'unsupported', member });
+    const emitted = { sequence: event.sequence, payload, owner: event };
+    return this.sender.send(destinations, emitted, isPaced ? topic : undefined, now);
   }
 
   private giveUp(event: ServiceEvent, reason: 'timeout' | 'closed'): void {
@@ -227,30 +217,16 @@ export class ServiceEmitter {
     const explanation = this.isJoining(now)
       ? 'this node has not joined a cluster yet. Await ready(), and check "peers" and "keys".'
       : members.explain(event.pattern, now);
-    this.refuse(event, payload, reason === 'closed' ? reason : 'noMember', { explanation });
+    event.settle({ payload, reason: reason === 'closed' ? reason : 'noMember', explanation });
   }
 
-  private refuse(
-    event: ServiceEvent,
-    payload: Uint8Array,
-    reason: GwyhUndeliveredReason,
-    details?: Partial<Loss>,
-  ): void {
-    this.settle(event, {
-      pattern: event.pattern,
-      sequence: event.sequence,
-      payload,
-      reason,
-      mayHaveRun: false,
-      ...details,
-    });
-  }
-
-  private settle(event: ServiceEvent, loss: Loss | undefined): void {
-    if (loss === undefined) event.hasRun = true;
+  private settle(event: ServiceEvent, failure: Failure | undefined): void {
+    const { service, pattern, sequence, confirm } = event;
+    if (failure === undefined) event.hasRun = true;
     else {
+      const loss = { service: service.name, pattern, sequence, confirm, mayHaveRun: false, ...failure };
       event.losses.push({ ...loss, payload: undefined });
-      this.lost.add({ ...loss, service: event.service.name, confirm: event.confirm });
+      this.lost.add(loss);
     }
     if (--event.open === 0) this.finish(event);
   }
@@ -267,7 +243,7 @@ export class ServiceEmitter {
     const problems = losses.slice(0, MAX_NAMED).map(loss => {
       const place = [
         loss.group && `in queue group ${describeValue(loss.group)}`,
-        loss.member && `at ${this.sender.nameOf(loss.member)}`,
+        loss.member && `at ${this.parts.labels.nameOf(loss.member)}`,
       ];
       return [...place.filter(Boolean), explainLoss(loss)].join(', ');
     });

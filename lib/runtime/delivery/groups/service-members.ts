@@ -1,4 +1,4 @@
-import { announcesInterest, isLive, type NodeId } from '../../../engine/index.js';
+import { announcesInterest, type NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { NEST_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
@@ -46,18 +46,16 @@ export class ServiceMembers {
 
   /** Returns whether the member belongs to the service. */
   update(id: NodeId): boolean {
-    const { engine, directory, messenger, scheduler } = this.parts;
+    const { directory, messenger, scheduler } = this.parts;
     // A member of release 0.3.0 that advertises nothing tells its service only when asked.
     if (!announcesInterest(id)) directory.fetch(id);
     if (directory.nameOf(id)?.service !== this.service) return false;
-    const isSelf = id === messenger.self.id;
-    const member = engine.member(id);
-    const isPresent = isSelf || isLive(member?.state ?? 'down');
-    const { zone } = member ?? messenger.self;
+    const isPresent = messenger.isLive(id);
+    const { zone } = messenger.identify(id);
     const { catalog } = isPresent ? directory.profileOf(id) : EMPTY_PROFILE;
     const { interest, handling } = catalog;
     const lane = interest?.lanes.get(APPLICATION_LANE);
-    const patterns = isSelf ? this.parts.services.groups.plain : (handling.plain ?? lane?.patterns);
+    const patterns = id === messenger.self.id ? this.parts.services.groups.plain : (handling.plain ?? lane?.patterns);
     const isOld = !announcesInterest(id) || interest?.revision === 0;
     const mayHidePlain = isOld && patterns === undefined && (interest === undefined || lane !== undefined);
     const plain = patterns && new LaneInterest(0, patterns);
@@ -116,15 +114,15 @@ export class ServiceMembers {
       .filter(({ isOld }) => !isOld)
       .map(({ id, plain }) => {
         // Patterns that a wildcard matches may contain ids, so they share a route.
-        const key = `${id} ${plain!.patterns!.names.includes(pattern) ? pattern : '>'}`;
-        return { key, group: NO_GROUP, pattern, zones: undefined, member: id };
+        const routeKey = `${id} ${plain!.patterns!.names.includes(pattern) ? pattern : '>'}`;
+        return { routeKey, group: NO_GROUP, pattern, zones: undefined, member: id };
       });
     return {
       topic: new Topic(APPLICATION_LANE, pattern),
       destinations: [...groups, ...pinned].map(each => ({
         ...each,
-        key: JSON.stringify([service, timeoutMs, each.key]),
-        service,
+        routeKey: JSON.stringify([service, timeoutMs, each.routeKey]),
+        application: service,
         timeoutMs,
       })),
       unsupported: listeners.filter(({ isOld }) => isOld).map(({ id }) => id),

@@ -409,7 +409,8 @@ function createMessaging(lab) {
     messenger: {
       self: lab.self,
       maxBytes: lab.settings.maxSendQueueBytes,
-      identify: id => ({ id }),
+      identify: id => ({ id, zone: lab.get(id)?.zone }),
+      isLive: id => ['up', 'suspect'].includes(lab.get(id)?.state),
       on: (kinds, handler) => kinds.forEach(kind => lab.handlers.set(kind, handler)),
       send: (to, kind, id, body) =>
         kind === Kind.groupEvent && lab.get(to).isCongested
