@@ -2,7 +2,6 @@ import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
 import { KEEP_ALIVE_MS } from '../messaging/messages.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 import type { Outcome } from './candidate.js';
-import type { Assignment, Balancer } from './load-balancer.js';
 import type { Target } from './router.js';
 import type { MessagingParts } from './messaging-parts.js';
 
@@ -14,9 +13,10 @@ export interface Attempt<Call> {
   readonly sentAt: number;
   /** Undefined if the call entered the stream at once. */
   readonly queued: QueuedMessage | undefined;
-  readonly balancer: Balancer | undefined;
+  /** The member's open calls at that time. */
+  readonly depth: number;
   /** Until the balancer has been told the outcome. */
-  assignment: Assignment | undefined;
+  target: Target | undefined;
 }
 
 /** Whether the member can have received the whole call. */
@@ -48,11 +48,11 @@ export abstract class Attempts<Call> {
   }
 
   begin(call: Call, target: Target, now: number): Attempt<Call> {
-    const { member, balancer } = target;
+    const { member } = target;
     const id = ++this.lastId;
     const queued = this.write(call, member.id, id);
-    const assignment = target.balancer?.assign(target.candidate, now);
-    const attempt = { call, id, member, sentAt: now, queued, balancer, assignment };
+    const depth = target.balancer === undefined ? 0 : target.candidate.begin(now);
+    const attempt = { call, id, member, sentAt: now, queued, depth, target };
     this.byId.set(id, attempt);
     this.parts.scheduler.after(this.keepAliveTimer, KEEP_ALIVE_MS);
     return attempt;
@@ -78,10 +78,9 @@ export abstract class Attempts<Call> {
 
   /** The attempt no longer awaits its first reply. */
   protected settle(attempt: Attempt<Call>, outcome: Outcome): void {
-    const { assignment } = attempt;
-    if (assignment === undefined) return;
-    attempt.assignment = undefined;
-    attempt.balancer!.record(assignment, outcome, this.parts.scheduler.now());
+    const { target, sentAt, depth } = attempt;
+    attempt.target = undefined;
+    target?.balancer?.record(target.candidate, outcome, sentAt, depth, this.parts.scheduler.now());
   }
 
   /** Finds calls that a member has given up, or that went to a member that has since ended. */

@@ -87,9 +87,11 @@ export class Candidate {
     return this.expectedMs(floorMs, now, Math.min(1, (this.open + 1) / this.depth));
   }
 
-  begin(now: number): void {
+  /** Returns the number of open requests. */
+  begin(now: number): number {
     if (this.open++ === 0) this.progressAt = now;
     this.health.open++;
+    return this.open;
   }
 
   end(outcome: Outcome, sentAt: number, depth: number, now: number): void {

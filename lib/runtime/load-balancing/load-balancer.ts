@@ -25,14 +25,6 @@ const REMOTE_GAIN = 1 / 4;
 /** Open requests that a member of the own zone gets before it has shown that it answers as many in time. */
 const INITIAL_CAPACITY = 128;
 
-/** A request that a balancer has assigned. */
-export interface Assignment {
-  readonly candidate: Candidate;
-  readonly sentAt: number;
-  /** The candidate's open requests at that time. */
-  readonly depth: number;
-}
-
 /** The candidates of the own zone, or those of all others. */
 interface Pool {
   candidates: Candidate[];
@@ -100,12 +92,8 @@ export class Balancer {
     }
   }
 
-  assign(candidate: Candidate, now: number): Assignment {
-    candidate.begin(now);
-    return { candidate, sentAt: now, depth: candidate.open };
-  }
-
-  record({ candidate, sentAt, depth }: Assignment, outcome: Outcome, now: number): void {
+  /** @param depth what `candidate.begin()` returned. */
+  record(candidate: Candidate, outcome: Outcome, sentAt: number, depth: number, now: number): void {
     candidate.end(outcome, sentAt, depth, now);
     if (outcome !== 'replied' || this.remote.candidates.length === 0) return;
     const ms = now - sentAt + SLACK_MS;

@@ -12,23 +12,14 @@ const PROBE_MS = 200;
 export class RequestAttempts extends Attempts<Call> {
   /** Called at intervals while a silent member has attempts that may be repeated. */
   onSilent: ((id: NodeId, now: number) => void) | undefined;
-  /** The attempts that may be repeated, by member. */
-  private readonly repeatable = new Map<NodeId, Set<Attempt>>();
   private readonly probeTimer = new Timer(now => this.probe(now));
-
-  repeatableAt(id: NodeId): Iterable<Attempt> {
-    return this.repeatable.get(id) ?? [];
-  }
 
   /** Sends the request. It is the call's hedge if the call has an attempt already. */
   override begin(call: Call, target: Target, now: number): Attempt {
     const attempt = super.begin(call, target, now);
-    const { id } = target.member;
     if (call.attempt === undefined) call.attempt = attempt;
     else call.hedge = attempt;
-    if (!call.mayRepeat || id === this.parts.messenger.self.id) return attempt;
-    this.repeatable.set(id, (this.repeatable.get(id) ?? new Set<Attempt>()).add(attempt));
-    this.parts.scheduler.after(this.probeTimer, PROBE_MS);
+    if (call.mayRepeat) this.parts.scheduler.after(this.probeTimer, PROBE_MS);
     return attempt;
   }
 
@@ -65,17 +56,15 @@ export class RequestAttempts extends Attempts<Call> {
     for (const { member, id } of attempts) this.parts.messenger.send(member.id, Kind.keepAlive, id);
   }
 
-  protected override settle(attempt: Attempt, outcome: Outcome): void {
-    if (attempt.call.query.isIdempotent) this.repeatable.get(attempt.member.id)?.delete(attempt);
-    super.settle(attempt, outcome);
-  }
-
   private probe(now: number): void {
-    for (const [id, attempts] of this.repeatable) {
-      if (attempts.size === 0) this.repeatable.delete(id);
-      else if (this.parts.reachability.pathOf(id) === 'responsive') this.parts.messenger.probe(id);
+    const { messenger, reachability } = this.parts;
+    const members = new Set<NodeId>();
+    for (const { call, member } of this.all()) if (call.mayRepeat) members.add(member.id);
+    members.delete(messenger.self.id);
+    for (const id of members) {
+      if (reachability.pathOf(id) === 'responsive') messenger.probe(id);
       else this.onSilent?.(id, now);
     }
-    if (this.repeatable.size > 0) this.parts.scheduler.after(this.probeTimer, PROBE_MS);
+    if (members.size > 0) this.parts.scheduler.after(this.probeTimer, PROBE_MS);
   }
 }

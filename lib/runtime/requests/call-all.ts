@@ -16,6 +16,8 @@ const ALL_PROFILES = 'profiles';
 /** How long after a member has come up `find()` waits for its profile, ms. */
 const PROFILE_MS = 2_000;
 
+type Action<T> = (now: number) => Promise<T>;
+
 /** Lists or asks every matching member, as soon as the member list is complete. */
 export class AllCaller {
   private readonly waiting = new Set<(error: unknown) => void>();
@@ -47,14 +49,12 @@ export class AllCaller {
     query: Query,
     signal: AbortSignal | undefined,
     calls: number,
-    action: (now: number) => Promise<T>,
+    action: Action<T>,
   ): Promise<T> {
     signal?.throwIfAborted();
     this.client.reserve(query, calls);
     try {
-      const now = this.parts.scheduler.now();
-      const retryAt = this.unknownUntil(key, now);
-      return await (retryAt === undefined ? action(now) : this.later(key, query, signal, retryAt, now, action));
+      return await this.wait(key, query, signal, action);
     } finally {
       this.client.release(query, calls);
     }
@@ -70,16 +70,12 @@ export class AllCaller {
     return awaited.length === 0 ? undefined : awaited[0]!.changedAt + PROFILE_MS;
   }
 
-  private later<T>(
-    key: string,
-    query: Query,
-    signal: AbortSignal | undefined,
-    retryAt: number,
-    checkedAt: number,
-    action: (now: number) => Promise<T>,
-  ): Promise<T> {
+  private wait<T>(key: string, query: Query, signal: AbortSignal | undefined, action: Action<T>): Promise<T> {
     const { scheduler, join } = this.parts;
     const { waitList } = this.client;
+    const checkedAt = scheduler.now();
+    const retryAt = this.unknownUntil(key, checkedAt);
+    if (retryAt === undefined) return action(checkedAt);
     return new Promise((resolve, reject) => {
       const stopWaiting = (): void => {
         this.waiting.delete(fail);

@@ -256,7 +256,7 @@ export class RequestClient implements CallHost {
   /** Sends the idempotent requests of a silent member to a second one. */
   private hedge(id: NodeId, now: number): void {
     let hopeless: string | undefined;
-    for (const { call } of this.attempts.repeatableAt(id)) {
+    for (const { call } of this.attempts.to(id)) {
       const { query, excluded } = call;
       if (call.hedge !== undefined || !call.mayRepeat || query.routeKey === hopeless) continue;
       const choice = this.parts.router.choose(query, excluded, now);

@@ -445,7 +445,8 @@ function createMessaging(lab) {
         return found
           ? {
               ...found,
-              balancer: { candidates, assign: () => ({}), record: (_, outcome) => lab.outcomes.push(outcome) },
+              candidate: { begin: () => 1 },
+              balancer: { candidates, record: (_, outcome) => lab.outcomes.push(outcome) },
             }
           : candidates.length > 0
             ? 'silent'
