@@ -35,19 +35,19 @@ const WATCH_MS = 10_000;
 const MAX_WATCHES = 1_024;
 const MAX_HOPS = 16;
 
-interface Watch {
-  round: number;
+class Watch {
+  round = 0;
   /** The link that brought the last poll first. */
   parent: Peer | undefined;
   progress: StreamProgress | undefined;
-  polledAt: number;
-  leftBehindAt: number;
-  activeAt: number;
+  polledAt = -Infinity;
+  leftBehindAt = -Infinity;
+  activeAt = 0;
   /** -Infinity until the origin has heard of this node, from when on it expects answers. */
-  reportedAt: number;
-  reportedSettled: number;
+  reportedAt = -Infinity;
+  reportedSettled = 0;
   /** Whether the last report showed work in progress, whose end the origin may be waiting for. */
-  wasWorking: boolean;
+  wasWorking = false;
 }
 
 /** Passes other origins' polls on, and tells each origin when this node falls behind it. */
@@ -145,18 +145,7 @@ export class ProgressReporter {
     let watch = this.watches.get(origin);
     if (watch === undefined) {
       if (this.watches.size >= MAX_WATCHES) return void this.context.counters.drop('origins_full');
-      watch = {
-        round: 0,
-        parent: undefined,
-        progress: undefined,
-        polledAt: -Infinity,
-        leftBehindAt: -Infinity,
-        activeAt: now,
-        reportedAt: -Infinity,
-        reportedSettled: 0,
-        wasWorking: false,
-      };
-      this.watches.set(origin, watch);
+      this.watches.set(origin, (watch = new Watch()));
     }
     watch.activeAt = now;
     this.context.timers.setEarlier(this.timer, now + SAMPLE_MS);

@@ -54,7 +54,8 @@ export class Messaging {
     host: MessagingHost,
   ) {
     const scheduler = (this.scheduler = new Scheduler(settings.network));
-    const messenger = (this.messenger = new Messenger(self, settings, engine, pump, this));
+    const hooks = { beforeRequest: (to: NodeId) => this.events.precede(to), resumeWriters: () => this.resumeWriters() };
+    const messenger = (this.messenger = new Messenger(self, settings, engine, pump, hooks));
     const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
       this.client.routesChanged();
       this.events.profileChanged(id);
@@ -98,10 +99,6 @@ export class Messaging {
   sendTo(member: NodeId, query: Query): void {
     this.client.assertOpen();
     this.oneWay.send(member, query);
-  }
-
-  beforeRequest(to: NodeId): void {
-    this.events.precede(to);
   }
 
   resumeWriters(): void {
@@ -192,11 +189,8 @@ export class Messaging {
   }
 
   private async waitWhile(condition: () => boolean, deadline: number): Promise<void> {
-    while (condition() && this.scheduler.now() < deadline) await this.pause(DRAIN_POLL_MS);
-  }
-
-  private pause(ms: number): Promise<void> {
     const { network } = this.settings;
-    return new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
+    while (condition() && this.scheduler.now() < deadline)
+      await new Promise<void>(resolve => void network.schedule(network.now() + DRAIN_POLL_MS, () => resolve()));
   }
 }

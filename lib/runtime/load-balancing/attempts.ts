@@ -61,7 +61,7 @@ export abstract class Attempts<Call> {
   /** Ends the attempt if none of it was transmitted. Returns whether it did. */
   withdraw(attempt: Attempt<Call>, outcome: Outcome = 'withdrawn'): boolean {
     const { member, queued } = attempt;
-    if (queued === undefined || !this.parts.messenger.withdraw(member.id, queued)) return false;
+    if (queued === undefined || !this.parts.engine.unicast.withdraw(member.id, queued)) return false;
     this.end(attempt, outcome);
     return true;
   }

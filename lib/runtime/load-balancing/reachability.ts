@@ -14,19 +14,18 @@ import type { Scheduler } from '../messaging/scheduler.js';
 /** What this node knows of a member as a target of requests, whatever their name. */
 export interface MemberHealth {
   /** `lost`: it was silent for too long, or its process has ended. It is still probed while it is a member. */
-  readonly path: PathState | 'lost';
-  readonly isSuspect: boolean;
+  path: PathState | 'lost';
+  isSuspect: boolean;
   /** Whether it announced a drain directly. Its new profile may arrive later. */
-  readonly isDraining: boolean;
+  isDraining: boolean;
+  isCutLogged: boolean;
   /** Requests of this node that await its first reply. Owned by the balancer. */
   open: number;
 }
 
-type Health = { -readonly [Field in keyof MemberHealth]: MemberHealth[Field] } & { isCutLogged: boolean };
-
 /** Tracks which members answer. A member that is reported down may only be busy, so it lingers for a while. */
 export class Reachability {
-  private readonly members = new Map<NodeId, Health>();
+  private readonly members = new Map<NodeId, MemberHealth>();
   private readonly lingerTimers = new Map<NodeId, Timer>();
   /** A member is down after `detectionTimeMs` of silence at least. */
   private readonly lingerMs: number;
@@ -51,11 +50,6 @@ export class Reachability {
     return this.lingerTimers.has(id);
   }
 
-  /** Requires a live member, or this node. */
-  healthOf(id: NodeId): MemberHealth {
-    return this.entryOf(id);
-  }
-
   pathOf(id: NodeId): MemberHealth['path'] {
     return this.members.get(id)?.path ?? 'responsive';
   }
@@ -65,7 +59,7 @@ export class Reachability {
   }
 
   markDraining(id: NodeId): void {
-    if (this.isKnown(id)) this.entryOf(id).isDraining = true;
+    if (this.isKnown(id)) this.healthOf(id).isDraining = true;
   }
 
   memberChanged({ type, member: { id } }: MemberEvent): void {
@@ -81,15 +75,15 @@ export class Reachability {
 
   pathChanged(id: NodeId, path: PathState): void {
     if (!this.isKnown(id)) return;
-    const health = this.entryOf(id);
+    const health = this.healthOf(id);
     if (health.path !== 'lost' || path === 'responsive') health.path = path;
     if (path !== 'silent' && !this.engine.unicast.isRelayed(id)) this.logCut(id, path === 'cut', false);
   }
 
   /** Logs once that the direct path is cut, and once that it works again. */
   logCut(id: NodeId, isCut: boolean, isRelayed: boolean): void {
-    if (!this.isKnown(id) || this.entryOf(id).isCutLogged === isCut) return;
-    this.entryOf(id).isCutLogged = isCut;
+    if (!this.isKnown(id) || this.healthOf(id).isCutLogged === isCut) return;
+    this.healthOf(id).isCutLogged = isCut;
     const { logger } = this;
     if (!isCut) return logger.log(`Node ${id} answers this node again.`);
     logger.warn(
@@ -103,14 +97,15 @@ export class Reachability {
   abandoned(id: NodeId, isUnsupported: boolean): void {
     this.endLingering(id);
     if (!this.isKnown(id)) this.members.delete(id);
-    else if (!isUnsupported) this.entryOf(id).path = 'lost';
+    else if (!isUnsupported) this.healthOf(id).path = 'lost';
   }
 
   private isKnown(id: NodeId): boolean {
     return this.isLingering(id) || isLive(this.engine.member(id)?.state ?? 'down');
   }
 
-  private entryOf(id: NodeId): Health {
+  /** Requires a live member, or this node. */
+  healthOf(id: NodeId): MemberHealth {
     let health = this.members.get(id);
     if (health === undefined) {
       const isSuspect = (this.engine.member(id)?.state ?? 'up') !== 'up';

@@ -68,11 +68,6 @@ export class Messenger {
     this.handlers[message.kind]?.(message);
   }
 
-  /** Returns whether the message was taken back, which is possible until its first byte is transmitted. */
-  withdraw(to: NodeId, message: QueuedMessage): boolean {
-    return this.engine.unicast.withdraw(to, message);
-  }
-
   probe(id: NodeId): void {
     this.engine.probe(this.settings.network.now(), id);
     this.pump.drainSoon();

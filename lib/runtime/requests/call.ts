@@ -15,6 +15,7 @@ import type { Waiter } from './wait-list.js';
 import type { MessagingParts } from '../load-balancing/messaging-parts.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
+import { runInCleanContext } from '../base/async-context.js';
 
 /** What requests need from their node. */
 export interface RequestParts extends MessagingParts {
@@ -60,6 +61,15 @@ export function failureError(
 export function meterOf({ meters, directory }: RequestParts, { pattern }: Query, member?: NodeId): Meter | undefined {
   if (pattern === undefined) return undefined;
   return meters.requested(pattern, member && (directory.nameOf(member)?.service ?? UNKNOWN_SERVICE));
+}
+
+/** Runs the application's code, which must not throw into the node. */
+export function callListener(parts: RequestParts, listener: () => void): void {
+  try {
+    runInCleanContext(listener);
+  } catch (error) {
+    parts.onListenerError(error);
+  }
 }
 
 /** `first` ends with the first reply. `each` is one member's part of a `requestAll()`. */

@@ -1,9 +1,16 @@
 import type { NodeId, PathState, UnicastEvent } from '../../engine/index.js';
-import { runInCleanContext } from '../base/async-context.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
 import { RequestAttempts } from './attempts.js';
 import { isWritten } from '../load-balancing/attempts.js';
-import { type Attempt, Call, type CallHost, type CallMode, type Failure, type RequestParts } from './call.js';
+import {
+  type Attempt,
+  Call,
+  type CallHost,
+  callListener,
+  type CallMode,
+  type Failure,
+  type RequestParts,
+} from './call.js';
 import { PROPAGATION_MS } from '../directory/join-progress.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
 import { decodeSizes, Kind, NO_BYTES, REQUEST_OVERHEAD_BYTES } from '../messaging/messages.js';
@@ -268,14 +275,10 @@ export class RequestClient implements CallHost {
   }
 
   private notify(call: Call, member: MemberIdentity, payload: Uint8Array | undefined, isLast: boolean): void {
-    try {
-      runInCleanContext(() => {
-        if (payload !== undefined) call.observer.next(payload, member);
-        if (isLast) call.observer.complete(member);
-      });
-    } catch (error) {
-      this.parts.onListenerError(error);
-    }
+    callListener(this.parts, () => {
+      if (payload !== undefined) call.observer.next(payload, member);
+      if (isLast) call.observer.complete(member);
+    });
   }
 
   private finish(call: Call, error?: Error, hasFailed = error !== undefined): void {
@@ -286,11 +289,7 @@ export class RequestClient implements CallHost {
     if (call.mode !== 'each') this.release(call.query);
     if (error === undefined) return;
     this.counters.requestsFailed++;
-    try {
-      runInCleanContext(() => call.observer.error(error));
-    } catch (thrown) {
-      this.parts.onListenerError(thrown);
-    }
+    callListener(this.parts, () => call.observer.error(error));
   }
 }
 

@@ -3,7 +3,7 @@ import { runInCleanContext } from '../base/async-context.js';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from '../messaging/messages.js';
 import type { IncomingRequest, MemberIdentity } from '../messaging/request-types.js';
 import type { Service } from '../directory/services.js';
-import type { RequestParts } from './call.js';
+import { callListener, type RequestParts } from './call.js';
 
 /** Fits the smallest `maxMessageBytes`. */
 const MAX_ERROR_BYTES = 1_024;
@@ -59,7 +59,7 @@ export class ServedRequest implements IncomingRequest {
   }
 
   onCancel(listener: () => void): void {
-    if (this.isCancelled) this.callListener(listener);
+    if (this.isCancelled) callListener(this.#sink.parts, listener);
     else (this.#listeners ??= []).push(listener);
   }
 
@@ -94,7 +94,7 @@ export class ServedRequest implements IncomingRequest {
     this.isCancelled = true;
     this.finish(kind, body);
     if (this.#controller !== undefined) runInCleanContext(abort, this.#controller);
-    for (const listener of this.#listeners ?? []) this.callListener(listener);
+    for (const listener of this.#listeners ?? []) callListener(this.#sink.parts, listener);
   }
 
   /** Cancels the request if the reply cannot be sent, because a stream must not have holes. */
@@ -113,14 +113,6 @@ export class ServedRequest implements IncomingRequest {
     this.isOver = true;
     if (kind !== undefined) this.#sink.send(this, kind, body);
     this.#sink.remove(this);
-  }
-
-  private callListener(listener: () => void): void {
-    try {
-      runInCleanContext(listener);
-    } catch (error) {
-      this.#sink.parts.onListenerError(error);
-    }
   }
 }
 

@@ -391,6 +391,7 @@ function createEngine(lab) {
     send: (_, to, { prefix = NO_BYTES, body, ...message }) =>
       lab.get(to).record({ ...message, prefix, body: Buffer.concat([prefix, body]) }),
     unicast: {
+      withdraw: () => true,
       queuedFor: id => (lab.get(id).isAcknowledged ? 0 : 1),
       busySince: id => (lab.get(id).isAcknowledged ? Infinity : 0),
       incompleteFrom: id => lab.get(id).incomplete ?? [],
@@ -416,7 +417,6 @@ function createMessaging(lab) {
         kind === Kind.groupEvent && lab.get(to).isCongested
           ? { state: 'queued' }
           : lab.get(to).record({ kind, id, body }),
-      withdraw: () => true,
       queuedInLane: id => Number(lab.get(id).isCongested),
     },
     directory: {
