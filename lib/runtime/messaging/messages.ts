@@ -33,6 +33,8 @@ export const Kind = {
   groupRegistered: 42,
   groupsVacant: 43,
   groupWithdraw: 44,
+  eventsSkipped: 45,
+  eventsSkippedAck: 46,
   events: 48,
   eventProgress: 49,
   eventPositions: 50,

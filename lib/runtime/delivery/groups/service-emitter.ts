@@ -10,6 +10,7 @@ import type { Destination } from './known-groups.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
 import { type Recipients, ServiceMembers } from './service-members.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { DownReplicas } from './down-replicas.js';
 
 /** Idle services are remembered until there are this many. */
 const MAX_SERVICES = 256;
@@ -57,6 +58,7 @@ interface ServiceEvent extends EventOwner {
  */
 export class ServiceEmitter {
   private readonly services = new Map<string, Service>();
+  private readonly down: DownReplicas;
   private readonly paused: (() => void)[] = [];
   private readonly reviewTimer = new Timer(now => this.review(now));
 
@@ -65,7 +67,9 @@ export class ServiceEmitter {
     private readonly groups: GroupEmitter,
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
-  ) {}
+  ) {
+    this.down = new DownReplicas(parts);
+  }
 
   /** The number of events that wait for their service. */
   get waiting(): number {
@@ -114,6 +118,7 @@ export class ServiceEmitter {
 
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
+    this.down.memberChanged(id);
     for (const service of this.services.values()) if (service.members.update(id)) service.hasChanged = true;
     this.wake();
   }
@@ -133,7 +138,7 @@ export class ServiceEmitter {
     const { services } = this;
     if (services.size >= MAX_SERVICES)
       for (const [key, each] of services) if (each.unfinished === 0) services.delete(key);
-    const members = new ServiceMembers(name, this.parts);
+    const members = new ServiceMembers(name, this.parts, this.down);
     const service: Service = { name, members, waiting: new Map(), bytes: 0, hasChanged: false, unfinished: 0 };
     services.set(name, service);
     return service;

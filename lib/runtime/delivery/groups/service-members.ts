@@ -7,6 +7,7 @@ import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
 import { Topic } from '../log/topic.js';
 import { type Destination, FORGET_MS, KnownGroups } from './known-groups.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { DownReplicas } from './down-replicas.js';
 
 const MAX_CACHED = 256;
 
@@ -40,6 +41,7 @@ export class ServiceMembers {
   constructor(
     private readonly service: string,
     private readonly parts: MessagingParts,
+    private readonly down: DownReplicas,
   ) {
     for (const { id } of [parts.messenger.self, ...parts.engine.members]) this.update(id);
   }
@@ -103,6 +105,7 @@ export class ServiceMembers {
     );
     // A draining member no longer tells which groups the service has.
     if (!hasWorker && listeners.every(({ catalog }) => catalog.handling.draining)) return undefined;
+    this.down.skip(service, pattern, zones);
     if (hasWorker && !this.hasWarned && replicas.some(each => each.mayHidePlain)) {
       this.hasWarned = true;
       this.parts.labels.warn(

@@ -301,3 +301,35 @@ it('an emit does not wait for a replica that has just fallen silent', () => {
   member.send('groupDone', member.inbox[0].id);
   return expect(isPending(wait)).resolves.toBe(false);
 });
+
+const returnAfter = (member, act) => {
+  member.become('down');
+  act?.();
+  member.become('up');
+  return member.take('eventsSkipped').length;
+};
+
+describe('a replica that was down', () => {
+  it.each([
+    [{}, 1],
+    [{ pattern: 'b' }, 0],
+    [{ zones: ['eu'] }, 0],
+    [{ service: 'mail' }, 0],
+  ])('during an event with %j gets %i notices', (target, count) => {
+    lab.add({ names: ['a', 'b'] });
+    lab.add({}, { service: 'mail' });
+    expect(returnAfter(lab.add({}, { zone: 'us' }), () => emit(target))).toBe(count);
+  });
+
+  it('gets no notice of an event that has waited for it', () => {
+    expect([returnAfter(lab.add(), emit), transmit()]).toEqual([0, [1]]);
+  });
+
+  it('gets the notice again until it has answered', () => {
+    const [member] = [lab.add(), lab.add()];
+    const answer = () => member.send('eventsSkippedAck');
+    expect([returnAfter(member, emit), returnAfter(member, answer)]).toEqual([1, 1]);
+    answer();
+    expect([returnAfter(member), returnAfter(member, emit)]).toEqual([0, 1]);
+  });
+});
