@@ -48,8 +48,9 @@ export function testPaths(seeds: number[], isFull: boolean) {
     it.each(product(isFull ? [6, 30, 100] : [24], ['lan', 'metro', 'regions']))(
       'events take the best path after any idle time, among %i members (%s)',
       async (size, layout) => {
-        // All sessions but those of links have ended after two minutes.
-        const seconds = isFull ? [0, 9, 20, 61, size <= 6 ? 3_600 : 130] : [0, 80];
+        // All sessions but those of links have ended after two minutes. Only the metro layout then depends on early keys.
+        const hasHour = size <= 6 || (layout === 'metro' && (size <= 30 || seed === 1));
+        const seconds = isFull ? [0, 9, 20, 61, hasHour ? 3_600 : 130] : [0, 80];
         for (const [i, round] of (await delaysAfterIdling(seed, size, layout, seconds)).entries()) {
           // Members that have never met have no keys, so their first event takes up to two relays.
           const ratio = i === 0 && layout === 'metro' && size > 6 ? 3 : 1.5;
