@@ -252,6 +252,8 @@ export class Connection {
     if (this.via !== undefined) {
       route.role ??= 'listener';
       this.ackVia.add(peer.id);
+      // If only the relay's ack were prompt, a good direct path would look silent.
+      if (incoming.ackAt < Infinity) incoming.ackAt = now;
       return this.host.activate(this);
     }
     // The acks of a stream do the job of a broadcast's NACK.
@@ -303,12 +305,12 @@ export class Connection {
         // A handshake takes two round trips.
         const roundTrips = (relay ?? peer) ? 1.25 : 2.5;
         const ms = Math.max(route.roundTripMs, relay ? (outgoing.roundTrip.smoothedMs ?? 0) : 0);
-        this.lossProbeAt = now + (roundTrips * ms + 1.5) * Math.max(1, this.lossProbes);
+        this.lossProbeAt = now + Math.max(roundTrips * ms + 1.5, route.pauseMs) * Math.max(1, this.lossProbes);
       }
       this.wakeAt(Math.min(this.retryAt, this.lossProbeAt));
     }
-    if (this.ackVia.size > 0) this.ackRelayed();
     if (this.incoming.ackAt <= now) this.ackDirectly(peer, now);
+    if (this.ackVia.size > 0) this.ackRelayed();
     this.wakeAt(this.incoming.ackAt);
     this.postponeTimer();
     return isDone;

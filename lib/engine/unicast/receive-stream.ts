@@ -88,13 +88,14 @@ export class ReceiveStream {
       else break;
     }
     const { number, offset } = this;
-    if (!isDirect) return { number, offset, ranges };
+    const lag = number - this.directNumber;
+    if (!isDirect) return { number, offset, ranges, lag };
     this.unackedBytes = 0;
     this.ackAt = Infinity;
     // While a gap is open, its frames may only have been overtaken.
     const hasLost = this.skipped > 0 && !this.hasGap;
     if (!this.hasGap) this.skipped = 0;
-    return { number, offset, ranges, lag: number - this.directNumber, hasLost };
+    return { number, offset, ranges, lag, hasLost };
   }
 
   /** Frees the buffers, but keeps the offset: if the member returns, nothing is delivered twice. */

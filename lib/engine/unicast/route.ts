@@ -29,6 +29,13 @@ const NEAR_MS = 1.5;
 const FAR_MS = 5;
 const SEARCH_SAMPLES = 300;
 
+/** A quicker relay is given up after losing at most this many races in a row. */
+const MAX_LEAD = 4;
+
+/** Tail loss probes allow for pauses of the member up to this many ms. Each prompt ack shortens the allowance. */
+const MAX_PAUSE_MS = 20;
+const PAUSE_DECAY = 0.95;
+
 /** Some NATs forget a flow after 20 s. */
 const IDLE_MS = 15_000;
 
@@ -61,6 +68,8 @@ export class Route {
   role: 'emitter' | 'listener' | undefined;
   /** Since when only relays have brought new acks. */
   relayedSince = Infinity;
+  /** How late prompt acks have recently been although nothing was lost, as when the member's handlers are busy. */
+  pauseMs = 0;
   private isConfined = false;
   /** How long the member had been silent at the last timeout, or 0 if the direct path has answered since. */
   private silentMs = 0;
@@ -69,6 +78,8 @@ export class Route {
   private racesLeft = 0;
   private winner: NodeId | undefined;
   private relayMs = Infinity;
+  /** Rises when the relay's copy arrives first, and falls when it does not. Round trips also include the member's pauses. */
+  private lead = 0;
   /** The lower of the last two round trips, since one may include a pause of either process. */
   private directMs: number | undefined;
   private lastMs = Infinity;
@@ -139,6 +150,7 @@ export class Route {
 
   recordLoss(now: number): void {
     this.lostAt = now;
+    this.pauseMs = 0;
     this.racesLeft = this.roundTripMs > NEAR_MS ? RACED_AFTER_LOSS : 0;
     this.safeIdleMs = IDLE_MS;
   }
@@ -187,7 +199,7 @@ export class Route {
       (isPrompt && this.racesLeft-- > 0) ||
       this.silentMs > 0 ||
       this.relayedSince < Infinity ||
-      isSlower(this.roundTripMs, this.relayMs);
+      (this.lead > 0 && isSlower(this.roundTripMs, this.relayMs));
     if (kind === 'bulk' ? this.bypass(now) : kind === 'repeat' || isDoubtful) this.send(relay, RelayFlag.dial, data);
   }
 
@@ -202,12 +214,17 @@ export class Route {
     this.confirmDirect();
     if (timed === undefined || this.directNumber < timed.number) return;
     this.timed = undefined;
+    if (!this.isLossy(now))
+      this.pauseMs = Math.min(MAX_PAUSE_MS, Math.max(PAUSE_DECAY * this.pauseMs, 1.25 * (now - timed.at)));
     if (this.directNumber === timed.number) this.safeIdleMs = Math.max(this.safeIdleMs, 1.1 * timed.idleMs);
     if (this.directNumber === timed.number || !this.isLossy(now)) this.sample(now - timed.at, now);
   }
 
-  ackedVia(relay: Peer, { number }: UnicastAck, now: number): void {
-    if (number > this.relayedNumber) [this.winner, this.relayedNumber] = [relay.id, number];
+  ackedVia(relay: Peer, { number, lag }: UnicastAck, now: number): void {
+    if (number > this.relayedNumber) {
+      [this.winner, this.relayedNumber] = [relay.id, number];
+      this.lead = lag ? Math.min(MAX_LEAD, this.lead + 1) : Math.max(0, this.lead - 1);
+    }
     if (this.searching !== undefined && number >= this.searching.number) {
       this.relayMs = Math.max(now - this.searching.at, relay.roundTrip.minimumMs);
       this.searching = undefined;

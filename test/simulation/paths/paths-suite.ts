@@ -10,6 +10,7 @@ import {
   FAULTS,
   idleBytes,
   quantile,
+  relayedShareWhileBusy,
   startMesh,
 } from './scenarios.js';
 
@@ -88,6 +89,17 @@ export function testPaths(seeds: number[], isFull: boolean) {
       expect(late).toHaveLength(200);
       expect(received.slice(2, -1).filter(bytes => bytes > 0.2 * 200 * 900).length).toBeLessThanOrEqual(1);
     });
+
+    it.each([
+      [900, 50, 0.05],
+      [5_000, 50, 0.05],
+      [5_000, 300, 0.15],
+    ])(
+      'events of %i bytes every %i ms are rarely relayed to a listener that is only busy',
+      async (bytes, gapMs, max) => {
+        expect(await relayedShareWhileBusy(seed, bytes, gapMs)).toBeLessThan(max);
+      },
+    );
 
     it('events pass a NAT that forgets idle flows', async () => {
       const delays = await delaysBehindNat(seed, 'metro');

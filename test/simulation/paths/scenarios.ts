@@ -19,13 +19,14 @@ export const between = (x, y, fault) => (a, b, bytes) =>
 export async function startMesh(seed, size, layout, listeners = size) {
   const { delayOf, zoneOf } = LAYOUTS[layout];
   const arrival = (a, b, bytes, now) => now + (mesh.fault(a, b, bytes) ?? delayOf(a, b));
-  const network = new VirtualNetwork({ seed, paths: { arrival, received: (_host, _bytes, now) => now } });
+  const network = new VirtualNetwork({ seed, paths: { arrival, received: (host, _, now) => mesh.readAt(host, now) } });
   const mesh = {
     network,
     delayOf,
     members: [],
     deliveries: [],
     fault: (_a, _b, _bytes) => undefined,
+    readAt: (_host, now) => now,
     emit: (from, bytes = 0) =>
       void mesh.members[from].client.emit('event', { from, at: network.now(), text: 'x'.repeat(bytes) }),
     async pass(ms) {
@@ -192,4 +193,18 @@ export async function idleBytes(seed, size) {
   for (let from = 0; from < size; from++) mesh.emit(from);
   await mesh.pass(5_000);
   return (await mesh.total('bytesSent', () => mesh.pass(240_000))) / size / 240;
+}
+
+/** What the others carry, as a share of the events for a listener that reads its socket in about every sixth ms. */
+export async function relayedShareWhileBusy(seed, bytes, gapMs) {
+  const stream = each => each.growth('bytesReceived', () => each.stream(3, 200, gapMs, bytes));
+  const calm = await stream(await startMesh(seed, 4, 'lan', 1));
+  const mesh = await startMesh(seed, 4, 'lan', 1);
+  let readAt = 0;
+  mesh.readAt = (host, now) => {
+    if (host === 0 && now > readAt) for (readAt = now; !mesh.chance(1 / 6);) readAt++;
+    return host === 0 ? readAt : now;
+  };
+  const busy = await stream(mesh);
+  return (busy[1] + busy[2] - calm[1] - calm[2]) / calm[0];
 }
