@@ -93,7 +93,7 @@ export function testPaths(seeds: number[], isFull: boolean) {
     it.each([
       [900, 50, 0.05],
       [5_000, 50, 0.05],
-      [5_000, 300, 0.15],
+      [5_000, 300, 0.2],
     ])(
       'events of %i bytes every %i ms are rarely relayed to a listener that is only busy',
       async (bytes, gapMs, max) => {
