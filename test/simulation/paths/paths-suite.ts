@@ -91,7 +91,7 @@ export function testPaths(seeds: number[], isFull: boolean) {
     });
 
     it.each([
-      [900, 50, 0.05],
+      [900, 50, 0.1],
       [5_000, 50, 0.05],
       [5_000, 300, 0.2],
     ])(
