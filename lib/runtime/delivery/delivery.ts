@@ -51,7 +51,7 @@ export class Delivery {
     const isHandling = (): boolean =>
       this.groupReceiver.countRunning() > 0 || parts.handlerLoad(sender.self)?.utilization === 1;
     const pacer = (this.pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling));
-    const sender = (this.sender = new DirectSender(settings, parts, this.notices, pacer));
+    const sender = (this.sender = new DirectSender(parts, this.notices, pacer));
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.groupReceiver = new GroupReceiver(parts);

@@ -19,6 +19,9 @@ const CHECKED_EVENTS = 16;
 /** A direct event leaves one sequence free for so many bytes of the queued gossip before it. */
 const RESERVED_BYTES = 256;
 
+/** Undefined for all zones. */
+type Zones = readonly string[] | undefined;
+
 /** Takes each event of this node: logs it, passes it to its carriers, and asks the pacer about its promise. */
 export class Emitter {
   private sentAt = -Infinity;
@@ -38,7 +41,7 @@ export class Emitter {
    * @param routedAs the pattern in the payload, which a serializer may have changed. Undefined sends the event to every
    * listener, and to no queue group.
    */
-  emit(payload: Uint8Array, zones: readonly string[] | undefined, pattern?: string, routedAs?: string): Promise<void> {
+  emit(payload: Uint8Array, zones: Zones, pattern?: string, routedAs?: string): Promise<void> {
     const { direct, groups, parts } = this;
     const now = parts.pump.timeOfMessage();
     const route = this.findRoute(zones, routedAs, now);
@@ -64,12 +67,7 @@ export class Emitter {
   }
 
   /** The rest of an event whose broadcast was left to an overridden `broadcast()`. */
-  emitToGroups(
-    payload: Uint8Array,
-    zones: readonly string[] | undefined,
-    pattern: string,
-    routedAs: string,
-  ): Promise<void> | undefined {
+  emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
     const { now } = this.parts.engine;
     const { topic, audience } = this.findRoute(zones, routedAs, now);
     this.direct.batcher.add(audience, topic, payload, 0, pattern, now);
@@ -77,7 +75,7 @@ export class Emitter {
     return this.groups.emit(pattern, topic, payload);
   }
 
-  private findRoute(zones: readonly string[] | undefined, pattern: string | undefined, now: number): Route {
+  private findRoute(zones: Zones, pattern: string | undefined, now: number): Route {
     const { audiences } = this.direct;
     const lane = channelOf(zones) ?? APPLICATION_LANE;
     if (lane !== APPLICATION_LANE) zones = undefined;
@@ -129,7 +127,7 @@ export class Emitter {
       unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
   }
 
-  private deliverToSelf(payload: Uint8Array, zones: readonly string[] | undefined, sequence: number): void {
+  private deliverToSelf(payload: Uint8Array, zones: Zones, sequence: number): void {
     const { settings, messenger } = this.parts;
     if (!settings.deliverToSelf || zones?.includes(settings.zone) === false) return;
     const { self } = messenger;

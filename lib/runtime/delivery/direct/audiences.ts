@@ -1,6 +1,4 @@
 import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../../engine/index.js';
-import type { NodeSettings } from '../../config/node-settings.js';
-import type { Directory } from '../../directory/directory.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { isVisitor } from '../../members/visitor.js';
 import { markOf } from '../messages/direct-messages.js';
@@ -76,11 +74,7 @@ export class Audiences {
   private readonly audiences = new Map<string, Audience>();
   private interests: Interest[] | undefined;
 
-  constructor(
-    private readonly settings: NodeSettings,
-    private readonly directory: Directory,
-    private readonly host: AudiencesHost,
-  ) {}
+  constructor(private readonly host: AudiencesHost) {}
 
   find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Route {
     if (this.down.size > 0) this.forgetDown(now);
@@ -149,7 +143,7 @@ export class Audiences {
   profileChanged(id: NodeId, now: number): void {
     const member = this.members.get(id);
     if (member === undefined || member.isDown) return;
-    const { tags, catalog } = this.directory.profileOf(id);
+    const { tags, catalog } = this.host.parts.directory.profileOf(id);
     const { interest } = catalog;
     member.isVisitor = isVisitor({ zone: member.zone, tags });
     if (interest !== member.interest) this.updateInterest(member, interest, now);
@@ -256,10 +250,10 @@ export class Audiences {
     const live = wanting.filter(({ isDown }) => !isDown);
     const size = all.filter(({ isDown }) => !isDown).length;
     if (wanting.length > MAX_AUDIENCE || live.length > Math.max(SMALL_AUDIENCE, size / 2)) return gossip;
-    if (usesBridges(this.settings.strategy)) {
+    if (usesBridges(this.host.parts.settings.strategy)) {
       // Bridges carry one copy into each zone.
       const zones = new Set(topic.zones ?? all.map(({ zone }) => zone));
-      zones.delete(this.settings.zone);
+      zones.delete(this.host.parts.settings.zone);
       if (live.filter(({ zone }) => zones.has(zone)).length > zones.size) return gossip;
     }
     const listeners = [...this.members.values()].filter(wants).map(({ id }) => this.listenerOf(id, topic.lane)!);

@@ -2,19 +2,15 @@ import {
   announcesInterest,
   isObserverId,
   type MemberEvent,
-  type GwyhEngine,
   type NodeId,
   RESPONSIVE_MS,
   Timer,
 } from '../../../engine/index.js';
 import { GwyhQueueFullError } from '../../base/errors.js';
 import { hasRoom } from '../../base/memory-share.js';
-import type { NodeSettings } from '../../config/node-settings.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
-import { Kind } from '../../messaging/messages.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
-import { MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Pacer } from '../pacing/pacer.js';
 import type { Progress } from '../messages/direct-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
@@ -26,7 +22,6 @@ import { DETOUR_MS, type ListenerSender } from './listener-sender.js';
 import type { Notices } from '../messages/notices.js';
 
 const REVIEW_MS = 1_000;
-import type { Topic } from '../log/topic.js';
 
 /** A member is normally heard of within this many ms of its start, and before it is ready. */
 const NOTICED_MS = 2_000;
@@ -44,23 +39,19 @@ export class DirectSender {
   private wasHeardWhileClosing = false;
   hasSaidFarewell = false;
   private toldAt = -Infinity;
-  private readonly engine: GwyhEngine;
   /** The listeners that have something to confirm. */
   private readonly active = new Set<ListenerSender>();
   private readonly reviewTimer = new Timer(now => this.review(now));
-  private isFlushing = false;
+  isFlushing = false;
 
   constructor(
-    private readonly settings: NodeSettings,
     readonly parts: DeliveryParts,
-    private readonly notices: Notices,
+    readonly notices: Notices,
     private readonly pacer: Pacer,
   ) {
-    const { engine, scheduler } = parts;
-    this.engine = engine;
     this.self = parts.messenger.self.id;
-    this.log = new EventLog(settings.repairCache, scheduler, count => this.countUndelivered(count));
-    this.audiences = new Audiences(settings, parts.directory, this);
+    this.log = new EventLog(parts.settings.repairCache, parts.scheduler, count => this.countUndelivered(count));
+    this.audiences = new Audiences(this);
     this.batcher = new Batcher(this.log, (batch, audience) => this.sendBatch(batch, audience));
   }
 
@@ -91,7 +82,7 @@ export class DirectSender {
   /** Call before a request to the member, so that it does not overtake the application's events. */
   precede(to: NodeId): void {
     this.flush();
-    const { now } = this.engine;
+    const { now } = this.parts.engine;
     const lane = this.log.lanes.get(APPLICATION_LANE);
     const hasGossiped = lane !== undefined && now - lane.gossipedAt < RECENT_MS;
     if (hasGossiped || this.log.waiting > 0)
@@ -149,22 +140,17 @@ export class DirectSender {
     this.hasSaidFarewell = true;
     this.flush();
     const lanes = [...this.log.lanes.values()].filter(({ last }) => last > 0);
-    for (const lane of lanes) gossipFarewell(this, lane, this.audiences.settledIn(lane.name), this.notices, now);
+    for (const lane of lanes) gossipFarewell(this, lane, this.audiences.settledIn(lane.name), now);
     return lanes.length > 0 && this.hasHeardLink;
   }
 
   /** Counts the events that no listener has confirmed as undelivered, and returns their number. */
   discardUnconfirmed(): number {
-    this.engine.context.counters.broadcastsUndelivered += this.log.unconfirmed;
+    this.parts.engine.context.counters.broadcastsUndelivered += this.log.unconfirmed;
     return this.log.unconfirmed;
   }
 
   // AudiencesHost
-
-  isMemoryShort(heldBytes: number): boolean {
-    const limit = this.settings.maxSendQueueBytes;
-    return heldBytes > MEMORY_SHARE * limit && this.log.waitingMemory > limit / 2;
-  }
 
   activate(listener: ListenerSender): void {
     this.active.add(listener);
@@ -179,43 +165,9 @@ export class DirectSender {
     this.pacer.release(listener, this.parts.scheduler.now());
   }
 
-  unicast(
-    to: NodeId,
-    lane: number,
-    kind: number,
-    id: number,
-    body: Uint8Array,
-    prefix?: Uint8Array,
-    event?: Topic,
-  ): void {
-    const { engine } = this;
-    const { pump } = this.parts;
-    engine.send(this.isFlushing ? engine.now : pump.timeOfMessage(), to, {
-      lane,
-      kind,
-      id,
-      body,
-      prefix,
-      isStable: true,
-      isPatient: kind === Kind.events && !this.isClosing,
-      event,
-      behind: undefined,
-    });
-    // The events of a batch have had their own drain scheduled.
-    if (!this.isFlushing) pump.drainAfterReactions();
-  }
-
-  gossip(to: NodeId, kind: number, id: number, body: Uint8Array): void {
-    this.notices.send(to, kind, id, body);
-  }
-
-  isAcknowledged(id: NodeId): boolean {
-    return this.engine.unicast.queuedFor(id) === 0;
-  }
-
   canGossip(to: NodeId, since: number): boolean {
     const heardAfter = Math.max(since, this.parts.scheduler.now() - RESPONSIVE_MS);
-    return this.engine.links.some(
+    return this.parts.engine.links.some(
       ({ id, isObserver, lastReceivedAt }) => id !== to && !isObserver && lastReceivedAt > heardAfter,
     );
   }
@@ -223,14 +175,14 @@ export class DirectSender {
   /** A member of an earlier release cannot catch up on direct events. A gap in the broadcast stream makes it raise `missed`. */
   private tellEarlierRelease({ id, incarnation }: MemberEvent['member'], now: number): void {
     // An incarnation begins as the time of the start.
-    const uptimeMs = this.settings.network.wallClock() - incarnation;
+    const uptimeMs = this.parts.settings.network.wallClock() - incarnation;
     // A node that has just joined may have got its list from a link that had not heard of the member yet.
     const isInTime = uptimeMs < NOTICED_MS && !this.parts.join.isJoining(now);
     if (announcesInterest(id) || isObserverId(id) || isInTime) return;
     const since = Math.max(now - uptimeMs, this.toldAt);
     if (![...this.log.lanes.values()].some(({ positions }) => positions.all.some(({ at }) => at > since))) return;
     this.toldAt = now;
-    this.engine.skipSequence(now);
+    this.parts.engine.skipSequence(now);
     this.parts.pump.drainSoon();
   }
 
@@ -239,7 +191,7 @@ export class DirectSender {
   }
 
   get isAlone(): boolean {
-    return this.engine.links.every(({ isObserver }) => isObserver);
+    return this.parts.engine.links.every(({ isObserver }) => isObserver);
   }
 
   private sendBatch(batch: Batch, { lane, listeners }: Audience): void {
@@ -252,13 +204,13 @@ export class DirectSender {
       this.activate(listener);
     }
     this.isFlushing = false;
-    if (this.isAlone) this.engine.context.counters.broadcastsUnheard += batch.count;
+    if (this.isAlone) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
   /** Drops half of the largest backlog if emits no longer follow its listener. Otherwise throws: the emitter is too fast. */
   makeRoom({ listeners }: Audience, payloadBytes: number, now: number): void {
     const bytes = payloadBytes + ENTRY_BYTES;
-    const limit = this.settings.maxSendQueueBytes;
+    const limit = this.parts.settings.maxSendQueueBytes;
     while (this.log.waitingMemory + bytes > limit) {
       const unpaced = [...this.active].filter(
         each => each.backlog.waitingMemory > 0 && (each.isOutrun || each.isAbandoned(now)),
@@ -283,7 +235,7 @@ export class DirectSender {
   }
 
   private review(now: number): void {
-    const { maxAgeMs } = this.settings.repairCache;
+    const { maxAgeMs } = this.parts.settings.repairCache;
     this.flush();
     for (const listener of this.active) {
       const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
@@ -296,7 +248,7 @@ export class DirectSender {
   }
 
   countUndelivered(count: number): void {
-    this.engine.context.counters.broadcastsUndelivered += count;
+    this.parts.engine.context.counters.broadcastsUndelivered += count;
     this.parts.undelivered.add(count);
   }
 }

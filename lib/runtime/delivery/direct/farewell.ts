@@ -1,10 +1,8 @@
 import { Kind } from '../../messaging/messages.js';
-import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeEvents, encodePositions, Flag } from '../messages/direct-messages.js';
 import { type Batch, forEachTopic, splitBatch } from '../log/batch.js';
-import type { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
-import type { Notices } from '../messages/notices.js';
+import type { ListenerHost } from './listener-sender.js';
 import { type Position, Positions } from '../log/topic.js';
 
 /** Events of this last time are repeated for members that have joined unnoticed, up to these bytes. */
@@ -18,13 +16,8 @@ const UNCONFIRMED_BYTES = 1_048_576;
  * A closing emitter leaves a lane's last events in the repair caches, for the listeners that it has not reached or not
  * heard of. Positions stand in for the earlier events, so that a listener that lacks one raises `missed`.
  */
-export function gossipFarewell(
-  { parts, log }: { readonly parts: DeliveryParts; readonly log: EventLog },
-  lane: Lane,
-  settled: readonly string[],
-  notices: Notices,
-  now: number,
-): void {
+export function gossipFarewell(host: ListenerHost, lane: Lane, settled: readonly string[], now: number): void {
+  const { parts, log, notices } = host;
   const { id: origin, zone } = parts.messenger.self;
   // Events for just a zone without another member go nowhere, as with gossip.
   const emptyZone = parts.engine.members.some(member => member.zone === zone) ? undefined : zone;

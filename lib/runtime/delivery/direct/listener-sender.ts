@@ -7,7 +7,10 @@ import { type Batch, LENGTH_BYTES } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
 import type { GossipOrder } from '../log/gossip-order.js';
 import type { Lane } from '../log/lane.js';
-import { INITIAL_BYTES, PacedListener, type PacingHost, SILENT_MS } from '../pacing/paced-listener.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import type { Notices } from '../messages/notices.js';
+import { MEMORY_SHARE } from '../pacing/consumer.js';
+import { INITIAL_BYTES, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
 import type { Topic } from '../log/topic.js';
 
 /** In flight to one listener: its high-water mark, but at most these events. */
@@ -47,26 +50,15 @@ export interface Recipient {
   silentSince: number;
 }
 
-export interface ListenerHost extends PacingHost {
-  readonly self: NodeId;
+export interface ListenerHost {
+  readonly parts: DeliveryParts;
+  readonly notices: Notices;
   readonly log: EventLog;
   readonly isClosing: boolean;
+  /** Whether a new batch is being sent, whose events have had their drain scheduled. */
+  readonly isFlushing: boolean;
   /** Passes the open batch to its listeners. */
   flush(): void;
-  isMemoryShort(heldBytes: number): boolean;
-  /** Keeps the body and the prefix. */
-  unicast(
-    to: NodeId,
-    lane: number,
-    kind: number,
-    id: number,
-    body: Uint8Array,
-    prefix?: Uint8Array,
-    event?: Topic,
-  ): void;
-  gossip(to: NodeId, kind: number, id: number, body: Uint8Array): void;
-  /** Whether the member has acknowledged all of its unicast stream. */
-  isAcknowledged(id: NodeId): boolean;
   /** Whether another member has been heard since that time, so that gossip may get through. */
   canGossip(to: NodeId, since: number): boolean;
 }
@@ -110,7 +102,8 @@ export class ListenerSender extends PacedListener {
   }
 
   get isMemoryShort(): boolean {
-    return this.host.isMemoryShort(this.backlog.waitingMemory);
+    const limit = this.host.parts.settings.maxSendQueueBytes;
+    return this.backlog.waitingMemory > MEMORY_SHARE * limit && this.host.log.waitingMemory > limit / 2;
   }
 
   protected get head(): number {
@@ -195,7 +188,8 @@ export class ListenerSender extends PacedListener {
   /** Call about once a second until it is settled. */
   review(now: number): void {
     const { member, backlog, path } = this;
-    if (!member.isDown && !member.isVisitor && this.host.isAcknowledged(member.id)) backlog.markArrived(this.inStream);
+    const isAcknowledged = this.host.parts.engine.unicast.queuedFor(member.id) === 0;
+    if (!member.isDown && !member.isVisitor && isAcknowledged) backlog.markArrived(this.inStream);
     const hasFailed =
       path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
     if (hasFailed && (member.isDown || now - member.silentSince >= DETOUR_MS)) {
@@ -247,13 +241,10 @@ export class ListenerSender extends PacedListener {
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
     }
     const positions = lane.positions.for(this.interest, this.member.zone);
-    const message = {
-      origin: this.host.self,
-      lane: lane.name,
-      positions,
-      greeting: [greeting, now, Math.min(this.lastWanted(lane.gossiped), this.host.parts.engine.lastSequence)] as const,
-    };
-    this.send(0, Kind.eventPositions, 0, encodePositions(message, now));
+    const { engine, messenger } = this.host.parts;
+    const after = Math.min(this.lastWanted(lane.gossiped), engine.lastSequence);
+    const message = { origin: messenger.self.id, lane: lane.name, positions };
+    this.send(0, Kind.eventPositions, 0, encodePositions({ ...message, greeting: [greeting, now, after] }, now));
   }
 
   private probe(now: number): void {
@@ -341,26 +332,17 @@ export class ListenerSender extends PacedListener {
     const { epoch } = interest;
     const message = { flags, epoch, previous, last, after, ageMs: 0, count: 0, topic: lane.topic, payloads: NO_BYTES };
     // The notice of a delay must not wait behind the events.
-    this.send(
-      flags & Flag.late ? 0 : lane.unicastLane,
-      Kind.events,
-      last,
-      message.payloads,
-      encodeEventsHeader(message),
-    );
+    this.send(flags & Flag.late ? 0 : lane.unicastLane, Kind.events, last, NO_BYTES, encodeEventsHeader(message));
   }
 
-  private send(
-    unicastLane: number,
-    kind: number,
-    id: number,
-    body: Uint8Array,
-    prefix = NO_BYTES,
-    event?: Topic,
-  ): void {
-    const { host, member } = this;
-    if (this.path.state !== 'direct') host.gossip(member.id, kind, id, Buffer.concat([prefix, body]));
-    else host.unicast(member.id, unicastLane, kind, id, body, prefix, event);
+  /** Keeps the body and the prefix. */
+  private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, event?: Topic): void {
+    const { parts, notices, isFlushing, isClosing } = this.host;
+    if (this.isDetoured) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
+    const isPatient = kind === Kind.events && !isClosing;
+    const message = { lane, kind, id, body, prefix, isStable: true, isPatient, event, behind: undefined };
+    parts.engine.send(isFlushing ? parts.engine.now : parts.pump.timeOfMessage(), this.member.id, message);
+    if (!isFlushing) parts.pump.drainAfterReactions();
   }
 
   private get flagsAtCursor(): number {

@@ -1,4 +1,5 @@
 import { describeValue } from '../../base/errors.js';
+import { parseJson } from '../../base/parse-json.js';
 import { isStrings, type LaneInterest } from '../../directory/interest.js';
 import { zoneOfChannel } from '../../events/channel.js';
 
@@ -28,13 +29,10 @@ export class Topic {
   /** Undefined if malformed. */
   static parse(key: string): Topic | undefined {
     if (key.length > 8 * MAX_PATTERN_LENGTH) return undefined;
-    try {
-      const [lane, pattern, zones] = JSON.parse(key) as unknown[];
-      if (typeof lane !== 'string' || (zones !== undefined && !isStrings(zones))) return undefined;
-      return new Topic(lane, typeof pattern === 'string' ? pattern : undefined, zones);
-    } catch {
-      return undefined;
-    }
+    const fields = parseJson(key);
+    const [lane, pattern, zones] = Array.isArray(fields) ? (fields as unknown[]) : [];
+    if (typeof lane !== 'string' || (zones !== undefined && !isStrings(zones))) return undefined;
+    return new Topic(lane, typeof pattern === 'string' ? pattern : undefined, zones);
   }
 
   /** The form on the wire. */
