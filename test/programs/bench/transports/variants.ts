@@ -32,7 +32,9 @@ export const ordering: Bench<Ratios> = {
     ),
 };
 
-export const patterns: Bench<Record<'eight' | 'ids', Ratios>> = {
+export type PatternsResult = Record<'eight' | 'ids', Ratios>;
+
+export const patterns: Bench<PatternsResult> = {
   summary: 'gwyh at full speed with eight patterns in turn, and with ids in patterns, beside one pattern',
   run: options =>
     withHosts(LISTENERS + 2, options.args, async hosts => {

@@ -3,6 +3,7 @@ import { paragraphs } from '../text.js';
 import { bottleneck } from './bottleneck.js';
 import { bareEvents, events } from './events.js';
 import { eventFaults, requestFaults } from './faults.js';
+import { patterns } from './patterns.js';
 import { recovery } from './recovery.js';
 import { requests } from './requests.js';
 import type { Section } from './section.js';
@@ -13,6 +14,7 @@ import { zones } from './zones.js';
 const SECTIONS: readonly Section<unknown>[] = [
   services,
   events,
+  patterns,
   bareEvents,
   eventFaults,
   requests,
@@ -40,7 +42,7 @@ for run in 1 2 3 4 5; do npm run --silent bench -- bare --json; done > ${RESULTS
 npm run report
 \`\`\`
 
-\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`recovery\` always does five runs.`;
+\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`patterns\` and \`recovery\` always do five runs.`;
 
 export function benchmarksPage(saved: SavedRuns): string {
   const sections = SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {
