@@ -111,12 +111,8 @@ export class ProgressReporter {
     const peer = [...ways, this.streams.ofOrigin(origin)?.upstream].find(
       way => way !== undefined && this.peers.get(way.id) === way && way.supports(Capability.flow),
     );
-    if (peer === undefined) return;
-    this.peers.send(
-      peer,
-      Priority.control,
-      writeProgress(this.context.writer, { ...progress, hops: progress.hops + 1 }),
-    );
+    const next = { ...progress, hops: progress.hops + 1 };
+    if (peer !== undefined) this.peers.send(peer, Priority.control, writeProgress(this.context.writer, next));
   }
 
   /** Subscribers get it to spread it, and links that take the stream from this node to learn how far it is. */

@@ -59,7 +59,7 @@ export class Delivery {
     this.groups = new GroupEmitter(parts, sender, this.groupSender, this.lost);
     this.services = new ServiceEmitter(parts, this.groups, this.groupSender, this.lost);
     this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups);
-    this.receiver = new DirectReceiver(settings, parts, this.notices);
+    this.receiver = new DirectReceiver(parts, this.notices);
     this.failedEmitters = new FailedEmitters(parts, this.receiver);
     messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
       this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),

@@ -13,11 +13,6 @@ const MAX_NAMED = 3;
 
 export type LeftBehindReason = 'slow' | 'silent';
 
-const CAUSES: Record<LeftBehindReason, string> = {
-  slow: 'is too slow',
-  silent: 'has stopped answering',
-};
-
 /** What to say after each member's name. */
 type Notes = Map<NodeId, string>;
 
@@ -39,7 +34,8 @@ export class LeftBehindWarnings {
   }
 
   listenerLeftBehind(id: NodeId, reason: LeftBehindReason): void {
-    this.listeners.add(new Map([[id, `${CAUSES[reason]} and was left behind`]]));
+    const cause = reason === 'slow' ? 'is too slow' : 'has stopped answering';
+    this.listeners.add(new Map([[id, `${cause} and was left behind`]]));
   }
 
   leftBehind(origin: NodeId): void {

@@ -104,11 +104,11 @@ export class GroupReceiver {
 
   private accept(emitter: Emitter, id: number, body: Uint8Array | undefined): void {
     if (emitter.events.has(id)) return;
+    const { engine, messenger, settings, services } = this.parts;
+    const from = emitter.identity.id;
     const message = body && decodeGroupMessage(body);
-    if (message === undefined || message.payload.length > this.parts.settings.maxMessageBytes) {
-      this.parts.engine.context.counters.drop(
-        body !== undefined && message === undefined ? 'malformed' : 'message_refused',
-      );
+    if (message === undefined || message.payload.length > settings.maxMessageBytes) {
+      engine.context.counters.drop(body !== undefined && message === undefined ? 'malformed' : 'message_refused');
       return this.answer(emitter, Kind.groupDropped, id);
     }
     const { group } = message;
@@ -119,7 +119,7 @@ export class GroupReceiver {
       if (!emitter.events.delete(id)) return;
       if (group !== NO_GROUP) this.size--;
       if (!emitter.isGone && isFollowed) this.answer(emitter, kind, id, outcome);
-      if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(emitter.identity.id);
+      if (emitter.isGone && emitter.events.size === 0) this.emitters.delete(from);
     };
     const event: IncomingGroupEvent = {
       from: emitter.identity,
@@ -133,22 +133,17 @@ export class GroupReceiver {
       end: hasFailed => end(Kind.groupDone, hasFailed ? FAILED : NO_BYTES),
       drop: () => end(Kind.groupDropped),
       handBack: () => {
-        if (!this.canHandBack(emitter, id)) return false;
+        const isUp = from === messenger.self.id || engine.member(from)?.state === 'up';
+        if (!isUp || emitter.isGone || emitter.events.get(id) !== 'followed') return false;
         end(Kind.groupRefused);
         return true;
       },
     };
     emitter.events.set(id, 'followed');
     if (group !== NO_GROUP) this.size++;
-    const listener = this.isClosed ? undefined : this.parts.services.groups.listenerOf(message);
+    const listener = this.isClosed ? undefined : services.groups.listenerOf(message);
     if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
     else end(Kind.groupRefused);
-  }
-
-  private canHandBack(emitter: Emitter, id: number): boolean {
-    const from = emitter.identity.id;
-    const isUp = from === this.parts.messenger.self.id || this.parts.engine.member(from)?.state === 'up';
-    return isUp && !emitter.isGone && emitter.events.get(id) === 'followed';
   }
 
   private answer(emitter: Emitter, kind: number, id: number, body = NO_BYTES): void {

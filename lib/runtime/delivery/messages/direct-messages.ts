@@ -1,4 +1,5 @@
 import { type NodeId, readUint, writeUint } from '../../../engine/index.js';
+import { parseJson } from '../../base/parse-json.js';
 import { isStrings } from '../../directory/interest.js';
 import { LENGTH_BYTES } from '../log/batch.js';
 import { type Position, Topic } from '../log/topic.js';
@@ -172,10 +173,8 @@ export function encodeProgress(progress: Progress): Uint8Array {
 export function decodeProgress(body: Uint8Array): Progress | undefined {
   const fields = parse(body);
   const { lane, last, waiting, room, since, epoch, gossiped, baseline } = fields;
-  const isValid =
-    typeof lane === 'string' &&
-    isSequence(last) &&
-    [waiting, room, since, epoch, gossiped, baseline].every(isOptionalNumber);
+  const numbers = [waiting, room, since, epoch, gossiped, baseline].filter(value => value !== undefined);
+  const isValid = typeof lane === 'string' && isSequence(last) && numbers.every(Number.isFinite);
   return isValid ? (fields as unknown as Progress) : undefined;
 }
 
@@ -217,17 +216,9 @@ export function decodePositions(body: Uint8Array, now: number): PositionsMessage
 }
 
 function parse(body: Uint8Array): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.length).toString()));
-  } catch {
-    return {};
-  }
+  return Object(parseJson(Buffer.from(body.buffer, body.byteOffset, body.length).toString()));
 }
 
 function isSequence(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 48;
-}
-
-function isOptionalNumber(value: unknown): boolean {
-  return value === undefined || Number.isFinite(value);
 }

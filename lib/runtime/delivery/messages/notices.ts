@@ -11,8 +11,6 @@ const MAX_INCOMPLETE = 64;
 const EVERYONE = '0'.repeat(2 * NODE_ID_BYTES);
 const ZONES = [NOTICE_ZONE];
 
-export type NoticeListener = (carrier: BroadcastEvent, kind: number, id: number, body: Uint8Array) => void;
-
 /** Carries unicast messages by gossip: around a cut path, to all members, or in order with gossiped events. */
 export class Notices {
   private sent = 0;
@@ -23,7 +21,7 @@ export class Notices {
     private readonly self: NodeId,
     private readonly queue: BroadcastQueue,
     private readonly maxBytes: number,
-    private readonly onNotice: NoticeListener,
+    private readonly onNotice: (carrier: BroadcastEvent, kind: number, id: number, body: Uint8Array) => void,
   ) {}
 
   /**

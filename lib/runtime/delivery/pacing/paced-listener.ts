@@ -91,14 +91,10 @@ export abstract class PacedListener extends Consumer {
     this.pacing.parts.leftBehind.listenerLeftBehind(this.member.id, reason);
   }
 
-  protected recordReport(
-    { waiting = 0, room = Infinity, isBusy }: HandlerReport,
-    confirmedBytes: number,
-    now: number,
-  ): void {
-    this.waiting = waiting;
-    this.room = room;
-    this.isBusy = isBusy === true;
+  protected recordReport(report: HandlerReport, confirmedBytes: number, now: number): void {
+    this.waiting = report.waiting ?? 0;
+    this.room = report.room ?? Infinity;
+    this.isBusy = report.isBusy === true;
     this.markAt(now);
     this.recentBytes += confirmedBytes;
     if (this.leftBehind !== 'silent') return;

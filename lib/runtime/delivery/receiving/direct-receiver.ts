@@ -1,14 +1,12 @@
 import {
   areHandlersBusy,
   type BroadcastEvent,
-  isLive,
   type NodeId,
   Timer,
   TYPICAL_SEGMENT_BYTES,
   type UnicastEvent,
   UNREACHABLE_MS,
 } from '../../../engine/index.js';
-import type { NodeSettings } from '../../config/node-settings.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import {
@@ -78,8 +76,8 @@ class Source extends Inbox {
   /** A greeting is answered once the gossip before it has arrived, which decides where this node's events begin. */
   greeting: { readonly knownEpoch: number; readonly clockOffset: number; readonly after: number } | undefined;
 
-  override get isWaiting(): boolean {
-    return super.isWaiting || this.greeting !== undefined;
+  get isWaiting(): boolean {
+    return this.isOpen || this.isOwed || this.bytes > 0 || this.greeting !== undefined;
   }
 
   /** Whether events that the emitter has announced are still to be delivered. */
@@ -96,7 +94,6 @@ export class DirectReceiver {
   private readonly timer = new Timer(() => this.tick());
 
   constructor(
-    private readonly settings: NodeSettings,
     private readonly parts: DeliveryParts,
     private readonly notices: Notices,
   ) {}
@@ -215,7 +212,7 @@ export class DirectReceiver {
 
   /** Call before a member's stream is discarded. If the member has departed, its partly received events are lost. */
   reportIncomplete(origin: NodeId): void {
-    if (this.isLive(origin)) return;
+    if (this.parts.messenger.isLive(origin)) return;
     for (const { kind, id, length, start } of this.parts.engine.unicast.incompleteFrom(origin)) {
       if (kind !== Kind.events) continue;
       const source = this.sourceOf(origin, peekTopic(start)?.lane ?? APPLICATION_LANE);
@@ -225,13 +222,13 @@ export class DirectReceiver {
         missingSegments: Math.ceil((length - start.length) / TYPICAL_SEGMENT_BYTES),
       };
       const timer = new Timer(() => {
-        if (id <= source.received || this.isLive(origin)) return;
+        if (id <= source.received || this.parts.messenger.isLive(origin)) return;
         this.parts.messageLost({ origin: source.origin, sequence: id, ...sizes, reason: 'stalled' });
         source.owed = Math.max(source.owed, id);
         this.changed(source);
       });
       // Until then, an emitter that is only cut off may return with the event.
-      this.parts.scheduler.after(timer, Math.max(0, this.settings.repairCache.maxAgeMs - UNREACHABLE_MS));
+      this.parts.scheduler.after(timer, Math.max(0, this.parts.settings.repairCache.maxAgeMs - UNREACHABLE_MS));
     }
   }
 
@@ -260,9 +257,8 @@ export class DirectReceiver {
   }
 
   private wanted({ lane, pattern, zones }: Topic, emittedAt: number, hasJoined: boolean): boolean {
-    return (
-      zones?.includes(this.settings.zone) !== false && this.parts.interest.wanted(lane, pattern, emittedAt, hasJoined)
-    );
+    const { settings, interest } = this.parts;
+    return zones?.includes(settings.zone) !== false && interest.wanted(lane, pattern, emittedAt, hasJoined);
   }
 
   private sourceOf(origin: NodeId, lane: string): Source {
@@ -278,7 +274,7 @@ export class DirectReceiver {
 
   private forgetOldest(): void {
     for (const [origin, lanes] of this.sources) {
-      if (this.isLive(origin)) continue;
+      if (this.parts.messenger.isLive(origin)) continue;
       for (const source of lanes.values()) if (this.watched.delete(source)) source.giveUp('overload');
       return void this.sources.delete(origin);
     }
@@ -295,7 +291,7 @@ export class DirectReceiver {
     }
     this.watched.add(source);
     this.parts.scheduler.after(this.timer, TICK_MS);
-    if (source.bytes === 0 || this.heldBytes <= 2 * this.settings.repairCache.maxBytes) return;
+    if (source.bytes === 0 || this.heldBytes <= 2 * this.parts.settings.repairCache.maxBytes) return;
     [...this.watched].reduce((a, b) => (b.bytes > a.bytes ? b : a)).giveUp('overload');
   }
 
@@ -306,7 +302,7 @@ export class DirectReceiver {
       source.stalledTicks = source.isWaiting && source.steps === source.stepsAtTick ? source.stalledTicks + 1 : 0;
       source.stepsAtTick = source.steps;
       source.quietTicks++;
-      const isMember = this.isLive(source.id);
+      const isMember = this.parts.messenger.isLive(source.id);
       const isFailed = !isMember || source.owed === source.owedByReport;
       const owedTicks = isFailed && !source.isHoldingBatches ? FAILED_TICKS : OVERDUE_TICKS;
       if (source.stalledTicks >= (source.isOwed || source.bytes > 0 ? owedTicks : OPEN_TICKS)) {
@@ -314,7 +310,7 @@ export class DirectReceiver {
         source.stalledTicks = 0;
       }
       if (!isMember) [source.isLimiting, source.busyTicks, source.greeting] = [false, 0, undefined];
-      else if (source.isExpecting && source.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS)
+      else if ((source.isOpen || source.isOwed) && source.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS)
         this.report(source, { wish: 'idle' });
       else if (source.isLimiting && source.quietTicks >= REPORT_TICKS) this.report(source);
       else if (source.busyTicks > 0 && (--source.busyTicks === 0 || !this.loadOf(source).isBusy)) this.report(source);
@@ -343,9 +339,5 @@ export class DirectReceiver {
     const { waiting, room } = load;
     const isBusy = areHandlersBusy(load);
     return { waiting: waiting || undefined, room: room < Infinity ? room : undefined, isBusy: isBusy || undefined };
-  }
-
-  private isLive(id: NodeId): boolean {
-    return isLive(this.parts.engine.member(id)?.state ?? 'down');
   }
 }

@@ -83,21 +83,12 @@ export class Inbox {
     this.identity = { id, zone: undefined };
   }
 
-  /** Whether events are known to exist, or may, that have not arrived. */
-  get isExpecting(): boolean {
-    return this.isOpen || this.isOwed;
-  }
-
   get isOwed(): boolean {
     return this.owed > Math.max(this.received, this.excused);
   }
 
   get isHoldingBatches(): boolean {
     return this.batches.length > 0;
-  }
-
-  get isWaiting(): boolean {
-    return this.isExpecting || this.bytes > 0;
   }
 
   /** Requires that the message continues what has arrived, or starts over. */
@@ -226,10 +217,7 @@ export class Inbox {
     if (isOrdered) this.overtaken = Math.max(this.overtaken, after);
     if (count === 0) return;
     this.positions.record(topic, last, emittedAt);
-    if (
-      flags & Flag.tooLarge ||
-      (count === 1 && payloads.length > LENGTH_BYTES + parts.engine.context.options.maxMessageBytes)
-    ) {
+    if (flags & Flag.tooLarge || (count === 1 && payloads.length > LENGTH_BYTES + parts.settings.maxMessageBytes)) {
       counters.drop('message_refused');
       return this.report('too_large', count);
     }
