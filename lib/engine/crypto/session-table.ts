@@ -47,9 +47,6 @@ export class SessionTable {
   private headerKeys: HeaderKey[] = [];
   private nextExpiry = Infinity;
   private readonly dropped: Session[] = [];
-  /** Counts additions and removals, so that `check` can skip an unchanged table. */
-  private changes = 0;
-  private checkedChanges = -1;
 
   constructor(random: RandomFill, limits: Partial<SessionTableLimits> = {}) {
     this.random = random;
@@ -108,7 +105,6 @@ export class SessionTable {
     }
     if (this.sessions.size >= this.limits.maxSessions) this.evict(this.oldestUnconfirmed());
 
-    this.changes++;
     this.sessions.set(session.index | 0, session);
     this.perNode.set(session.remoteId, (this.perNode.get(session.remoteId) ?? 0) + 1);
     this.retainHeaderKey(session);
@@ -128,7 +124,6 @@ export class SessionTable {
   remove(session: Session): void {
     session.wipe();
     if (!this.has(session)) return;
-    this.changes++;
     this.sessions.delete(session.index | 0);
     if (this.unconfirmed.delete(session)) this.refreshExpiry();
     const slots = this.perNode.get(session.remoteId)! - 1;
@@ -189,29 +184,6 @@ export class SessionTable {
     for (const old of previous) {
       if (old.sessions > 0 && keyring.positionOf(old.id) < 0) this.headerKeys.push({ ...old, accepted: false });
     }
-  }
-
-  /** Asserts invariants. Scans all sessions only after a change. */
-  check(): void {
-    const { maxSessions, maxUnconfirmed, maxPerNode } = this.limits;
-    if (this.sessions.size > maxSessions) throw new Error('more sessions than allowed');
-    if (this.unconfirmedCount > maxUnconfirmed) throw new Error('more unconfirmed sessions than allowed');
-    if (this.checkedChanges === this.changes) return;
-    let slots = 0;
-    for (const count of this.perNode.values()) {
-      if (count < 1 || count > maxPerNode) throw new Error('wrong number of sessions for a node');
-      slots += count;
-    }
-    if (slots !== this.sessions.size) throw new Error('sessions per node do not add up');
-    const references = this.headerKeys.reduce((sum, key) => sum + key.sessions, 0);
-    if (references !== this.sessions.size) throw new Error('header key references do not add up');
-    for (const [index, session] of this.sessions) {
-      if (index !== (session.index | 0) || session.isClosed) throw new Error('a closed session in the table');
-      if (this.reserved.has(index)) throw new Error('an index both reserved and in use');
-      if (!session.confirmed && !this.unconfirmed.has(session))
-        throw new Error('an unconfirmed session without expiry');
-    }
-    this.checkedChanges = this.changes;
   }
 
   private oldestUnconfirmed(remoteId?: NodeId): Session | undefined {

@@ -111,12 +111,6 @@ export class ConnectionSetup {
     this.unconfirmed.clear();
   }
 
-  check(): void {
-    this.sessions.check();
-    this.handshakes.check();
-    if (this.unconfirmed.size > this.sessions.size) throw new Error('unconfirmed sessions that are not in the table');
-  }
-
   private drain(now: number): void {
     const { handshakes, sessions } = this;
     for (let event = handshakes.nextEvent(); event !== undefined; event = handshakes.nextEvent()) {

@@ -11,7 +11,6 @@ import type { SessionTable } from '../crypto/session-table.js';
 import type { Session } from '../crypto/session.js';
 import { Capability } from '../wire/hello-payload.js';
 import { DatagramSize } from './datagram-size.js';
-import { LINKS_PER_FEED } from './link-limits.js';
 import { Priority } from './outbox.js';
 import { Peer } from './peer.js';
 
@@ -250,23 +249,6 @@ export class PeerTable {
     const peer = this.sendQueue.shift();
     if (peer !== undefined) peer.isQueued = false;
     return peer;
-  }
-
-  check(): void {
-    let links = 0;
-    for (const peer of this.byId.values()) {
-      if (peer.isLink) links++;
-      if (this.bySession.get(peer.current.index) !== peer) throw new Error('a current session is not listed');
-      if (peer.roles.isFeedActive && !peer.roles.isFeed) throw new Error('active feed was not requested');
-      if (!peer.outbox.isEmpty && !peer.isQueued && !peer.paced.isSet) throw new Error('outbox is not scheduled');
-    }
-    if (links !== this.links.length) throw new Error('link list does not match the peer roles');
-    for (const peer of this.links) {
-      if (!peer.isLink || this.byId.get(peer.id) !== peer) throw new Error('link list holds a stale peer');
-    }
-    if (this.broadcastLinks.length > LINKS_PER_FEED * this.context.options.subscriptions)
-      throw new Error('too many links');
-    if (this.bySession.size > 2 * this.byId.size) throw new Error('sessions without a peer');
   }
 
   private refreshZoneRoles(): void {

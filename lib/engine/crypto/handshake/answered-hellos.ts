@@ -42,10 +42,6 @@ export class AnsweredHellos {
     }
     this.answered.set(id, [...addresses.slice(-MAX_ADDRESSES + 1), String.fromCharCode(...address)]);
   }
-
-  check(): void {
-    if (this.answered.size > MAX_ANSWERED_HELLOS) throw new Error('too many answered Hellos remembered');
-  }
 }
 
 /** Addresses remembered for one envelope. */

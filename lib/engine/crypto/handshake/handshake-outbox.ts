@@ -4,7 +4,7 @@ import type { HandshakeEvent, HandshakeTransmit } from './handshake-events.js';
  * Max queued datagrams, and max queued events. One call to `Handshakes` adds at most one of each per pending handshake,
  * so a caller that drains after every call loses none.
  */
-const MAX_OUTBOX = 1_024;
+export const MAX_OUTBOX = 1_024;
 
 export class HandshakeOutbox {
   /** Items dropped because the outbox was full. */
@@ -28,9 +28,5 @@ export class HandshakeOutbox {
 
   nextEvent(): HandshakeEvent | undefined {
     return this.events.shift();
-  }
-
-  check(): void {
-    if (this.transmits.length > MAX_OUTBOX || this.events.length > MAX_OUTBOX) throw new Error('outbox too long');
   }
 }

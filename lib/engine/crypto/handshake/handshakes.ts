@@ -93,10 +93,6 @@ export class Handshakes {
     return this.initiator.isAnsweredSince(to, since, id);
   }
 
-  get pendingCount(): number {
-    return this.initiator.pendingCount;
-  }
-
   /**
    * Handles a datagram that matched no session. Returns undefined when it was a valid step of a handshake, else why it
    * was dropped. Nothing invalid is ever answered.
@@ -145,16 +141,6 @@ export class Handshakes {
   wipe(): void {
     this.initiator.wipe();
     this.responder.wipe();
-  }
-
-  /** Asserts invariants. */
-  check(): void {
-    this.initiator.check();
-    this.responder.check();
-    this.outbox.check();
-    this.sessions.check();
-    if (this.outbox.overflowed > 0) throw new Error('handshake output was not taken');
-    if (this.drops.payload_too_long > 0) throw new Error('our payload does not fit a handshake');
   }
 
   private process(now: number, from: Endpoint, datagram: Uint8Array): HandshakeDrop | undefined {

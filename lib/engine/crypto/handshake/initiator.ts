@@ -28,7 +28,7 @@ import { createSession } from './session-keys.js';
 import { generateKeyPair, sharedSecret, X25519_BYTES } from './x25519.js';
 
 /** Max concurrent dials. Bounds memory (1 kB each) and retransmit bursts; lower values slow a large cluster's join. */
-const MAX_PENDING = 256;
+export const MAX_PENDING = 256;
 /** Initial retransmission timeout, above a slow round trip. The backoff limits the Hellos sent to dead addresses. */
 const RESEND_AFTER_MS = 1_000;
 const RESEND_FACTOR = 1.5;
@@ -76,10 +76,6 @@ export class Initiator {
   constructor(options: InitiatorOptions) {
     this.options = options;
     this.keyring = options.keyring;
-  }
-
-  get pendingCount(): number {
-    return this.byAddress.size;
   }
 
   /** Whether node `id` has answered a pending handshake after `since`. */
@@ -227,16 +223,6 @@ export class Initiator {
       this.abandonAttempt(pending);
       this.forget(pending);
     }
-  }
-
-  check(): void {
-    if (this.byAddress.size > MAX_PENDING) throw new Error('too many pending handshakes');
-    if (this.byAddress.size !== this.byIndex.size) throw new Error('pending handshakes and indices differ');
-    for (const pending of this.byAddress.values()) {
-      if (this.byIndex.get(pending.index) !== pending) throw new Error('a pending handshake without its index');
-      if (pending.deadline === Infinity) throw new Error('a pending handshake has no deadline');
-    }
-    this.dials.check();
   }
 
   private accepts({ expectedId, to }: PendingHandshake, id: NodeId): boolean {
@@ -400,10 +386,6 @@ export class RecentDials {
     // The oldest come first: an address that is dialled again moves to the end.
     this.dialledAt.delete(address);
     this.dialledAt.set(address, now);
-  }
-
-  check(): void {
-    if (this.dialledAt.size > MAX_RECENT_DIALS) throw new Error('too many dials remembered');
   }
 
   private forgetOld(now: number): void {

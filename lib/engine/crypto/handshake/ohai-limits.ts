@@ -30,10 +30,6 @@ export class OhaiLimits {
     return this.total.take(now) ? undefined : 'rate_limited';
   }
 
-  check(): void {
-    if (this.prefixes.size > MAX_PREFIXES) throw new Error('too many prefixes remembered');
-  }
-
   private prefixBucket(now: number, address: Uint8Array): TokenBucket {
     const prefix = addressPrefix(address);
     let bucket = this.prefixes.get(prefix);

@@ -46,8 +46,4 @@ export class RecentCookies {
       this.entries.delete(cookie);
     }
   }
-
-  check(): void {
-    if (this.entries.size > MAX_RECENT_COOKIES) throw new Error('too many cookies remembered');
-  }
 }

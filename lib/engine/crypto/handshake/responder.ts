@@ -145,12 +145,6 @@ export class Responder {
     this.epochs.wipe();
   }
 
-  check(): void {
-    this.limits.check();
-    this.answered.check();
-    this.recent.check();
-  }
-
   private accept(
     now: number,
     from: Endpoint,

@@ -4,6 +4,7 @@ import { Lab, LabNode, START } from './handshake/handshake-lab.js';
 import { finish, takeGoTeam, takeHello, takeOhai, takeOkBoss, unwrap, wrap } from './handshake/insider.js';
 import { seededRandom } from '../../../support/engine/seeded-random.js';
 import { snapshot } from './snapshot.js';
+import { checkHandshakes, countDials } from '../../../support/engine/invariants.js';
 
 /** A node with live sessions, dials in both steps, and issued cookies. */
 function busyNode() {
@@ -68,7 +69,7 @@ describe('input', () => {
     }
     expect(answers).toBe(0);
     expect(snapshot(node)).toBe(before);
-    node.handshakes.check();
+    checkHandshakes(node.handshakes);
   });
 
   it('mutated without the key never throws and creates no session', () => {
@@ -81,7 +82,7 @@ describe('input', () => {
       drain(node);
     }
     expect(node.sessions.size).toBe(size);
-    node.handshakes.check();
+    checkHandshakes(node.handshakes);
   });
 
   it('mutated by a key holder never throws, and state stays bounded', () => {
@@ -97,11 +98,11 @@ describe('input', () => {
         lab.now += 1;
         node.handshakes.timeout(lab.now);
         node.sessions.timeout(lab.now);
-        node.handshakes.check();
+        checkHandshakes(node.handshakes);
       }
     }
     expect(node.sessions.size).toBeLessThanOrEqual(4);
-    expect(node.handshakes.pendingCount).toBeLessThanOrEqual(2);
+    expect(countDials(node.handshakes)).toBeLessThanOrEqual(2);
   });
 
   it('with times that jump never throws', () => {
@@ -115,7 +116,7 @@ describe('input', () => {
       drain(node);
       while (node.sessions.nextDropped() !== undefined);
     }
-    expect(() => node.handshakes.check()).not.toThrow();
+    expect(() => checkHandshakes(node.handshakes)).not.toThrow();
   });
 });
 
@@ -128,7 +129,7 @@ describe('undrained output', () => {
       lab.now += 20_000;
       node.handshakes.timeout(lab.now);
     }
-    expect(() => node.handshakes.check()).toThrow(/not taken/);
+    expect(() => checkHandshakes(node.handshakes)).toThrow(/not taken/);
     expect(drain(node)).toBe(1024);
   });
 });

@@ -5,6 +5,7 @@ import type { Session } from '../../../../lib/engine/crypto/session.js';
 import { SessionTable, type SessionTableLimits } from '../../../../lib/engine/crypto/session-table.js';
 import { keyringOf } from './handshake/handshake-lab.js';
 import { bytesOf, fromHex, scriptedRandom, seededRandom } from '../../../support/engine/seeded-random.js';
+import { checkSessions } from '../../../support/engine/invariants.js';
 
 const secret = bytesOf(1, 64);
 const key = keyringOf([1]).primary;
@@ -178,7 +179,7 @@ describe('header keys', () => {
     expect(count(table)).toBe(2);
     table.remove(pairs[1]!.session);
     expect(count(table)).toBe(1);
-    table.check();
+    checkSessions(table);
   });
 
   it('that come back keep their sessions', () => {
@@ -191,7 +192,7 @@ describe('header keys', () => {
     expect(table.match(packet(mate))).toBe(session);
     table.remove(session);
     expect(count(table)).toBe(2);
-    table.check();
+    checkSessions(table);
   });
 
   it('are known for a session that was made just before its key was removed', () => {
@@ -199,7 +200,7 @@ describe('header keys', () => {
     const { session, mate } = make('responder', 1, 1);
     table.add(session, 0);
     expect(table.match(packet(mate))).toBe(session);
-    table.check();
+    checkSessions(table);
   });
 });
 
@@ -242,7 +243,7 @@ describe('unconfirmed sessions', () => {
     const sessions = [add()!, add()!, add()!, add()!, add()!];
     expect(table.unconfirmedCount).toBe(3);
     expect(drain(table)).toEqual(sessions.slice(0, 2));
-    table.check();
+    checkSessions(table);
   });
 
   it('wait anew when renewed', () => {
@@ -264,7 +265,7 @@ describe('unconfirmed sessions', () => {
     table.renew(second, 3000);
     table.timeout(10_000);
     expect(table.size).toBe(1);
-    table.check();
+    checkSessions(table);
   });
 });
 
@@ -299,7 +300,7 @@ describe('a full table', () => {
     for (let i = 0; i < 4; i++) expect(table.add(make('initiator', 9).session, 0)).toBe(true);
     expect(table.add(make('initiator', 9).session, 0)).toBe(false);
     expect(table.add(make('initiator', 8).session, 0)).toBe(true);
-    table.check();
+    checkSessions(table);
   });
 
   it('of one node evicts an unconfirmed session of that node only', () => {
@@ -310,7 +311,7 @@ describe('a full table', () => {
     for (let i = 0; i < 4; i++) expect(table.add(make('initiator', 9).session, 0)).toBe(true);
     expect(drain(table)).toEqual([own]);
     expect(table.has(other)).toBe(true);
-    table.check();
+    checkSessions(table);
   });
 
   it('does not take the same session twice', () => {
@@ -319,7 +320,7 @@ describe('a full table', () => {
     expect(table.add(session, 0)).toBe(true);
     expect(table.add(session, 0)).toBe(false);
     expect(table.size).toBe(1);
-    table.check();
+    checkSessions(table);
   });
 
   it('refuses sessions until the dropped ones are drained', () => {

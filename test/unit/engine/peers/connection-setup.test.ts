@@ -6,6 +6,7 @@ import { ConnectionSetup } from '../../../../lib/engine/peers/connection-setup.j
 import type { HelloPayload } from '../../../../lib/engine/wire/hello-payload.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { checkConnectionSetup, countDials } from '../../../support/engine/invariants.js';
 
 const OTHER_KEYRING = Keyring.derive('lab', [new Uint8Array(32).fill(8)]);
 
@@ -100,7 +101,7 @@ describe('two nodes after a handshake', () => {
     b.connectionSetup.confirm(session, 0);
     expect(b.met).toMatchObject([{ endpoint: a.endpoint, hello: a.hello, session: { remoteId: idOf(1) } }]);
     expect(b.connectionSetup.pending).toBe(0);
-    b.connectionSetup.check();
+    checkConnectionSetup(b.connectionSetup);
   });
 
   it('report the session once, however many packets follow', () => {
@@ -116,7 +117,7 @@ describe('two nodes after a handshake', () => {
     a.connectionSetup.handshakes.dial(6_000, other);
     exchange(a, b, 6_000);
     expect(a.metAgain).toEqual([{ id: b.lab.context.options.id, endpoint: other }]);
-    expect([a.met.length, a.connectionSetup.handshakes.pendingCount, b.connectionSetup.pending]).toEqual([1, 0, 1]);
+    expect([a.met.length, countDials(a.connectionSetup.handshakes), b.connectionSetup.pending]).toEqual([1, 0, 1]);
   });
 
   it('open a second session for a dial with the expected id, as in a rekey', () => {
@@ -134,7 +135,7 @@ describe('two nodes after a handshake', () => {
   it('forget it when its key is removed meanwhile', () => {
     b.connectionSetup.setKeyring(0, OTHER_KEYRING);
     expect([b.connectionSetup.pending, b.lab.sessions.size]).toEqual([0, 0]);
-    b.connectionSetup.check();
+    checkConnectionSetup(b.connectionSetup);
   });
 
   it('hold nothing any more once all keys are wiped', () => {
@@ -192,7 +193,7 @@ describe('an unauthenticated sender', () => {
 
 /** Lets time pass until nobody is dialled any more. */
 function giveUp(side: Side): void {
-  while (side.connectionSetup.handshakes.pendingCount > 0) {
+  while (countDials(side.connectionSetup.handshakes) > 0) {
     side.connectionSetup.timeout(side.connectionSetup.deadline());
     while (side.connectionSetup.handshakes.nextTransmit() !== undefined);
   }

@@ -4,6 +4,7 @@ import { PREVIOUS_SESSION_MS } from '../../../../lib/engine/crypto/session-limit
 import { OUTBOX_BYTES, Priority } from '../../../../lib/engine/peers/outbox.js';
 import { SIMULTANEOUS_OPEN_MS } from '../../../../lib/engine/peers/peer-table.js';
 import { EngineLab, endpointOf, idOf } from '../../../support/engine/engine-lab.js';
+import { checkPeers } from '../../../support/engine/invariants.js';
 
 /** Smaller and greater than the id of the lab's own node. */
 const SMALLER = 0x01;
@@ -29,7 +30,7 @@ describe('a peer', () => {
     const other = endpointOf(99);
     expect(lab.peers.attach(session, other, 'there', 10_000)).toBe(peer);
     expect(peer).toMatchObject({ current: session, endpoint: other, zone: 'there', roles: { isSubscriber: true } });
-    lab.peers.check();
+    checkPeers(lab.peers);
   });
 
   it.each([
@@ -74,7 +75,7 @@ describe('a peer', () => {
     for (const now of [10_000, 20_000]) lab.peers.attach(lab.session(idOf(1), now), peer.endpoint, peer.zone, now);
     expect(first.isClosed).toBe(true);
     expect(lab.sessions.size).toBe(2);
-    lab.peers.check();
+    checkPeers(lab.peers);
   });
 });
 
@@ -90,7 +91,7 @@ describe('two sessions opened from both sides at once', () => {
     lab.peers.attach(lab.session(id, 100, second), endpointOf(1), 'here', 100);
     expect(peer.current.role).toBe(kept);
     expect(peer.previous?.role).toBe(kept === 'initiator' ? 'responder' : 'initiator');
-    lab.peers.check();
+    checkPeers(lab.peers);
   });
 
   it('are not at once when they are further apart: the newer is taken', () => {
@@ -110,7 +111,7 @@ describe('a peer that is removed', () => {
     lab.peers.remove(peer);
     expect(lab.peers.get(idOf(1))).toBeUndefined();
     expect([lab.peers.links.length, lab.sessions.size, lab.context.timers.size]).toEqual([0, 0, 0]);
-    lab.peers.check();
+    checkPeers(lab.peers);
   });
 
   it('takes what waited for it along, which is counted', () => {
@@ -165,6 +166,6 @@ describe('the list of links', () => {
     subscriber.roles.isSubscriber = false;
     lab.peers.refreshLink(subscriber);
     expect(lab.peers.links).toEqual([feed]);
-    lab.peers.check();
+    checkPeers(lab.peers);
   });
 });

@@ -13,6 +13,7 @@ import {
   type Stage,
 } from './insider.js';
 import { dropOf } from '../snapshot.js';
+import { checkHandshakes, countDials } from '../../../../support/engine/invariants.js';
 
 const key = keyringOf([1]).primary;
 
@@ -51,7 +52,7 @@ describe('a GoTeam', () => {
     const [session] = stage.initiator.established;
     expect(session).toMatchObject({ role: 'initiator', confirmed: true, remoteId: stage.responder.id });
     expect(session!.id).toBe(stage.responder.established[0]!.id);
-    expect(stage.initiator.handshakes.pendingCount).toBe(0);
+    expect(countDials(stage.initiator.handshakes)).toBe(0);
     expect(stage.initiator.handshakes.deadline()).toBe(Infinity);
   });
 
@@ -149,7 +150,7 @@ describe('a GoTeam', () => {
     const bytes = takeGoTeam(second, takeOkBoss(second, takeOhai(second, takeHello(second))));
     expect(initiator.handshakes.receive(lab.now, second.responder.endpoint, bytes)).toBe('table_full');
     expect(initiator.handshakes.nextEvent()).toMatchObject({ type: 'failed', reason: 'table_full' });
-    expect(initiator.handshakes.pendingCount).toBe(0);
-    initiator.handshakes.check();
+    expect(countDials(initiator.handshakes)).toBe(0);
+    checkHandshakes(initiator.handshakes);
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { keyringOf, Lab, LabNode, START } from './handshake-lab.js';
 import { takeGoTeam, takeHello, takeOhai, takeOkBoss } from './insider.js';
+import { checkHandshakes, countDials } from '../../../../support/engine/invariants.js';
 
 const keyIds = (keys: number[]) => keyringOf(keys).keys.map(key => key.id);
 
@@ -273,12 +274,12 @@ describe('a node that stops', () => {
     one.sessions.wipe();
     lab.runFor(60_000);
     expect(lab.sent).toHaveLength(sent);
-    expect(one.handshakes.pendingCount).toBe(0);
+    expect(countDials(one.handshakes)).toBe(0);
     expect(one.handshakes.deadline()).toBe(Infinity);
     expect(one.sessions.size).toBe(0);
     expect(sessions.length).toBeGreaterThan(0);
     expect(sessions.every(session => session.isClosed)).toBe(true);
-    one.handshakes.check();
+    checkHandshakes(one.handshakes);
   });
 });
 

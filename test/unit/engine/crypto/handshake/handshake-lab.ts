@@ -6,6 +6,7 @@ import { Keyring } from '../../../../../lib/engine/crypto/keyring.js';
 import { SessionTable, type SessionTableLimits } from '../../../../../lib/engine/crypto/session-table.js';
 import type { Session } from '../../../../../lib/engine/crypto/session.js';
 import { bytesOf, seededRandom } from '../../../../support/engine/seeded-random.js';
+import { checkHandshakes } from '../../../../support/engine/invariants.js';
 
 export const START = 1_000_000;
 
@@ -110,7 +111,7 @@ export class LabNode {
       this.events.push({ ...event, at: this.lab.now });
       if (event.type === 'established' && event.role === 'initiator') this.send(event.session, event.endpoint);
     }
-    this.handshakes.check();
+    checkHandshakes(this.handshakes);
   }
 }
 

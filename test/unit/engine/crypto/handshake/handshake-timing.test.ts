@@ -4,6 +4,7 @@ import { readUint32 } from '../../../../../lib/engine/base/byte-order.js';
 import { craftHello, takeHello, takeOhai, unwrap } from './insider.js';
 import { randomUnit } from '../../../../../lib/engine/base/random.js';
 import { hexOf, seededRandom } from '../../../../support/engine/seeded-random.js';
+import { checkHandshakes, countDials } from '../../../../support/engine/invariants.js';
 
 const key = keyringOf([1]).primary;
 const typeOf = (flight: Flight) => (flight.datagram.length < 60 ? 'data' : TYPES[unwrap(flight.datagram, key)[0]!]);
@@ -44,7 +45,7 @@ describe('a dial that gets no answer', () => {
   });
 
   it('leaves nothing behind', () => {
-    expect(node.handshakes.pendingCount).toBe(0);
+    expect(countDials(node.handshakes)).toBe(0);
     expect(node.handshakes.deadline()).toBe(Infinity);
     expect((node.sessions as unknown as { reserved: Set<number> }).reserved.size).toBe(0);
   });
@@ -90,7 +91,7 @@ describe('a dial whose OkBoss gets no answer', () => {
 
   it('fails 15 s after it began', () => {
     expect(initiator.events).toMatchObject([{ type: 'failed', reason: 'no_answer', at: START + 15_000 }]);
-    expect(initiator.handshakes.pendingCount).toBe(0);
+    expect(countDials(initiator.handshakes)).toBe(0);
   });
 
   it('leaves nothing with the responder', () => {
@@ -112,7 +113,7 @@ describe('a dial that was answered', () => {
     lab.runFor(1);
     const answeredAt = lab.now;
     lab.runFor(9_000);
-    expect(handshakes.pendingCount).toBe(1);
+    expect(countDials(handshakes)).toBe(1);
     expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt - 1, responder.id)).toBe(true);
     expect(handshakes.isAnsweredSince(responder.endpoint, answeredAt, responder.id)).toBe(false);
     lab.runFor(10_000);
@@ -182,7 +183,7 @@ describe('what a dial returns', () => {
     const [initiator, responder] = [lab.node(), lab.node()];
     expect(initiator.dial(responder)).toBe('started');
     expect(initiator.dial(responder)).toBe('pending');
-    expect(initiator.handshakes.pendingCount).toBe(1);
+    expect(countDials(initiator.handshakes)).toBe(1);
   });
 
   it('says that the last attempt was less than 5 s ago', () => {
@@ -201,8 +202,8 @@ describe('what a dial returns', () => {
     const node = lab.node();
     for (let port = 1; port <= 256; port++) expect(node.dial({ address: '192.0.2.1', port })).toBe('started');
     expect(node.dial({ address: '192.0.2.1', port: 257 })).toBe('full');
-    expect(node.handshakes.pendingCount).toBe(256);
-    node.handshakes.check();
+    expect(countDials(node.handshakes)).toBe(256);
+    checkHandshakes(node.handshakes);
     lab.runFor(15_000);
     expect(node.failures).toHaveLength(256);
     expect(node.dial({ address: '192.0.2.1', port: 257 })).toBe('started');
@@ -271,7 +272,7 @@ describe('a dial to ourselves', () => {
     initiator.handshakes.receive(lab.now, responder.endpoint, old);
     lab.runFor(5000);
     expect(initiator.failures).toEqual(['no_answer']);
-    expect(initiator.handshakes.pendingCount).toBe(1);
+    expect(countDials(initiator.handshakes)).toBe(1);
   });
 });
 

@@ -16,6 +16,7 @@ import {
 } from './insider.js';
 import { fromHex } from '../../../../support/engine/seeded-random.js';
 import { dropOf } from '../snapshot.js';
+import { countDials } from '../../../../support/engine/invariants.js';
 
 const key = keyringOf([1]).primary;
 
@@ -128,7 +129,7 @@ describe('an Ohai', () => {
     const answer = takeOhai({ initiator, responder }, bytes);
     expect(dropOf(initiator, responder.endpoint, answer)).toBe('wrong_id, but with the event other_answered');
     expect(dropOf(initiator, responder.endpoint, answer)).toBe('wrong_id');
-    expect(initiator.handshakes.pendingCount).toBe(1);
+    expect(countDials(initiator.handshakes)).toBe(1);
   });
 
   it('of the node that was dialled is answered', () => {

@@ -20,6 +20,7 @@ import {
 } from './insider.js';
 import { fromHex } from '../../../../support/engine/seeded-random.js';
 import { dropOf } from '../snapshot.js';
+import { checkHandshakes, countDials } from '../../../../support/engine/invariants.js';
 
 const keyring = keyringOf([1]);
 const key = keyring.primary;
@@ -216,7 +217,7 @@ describe('an OkBoss', () => {
     const pair = { initiator: lab.node(), responder: lab.node({ payload: new Uint8Array(1001) }) };
     const bytes = takeOkBoss(pair, takeOhai(pair, takeHello(pair)));
     expect(dropOf(pair.responder, pair.initiator.endpoint, bytes)).toBe('payload_too_long');
-    expect(() => pair.responder.handshakes.check()).toThrow(/payload/);
+    expect(() => checkHandshakes(pair.responder.handshakes)).toThrow(/payload/);
   });
 
   it('carries payloads of the largest size both ways', () => {
@@ -301,7 +302,7 @@ describe('an OkBoss that comes again', () => {
     expect(two.id).not.toBe(one.id);
     expect(two.index).not.toBe(one.index);
     expect(first.length).toBeGreaterThan(0);
-    responder.handshakes.check();
+    checkHandshakes(responder.handshakes);
   });
 });
 
@@ -314,6 +315,6 @@ describe('a responder', () => {
       answer(responder, initiator.endpoint, takeHello({ initiator, responder }));
     }
     expect(responder.sessions.size).toBe(0);
-    expect(responder.handshakes.pendingCount).toBe(0);
+    expect(countDials(responder.handshakes)).toBe(0);
   });
 });

@@ -124,7 +124,7 @@ describe('the limit on Ohais', () => {
   it('remembers a bounded number of prefixes', () => {
     const limits = new OhaiLimits();
     for (let i = 0; i < MAX_PREFIXES * 3; i++) limits.refuse(0, host(i));
-    expect(() => limits.check()).not.toThrow();
+    expect(limits['prefixes'].size).toBeLessThanOrEqual(MAX_PREFIXES);
   });
 });
 
@@ -167,7 +167,7 @@ describe('answered Hellos', () => {
   it('are remembered up to 4,096, the oldest forgotten first', () => {
     const answered = new AnsweredHellos();
     for (let n = 0; n < MAX_ANSWERED_HELLOS + 10; n++) answered.add(nonce(n), ADDRESS);
-    expect(() => answered.check()).not.toThrow();
+    expect(answered['answered'].size).toBeLessThanOrEqual(MAX_ANSWERED_HELLOS);
     expect([9, 10, MAX_ANSWERED_HELLOS + 9].map(n => answered.has(0, nonce(n), ADDRESS))).toEqual([false, true, true]);
   });
 });
@@ -192,7 +192,7 @@ describe('recent cookies', () => {
   it('are remembered up to 1,024, the oldest forgotten first', () => {
     const recent = new RecentCookies();
     for (let n = 0; n < MAX_RECENT_COOKIES + 10; n++) recent.add(n, cookie(n), session, goTeam);
-    expect(() => recent.check()).not.toThrow();
+    expect(recent['entries'].size).toBeLessThanOrEqual(MAX_RECENT_COOKIES);
     expect([9, 10].map(n => recent.find(1100, cookie(n)) !== undefined)).toEqual([false, true]);
   });
 });
@@ -211,6 +211,6 @@ describe('recent dials', () => {
     for (let n = 0; n < MAX_RECENT_DIALS; n++) dials.add(0, `${n}`);
     expect(dials.refuse(0, 'x')).toBe('full');
     expect(dials.refuse(5000, 'x')).toBeUndefined();
-    expect(() => dials.check()).not.toThrow();
+    expect(dials['dialledAt'].size).toBeLessThanOrEqual(MAX_RECENT_DIALS);
   });
 });
