@@ -1,3 +1,4 @@
+import { toHex } from '../base/hex.js';
 import sodium from '../base/sodium.cjs';
 
 /**
@@ -23,13 +24,17 @@ export const TRAFFIC_IV_BYTES = 20;
 /** Length limits of a cluster name in UTF-8: its length has to fit the one byte hashed before it. */
 export const MAX_CLUSTER_BYTES = 255;
 
+const encoder = new TextEncoder();
+const labels = new Map<string, Uint8Array>();
+
 /** `gwyh/1 ` and the name, zero padded to 16 bytes. */
 export function label(name: string): Uint8Array {
-  const bytes = encoder.encode(PROTOCOL_LABEL + name);
-  if (bytes.length > LABEL_BYTES) throw new RangeError(`label too long: ${name}`);
-  const padded = new Uint8Array(LABEL_BYTES);
-  padded.set(bytes);
-  return padded;
+  if (!labels.has(name)) {
+    const bytes = encoder.encode((PROTOCOL_LABEL + name).padEnd(LABEL_BYTES, '\0'));
+    if (bytes.length > LABEL_BYTES) throw new RangeError(`label too long: ${name}`);
+    labels.set(name, bytes);
+  }
+  return labels.get(name)!;
 }
 
 /** BLAKE2b of `length` bytes over the concatenated parts, keyed when a key is given. */
@@ -46,54 +51,53 @@ export function prologue(cluster: string): Uint8Array {
   if (name.length < 1 || name.length > MAX_CLUSTER_BYTES) {
     throw new RangeError(`the cluster name must be 1 to ${MAX_CLUSTER_BYTES} bytes of UTF-8, not ${name.length}`);
   }
-  return hash(32, undefined, [LABELS.prologue, Uint8Array.of(name.length), name]);
+  return hash(32, undefined, [label('prologue'), Uint8Array.of(name.length), name]);
 }
 
 /**
  * Salt for stretching a passphrase (Argon2id) into a raw key: the same passphrase in another cluster is another key.
  */
 export function passphraseSalt(cluster: string): Uint8Array {
-  return hash(16, undefined, [LABELS.salt, prologue(cluster)]);
+  return hash(16, undefined, [label('salt'), prologue(cluster)]);
 }
 
 /** The pre-shared key proper: bound to cluster and version. All others come from it; it is zeroed after that. */
 export function preSharedSecret(rawKey: Uint8Array, prologueHash: Uint8Array): Uint8Array {
-  return hash(32, rawKey, [LABELS.psk, prologueHash]);
+  return hash(32, rawKey, [label('psk'), prologueHash]);
 }
 
-/** XSalsa20-Poly1305 key of the envelope around handshake datagrams. */
-export function envelopeKey(psk: Uint8Array): Uint8Array {
-  return hash(32, psk, [LABELS.env]);
-}
+/** What is derived from one pre-shared key. */
+export class PreSharedKey {
+  /** 16 hex digits, a hash of the key: safe to log. Not on the wire. */
+  readonly id: string;
+  /** XSalsa20-Poly1305 key of the envelope around handshake datagrams. */
+  readonly envelope: Uint8Array;
+  /** Key of the MACs inside Hello and Ohai. */
+  readonly mac: Uint8Array;
+  /** What the pre-shared key adds to the session keys, so that breaking X25519 alone does not open them. */
+  readonly mix: Uint8Array;
+  /** SipHash key that masks index and counter of data datagrams. */
+  readonly header: Uint8Array;
 
-/** Key of the MACs inside Hello and Ohai. */
-export function macKey(psk: Uint8Array): Uint8Array {
-  return hash(32, psk, [LABELS.mac]);
-}
-
-/** What the pre-shared key adds to the session keys, so that breaking X25519 alone does not open them. */
-export function mixKey(psk: Uint8Array): Uint8Array {
-  return hash(64, psk, [LABELS.mix]);
-}
-
-/** SipHash key that masks index and counter of data datagrams. */
-export function headerKey(psk: Uint8Array): Uint8Array {
-  return hash(16, psk, [LABELS.hdr]);
-}
-
-/** A name for the key that may be logged. Not on the wire. */
-export function keyIdentifier(psk: Uint8Array): Uint8Array {
-  return hash(16, psk, [LABELS.keyId]).subarray(0, 8);
+  constructor(rawKey: Uint8Array, prologueHash: Uint8Array) {
+    const psk = preSharedSecret(rawKey, prologueHash);
+    this.id = toHex(hash(16, psk, [label('keyid')]).subarray(0, 8));
+    this.envelope = hash(32, psk, [label('env')]);
+    this.mac = hash(32, psk, [label('mac')]);
+    this.mix = hash(64, psk, [label('mix')]);
+    this.header = hash(16, psk, [label('hdr')]);
+    sodium.sodium_memzero(psk);
+  }
 }
 
 /** Proves that the Hello's sender holds the pre-shared key. Covers every field of the core. */
 export function helloMac(mac: Uint8Array, core: Uint8Array): Uint8Array {
-  return hash(MAC_BYTES, mac, [LABELS.hello, core]);
+  return hash(MAC_BYTES, mac, [label('hello'), core]);
 }
 
 /** Authenticates an Ohai and binds it to the Hello that it answers. */
 export function ohaiMac(mac: Uint8Array, helloMacBytes: Uint8Array, signedOhai: Uint8Array): Uint8Array {
-  return hash(MAC_BYTES, mac, [LABELS.ohai, helloMacBytes, signedOhai]);
+  return hash(MAC_BYTES, mac, [label('ohai'), helloMacBytes, signedOhai]);
 }
 
 /** The stateless cookie: a MAC of address, time and Hello under a key that only the responder knows. */
@@ -104,7 +108,7 @@ export function cookieMac(
   sentAt: Uint8Array,
   helloMacBytes: Uint8Array,
 ): Uint8Array {
-  return hash(MAC_BYTES, cookieKey, [LABELS.cookie, address, epoch, sentAt, helloMacBytes]);
+  return hash(MAC_BYTES, cookieKey, [label('cookie'), address, epoch, sentAt, helloMacBytes]);
 }
 
 /** Hash of the handshake transcript. Any difference between the two sides yields different keys. */
@@ -114,22 +118,22 @@ export function transcriptHash(
   helloMacBytes: Uint8Array,
   signedOhai: Uint8Array,
 ): Uint8Array {
-  return hash(64, undefined, [LABELS.th, prologueHash, core, helloMacBytes, signedOhai]);
+  return hash(64, undefined, [label('th'), prologueHash, core, helloMacBytes, signedOhai]);
 }
 
 /** The secret of this handshake: pre-shared key, X25519 and transcript. */
 export function handshakeSecret(mix: Uint8Array, shared: Uint8Array, transcript: Uint8Array): Uint8Array {
-  return hash(64, mix, [LABELS.prk, shared, transcript]);
+  return hash(64, mix, [label('prk'), shared, transcript]);
 }
 
 /** Key of the box inside OkBoss. Used for one plaintext only. */
 export function okBossKey(secret: Uint8Array): Uint8Array {
-  return hash(32, secret, [LABELS.okboss]);
+  return hash(32, secret, [label('okboss')]);
 }
 
 /** Key of the box inside GoTeam. Used for one plaintext only. */
 export function goTeamKey(secret: Uint8Array): Uint8Array {
-  return hash(32, secret, [LABELS.goteam]);
+  return hash(32, secret, [label('goteam')]);
 }
 
 /**
@@ -144,39 +148,15 @@ export function trafficBlock(
   responderIndex: Uint8Array,
   initiatorIndex: Uint8Array,
 ): Uint8Array {
-  return hash(TRAFFIC_BLOCK_BYTES, secret, [LABELS[direction], responderRandom, responderIndex, initiatorIndex]);
+  return hash(TRAFFIC_BLOCK_BYTES, secret, [label(direction), responderRandom, responderIndex, initiatorIndex]);
 }
 
 /** Traffic block of one direction's early data. It does not reveal the traffic key that it comes from. */
 export function earlyBlock(trafficKey: Uint8Array): Uint8Array {
-  return hash(TRAFFIC_BLOCK_BYTES, trafficKey, [LABELS.early]);
+  return hash(TRAFFIC_BLOCK_BYTES, trafficKey, [label('early')]);
 }
 
 /** Names the session in logs; says nothing about its keys. */
 export function sessionIdentifier(secret: Uint8Array, responderRandom: Uint8Array): Uint8Array {
-  return hash(16, secret, [LABELS.sid, responderRandom]);
+  return hash(16, secret, [label('sid'), responderRandom]);
 }
-
-const encoder = new TextEncoder();
-
-const LABELS = {
-  prologue: label('prologue'),
-  salt: label('salt'),
-  psk: label('psk'),
-  env: label('env'),
-  mac: label('mac'),
-  mix: label('mix'),
-  hdr: label('hdr'),
-  keyId: label('keyid'),
-  hello: label('hello'),
-  ohai: label('ohai'),
-  cookie: label('cookie'),
-  th: label('th'),
-  prk: label('prk'),
-  okboss: label('okboss'),
-  goteam: label('goteam'),
-  i2r: label('i2r'),
-  r2i: label('r2i'),
-  early: label('early'),
-  sid: label('sid'),
-} as const;

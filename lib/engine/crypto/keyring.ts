@@ -1,15 +1,6 @@
-import { toHex } from '../base/hex.js';
-import sodium from '../base/sodium.cjs';
-import {
-  envelopeKey,
-  headerKey,
-  keyIdentifier,
-  macKey,
-  mixKey,
-  preSharedSecret,
-  prologue,
-  RAW_KEY_BYTES,
-} from './key-schedule.js';
+import { PreSharedKey, prologue, RAW_KEY_BYTES } from './key-schedule.js';
+
+export type { PreSharedKey };
 
 /**
  * Keys a node accepts at once. A rotation needs two; every further key costs each garbage datagram another 0.6 us of
@@ -17,27 +8,13 @@ import {
  */
 export const MAX_KEYS = 8;
 
-/** What is derived from one pre-shared key. */
-export interface PreSharedKey {
-  /** 16 hex digits, a hash of the key: safe to log. */
-  readonly id: string;
-  readonly envelope: Uint8Array;
-  readonly mac: Uint8Array;
-  readonly mix: Uint8Array;
-  readonly header: Uint8Array;
-}
-
 /** The pre-shared keys of a cluster. Dials use the first; all are accepted. */
 export class Keyring {
-  readonly cluster: string;
-  readonly prologue: Uint8Array;
-  readonly keys: readonly PreSharedKey[];
-
-  private constructor(cluster: string, prologueHash: Uint8Array, keys: readonly PreSharedKey[]) {
-    this.cluster = cluster;
-    this.prologue = prologueHash;
-    this.keys = keys;
-  }
+  private constructor(
+    readonly cluster: string,
+    readonly prologue: Uint8Array,
+    readonly keys: readonly PreSharedKey[],
+  ) {}
 
   /** Throws a RangeError for a cluster name or keys that cannot be used: this is configuration. */
   static derive(cluster: string, rawKeys: readonly Uint8Array[]): Keyring {
@@ -50,7 +27,7 @@ export class Keyring {
       if (rawKey.length !== RAW_KEY_BYTES) {
         throw new RangeError(`key ${position + 1} is ${rawKey.length} bytes, it must be ${RAW_KEY_BYTES}`);
       }
-      const key = deriveKey(rawKey, prologueHash);
+      const key = new PreSharedKey(rawKey, prologueHash);
       if (!keys.some(other => other.id === key.id)) keys.push(key);
     }
     return new Keyring(cluster, prologueHash, keys);
@@ -65,17 +42,4 @@ export class Keyring {
   positionOf(keyId: string): number {
     return this.keys.findIndex(key => key.id === keyId);
   }
-}
-
-function deriveKey(rawKey: Uint8Array, prologueHash: Uint8Array): PreSharedKey {
-  const psk = preSharedSecret(rawKey, prologueHash);
-  const key: PreSharedKey = {
-    id: toHex(keyIdentifier(psk)),
-    envelope: envelopeKey(psk),
-    mac: macKey(psk),
-    mix: mixKey(psk),
-    header: headerKey(psk),
-  };
-  sodium.sodium_memzero(psk);
-  return key;
 }

@@ -201,20 +201,13 @@ export class SessionTable {
   }
 
   private refreshExpiry(): void {
-    this.nextExpiry = Infinity;
-    for (const expiry of this.unconfirmed.values()) {
-      this.nextExpiry = expiry;
-      return;
-    }
+    this.nextExpiry = this.unconfirmed.values().next().value ?? Infinity;
   }
 
   private retainHeaderKey(session: Session): void {
     const entry = this.headerKeys.find(candidate => candidate.id === session.keyId);
-    if (entry === undefined) {
-      this.headerKeys.push({ id: session.keyId, key: session.headerKey, accepted: false, sessions: 1 });
-    } else {
-      entry.sessions++;
-    }
+    if (entry !== undefined) entry.sessions++;
+    else this.headerKeys.push({ id: session.keyId, key: session.headerKey, accepted: false, sessions: 1 });
   }
 
   private releaseHeaderKey(session: Session): void {

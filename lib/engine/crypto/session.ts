@@ -1,3 +1,4 @@
+import { writeUint32 } from '../base/byte-order.js';
 import { DATA_OVERHEAD } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import sodium from '../base/sodium.cjs';
@@ -136,7 +137,7 @@ export class Session {
     const counter = this.sent;
     // Counted before it is used: whatever happens below, the nonce is never taken again.
     this.sent = counter + 1;
-    writeCounter(this.sendNonce, counter);
+    writeUint32(this.sendNonce, TRAFFIC_IV_BYTES, counter);
     const body = buffer.subarray(DATA_OVERHEAD, end);
     sodium.crypto_secretbox_detached(body, tag, body, this.sendNonce, this.sendKey);
     writeTag(buffer);
@@ -155,7 +156,7 @@ export class Session {
     if (counter >= REJECT_AFTER_PACKETS) return this.drop('counter_limit');
     const verdict = this.window.check(counter);
     if (verdict !== 'fresh') return this.drop(verdict);
-    writeCounter(this.receiveNonce, counter);
+    writeUint32(this.receiveNonce, TRAFFIC_IV_BYTES, counter);
     // Avoids `subarray`: on a socket's Buffer it is slower, and returns a Buffer, whose `slice` does not copy.
     const { buffer, byteOffset, length } = datagram;
     const body = new Uint8Array(buffer, byteOffset + DATA_OVERHEAD, length - DATA_OVERHEAD);
@@ -217,10 +218,8 @@ export class Session {
   /** Zeroes the keys. The session refuses everything from here on. */
   wipe(): void {
     this.wiped = true;
-    sodium.sodium_memzero(this.sendKey);
-    sodium.sodium_memzero(this.receiveKey);
-    sodium.sodium_memzero(this.sendNonce);
-    sodium.sodium_memzero(this.receiveNonce);
+    for (const secret of [this.sendKey, this.receiveKey, this.sendNonce, this.receiveNonce])
+      sodium.sodium_memzero(secret);
   }
 
   private drop(reason: SessionDrop): undefined {
@@ -236,11 +235,4 @@ function splitTrafficBlock(block: Uint8Array, key: Uint8Array, nonce: Uint8Array
   if (block.length !== TRAFFIC_BLOCK_BYTES) throw new RangeError('a traffic block has 64 bytes');
   key.set(block.subarray(0, TRAFFIC_KEY_BYTES));
   nonce.set(block.subarray(TRAFFIC_KEY_BYTES, TRAFFIC_KEY_BYTES + TRAFFIC_IV_BYTES));
-}
-
-function writeCounter(nonce: Uint8Array, counter: number): void {
-  nonce[TRAFFIC_IV_BYTES] = counter & 0xff;
-  nonce[TRAFFIC_IV_BYTES + 1] = (counter >>> 8) & 0xff;
-  nonce[TRAFFIC_IV_BYTES + 2] = (counter >>> 16) & 0xff;
-  nonce[TRAFFIC_IV_BYTES + 3] = counter >>> 24;
 }

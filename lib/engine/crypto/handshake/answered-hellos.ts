@@ -17,7 +17,7 @@ const COPIES_PER_SECOND = 50;
 export class AnsweredHellos {
   /** The addresses answered, by nonce fingerprint. */
   private readonly answered = new Map<number, string[]>();
-  private copies: TokenBucket | undefined;
+  private readonly copies = new TokenBucket(COPIES_PER_SECOND, COPIES_PER_SECOND);
 
   /**
    * Whether the envelope is a replay that must not be answered.
@@ -27,19 +27,14 @@ export class AnsweredHellos {
     const addresses = this.answered.get(fingerprint(nonce));
     if (addresses === undefined) return false;
     if (addresses.includes(String.fromCharCode(...address))) return true;
-    this.copies ??= new TokenBucket(COPIES_PER_SECOND, COPIES_PER_SECOND, now);
     return !this.copies.take(now);
   }
 
   add(nonce: Uint8Array, address: Uint8Array): void {
     const id = fingerprint(nonce);
     const addresses = this.answered.get(id) ?? [];
-    if (addresses.length === 0 && this.answered.size >= MAX_ANSWERED_HELLOS) {
-      for (const oldest of this.answered.keys()) {
-        this.answered.delete(oldest);
-        break;
-      }
-    }
+    if (addresses.length === 0 && this.answered.size >= MAX_ANSWERED_HELLOS)
+      this.answered.delete(this.answered.keys().next().value!);
     this.answered.set(id, [...addresses.slice(-MAX_ADDRESSES + 1), String.fromCharCode(...address)]);
   }
 }

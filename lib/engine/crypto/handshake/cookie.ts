@@ -1,7 +1,6 @@
-import { ADDRESS_BYTES } from '../../base/address-bytes.js';
 import type { RandomFill } from '../../base/random.js';
 import sodium from '../../base/sodium.cjs';
-import { cookieMac, MAC_BYTES } from '../key-schedule.js';
+import { MAC_BYTES } from '../key-schedule.js';
 import { generateKeyPair, type KeyPair } from './x25519.js';
 
 /**
@@ -26,56 +25,42 @@ export interface CookieEpoch {
 
 /** The responder's only secrets between an Ohai and its OkBoss. Epochs are made when a Hello needs one. */
 export class CookieEpochs {
-  private readonly random: RandomFill;
-  private current: CookieEpoch | undefined;
-  private previous: CookieEpoch | undefined;
+  /** The current epoch, preceded by the previous one until that is over. */
+  private readonly epochs: CookieEpoch[] = [];
   private nextNumber: number | undefined;
 
-  constructor(random: RandomFill) {
-    this.random = random;
-  }
+  constructor(private readonly random: RandomFill) {}
 
   /** The epoch for a new Ohai. */
   issue(now: number): CookieEpoch {
     this.timeout(now);
-    if (this.current !== undefined && now < this.current.createdAt + EPOCH_MS) return this.current;
-    // `timeout` has already zeroed the previous epoch.
-    this.previous = this.current;
-    this.current = this.create(now);
-    return this.current;
+    if (now >= (this.epochs.at(-1)?.createdAt ?? -Infinity) + EPOCH_MS) this.epochs.push(this.create(now));
+    return this.epochs.at(-1)!;
   }
 
   /** The epoch an OkBoss names, unless it is over. */
   find(now: number, number: number): CookieEpoch | undefined {
     this.timeout(now);
-    if (this.current?.number === number) return this.current;
-    if (this.previous?.number === number) return this.previous;
-    return undefined;
+    return this.epochs.find(epoch => epoch.number === number);
   }
 
   /** Zeroes epochs that are over. */
   timeout(now: number): void {
-    if (this.previous !== undefined && now >= endOf(this.previous)) {
-      wipeEpoch(this.previous);
-      this.previous = undefined;
-    }
-    if (this.current !== undefined && now >= endOf(this.current)) {
-      wipeEpoch(this.current);
-      this.current = undefined;
+    while (this.epochs.length > 0 && now >= this.deadline()) {
+      const { cookieKey, ephemeral } = this.epochs.shift()!;
+      sodium.sodium_memzero(cookieKey);
+      sodium.sodium_memzero(ephemeral.secretKey);
     }
   }
 
   /** Zeroes all epochs at once. */
   wipe(): void {
-    if (this.previous !== undefined) wipeEpoch(this.previous);
-    if (this.current !== undefined) wipeEpoch(this.current);
-    this.previous = this.current = undefined;
+    this.timeout(Infinity);
   }
 
   /** When the next epoch has to be zeroed. */
   deadline(): number {
-    if (this.previous !== undefined) return endOf(this.previous);
-    return this.current === undefined ? Infinity : endOf(this.current);
+    return this.epochs.length === 0 ? Infinity : this.epochs[0]!.createdAt + EPOCH_MS + EPOCH_GRACE_MS;
   }
 
   private create(now: number): CookieEpoch {
@@ -91,23 +76,4 @@ export class CookieEpochs {
     this.nextNumber = (number + 1) & 0xff;
     return { number, cookieKey, ephemeral, createdAt: now };
   }
-}
-
-/** The cookie for a Hello from this address. Recomputed, not remembered, when the OkBoss echoes it. */
-export function makeCookie(
-  epoch: CookieEpoch,
-  address: Uint8Array,
-  sentAt: Uint8Array,
-  helloMac: Uint8Array,
-): Uint8Array {
-  return cookieMac(epoch.cookieKey, address.subarray(0, ADDRESS_BYTES), Uint8Array.of(epoch.number), sentAt, helloMac);
-}
-
-function endOf(epoch: CookieEpoch): number {
-  return epoch.createdAt + EPOCH_MS + EPOCH_GRACE_MS;
-}
-
-function wipeEpoch(epoch: CookieEpoch): void {
-  sodium.sodium_memzero(epoch.cookieKey);
-  sodium.sodium_memzero(epoch.ephemeral.secretKey);
 }

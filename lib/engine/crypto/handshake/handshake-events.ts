@@ -1,6 +1,26 @@
 import type { Endpoint } from '../../base/endpoint.js';
 import type { NodeId } from '../../base/node-id.js';
+import type { RandomFill } from '../../base/random.js';
+import type { Keyring } from '../keyring.js';
+import type { SessionTable } from '../session-table.js';
 import type { Session, SessionRole } from '../session.js';
+
+export interface HandshakeOptions {
+  readonly nodeId: NodeId;
+  readonly keyring: Keyring;
+  readonly sessions: SessionTable;
+  readonly random: RandomFill;
+  /** Unix time, ms. Used only for the clock skew limit. */
+  readonly wallClock: () => number;
+  /** Clock skew limit for Hellos, ms. 0 disables it, and the wall clock is then neither read nor sent. */
+  readonly timeLockMs: number;
+  /** Returns the payload for the peer, at most 1,000 bytes. It is sent encrypted and authenticated. */
+  readonly payload: () => Uint8Array;
+  /** Whether the node is already a peer, which ends a dial without an expected id. Default: false. */
+  readonly isPeer?: (id: NodeId) => boolean;
+  /** Whether a dial without an expected id may connect to this node at this endpoint. Default: true. */
+  readonly isVouchedFor?: (id: NodeId, endpoint: Endpoint) => boolean;
+}
 
 /** Why a datagram that matched no session was dropped. Each has a counter in `Handshakes.drops`. */
 export const HANDSHAKE_DROPS = [

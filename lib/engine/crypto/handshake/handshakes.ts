@@ -1,7 +1,6 @@
 import type { Endpoint } from '../../base/endpoint.js';
 import type { NodeId } from '../../base/node-id.js';
-import type { RandomFill } from '../../base/random.js';
-import type { Keyring, PreSharedKey } from '../keyring.js';
+import type { Keyring } from '../keyring.js';
 import type { SessionTable } from '../session-table.js';
 import {
   ENVELOPE_NONCE_BYTES,
@@ -15,49 +14,16 @@ import {
   HANDSHAKE_DROPS,
   type HandshakeDrop,
   type HandshakeEvent,
+  type HandshakeOptions,
   type HandshakeTransmit,
 } from './handshake-events.js';
-import {
-  decodeGoTeam,
-  decodeHello,
-  decodeOhai,
-  decodeOkBoss,
-  GOTEAM,
-  HELLO,
-  OHAI,
-  OKBOSS,
-} from './handshake-messages.js';
+import { decodeGoTeam, decodeHello, decodeOhai, decodeOkBoss } from './handshake-messages.js';
 import { HandshakeOutbox } from './handshake-outbox.js';
 import { Initiator } from './initiator.js';
 import { Responder } from './responder.js';
 
-export type {
-  DialResult,
-  HandshakeDrop,
-  HandshakeEvent,
-  HandshakeFailure,
-  HandshakeTransmit,
-} from './handshake-events.js';
-
 /** Min time between warning events of one kind, so that unauthenticated senders cannot flood the log. */
 export const WARNING_INTERVAL_MS = 10_000;
-
-interface HandshakeOptions {
-  readonly nodeId: NodeId;
-  readonly keyring: Keyring;
-  readonly sessions: SessionTable;
-  readonly random: RandomFill;
-  /** Unix time, ms. Used only for the clock skew limit. */
-  readonly wallClock: () => number;
-  /** Clock skew limit for Hellos, ms. 0 disables it, and the wall clock is then neither read nor sent. */
-  readonly timeLockMs: number;
-  /** Returns the payload for the peer, at most 1,000 bytes. It is sent encrypted and authenticated. */
-  readonly payload: () => Uint8Array;
-  /** Whether the node is already a peer, which ends a dial without an expected id. Default: false. */
-  readonly isPeer?: (id: NodeId) => boolean;
-  /** Whether a dial without an expected id may connect to this node at this endpoint. Default: true. */
-  readonly isVouchedFor?: (id: NodeId, endpoint: Endpoint) => boolean;
-}
 
 /** Runs a node's handshakes (Hello, Ohai, OkBoss, GoTeam), as both initiator and responder. */
 export class Handshakes {
@@ -79,8 +45,8 @@ export class Handshakes {
     this.keyring = options.keyring;
     this.sessions = options.sessions;
     this.sessions.setKeyring(options.keyring);
-    this.initiator = new Initiator({ ...options, outbox: this.outbox });
-    this.responder = new Responder({ ...options, prologue: options.keyring.prologue, outbox: this.outbox });
+    this.initiator = new Initiator(options, this.outbox);
+    this.responder = new Responder(options, this.outbox);
   }
 
   /** Starts a handshake. With `expectedId`, answers from other nodes are rejected. */
@@ -149,33 +115,13 @@ export class Handshakes {
     const key = openEnvelope(datagram, body, this.keyring.keys);
     if (key === undefined) return 'undecryptable';
     const nonce = datagram.subarray(0, ENVELOPE_NONCE_BYTES);
-    switch (body[0]) {
-      case HELLO:
-        return this.receiveHello(now, from, body, key, nonce);
-      case OHAI: {
-        const ohai = decodeOhai(body);
-        return ohai === undefined ? 'malformed' : this.initiator.receiveOhai(now, ohai, key);
-      }
-      case OKBOSS: {
-        const okBoss = decodeOkBoss(body);
-        return okBoss === undefined ? 'malformed' : this.responder.receiveOkBoss(now, from, okBoss, key, nonce);
-      }
-      case GOTEAM: {
-        const goTeam = decodeGoTeam(body);
-        return goTeam === undefined ? 'malformed' : this.initiator.receiveGoTeam(now, goTeam, key, nonce);
-      }
-      default:
-        return 'malformed';
-    }
-  }
-
-  private receiveHello(
-    now: number,
-    from: Endpoint,
-    body: Uint8Array,
-    key: PreSharedKey,
-    nonce: Uint8Array,
-  ): HandshakeDrop | undefined {
+    // Each decoder refuses the other types by their first byte.
+    const ohai = decodeOhai(body);
+    if (ohai !== undefined) return this.initiator.receiveOhai(now, ohai, key);
+    const okBoss = decodeOkBoss(body);
+    if (okBoss !== undefined) return this.responder.receiveOkBoss(now, from, okBoss, key, nonce);
+    const goTeam = decodeGoTeam(body);
+    if (goTeam !== undefined) return this.initiator.receiveGoTeam(now, goTeam, key, nonce);
     const hello = decodeHello(body);
     if (hello === undefined) return 'malformed';
     const drop = this.responder.receiveHello(now, from, hello, key, nonce);

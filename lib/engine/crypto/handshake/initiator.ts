@@ -1,13 +1,12 @@
 import { readUint32 } from '../../base/byte-order.js';
 import { type Endpoint, formatEndpoint } from '../../base/endpoint.js';
 import type { NodeId } from '../../base/node-id.js';
-import { type RandomFill, randomUnit } from '../../base/random.js';
+import { randomUnit } from '../../base/random.js';
 import sodium from '../../base/sodium.cjs';
 import { goTeamKey, handshakeSecret, helloMac, ohaiMac, okBossKey, transcriptHash } from '../key-schedule.js';
 import type { Keyring, PreSharedKey } from '../keyring.js';
-import type { SessionTable } from '../session-table.js';
 import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
-import type { DialResult, HandshakeDrop, HandshakeFailure } from './handshake-events.js';
+import type { DialResult, HandshakeDrop, HandshakeFailure, HandshakeOptions } from './handshake-events.js';
 import {
   encodeCore,
   encodeHello,
@@ -49,23 +48,8 @@ const REDIAL_AFTER_MS = 5_000;
 /** Addresses remembered. When that many were dialled in 5 s, further dials are refused rather than forgotten. */
 export const MAX_RECENT_DIALS = 4_096;
 
-interface InitiatorOptions {
-  readonly nodeId: NodeId;
-  readonly keyring: Keyring;
-  readonly sessions: SessionTable;
-  readonly random: RandomFill;
-  readonly wallClock: () => number;
-  /** Clock skew limit, ms. 0 disables it, and Hellos then carry timestamp 0. */
-  readonly timeLockMs: number;
-  readonly payload: () => Uint8Array;
-  readonly isPeer?: (id: NodeId) => boolean;
-  readonly isVouchedFor?: (id: NodeId, endpoint: Endpoint) => boolean;
-  readonly outbox: HandshakeOutbox;
-}
-
 /** The side that dials. A packet that fails any check leaves the handshake as it was: the first good one wins. */
 export class Initiator {
-  private readonly options: InitiatorOptions;
   private keyring: Keyring;
   private readonly byAddress = new Map<string, PendingHandshake>();
   private readonly byIndex = new Map<number, PendingHandshake>();
@@ -73,8 +57,10 @@ export class Initiator {
   private soonest = Infinity;
   private soonestIsStale = false;
 
-  constructor(options: InitiatorOptions) {
-    this.options = options;
+  constructor(
+    private readonly options: HandshakeOptions,
+    private readonly outbox: HandshakeOutbox,
+  ) {
     this.keyring = options.keyring;
   }
 
@@ -118,8 +104,7 @@ export class Initiator {
     }
     if (!this.accepts(pending, ohai.nodeId)) {
       const { to: endpoint, expectedId, failure } = pending;
-      if (failure !== 'wrong_id')
-        this.options.outbox.emit({ type: 'other_answered', endpoint, id: ohai.nodeId, expectedId });
+      if (failure !== 'wrong_id') this.outbox.emit({ type: 'other_answered', endpoint, id: ohai.nodeId, expectedId });
       pending.failure = 'wrong_id';
       return 'wrong_id';
     }
@@ -181,7 +166,7 @@ export class Initiator {
       return 'table_full';
     }
     this.forget(pending);
-    this.options.outbox.emit({ type: 'established', session, endpoint: pending.to, payload, role: 'initiator' });
+    this.outbox.emit({ type: 'established', session, endpoint: pending.to, payload, role: 'initiator' });
     return undefined;
   }
 
@@ -219,10 +204,7 @@ export class Initiator {
 
   /** Aborts all dials without emitting events. */
   wipe(): void {
-    for (const pending of this.byAddress.values()) {
-      this.abandonAttempt(pending);
-      this.forget(pending);
-    }
+    for (const pending of this.byAddress.values()) this.forget(pending);
   }
 
   private accepts({ expectedId, to }: PendingHandshake, id: NodeId): boolean {
@@ -238,9 +220,8 @@ export class Initiator {
   }
 
   private endKnown(pending: PendingHandshake, id: NodeId): undefined {
-    this.abandonAttempt(pending);
     this.forget(pending);
-    this.options.outbox.emit({ type: 'known', endpoint: pending.to, id });
+    this.outbox.emit({ type: 'known', endpoint: pending.to, id });
   }
 
   /**
@@ -310,17 +291,17 @@ export class Initiator {
   }
 
   private sendHello(now: number, pending: PendingHandshake): void {
-    const { random, outbox } = this.options;
+    const { random } = this.options;
     random(paddingByte);
     const envelope = startEnvelope(HELLO_BYTES + (paddingByte[0]! & MAX_EXTRA_PADDING_BYTES), random);
     encodeHello(envelope.body, pending.core, pending.mac);
-    outbox.transmit({ to: pending.to, datagram: sealEnvelope(envelope, pending.key) });
+    this.outbox.transmit({ to: pending.to, datagram: sealEnvelope(envelope, pending.key) });
     pending.hellos++;
     this.scheduleResend(now, pending);
   }
 
   private sendOkBoss(now: number, pending: PendingHandshake): void {
-    this.options.outbox.transmit({ to: pending.to, datagram: pending.okBoss });
+    this.outbox.transmit({ to: pending.to, datagram: pending.okBoss });
     // The answer to a quick resend may be that to the first copy.
     if (pending.quickResends === 0 || pending.delay > RESEND_AFTER_MS) pending.okBossSentAt = now;
     this.scheduleResend(now, pending);
@@ -342,9 +323,8 @@ export class Initiator {
   }
 
   private fail(pending: PendingHandshake, reason: HandshakeFailure): void {
-    this.abandonAttempt(pending);
     this.forget(pending);
-    this.options.outbox.emit({ type: 'failed', endpoint: pending.to, expectedId: pending.expectedId, reason });
+    this.outbox.emit({ type: 'failed', endpoint: pending.to, expectedId: pending.expectedId, reason });
   }
 
   private abandonAttempt(pending: PendingHandshake): void {
@@ -354,8 +334,7 @@ export class Initiator {
   }
 
   private forget(pending: PendingHandshake): void {
-    pending.wipe();
-    this.byIndex.delete(pending.index);
+    this.abandonAttempt(pending);
     this.byAddress.delete(pending.address);
     this.soonestIsStale = true;
   }
@@ -377,7 +356,10 @@ export class RecentDials {
 
   /** Undefined when the address may be dialled. */
   refuse(now: number, address: string): 'too_soon' | 'full' | undefined {
-    this.forgetOld(now);
+    for (const [old, at] of this.dialledAt) {
+      if (now < at + REDIAL_AFTER_MS) break;
+      this.dialledAt.delete(old);
+    }
     if (this.dialledAt.has(address)) return 'too_soon';
     return this.dialledAt.size >= MAX_RECENT_DIALS ? 'full' : undefined;
   }
@@ -386,12 +368,5 @@ export class RecentDials {
     // The oldest come first: an address that is dialled again moves to the end.
     this.dialledAt.delete(address);
     this.dialledAt.set(address, now);
-  }
-
-  private forgetOld(now: number): void {
-    for (const [address, dialledAt] of this.dialledAt) {
-      if (now < dialledAt + REDIAL_AFTER_MS) return;
-      this.dialledAt.delete(address);
-    }
   }
 }

@@ -14,18 +14,14 @@ const PREFIX_BURST = 5;
 /** Max prefixes tracked. Evicting the oldest resets its burst, but the global limit still applies. */
 export const MAX_PREFIXES = 1_024;
 
-type OhaiLimit = 'rate_limited' | 'prefix_limited';
-
 /** Decides whether another Hello is answered. Only Hellos that hold the pre-shared key come this far. */
 export class OhaiLimits {
-  private total: TokenBucket | undefined;
-  private unrestricted: TokenBucket | undefined;
+  private readonly total = new TokenBucket(MAX_OHAIS_PER_SECOND, MAX_OHAIS_PER_SECOND);
+  private readonly unrestricted = new TokenBucket(UNRESTRICTED_OHAIS_PER_SECOND, UNRESTRICTED_OHAIS_PER_SECOND);
   private readonly prefixes = new Map<string, TokenBucket>();
 
   /** Undefined when the Ohai may be sent. */
-  refuse(now: number, address: Uint8Array): OhaiLimit | undefined {
-    this.total ??= new TokenBucket(MAX_OHAIS_PER_SECOND, MAX_OHAIS_PER_SECOND, now);
-    this.unrestricted ??= new TokenBucket(UNRESTRICTED_OHAIS_PER_SECOND, UNRESTRICTED_OHAIS_PER_SECOND, now);
+  refuse(now: number, address: Uint8Array): 'rate_limited' | 'prefix_limited' | undefined {
     if (!this.unrestricted.take(now) && !this.prefixBucket(now, address).take(now)) return 'prefix_limited';
     return this.total.take(now) ? undefined : 'rate_limited';
   }
@@ -34,12 +30,7 @@ export class OhaiLimits {
     const prefix = addressPrefix(address);
     let bucket = this.prefixes.get(prefix);
     if (bucket === undefined) {
-      if (this.prefixes.size >= MAX_PREFIXES) {
-        for (const oldest of this.prefixes.keys()) {
-          this.prefixes.delete(oldest);
-          break;
-        }
-      }
+      if (this.prefixes.size >= MAX_PREFIXES) this.prefixes.delete(this.prefixes.keys().next().value!);
       bucket = new TokenBucket(PREFIX_OHAIS_PER_SECOND, PREFIX_BURST, now);
       this.prefixes.set(prefix, bucket);
     }

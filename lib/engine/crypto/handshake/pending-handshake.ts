@@ -12,11 +12,8 @@ export const CLOCK_SET_MS = 5_000;
 
 /** A handshake that we began: waiting for an Ohai, then for a GoTeam. Holds secrets, so it is wiped when it ends. */
 export class PendingHandshake {
-  readonly to: Endpoint;
   /** The endpoint as a map key. */
   readonly address: string;
-  readonly expectedId: NodeId | undefined;
-  key: PreSharedKey;
   step: 'hello_sent' | 'okboss_sent' = 'hello_sent';
 
   /** Our receive index, signed Hello core, its MAC and ephemeral secret. New ones for every new Hello. */
@@ -49,11 +46,12 @@ export class PendingHandshake {
   /** The reason to report if the dial fails. */
   failure: HandshakeFailure = 'no_answer';
 
-  constructor(to: Endpoint, expectedId: NodeId | undefined, key: PreSharedKey) {
-    this.to = to;
+  constructor(
+    readonly to: Endpoint,
+    readonly expectedId: NodeId | undefined,
+    public key: PreSharedKey,
+  ) {
     this.address = formatEndpoint(to);
-    this.expectedId = expectedId;
-    this.key = key;
   }
 
   get deadline(): number {

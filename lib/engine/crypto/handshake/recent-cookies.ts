@@ -31,12 +31,7 @@ export class RecentCookies {
 
   add(now: number, cookie: Uint8Array, session: Session, goTeam: Uint8Array): void {
     this.timeout(now);
-    if (this.entries.size >= MAX_RECENT_COOKIES) {
-      for (const oldest of this.entries.keys()) {
-        this.entries.delete(oldest);
-        break;
-      }
-    }
+    if (this.entries.size >= MAX_RECENT_COOKIES) this.entries.delete(this.entries.keys().next().value!);
     this.entries.set(toHex(cookie), { session, goTeam, expiresAt: now + RECENT_COOKIE_MS, resends: 0 });
   }
 

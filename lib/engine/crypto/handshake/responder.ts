@@ -1,16 +1,22 @@
 import { ADDRESS_BYTES, writeAddress } from '../../base/address-bytes.js';
 import { writeUint64 } from '../../base/byte-order.js';
 import type { Endpoint } from '../../base/endpoint.js';
-import type { NodeId } from '../../base/node-id.js';
-import { type RandomFill, randomUnit } from '../../base/random.js';
+import { randomUnit } from '../../base/random.js';
 import sodium from '../../base/sodium.cjs';
-import { goTeamKey, handshakeSecret, helloMac, ohaiMac, okBossKey, transcriptHash } from '../key-schedule.js';
+import {
+  cookieMac,
+  goTeamKey,
+  handshakeSecret,
+  helloMac,
+  ohaiMac,
+  okBossKey,
+  transcriptHash,
+} from '../key-schedule.js';
 import type { PreSharedKey } from '../keyring.js';
-import type { SessionTable } from '../session-table.js';
 import { AnsweredHellos } from './answered-hellos.js';
-import { COOKIE_LIFETIME_MS, type CookieEpoch, CookieEpochs, makeCookie } from './cookie.js';
+import { COOKIE_LIFETIME_MS, type CookieEpoch, CookieEpochs } from './cookie.js';
 import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope } from './envelope.js';
-import type { HandshakeDrop } from './handshake-events.js';
+import type { HandshakeDrop, HandshakeOptions } from './handshake-events.js';
 import {
   encodeGoTeam,
   encodeOhai,
@@ -29,24 +35,11 @@ import { MAX_GOTEAM_RESENDS, RecentCookies } from './recent-cookies.js';
 import { createSession, uint32Bytes } from './session-keys.js';
 import { sharedSecret, X25519_BYTES } from './x25519.js';
 
-interface ResponderOptions {
-  readonly nodeId: NodeId;
-  readonly prologue: Uint8Array;
-  readonly sessions: SessionTable;
-  readonly random: RandomFill;
-  readonly wallClock: () => number;
-  /** Clock skew limit for Hellos, ms. 0 disables it, and the wall clock is then never read. */
-  readonly timeLockMs: number;
-  readonly payload: () => Uint8Array;
-  readonly outbox: HandshakeOutbox;
-}
-
 /** The dialled side. Keeps no handshake state until an OkBoss has proved both address and key. */
 export class Responder {
   /** How far the last Hello dropped as `clock_skew` was off. */
   lastSkewMs = 0;
 
-  private readonly options: ResponderOptions;
   private readonly epochs: CookieEpochs;
   private readonly limits = new OhaiLimits();
   private readonly answered = new AnsweredHellos();
@@ -54,8 +47,10 @@ export class Responder {
   private readonly address = new Uint8Array(ADDRESS_BYTES);
   private readonly sentAt = new Uint8Array(8);
 
-  constructor(options: ResponderOptions) {
-    this.options = options;
+  constructor(
+    private readonly options: HandshakeOptions,
+    private readonly outbox: HandshakeOutbox,
+  ) {
     this.epochs = new CookieEpochs(options.random);
   }
 
@@ -78,11 +73,11 @@ export class Responder {
     this.answered.add(nonce, this.address);
     const epoch = this.epochs.issue(now);
     writeUint64(this.sentAt, 0, Math.floor(now));
-    const cookie = makeCookie(epoch, this.address, this.sentAt, hello.mac);
+    const cookie = this.makeCookie(epoch, this.sentAt, hello.mac);
     const signed = this.signedOhai(epoch, hello.index, this.sentAt, cookie);
     const envelope = startEnvelope(OHAI_BYTES, this.options.random);
     encodeOhai(envelope.body, signed, ohaiMac(key.mac, hello.mac, signed));
-    this.options.outbox.transmit({ to: from, datagram: sealEnvelope(envelope, key) });
+    this.outbox.transmit({ to: from, datagram: sealEnvelope(envelope, key) });
     return undefined;
   }
 
@@ -101,7 +96,7 @@ export class Responder {
     if (!writeAddress(from, this.address)) return 'bad_address';
     const { core } = okBoss;
     const mac = helloMac(key.mac, core.bytes);
-    const cookie = makeCookie(epoch, this.address, okBoss.sentAtBytes, mac);
+    const cookie = this.makeCookie(epoch, okBoss.sentAtBytes, mac);
     if (!sodium.sodium_memcmp(okBoss.cookie, cookie)) return 'bad_cookie';
     // From here on: the sender holds the key, and packets to its address reach it.
     const recent = this.recent.find(now, cookie);
@@ -110,7 +105,7 @@ export class Responder {
       if (recent.resends >= MAX_GOTEAM_RESENDS) return 'resend_limited';
       recent.resends++;
       this.options.sessions.renew(recent.session, now);
-      this.options.outbox.transmit({ to: from, datagram: recent.goTeam });
+      this.outbox.transmit({ to: from, datagram: recent.goTeam });
       return undefined;
     }
     if (!this.options.sessions.hasCapacity(core.nodeId)) return 'table_full';
@@ -120,7 +115,7 @@ export class Responder {
     const shared = new Uint8Array(X25519_BYTES);
     if (!sharedSecret(shared, epoch.ephemeral.secretKey, core.ephemeral)) return 'low_order';
     const signed = this.signedOhai(epoch, core.index, okBoss.sentAtBytes, cookie);
-    const transcript = transcriptHash(this.options.prologue, core.bytes, mac, signed);
+    const transcript = transcriptHash(this.options.keyring.prologue, core.bytes, mac, signed);
     const secret = handshakeSecret(key.mix, shared, transcript);
     sodium.sodium_memzero(shared);
     const boxKey = okBossKey(secret);
@@ -154,7 +149,7 @@ export class Responder {
     payload: Uint8Array,
     ourPayload: Uint8Array,
   ): HandshakeDrop | undefined {
-    const { sessions, random, outbox } = this.options;
+    const { sessions, random } = this.options;
     // Fresh for every accepted OkBoss: without it a replay would make the same keys again.
     const responderRandom = new Uint8Array(RESPONDER_RANDOM_BYTES);
     random(responderRandom);
@@ -182,9 +177,14 @@ export class Responder {
     sodium.sodium_memzero(boxKey);
     const datagram = sealEnvelope(envelope, key);
     this.recent.add(now, okBoss.cookie, session, datagram);
-    outbox.transmit({ to: from, datagram });
-    outbox.emit({ type: 'established', session, endpoint: from, payload, role: 'responder' });
+    this.outbox.transmit({ to: from, datagram });
+    this.outbox.emit({ type: 'established', session, endpoint: from, payload, role: 'responder' });
     return undefined;
+  }
+
+  /** The cookie for a Hello from `address`. Recomputed, not remembered, when the OkBoss echoes it. */
+  private makeCookie(epoch: CookieEpoch, sentAt: Uint8Array, mac: Uint8Array): Uint8Array {
+    return cookieMac(epoch.cookieKey, this.address, Uint8Array.of(epoch.number), sentAt, mac);
   }
 
   private signedOhai(epoch: CookieEpoch, index: number, sentAt: Uint8Array, cookie: Uint8Array): Uint8Array {

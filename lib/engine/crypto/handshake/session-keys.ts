@@ -1,46 +1,31 @@
 import { writeUint32 } from '../../base/byte-order.js';
 import { toHex } from '../../base/hex.js';
-import type { NodeId } from '../../base/node-id.js';
 import sodium from '../../base/sodium.cjs';
 import { sessionIdentifier, trafficBlock } from '../key-schedule.js';
-import type { PreSharedKey } from '../keyring.js';
-import { Session, type SessionRole } from '../session.js';
+import { Session, type SessionSecrets } from '../session.js';
 
 /** What both sides know once the GoTeam is made or opened. */
-interface SessionAgreement {
-  readonly role: SessionRole;
+interface SessionAgreement extends Omit<SessionSecrets, 'index' | 'remoteIndex' | 'id' | 'sendBlock' | 'receiveBlock'> {
   readonly secret: Uint8Array;
   readonly responderRandom: Uint8Array;
   readonly initiatorIndex: number;
   readonly responderIndex: number;
-  readonly remoteId: NodeId;
-  readonly key: PreSharedKey;
-  readonly createdAt: number;
-  /** See `SessionSecrets`. */
-  readonly answeredAfterMs: number;
-  readonly jitter: number;
 }
 
 /** Makes the session of one side: what the initiator sends with, the responder receives with. */
-export function createSession(agreement: SessionAgreement): Session {
-  const { role, secret, responderRandom } = agreement;
+export function createSession({ secret, responderRandom, ...agreement }: SessionAgreement): Session {
   const responderIndex = uint32Bytes(agreement.responderIndex);
   const initiatorIndex = uint32Bytes(agreement.initiatorIndex);
   const toResponder = trafficBlock(secret, 'i2r', responderRandom, responderIndex, initiatorIndex);
   const toInitiator = trafficBlock(secret, 'r2i', responderRandom, responderIndex, initiatorIndex);
-  const initiates = role === 'initiator';
+  const initiates = agreement.role === 'initiator';
   const session = new Session({
-    role,
+    ...agreement,
     index: initiates ? agreement.initiatorIndex : agreement.responderIndex,
     remoteIndex: initiates ? agreement.responderIndex : agreement.initiatorIndex,
-    remoteId: agreement.remoteId,
-    key: agreement.key,
     id: toHex(sessionIdentifier(secret, responderRandom)),
     sendBlock: initiates ? toResponder : toInitiator,
     receiveBlock: initiates ? toInitiator : toResponder,
-    createdAt: agreement.createdAt,
-    answeredAfterMs: agreement.answeredAfterMs,
-    jitter: agreement.jitter,
   });
   sodium.sodium_memzero(toResponder);
   sodium.sodium_memzero(toInitiator);

@@ -1,15 +1,13 @@
 /** Allows `rate` operations per second, and `burst` at once. */
 export class TokenBucket {
   private tokens: number;
-  private updatedAt: number;
 
   constructor(
     private readonly rate: number,
     private readonly burst: number,
-    now: number,
+    private updatedAt = -Infinity,
   ) {
     this.tokens = burst;
-    this.updatedAt = now;
   }
 
   /** Takes tokens if there are enough. */
