@@ -13,8 +13,8 @@ interface Attachment {
 export class ClientConnection {
   /** Messages that have not reached the node yet: they wait for the connection or for an async serializer. */
   readonly preparing = new InFlight();
+  isConnected = false;
   private current: Attachment | undefined;
-  private connected = false;
   private endStatus: (() => void) | undefined;
 
   /**
@@ -26,10 +26,6 @@ export class ClientConnection {
     private readonly status$: ReplaySubject<GwyhStatus>,
     readonly connect: () => Promise<void>,
   ) {}
-
-  get isConnected(): boolean {
-    return this.connected;
-  }
 
   get node(): GwyhNode {
     return (this.current ?? this.attach()).node;
@@ -50,12 +46,12 @@ export class ClientConnection {
   }
 
   markConnected(): void {
-    this.connected = true;
+    this.isConnected = true;
     this.endStatus ??= followStatus(this.node, this.status$);
   }
 
   disconnect(): void {
-    this.connected = false;
+    this.isConnected = false;
     this.endStatus?.();
     this.endStatus = undefined;
   }

@@ -25,7 +25,7 @@ const ACCEPTED_EMIT: Observable<void> = of(undefined);
 /** Encodes a client's events, passes them to the node in call order, and reports what became of each. */
 export class EventSender {
   readonly counters = { emitsAccepted: 0, emitsFailed: 0, emitsLost: 0 };
-  private readonly lost: ThrottledWarning;
+  readonly lost: ThrottledWarning;
   /** Accepted emits that only pause the sender share one promise, and so can share its Observable. */
   private followed: { readonly sending: Promise<void>; readonly result: Observable<unknown> } | undefined;
   /** Emits that wait for the connection. While there are any, later ones queue up behind them. */
@@ -45,10 +45,6 @@ export class EventSender {
     if (sending !== ACCEPTED && sending !== this.followed?.sending) return this.follow<TResult>(pattern, sending);
     this.counters.emitsAccepted++;
     return (sending === ACCEPTED ? ACCEPTED_EMIT : this.followed!.result) as Observable<TResult>;
-  }
-
-  flushWarnings(): void {
-    this.lost.flush();
   }
 
   /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
@@ -75,12 +71,12 @@ export class EventSender {
     // As for requests, a serializer does not affect routing to queue groups.
     const route = String(this.encoder.normalizePattern(plain.pattern));
     const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
-    const transmit = (packet: Packet) =>
+    const transmit = ({ pattern, data, metadata }: Packet) =>
       this.transmit(
         route,
-        this.encoder.encode(packet.pattern, packet.data, packet.metadata),
+        this.encoder.encode(pattern, data, metadata),
         options,
-        this.encoder.routeOf(packet.pattern, 'emit'),
+        this.encoder.routeOf(pattern, 'emit'),
       );
     if (!isPromise(serialized)) return transmit(serialized);
     const serializing = Promise.resolve(serialized);

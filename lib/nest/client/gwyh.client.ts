@@ -216,7 +216,7 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
 
   /** @internal */
   flushWarnings(): void {
-    this.events.flushWarnings();
+    this.events.lost.flush();
   }
 
   /** Adds a listener for `missed`, membership or readiness events. Returns a function that removes it. */

@@ -22,26 +22,15 @@ export class MessageEncoder {
     metadata: EventMetadata | undefined,
     action: 'emit' | 'send' = 'emit',
   ): Uint8Array {
-    return this.payloads.encodeMessage(
-      this.routeOf(pattern, action),
-      data,
-      metadata,
-      this.connection.node.maxMessageBytes,
-      action,
-    );
+    const route = this.routeOf(pattern, action);
+    return this.payloads.encodeMessage(route, data, metadata, this.connection.node.maxMessageBytes, action);
   }
 
   routeOf(pattern: unknown, action: 'emit' | 'send'): string {
     const route: unknown =
       pattern === null || pattern === undefined ? pattern : this.normalizePattern(pattern as string);
-    if (typeof route !== 'string')
-      throw new GwyhEncodeError(
-        String(route),
-        'the pattern must be a string, a number or an object',
-        undefined,
-        action,
-      );
-    return route;
+    if (typeof route === 'string') return route;
+    throw new GwyhEncodeError(String(route), 'the pattern must be a string, a number or an object', undefined, action);
   }
 }
 

@@ -70,12 +70,8 @@ export function writeEvent(
   rules: WriteRules = STRICT,
 ): Uint8Array {
   if (metadata !== undefined && !isMetadata(metadata)) {
-    throw new GwyhEncodeError(
-      pattern,
-      'headers and metadata must be a plain object with string values',
-      undefined,
-      action,
-    );
+    const problem = 'headers and metadata must be a plain object with string values';
+    throw new GwyhEncodeError(pattern, problem, undefined, action);
   }
   try {
     return writer.event(pattern, data, metadata, maxBytes, rules);
@@ -107,7 +103,7 @@ export function readData(): unknown {
 
 /** Skips what a later version may add: headers that are not strings, and elements after the metadata. */
 export function readMetadata(): EventMetadata | undefined {
-  reader.skipUnknownTypes();
+  reader.skipsUnknownTypes = true;
   const metadata = elements > 2 ? reader.value() : undefined;
   if (elements <= 3 && !reader.atEnd) throw new RangeError('unexpected bytes follow the event');
   if (metadata === undefined || metadata === null) return undefined;

@@ -38,10 +38,11 @@ export class EventReader {
   structureBytes = 0;
   /** While this is set, it collects the objects that a reply marks as errors. */
   errors: object[] | undefined;
+  /** Until the next reset, an unknown extension type reads as undefined instead of throwing. */
+  skipsUnknownTypes = false;
   private position = 0;
   private end: number;
   private isLarge = false;
-  private skipsUnknownTypes = false;
 
   constructor(private bytes: Uint8Array) {
     this.end = bytes.length;
@@ -55,11 +56,6 @@ export class EventReader {
     this.structureBytes = 0;
     this.isLarge = end - start > LARGE_EVENT_BYTES;
     this.skipsUnknownTypes = false;
-  }
-
-  /** Until the next reset, an unknown extension type reads as undefined instead of throwing. */
-  skipUnknownTypes(): void {
-    this.skipsUnknownTypes = true;
   }
 
   get atEnd(): boolean {
@@ -134,16 +130,6 @@ export class EventReader {
         return this.copied(4).getInt32(0);
       case 0xd3:
         return numberIfExact(this.copied(8).getBigInt64(0));
-      case 0xd4:
-        return this.extension(1, depth);
-      case 0xd5:
-        return this.extension(2, depth);
-      case 0xd6:
-        return this.extension(4, depth);
-      case 0xd7:
-        return this.extension(8, depth);
-      case 0xd8:
-        return this.extension(16, depth);
       case 0xd9:
         return this.string(this.uint8());
       case 0xda:
@@ -163,6 +149,8 @@ export class EventReader {
         return object;
       }
       default:
+        // fixext: 1, 2, 4, 8 or 16 bytes.
+        if (head >= 0xd4 && head <= 0xd8) return this.extension(1 << (head - 0xd4), depth);
         throw new RangeError(`no MessagePack type starts with 0x${head.toString(16)}`);
     }
   }

@@ -134,7 +134,7 @@ export class EventWriter {
       case 'undefined':
         return this.byte(0xc0);
       case 'bigint':
-        return this.extended(EventExtension.BigInt, bigIntToBytes(value));
+        return this.binary(bigIntToBytes(value), EventExtension.BigInt);
       case 'object':
         return value === null ? this.byte(0xc0) : this.object(value, depth);
       default:
@@ -248,7 +248,7 @@ export class EventWriter {
   /** Instances of a class, and plain objects of another realm. */
   private instance(value: object, depth: number): void {
     if (types.isUint8Array(value)) {
-      return Buffer.isBuffer(value) ? this.extended(EventExtension.Buffer, value) : this.binary(value);
+      return this.binary(value, Buffer.isBuffer(value) ? EventExtension.Buffer : undefined);
     }
     if (types.isDate(value)) return this.date(value.getTime());
     // Spares DTOs the native calls below.
@@ -330,21 +330,18 @@ export class EventWriter {
 
   private text(text: string): void {
     const { length } = text;
-    if (length < SHORT_TEXT) {
-      this.reserve(1 + 3 * length);
-      const start = this.position;
-      const { bytes } = this;
-      let at = start + 1;
-      for (let i = 0; i < length; i++) {
-        const code = text.charCodeAt(i);
-        if (code > 0x7f) return this.longText(text);
-        bytes[at++] = code;
-      }
-      bytes[start] = 0xa0 | length;
-      this.position = at;
-      return;
+    if (length >= SHORT_TEXT) return this.longText(text);
+    this.reserve(1 + 3 * length);
+    const start = this.position;
+    const { bytes } = this;
+    let at = start + 1;
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      if (code > 0x7f) return this.longText(text);
+      bytes[at++] = code;
     }
-    this.longText(text);
+    bytes[start] = 0xa0 | length;
+    this.position = at;
   }
 
   private longText(text: string): void {
@@ -360,18 +357,12 @@ export class EventWriter {
     this.position += length;
   }
 
-  private binary(value: Uint8Array): void {
-    this.checkSize(value.length);
-    this.reserve(MAX_HEADER_BYTES + value.length);
-    this.lengthHeader(value.length, 0xc4, 0xc5, 0xc6);
-    this.bytes.set(value, this.position);
-    this.position += value.length;
-  }
-
-  private extended(type: number, body: Uint8Array): void {
+  /** Writes an extension, or without a type a plain binary. */
+  private binary(body: Uint8Array, type?: number): void {
     this.checkSize(body.length);
     this.reserve(MAX_HEADER_BYTES + body.length);
-    this.extension(type, body.length);
+    if (type === undefined) this.lengthHeader(body.length, 0xc4, 0xc5, 0xc6);
+    else this.extension(type, body.length);
     this.bytes.set(body, this.position);
     this.position += body.length;
   }
@@ -394,8 +385,7 @@ export class EventWriter {
     }
     this.extension(EventExtension.Timestamp, 12);
     this.uint32(nanoseconds);
-    this.view.setBigInt64(this.position, BigInt(seconds));
-    this.position += 8;
+    this.int64(seconds);
   }
 
   private number(value: number): void {
@@ -404,49 +394,21 @@ export class EventWriter {
       this.byte(0xcb);
       this.view.setFloat64(this.position, value);
       this.position += 8;
-    } else if (value >= 0) this.positive(value);
-    else this.negative(value);
-  }
-
-  private positive(value: number): void {
-    if (value < 0x80) return this.byte(value);
-    if (value < 0x1_0000_0000) return this.lengthHeader(value, 0xcc, 0xcd, 0xce);
-    this.byte(0xcf);
-    this.uint32(Math.floor(value / 0x1_0000_0000));
-    this.uint32(value >>> 0);
-  }
-
-  private negative(value: number): void {
-    if (value >= -0x20) return this.byte(value & 0xff);
-    if (value >= -0x80) {
-      this.byte(0xd0);
-      this.byte(value & 0xff);
-    } else if (value >= -0x8000) {
-      this.byte(0xd1);
-      this.view.setInt16(this.position, value);
-      this.position += 2;
-    } else if (value >= -0x8000_0000) {
-      this.byte(0xd2);
-      this.view.setInt32(this.position, value);
-      this.position += 4;
-    } else {
-      this.byte(0xd3);
-      this.view.setBigInt64(this.position, BigInt(value));
-      this.position += 8;
-    }
+    } else if (value >= -0x20 && value < 0x80) this.byte(value & 0xff);
+    else if (value >= 0x1_0000_0000 || value < -0x8000_0000) {
+      this.byte(value > 0 ? 0xcf : 0xd3);
+      this.int64(value);
+    } else if (value > 0) this.lengthHeader(value, 0xcc, 0xcd, 0xce);
+    else if (value >= -0x80) this.integer(0xd0, 1, value);
+    else if (value >= -0x8000) this.integer(0xd1, 2, value);
+    else this.integer(0xd2, 4, value);
   }
 
   private array(length: number, isLongForm = false): void {
     this.reserve(MAX_HEADER_BYTES);
     if (length < 16 && !isLongForm) this.byte(0x90 | length);
-    else if (length < 0x1_0000) {
-      this.byte(0xdc);
-      this.view.setUint16(this.position, length);
-      this.position += 2;
-    } else {
-      this.byte(0xdd);
-      this.uint32(length);
-    }
+    else if (length < 0x1_0000) this.integer(0xdc, 2, length);
+    else this.integer(0xdd, 4, length);
   }
 
   /** The head of an extension: a fixed size has a byte of its own, 1, 2, 4, 8 or 16. */
@@ -460,17 +422,20 @@ export class EventWriter {
 
   /** A byte that says how long the number is that follows it, 1, 2 or 4 bytes. */
   private lengthHeader(length: number, one: number, two: number, four: number): void {
-    if (length < 0x100) {
-      this.byte(one);
-      this.byte(length);
-    } else if (length < 0x1_0000) {
-      this.byte(two);
-      this.view.setUint16(this.position, length);
-      this.position += 2;
-    } else {
-      this.byte(four);
-      this.uint32(length);
-    }
+    if (length < 0x100) this.integer(one, 1, length);
+    else if (length < 0x1_0000) this.integer(two, 2, length);
+    else this.integer(four, 4, length);
+  }
+
+  /** Requires reserved room. A negative value is written in two's complement. */
+  private integer(head: number, size: 1 | 2 | 4, value: number): void {
+    this.bytes[this.position++] = head;
+    for (let shift = 8 * size - 8; shift >= 0; shift -= 8) this.bytes[this.position++] = value >> shift;
+  }
+
+  private int64(value: number): void {
+    this.uint32(Math.floor(value / 0x1_0000_0000));
+    this.uint32(value >>> 0);
   }
 
   private uint32(value: number): void {
