@@ -68,6 +68,10 @@ class Scenario {
     }
   }
 
+  async untilReady() {
+    while (!this.active.every(({ node }) => node.isReady)) await this.traffic(1_000);
+  }
+
   async stop(instance) {
     instance.state = 'stopping';
     void instance.stop().then(() => (instance.state = 'stopped'));
@@ -182,13 +186,14 @@ export function testRandomGroups(seeds: number[]) {
 
   it.each(seeds)('a rolling restart loses, repeats and reorders no group event, seed %i', async seed => {
     const scenario = await startScenario(seed);
+    await scenario.untilReady();
     for (const instance of scenario.active.slice(0, 4)) {
       const startsFirst = scenario.pick([true, false]);
       if (startsFirst) await scenario.add(instance.group);
       await scenario.stop(instance);
       if (!startsFirst) await scenario.add(instance.group);
       await scenario.traffic(1_000);
-      while (!scenario.active.every(({ node }) => node.isReady)) await scenario.traffic(1_000);
+      await scenario.untilReady();
     }
     const { emitted, ...rest } = await scenario.verify();
     expect(emitted).toBeGreaterThan(50);
