@@ -123,7 +123,8 @@ export class Call implements Waiter {
 
   errorOf(failure: Failure, member = this.query.member ?? this.excluded?.at(-1)): Error {
     // The other failures promise that no handler ran.
-    return failureError(this.host.parts, this.query, this.lostAttempts > 0 ? 'lost' : failure, member);
+    const isLost = this.lostAttempts > 0 && failure !== 'unjoined';
+    return failureError(this.host.parts, this.query, isLost ? 'lost' : failure, member);
   }
 
   /** The call was sent to a member, or waits for one. It counts once, for the service that was asked last. */
