@@ -29,7 +29,10 @@ async function measure(members: number) {
   await hosts.pass(100);
   expect(sum(busy.map(({ got }) => got.length))).toBe(60_000);
   expect(sum(bystanders.map(({ node }) => node.metrics().segmentsReceived))).toBe(0);
-  const worstRatio = Math.max(...bystanders.map((_, i) => loaded[6 + i] / Math.max(...idle.map(each => each[6 + i]))));
+  // Among hundreds, some member is by chance not measured in any idle period.
+  const meanIdle = sum(idle.flat()) / idle.flat().length;
+  const idleOf = i => Math.max(meanIdle, ...idle.map(each => each[i]));
+  const worstRatio = Math.max(...bystanders.map((_, i) => loaded[6 + i] / idleOf(6 + i)));
   return { worstRatio, bytesPerEvent: (sum(loaded) - sum(idle.flat()) / idle.length) / 30_000 };
 }
 
