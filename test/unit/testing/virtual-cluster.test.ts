@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { EngineEvent } from '../../../lib/engine/context/engine-event.js';
+import * as invariants from '../../support/engine/invariants.js';
 import { startCluster, VirtualCluster, type VirtualNode } from '../../support/engine/virtual-cluster.js';
 
 it('nodes record broadcasts and other events separately', () => {
@@ -49,14 +50,15 @@ it.each([
   const cluster = new VirtualCluster({ checkEvery });
   const node = cluster.add();
   if (checkEvery !== 0) while (!isCheckedNow(node));
-  const check = vi.spyOn(node.engine, 'check');
+  const check = vi.spyOn(invariants, 'checkEngine');
   for (let input = 0; input < 3; input++) node.afterInput();
   expect(check).toHaveBeenCalledTimes(checks);
+  check.mockRestore();
 });
 
 /** Gives it an input; returns whether its invariants were asserted after it. */
 function isCheckedNow(node: VirtualNode): boolean {
-  const check = vi.spyOn(node.engine, 'check');
+  const check = vi.spyOn(invariants, 'checkEngine');
   node.afterInput();
   const isCalled = check.mock.calls.length > 0;
   check.mockRestore();
