@@ -80,7 +80,7 @@ export class Route {
   private relayMs = Infinity;
   /** Rises when the relay's copy arrives first, and falls when it does not. Round trips also include the member's pauses. */
   private lead = 0;
-  /** The lower of the last two round trips, since one may include a pause of either process. */
+  /** The lower of the last two round trips, since one may include a pause at either end. */
   private directMs: number | undefined;
   private lastMs = Infinity;
   private measuredAt = -Infinity;
