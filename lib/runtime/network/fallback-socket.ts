@@ -122,9 +122,8 @@ export class FallbackSocket implements DatagramSocket {
     this.logger.log(
       `Node ${formatEndpoint(socket.address)} moved to ${formatEndpoint(next.address)}, which became free.`,
     );
-    const cancel = network.schedule(network.now() + FORWARDING_MS, () => void this.closeFormer());
+    this.cancelNext = network.schedule(network.now() + FORWARDING_MS, () => void this.closeFormer());
     this.closeFormer = () => {
-      cancel();
       this.closeFormer = () => Promise.resolve();
       return socket.close();
     };

@@ -31,6 +31,9 @@ const CONTROL_BYTES = 64;
 /** The largest UDP payload, and the most that the kernel joins. */
 const MESSAGE_BYTES = 65_536;
 
+/** Reads per turn of the event loop, as many as `dgram` does. */
+const READS_AT_ONCE = 32;
+
 /** The functions return -1 on failure, and `errno()` then has the reason. */
 export interface Libc {
   socket(domain: number, type: number, protocol: number): number;
@@ -42,9 +45,10 @@ export interface Libc {
   sendto(fd: number, bytes: Uint8Array, length: number, flags: number, to: Uint8Array, toLength: number): number;
   /** `sendmsg()` with `UDP_SEGMENT`. The size is set per call, because on the socket it would outlast a fallback. */
   sendSegments(fd: number, bytes: Uint8Array, segmentBytes: number, to: Uint8Array): number;
-  /** `recvmmsg()`. The results are valid until the next call with the same `Inbox`. */
-  receive(fd: number, inbox: Inbox, flags: number): number;
-  createInbox(size: number): Inbox;
+  /** `recvmmsg()`. Returns how many messages of `inbox` it has filled. They are valid until the next call. */
+  receive(fd: number, flags: number): number;
+  /** Shared by the sockets of a process, because each read is copied out at once. */
+  readonly inbox: readonly ReceivedMessage[];
   /** Returns 1 on success. */
   inet_pton(family: number, text: string, address: Uint8Array): number;
   inet_ntop(family: number, address: Uint8Array, text: Uint8Array, length: number): string;
@@ -64,14 +68,6 @@ interface PollEvents {
 export interface Poll {
   start(events: PollEvents, callback: (status: number) => void): void;
   close(): void;
-}
-
-/** Memory that the kernel receives into. */
-export interface Inbox {
-  readonly headers: Uint8Array;
-  readonly messages: readonly ReceivedMessage[];
-  /** How many messages the last call filled. */
-  used: number;
 }
 
 export interface ReceivedMessage {
@@ -153,6 +149,12 @@ export async function openLibc(): Promise<Libc> {
     };
   }
 
+  const stride = koffi.sizeof(mmsghdr);
+  const headers = allocate(READS_AT_ONCE * stride);
+  const headerAt = (i: number): Uint8Array => headers.subarray(i * stride, (i + 1) * stride);
+  const inbox = Array.from({ length: READS_AT_ONCE }, (_, i) => createMessage(headerAt(i)));
+  let filled = 0;
+
   const outgoing = describe(allocate(koffi.sizeof(msghdr)), allocate(1));
   const outgoingIov = new DataView(outgoing.iov.buffer);
   const [baseAt, lengthAt] = [koffi.offsetof(iovec, 'base'), koffi.offsetof(iovec, 'length')];
@@ -183,15 +185,10 @@ export async function openLibc(): Promise<Libc> {
       segmentSize[0] = segmentBytes;
       return sendmsg(fd, outgoing.header, 0) as number;
     },
-    receive(fd, inbox, receiveFlags) {
-      for (let i = 0; i < inbox.used; i++) inbox.messages[i]!.reset();
-      return (inbox.used = recvmmsg(fd, inbox.headers, inbox.messages.length, receiveFlags, null) as number);
-    },
-    createInbox(size) {
-      const stride = koffi.sizeof(mmsghdr);
-      const headers = allocate(size * stride);
-      const headerAt = (i: number): Uint8Array => headers.subarray(i * stride, (i + 1) * stride);
-      return { headers, messages: Array.from({ length: size }, (_, i) => createMessage(headerAt(i))), used: 0 };
+    inbox,
+    receive(fd, receiveFlags) {
+      for (let i = 0; i < filled; i++) inbox[i]!.reset();
+      return (filled = recvmmsg(fd, headers, READS_AT_ONCE, receiveFlags, null) as number);
     },
   };
 }

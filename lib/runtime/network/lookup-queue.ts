@@ -20,29 +20,23 @@ export class LookupQueue {
   async resolve(host: string, signal?: AbortSignal): Promise<string[]> {
     signal?.throwIfAborted();
     const settled = new AbortController();
-    let cleanUp!: () => void;
-    try {
-      return await new Promise<string[]>((resolve, reject) => {
-        // Only the system may declare a name unknown: it has sources besides DNS and the hosts file.
-        const bypass = setTimeout(() => this.directLookup(host, settled.signal).then(resolve, () => {}), BYPASS_MS);
-        const job = (): Promise<void> => {
-          clearTimeout(bypass);
-          return this.systemLookup(host).then(resolve, reject);
-        };
-        const abort = (): void => reject(signal!.reason);
-        signal?.addEventListener('abort', abort);
-        cleanUp = () => {
-          clearTimeout(bypass);
-          this.waiting.delete(job);
-          signal?.removeEventListener('abort', abort);
-        };
-        this.waiting.add(job);
-        if (!this.isRunning) void this.run();
+    return new Promise<string[]>((resolve, reject) => {
+      // Only the system may declare a name unknown: it has sources besides DNS and the hosts file.
+      const bypass = setTimeout(() => this.directLookup(host, settled.signal).then(resolve, () => {}), BYPASS_MS);
+      const job = (): Promise<void> => {
+        clearTimeout(bypass);
+        return this.systemLookup(host).then(resolve, reject);
+      };
+      const abort = (): void => reject(signal!.reason);
+      signal?.addEventListener('abort', abort);
+      settled.signal.addEventListener('abort', () => {
+        clearTimeout(bypass);
+        this.waiting.delete(job);
+        signal?.removeEventListener('abort', abort);
       });
-    } finally {
-      cleanUp();
-      settled.abort();
-    }
+      this.waiting.add(job);
+      if (!this.isRunning) void this.run();
+    }).finally(() => settled.abort());
   }
 
   private async run(): Promise<void> {

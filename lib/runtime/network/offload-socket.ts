@@ -19,9 +19,6 @@ import { ownContext } from './own-context.js';
 import { SocketAddresses } from './socket-addresses.js';
 import { nextTick, setImmediate } from './system-timers.js';
 
-/** Reads per turn of the event loop, as many as `dgram` does. */
-const READS_AT_ONCE = 32;
-
 /**
  * Received datagrams share allocations, and each keeps its whole slab alive. So only small reads share one, and a run is
  * cut into slabs no larger than a datagram on loopback.
@@ -37,9 +34,6 @@ const REFUSALS = new Set(['EIO', 'EINVAL', 'ENOPROTOOPT', 'EOPNOTSUPP', 'ENOTSUP
 
 const READABLE = { readable: true, writable: false };
 const WRITABLE_TOO = { readable: true, writable: true };
-
-/** Shared by the sockets of a process, because each read is copied out at once. */
-let inbox: c.Inbox | undefined;
 
 interface Run {
   readonly to: Endpoint;
@@ -238,9 +232,8 @@ export class OffloadSocket implements DatagramSocket {
   /** A failure needs no handling: it is a pending ICMP error or an empty socket, and polling is level-triggered. */
   private read(flags: number, handle: (this: this, message: c.ReceivedMessage) => void): void {
     if (this.isClosed) return;
-    inbox ??= this.libc.createInbox(READS_AT_ONCE);
-    const count = this.libc.receive(this.fd, inbox, flags);
-    for (let i = 0; i < count && !this.isClosed; i++) handle.call(this, inbox.messages[i]!);
+    const count = this.libc.receive(this.fd, flags);
+    for (let i = 0; i < count && !this.isClosed; i++) handle.call(this, this.libc.inbox[i]!);
   }
 
   /** Hands out the datagrams of a read as views of slabs, with one copy per slab. */
