@@ -124,7 +124,7 @@ export class ConnectionSetup {
   private onEvent(event: HandshakeEvent, now: number): void {
     switch (event.type) {
       case 'established':
-        if (event.role === 'responder') this.unconfirmed.set(event.session, event);
+        if (event.session.role === 'responder') this.unconfirmed.set(event.session, event);
         else {
           this.establish(event.session, event.endpoint, event.payload, now);
           this.listener.addressProbed(event.endpoint, event.session.remoteId);

@@ -53,11 +53,6 @@ export class CookieEpochs {
     }
   }
 
-  /** Zeroes all epochs at once. */
-  wipe(): void {
-    this.timeout(Infinity);
-  }
-
   /** When the next epoch has to be zeroed. */
   deadline(): number {
     return this.epochs.length === 0 ? Infinity : this.epochs[0]!.createdAt + EPOCH_MS + EPOCH_GRACE_MS;

@@ -40,10 +40,6 @@ export function sealEnvelope(envelope: OpenEnvelope, key: PreSharedKey): Uint8Ar
   return envelope.datagram;
 }
 
-export function isHandshakeSize(length: number): boolean {
-  return length >= MIN_HANDSHAKE_DATAGRAM && length <= MAX_HANDSHAKE_DATAGRAM;
-}
-
 /** Opens a datagram of handshake size into `body` (its length less the overhead). Returns the key that fitted. */
 export function openEnvelope(
   datagram: Uint8Array,

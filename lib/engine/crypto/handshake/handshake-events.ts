@@ -3,7 +3,7 @@ import type { NodeId } from '../../base/node-id.js';
 import type { RandomFill } from '../../base/random.js';
 import type { Keyring } from '../keyring.js';
 import type { SessionTable } from '../session-table.js';
-import type { Session, SessionRole } from '../session.js';
+import type { Session } from '../session.js';
 
 export interface HandshakeOptions {
   readonly nodeId: NodeId;
@@ -78,34 +78,19 @@ export type HandshakeDrop = (typeof HANDSHAKE_DROPS)[number];
  */
 export type HandshakeFailure = 'no_answer' | 'self' | 'wrong_id' | 'table_full';
 
-export type HandshakeEvent =
+export type HandshakeEvent = Readonly<
   /** For the responder the session is not confirmed yet. */
-  | {
-      readonly type: 'established';
-      readonly session: Session;
-      readonly endpoint: Endpoint;
-      readonly payload: Uint8Array;
-      readonly role: SessionRole;
-    }
-  | {
-      readonly type: 'failed';
-      readonly endpoint: Endpoint;
-      readonly expectedId: NodeId | undefined;
-      readonly reason: HandshakeFailure;
-    }
+  | { type: 'established'; session: Session; endpoint: Endpoint; payload: Uint8Array }
+  | { type: 'failed'; endpoint: Endpoint; expectedId: NodeId | undefined; reason: HandshakeFailure }
   /** A dial without an expected id reached an existing peer. */
-  | { readonly type: 'known'; readonly endpoint: Endpoint; readonly id: NodeId }
+  | { type: 'known'; endpoint: Endpoint; id: NodeId }
   /** A node that the dial does not accept has answered. Emitted once; the dial goes on in case of a replay. */
-  | {
-      readonly type: 'other_answered';
-      readonly endpoint: Endpoint;
-      readonly id: NodeId;
-      readonly expectedId: NodeId | undefined;
-    }
+  | { type: 'other_answered'; endpoint: Endpoint; id: NodeId; expectedId: NodeId | undefined }
   /** No key opens a handshake-sized datagram. Emitted at most every 10 s. */
-  | { readonly type: 'undecryptable'; readonly endpoint: Endpoint }
+  | { type: 'undecryptable'; endpoint: Endpoint }
   /** An authentic Hello exceeded the clock skew limit. `skewMs` is remote minus local. Emitted at most every 10 s. */
-  | { readonly type: 'clock_skew'; readonly endpoint: Endpoint; readonly skewMs: number };
+  | { type: 'clock_skew'; endpoint: Endpoint; skewMs: number }
+>;
 
 export type DialResult = 'started' | 'pending' | 'too_soon' | 'full';
 

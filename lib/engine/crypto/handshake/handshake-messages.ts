@@ -88,9 +88,10 @@ export function encodeCore(index: number, timestamp: number, nodeId: NodeId, eph
   return core;
 }
 
-export function encodeHello(body: Uint8Array, core: Uint8Array, mac: Uint8Array): void {
-  body.set(core);
-  body.set(mac, CORE_BYTES);
+/** Writes a Hello or an Ohai: its signed part, then the MAC. */
+export function encodeSigned(body: Uint8Array, signed: Uint8Array, mac: Uint8Array): void {
+  body.set(signed);
+  body.set(mac, signed.length);
 }
 
 function decodeCore(bytes: Uint8Array): HelloCore | undefined {
@@ -130,11 +131,6 @@ export function encodeSignedOhai(
   signed.set(ephemeral, 32);
   signed.set(cookie, 64);
   return signed;
-}
-
-export function encodeOhai(body: Uint8Array, signed: Uint8Array, mac: Uint8Array): void {
-  body.set(signed);
-  body.set(mac, SIGNED_OHAI_BYTES);
 }
 
 export function decodeOhai(body: Uint8Array): Ohai | undefined {

@@ -9,8 +9,8 @@ export const MAX_OUTBOX = 1_024;
 export class HandshakeOutbox {
   /** Items dropped because the outbox was full. */
   overflowed = 0;
-  private readonly transmits: HandshakeTransmit[] = [];
-  private readonly events: HandshakeEvent[] = [];
+  readonly transmits: HandshakeTransmit[] = [];
+  readonly events: HandshakeEvent[] = [];
 
   transmit(transmit: HandshakeTransmit): void {
     if (this.transmits.length >= MAX_OUTBOX) this.overflowed++;
@@ -20,13 +20,5 @@ export class HandshakeOutbox {
   emit(event: HandshakeEvent): void {
     if (this.events.length >= MAX_OUTBOX) this.overflowed++;
     else this.events.push(event);
-  }
-
-  nextTransmit(): HandshakeTransmit | undefined {
-    return this.transmits.shift();
-  }
-
-  nextEvent(): HandshakeEvent | undefined {
-    return this.events.shift();
   }
 }

@@ -5,8 +5,8 @@ import type { SessionTable } from '../session-table.js';
 import {
   ENVELOPE_NONCE_BYTES,
   ENVELOPE_OVERHEAD,
-  isHandshakeSize,
   MAX_HANDSHAKE_DATAGRAM,
+  MIN_HANDSHAKE_DATAGRAM,
   openEnvelope,
 } from './envelope.js';
 import {
@@ -28,7 +28,7 @@ export const WARNING_INTERVAL_MS = 10_000;
 /** Runs a node's handshakes (Hello, Ohai, OkBoss, GoTeam), as both initiator and responder. */
 export class Handshakes {
   /** How many datagrams were dropped, by reason. */
-  readonly drops: Record<HandshakeDrop, number>;
+  readonly drops = Object.fromEntries(HANDSHAKE_DROPS.map(reason => [reason, 0])) as Record<HandshakeDrop, number>;
 
   private keyring: Keyring;
   private readonly sessions: SessionTable;
@@ -41,7 +41,6 @@ export class Handshakes {
 
   constructor(options: HandshakeOptions) {
     if (!NODE_ID.test(options.nodeId)) throw new RangeError('a node id is 32 lower-case hex digits');
-    this.drops = Object.fromEntries(HANDSHAKE_DROPS.map(reason => [reason, 0])) as Record<HandshakeDrop, number>;
     this.keyring = options.keyring;
     this.sessions = options.sessions;
     this.sessions.setKeyring(options.keyring);
@@ -88,11 +87,11 @@ export class Handshakes {
   }
 
   nextTransmit(): HandshakeTransmit | undefined {
-    return this.outbox.nextTransmit();
+    return this.outbox.transmits.shift();
   }
 
   nextEvent(): HandshakeEvent | undefined {
-    return this.outbox.nextEvent();
+    return this.outbox.events.shift();
   }
 
   /** Changes the accepted keys. Dials under a key that is gone begin again with the new primary. */
@@ -110,7 +109,7 @@ export class Handshakes {
   }
 
   private process(now: number, from: Endpoint, datagram: Uint8Array): HandshakeDrop | undefined {
-    if (!isHandshakeSize(datagram.length)) return 'bad_size';
+    if (datagram.length < MIN_HANDSHAKE_DATAGRAM || datagram.length > MAX_HANDSHAKE_DATAGRAM) return 'bad_size';
     const body = this.body.subarray(0, datagram.length - ENVELOPE_OVERHEAD);
     const key = openEnvelope(datagram, body, this.keyring.keys);
     if (key === undefined) return 'undecryptable';

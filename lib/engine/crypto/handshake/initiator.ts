@@ -9,8 +9,8 @@ import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope 
 import type { DialResult, HandshakeDrop, HandshakeFailure, HandshakeOptions } from './handshake-events.js';
 import {
   encodeCore,
-  encodeHello,
   encodeOkBoss,
+  encodeSigned,
   type GoTeam,
   GOTEAM_SECRET_BYTES,
   type Hello,
@@ -72,7 +72,7 @@ export class Initiator {
 
   /** @param roundTripMs the expected round trip, if a message waits for the session. */
   dial(now: number, to: Endpoint, expectedId: NodeId | undefined, roundTripMs = Infinity): DialResult {
-    const pending = new PendingHandshake(to, expectedId, this.keyring.primary);
+    const pending = new PendingHandshake(to, expectedId, this.keyring.primary, now + GIVE_UP_MS);
     pending.roundTripMs = roundTripMs;
     const former = this.byAddress.get(pending.address);
     if (former !== undefined && !isSuperseded(former, expectedId)) {
@@ -87,7 +87,7 @@ export class Initiator {
     if (former !== undefined) this.fail(former, 'wrong_id');
     this.dials.add(now, pending.address);
     this.byAddress.set(pending.address, pending);
-    this.begin(now, pending);
+    this.newHello(now, pending);
     return 'started';
   }
 
@@ -166,7 +166,7 @@ export class Initiator {
       return 'table_full';
     }
     this.forget(pending);
-    this.outbox.emit({ type: 'established', session, endpoint: pending.to, payload, role: 'initiator' });
+    this.outbox.emit({ type: 'established', session, endpoint: pending.to, payload });
     return undefined;
   }
 
@@ -252,14 +252,9 @@ export class Initiator {
    * Restarts with the primary key. Falling back to others would let an attacker force the oldest by dropping Hellos.
    */
   private usePrimary(now: number, pending: PendingHandshake): void {
-    this.abandonAttempt(pending);
     pending.key = this.keyring.primary;
-    this.begin(now, pending);
-  }
-
-  private begin(now: number, pending: PendingHandshake): void {
     pending.giveUpAt = now + GIVE_UP_MS;
-    this.newHello(now, pending);
+    this.restart(now, pending);
   }
 
   /** Whether the wall clock has jumped since the Hello was created, so that its timestamp may be rejected. */
@@ -294,7 +289,7 @@ export class Initiator {
     const { random } = this.options;
     random(paddingByte);
     const envelope = startEnvelope(HELLO_BYTES + (paddingByte[0]! & MAX_EXTRA_PADDING_BYTES), random);
-    encodeHello(envelope.body, pending.core, pending.mac);
+    encodeSigned(envelope.body, pending.core, pending.mac);
     this.outbox.transmit({ to: pending.to, datagram: sealEnvelope(envelope, pending.key) });
     pending.hellos++;
     this.scheduleResend(now, pending);

@@ -42,7 +42,6 @@ export class PendingHandshake {
   roundTripMs = Infinity;
   quickResends = 0;
   resendAt = 0;
-  giveUpAt = 0;
   /** The reason to report if the dial fails. */
   failure: HandshakeFailure = 'no_answer';
 
@@ -50,6 +49,7 @@ export class PendingHandshake {
     readonly to: Endpoint,
     readonly expectedId: NodeId | undefined,
     public key: PreSharedKey,
+    public giveUpAt: number,
   ) {
     this.address = formatEndpoint(to);
   }

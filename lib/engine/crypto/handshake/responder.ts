@@ -19,7 +19,7 @@ import { BOX_TAG_BYTES, openInnerBox, sealEnvelope, sealInnerBox, startEnvelope 
 import type { HandshakeDrop, HandshakeOptions } from './handshake-events.js';
 import {
   encodeGoTeam,
-  encodeOhai,
+  encodeSigned,
   encodeSignedOhai,
   GOTEAM_HEAD_BYTES,
   GOTEAM_SECRET_BYTES,
@@ -76,7 +76,7 @@ export class Responder {
     const cookie = this.makeCookie(epoch, this.sentAt, hello.mac);
     const signed = this.signedOhai(epoch, hello.index, this.sentAt, cookie);
     const envelope = startEnvelope(OHAI_BYTES, this.options.random);
-    encodeOhai(envelope.body, signed, ohaiMac(key.mac, hello.mac, signed));
+    encodeSigned(envelope.body, signed, ohaiMac(key.mac, hello.mac, signed));
     this.outbox.transmit({ to: from, datagram: sealEnvelope(envelope, key) });
     return undefined;
   }
@@ -137,7 +137,7 @@ export class Responder {
   }
 
   wipe(): void {
-    this.epochs.wipe();
+    this.epochs.timeout(Infinity);
   }
 
   private accept(
@@ -178,7 +178,7 @@ export class Responder {
     const datagram = sealEnvelope(envelope, key);
     this.recent.add(now, okBoss.cookie, session, datagram);
     this.outbox.transmit({ to: from, datagram });
-    this.outbox.emit({ type: 'established', session, endpoint: from, payload, role: 'responder' });
+    this.outbox.emit({ type: 'established', session, endpoint: from, payload });
     return undefined;
   }
 

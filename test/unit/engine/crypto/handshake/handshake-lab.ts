@@ -109,7 +109,7 @@ export class LabNode {
     }
     for (let event = this.handshakes.nextEvent(); event !== undefined; event = this.handshakes.nextEvent()) {
       this.events.push({ ...event, at: this.lab.now });
-      if (event.type === 'established' && event.role === 'initiator') this.send(event.session, event.endpoint);
+      if (event.type === 'established' && event.session.role === 'initiator') this.send(event.session, event.endpoint);
     }
     checkHandshakes(this.handshakes);
   }

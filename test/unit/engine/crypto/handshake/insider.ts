@@ -52,7 +52,7 @@ export function craftHello(
   const core = messages.encodeCore(fields.index ?? 99, fields.timestamp, fields.id, ephemeral);
   const mac = schedule.helloMac(key.mac, core);
   const body = new Uint8Array(messages.HELLO_BYTES);
-  messages.encodeHello(body, core, mac);
+  messages.encodeSigned(body, core, mac);
   return { core, mac, datagram: wrap(body, key) };
 }
 
@@ -66,7 +66,7 @@ export function craftOhai(
   const cookie = new Uint8Array(32).fill(9);
   const signed = messages.encodeSignedOhai(1, decoded.index, new Uint8Array(8), fields.id, fields.ephemeral, cookie);
   const body = new Uint8Array(messages.OHAI_BYTES);
-  messages.encodeOhai(body, signed, schedule.ohaiMac(key.mac, decoded.mac, signed));
+  messages.encodeSigned(body, signed, schedule.ohaiMac(key.mac, decoded.mac, signed));
   return wrap(body, key);
 }
 
