@@ -4,7 +4,7 @@ import type { Coordinator } from './coordinator.js';
 import type { Session } from './crypto/session.js';
 import { acceptResponse, answerChallenge } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
-import { BROADCAST_FRAMES, FIXED_ELEMENTS, Frame, KNOWN_FRAMES } from './wire/frame.js';
+import { BROADCAST_FRAMES, FIXED_ELEMENTS, Frame } from './wire/frame.js';
 import { MessagePackReader } from './wire/message-pack-reader.js';
 
 /** Parses decrypted packets and dispatches each frame to its handler. */
@@ -38,6 +38,7 @@ export class FrameDispatch {
       if (length < elements) reader.fail();
       if (reader.failed) break;
       isUnicast &&= type === Frame.unicastData || type === Frame.unicastAck;
+      // A handler that reads its frame to the end is followed by `continue`.
       switch (type) {
         case Frame.segment:
         case Frame.batch:
@@ -61,24 +62,24 @@ export class FrameDispatch {
           break;
         case Frame.membershipUpdates:
           membership.onUpdates(peer, reader, length, now);
-          break;
+          continue;
         case Frame.membersRequest:
           membership.onRequest(peer, reader);
           break;
         case Frame.membersPage:
           membership.onPage(peer, reader, length, now);
-          break;
+          continue;
         case Frame.ihave:
           dissemination.onIhave(peer, reader, length, now);
-          break;
+          continue;
         case Frame.marker:
           dissemination.onMarker(peer, reader, length, now);
-          break;
+          continue;
         case Frame.nack:
         case Frame.relayRequest: {
           const expired = dissemination.cacheServer.onNack(peer, reader, length, type === Frame.relayRequest, now);
           if (expired !== undefined) reconciliation.retransmissionFailed(peer, expired, now);
-          break;
+          continue;
         }
         case Frame.positions:
           reconciliation.onPositions(peer, reader, now);
@@ -128,8 +129,8 @@ export class FrameDispatch {
           reports.onReport(peer, reader, now);
           break;
       }
-      // Skip unknown frames and trailing elements, for forward compatibility.
-      if (type in FIXED_ELEMENTS || !KNOWN_FRAMES.has(type)) for (let i = elements; i < length; i++) reader.skip();
+      // Skip padding, unknown frames and trailing elements, for forward compatibility.
+      reader.skip(length - elements);
     }
     if (!isUnicast) dissemination.datagramRead(peer, now);
     // The sender left in this datagram. Remove any stream state that its later frames recreated.

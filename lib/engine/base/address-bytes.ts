@@ -1,3 +1,4 @@
+import { writeUint } from './byte-order.js';
 import type { Endpoint } from './endpoint.js';
 
 /** An address as the cookie covers it: 16 bytes of IPv6, IPv4 as `::ffff:a.b.c.d`, then the port in network order. */
@@ -8,8 +9,7 @@ export function writeAddress(endpoint: Endpoint, into: Uint8Array): boolean {
   const address = addressToBytes(endpoint.address);
   if (address === undefined) return false;
   into.set(address);
-  into[16] = (endpoint.port >>> 8) & 0xff;
-  into[17] = endpoint.port & 0xff;
+  writeUint(into, 16, 2, endpoint.port);
   return true;
 }
 
@@ -62,40 +62,20 @@ export function writeIpv4(text: string, into: Uint8Array, at: number): boolean {
   return parts === 4;
 }
 
-function writeIpv6(text: string, into: Uint8Array): boolean {
-  const halves = text.split('::');
-  if (halves.length > 2) return false;
-  const head = parseGroups(halves[0]!, halves.length === 1);
-  const tail = parseGroups(halves[1] ?? '', true);
-  if (head === undefined || tail === undefined) return false;
-  const length = head.length + tail.length;
-  // `::` stands for at least one group of zeros.
-  if (halves.length === 1 ? length !== 16 : length > 14) return false;
-  into.set(head, 0);
-  into.set(tail, 16 - tail.length);
-  return true;
+/** RFC 5952: lower case, no leading zeros, the longest run of two or more zero groups (the first of equals) as `::`. */
+export function canonicalIpv6(text: string): string | undefined {
+  const url = `http://[${text}]`;
+  return /^[\da-f:.]+$/i.test(text) && URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : undefined;
 }
 
-/** Bytes of `a:b:c`; the last group may be dotted IPv4 where the address ends with it. */
-function parseGroups(text: string, atEnd: boolean): number[] | undefined {
-  if (text === '') return [];
-  const bytes: number[] = [];
-  const groups = text.split(':');
-  if (groups.length > 8) return undefined;
-  for (const [position, group] of groups.entries()) {
-    if (atEnd && position === groups.length - 1 && group.includes('.')) {
-      const ipv4 = new Uint8Array(4);
-      if (!writeIpv4(group, ipv4, 0)) return undefined;
-      bytes.push(...ipv4);
-    } else {
-      if (!GROUP.test(group)) return undefined;
-      const value = Number.parseInt(group, 16);
-      bytes.push(value >>> 8, value & 0xff);
-    }
-  }
-  return bytes;
+function writeIpv6(text: string, into: Uint8Array): boolean {
+  const canonical = canonicalIpv6(text);
+  if (canonical === undefined) return false;
+  const [head = [], tail = []] = canonical.split('::').map(half => half.split(':').filter(Boolean));
+  const groups = [...head, ...Array<string>(8 - head.length - tail.length).fill('0'), ...tail];
+  groups.forEach((group, i) => writeUint(into, 2 * i, 2, Number.parseInt(group, 16)));
+  return true;
 }
 
 const ZERO = 0x30;
 const DOT = 0x2e;
-const GROUP = /^[0-9a-fA-F]{1,4}$/;

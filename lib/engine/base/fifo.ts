@@ -54,10 +54,7 @@ export class Fifo<T> {
   }
 
   private grow(): void {
-    const { ring, head } = this;
-    const larger: (T | undefined)[] = Array.from({ length: ring.length * 2 });
-    for (let i = 0; i < ring.length; i++) larger[i] = ring[(head + i) & (ring.length - 1)];
-    this.ring = larger;
+    this.ring = Array.from({ length: 2 * this.count }, (_, i) => this.at(i));
     this.head = 0;
   }
 }

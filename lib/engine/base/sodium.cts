@@ -13,9 +13,7 @@ interface Sodium {
   crypto_secretbox_detached(c: Uint8Array, mac: Uint8Array, m: Uint8Array, n: Uint8Array, k: Uint8Array): void;
   /** m is as long as c. False, with m untouched, on forgery. */
   crypto_secretbox_open_detached(m: Uint8Array, c: Uint8Array, mac: Uint8Array, n: Uint8Array, k: Uint8Array): boolean;
-  /** out is 16 to 64 bytes, k is 16 to 64 bytes. */
-  crypto_generichash(out: Uint8Array, input: Uint8Array, k?: Uint8Array): void;
-  /** The same over the concatenation of the parts. */
+  /** Hashes the concatenation of the parts. out is 16 to 64 bytes, k is 16 to 64 bytes. */
   crypto_generichash_batch(out: Uint8Array, parts: readonly Uint8Array[], k?: Uint8Array): void;
   /** SipHash-2-4: out is 8 bytes, k is 16 bytes. */
   crypto_shorthash(out: Uint8Array, input: Uint8Array, k: Uint8Array): void;

@@ -21,14 +21,9 @@ export class TimerHeap {
   set(timer: Timer, at: number): void {
     timer.at = Math.max(at, this.firedAt);
     timer.sequence = this.sequence++;
-    if (timer.position < 0) {
-      timer.position = this.heap.length;
-      this.heap.push(timer);
-      this.rise(timer);
-    } else {
-      this.rise(timer);
-      this.sink(timer);
-    }
+    if (timer.position < 0) timer.position = this.heap.push(timer) - 1;
+    else this.sink(timer);
+    this.rise(timer);
   }
 
   /** Sets the timer unless it is due earlier already. */

@@ -1,4 +1,4 @@
-import { addressToBytes, isMappedIpv4, writeIpv4 } from '../base/address-bytes.js';
+import { addressToBytes, canonicalIpv6, isMappedIpv4, writeIpv4 } from '../base/address-bytes.js';
 import { readUint, writeUint } from '../base/byte-order.js';
 import type { Endpoint } from '../base/endpoint.js';
 
@@ -44,8 +44,7 @@ function formatIpv4(bytes: Uint8Array): string {
   return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
 }
 
-/** RFC 5952: lower case, no leading zeros, the longest run of two or more zero groups (the first of equals) as `::`. */
 function formatIpv6(bytes: Uint8Array): string {
   const groups = Array.from({ length: 8 }, (_, i) => readUint(bytes, 2 * i, 2).toString(16));
-  return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
+  return canonicalIpv6(groups.join(':'))!;
 }

@@ -109,9 +109,6 @@ export const FIXED_ELEMENTS: Readonly<Record<number, number>> = {
   [Frame.progress]: 11,
 };
 
-/** Padding is skipped like an unknown frame. */
-export const KNOWN_FRAMES: ReadonlySet<number> = new Set(Object.values(Frame).filter(type => type !== Frame.padding));
-
 /** The frames that an observer skips. */
 export const BROADCAST_FRAMES: ReadonlySet<number> = new Set([
   Frame.segment,

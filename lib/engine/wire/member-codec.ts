@@ -2,7 +2,7 @@ import { MAX_INCARNATION, MAX_SUSPECTERS, MEMBER_STATES, type MemberRecord, NOBO
 import { NODE_ID_BYTES, type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import { decodeEndpoint, encodeEndpoint } from './endpoint-codec.js';
 import type { MessagePackReader } from './message-pack-reader.js';
-import type { MessagePackWriter } from './message-pack-writer.js';
+import type { Value } from './message-pack-writer.js';
 
 /** Longest zone name in bytes of UTF-8: long enough for cloud zone names, short enough to travel with every record. */
 export const MAX_ZONE_BYTES = 64;
@@ -23,15 +23,10 @@ export function recordBytes({ zone, suspectedBy = NOBODY }: MemberRecord): numbe
 }
 
 /** `[id, incarnation, state, endpoint or nil, zone, suspecter...]`. Only a suspect has suspecters, at least one. */
-export function writeMemberRecord(writer: MessagePackWriter, record: MemberRecord): void {
-  const suspectedBy = record.suspectedBy ?? NOBODY;
-  writer.array(ELEMENTS + suspectedBy.length);
-  writer.bytes(nodeIdToBytes(record.id));
-  writer.uint(record.incarnation);
-  writer.uint(MEMBER_STATES.indexOf(record.state));
-  writer.value(record.endpoint && encodeEndpoint(record.endpoint));
-  writer.text(record.zone);
-  for (const suspecter of suspectedBy) writer.bytes(nodeIdToBytes(suspecter));
+export function memberElements({ id, incarnation, state, endpoint, zone, suspectedBy = NOBODY }: MemberRecord): Value {
+  const address = endpoint && encodeEndpoint(endpoint);
+  const suspecters = suspectedBy.map(nodeIdToBytes);
+  return [nodeIdToBytes(id), incarnation, MEMBER_STATES.indexOf(state), address, zone, ...suspecters];
 }
 
 /**

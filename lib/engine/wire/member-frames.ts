@@ -2,7 +2,7 @@ import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { MemberRecord } from '../base/member.js';
 import { NODE_ID_BYTES, type NodeId, nodeIdToBytes } from '../base/node-id.js';
 import { Frame } from './frame.js';
-import { MAX_RECORD_BYTES, recordBytes, writeMemberRecord } from './member-codec.js';
+import { MAX_RECORD_BYTES, memberElements, recordBytes } from './member-codec.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
 
 /** Max records per frame. The array header takes at most three bytes. */
@@ -22,11 +22,7 @@ export function writeUpdates(
   const frames: Uint8Array[] = [];
   for (let from = 0; from < records.length;) {
     const count = countThatFit(records, from, maxBytes);
-    writer.reset();
-    writer.array(1 + count);
-    writer.uint(Frame.membershipUpdates);
-    for (let i = 0; i < count; i++) writeMemberRecord(writer, records[from + i]!);
-    frames.push(writer.take());
+    frames.push(writer.frame([Frame.membershipUpdates, ...records.slice(from, from + count).map(memberElements)]));
     from += count;
   }
   return frames;
@@ -48,16 +44,11 @@ export function writeMembersPage(
   own: MemberRecord | undefined,
   maxBytes = MAX_FRAME_BYTES,
 ): { frame: Uint8Array; end: number } {
-  const taken = own === undefined ? 0 : 1;
-  const end = position + countThatFit(live, position, maxBytes, taken);
-  writer.reset();
-  writer.array(2 + taken + end - position);
-  writer.uint(Frame.membersPage);
-  if (end < live.length) writer.bytes(nodeIdToBytes(live[end - 1]!.id));
-  else writer.nil();
-  if (own !== undefined) writeMemberRecord(writer, own);
-  for (let i = position; i < end; i++) writeMemberRecord(writer, live[i]!);
-  return { frame: writer.take(), end };
+  const first = own === undefined ? [] : [own];
+  const end = position + countThatFit(live, position, maxBytes, first.length);
+  const next = end < live.length ? nodeIdToBytes(live[end - 1]!.id) : undefined;
+  const records = first.concat(live.slice(position, end));
+  return { frame: writer.frame([Frame.membersPage, next, ...records.map(memberElements)]), end };
 }
 
 function countThatFit(records: readonly MemberRecord[], from: number, maxBytes: number, taken = 0): number {

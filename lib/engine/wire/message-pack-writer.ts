@@ -1,5 +1,5 @@
 /** Undefined stands for nil. */
-type Value = number | string | Uint8Array | undefined | readonly Value[];
+export type Value = number | string | Uint8Array | undefined | readonly Value[];
 
 /**
  * Writes MessagePack values one after the other. Only what frames are made of: arrays, unsigned integers, binary, text

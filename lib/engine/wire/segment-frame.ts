@@ -130,7 +130,6 @@ function placeSize({ sequence, index, count }: Readonly<Segment>): number {
 export function writeSegment(writer: MessagePackWriter, segment: Segment): void {
   writeHead(writer, segment, Frame.segment);
   writePlace(writer, segment);
-  writeZones(writer, segment.zones);
 }
 
 export function writeZones(writer: MessagePackWriter, zones: readonly string[] | undefined): void {
@@ -158,25 +157,22 @@ export function writeContinuation(writer: MessagePackWriter, segment: Segment): 
   writer.uint(segment.hops);
   writer.uint(segment.tag);
   writePlace(writer, segment);
-  writeZones(writer, segment.zones);
 }
 
-/** Writes the sequence, index, count and payload. */
+/** Writes the sequence, index, count, payload and zones. */
 function writePlace(writer: MessagePackWriter, segment: Segment): void {
   writer.uint(segment.sequence);
   writer.uint(segment.index);
   writer.uint(segment.count);
   writer.bytes(segment.payload);
+  writeZones(writer, segment.zones);
 }
 
 /** Reads what follows the type. False, and the reader has failed, when the frame is malformed. */
 export function readSegment(reader: MessagePackReader, length: number, segment: Segment): boolean {
   readHead(reader, segment);
   readPlace(reader, segment);
-  segment.zones = length > 8 && !reader.nil() ? readZones(reader) : undefined;
-  for (let i = 9; i < length; i++) reader.skip();
-  if (!isSane(segment) || length < 8) reader.fail();
-  return !reader.failed;
+  return readTail(reader, length - 8, segment);
 }
 
 /** Like `readSegment`, for a batch. */
@@ -190,10 +186,8 @@ export function readBatch(reader: MessagePackReader, length: number, segment: Se
   segment.payloadStart = reader.position;
   for (let i = 0; i < segment.span && !reader.failed; i++) reader.skipBytes();
   segment.payloadEnd = reader.position;
-  segment.zones = length > 6 && !reader.nil() ? readZones(reader) : undefined;
-  for (let i = 7; i < length; i++) reader.skip();
-  if (!isSane(segment) || segment.span < 2 || segment.span > MAX_BATCH_SPAN || length < 6) reader.fail();
-  return !reader.failed;
+  if (segment.span < 2 || segment.span > MAX_BATCH_SPAN) reader.fail();
+  return readTail(reader, length - 6, segment);
 }
 
 /** Like `readSegment`, for a marker, which is like a batch without payloads. */
@@ -203,10 +197,9 @@ export function readMarker(reader: MessagePackReader, length: number, segment: S
   segment.span = reader.uint();
   segment.index = 0;
   segment.count = 1;
-  segment.zones = readZones(reader);
-  for (let i = 7; i < length; i++) reader.skip();
+  readTail(reader, length - 6, segment);
   const hasSpan = segment.span >= 1 && segment.span <= MAX_MARKER_SPAN;
-  if (!isSane(segment) || !hasSpan || segment.last >= Number.MAX_SAFE_INTEGER || length < 7) reader.fail();
+  if (segment.zones === undefined || !hasSpan || segment.last >= Number.MAX_SAFE_INTEGER) reader.fail();
   return !reader.failed;
 }
 
@@ -215,10 +208,8 @@ export function readContinuation(reader: MessagePackReader, length: number, segm
   segment.hops = reader.uint();
   segment.tag = reader.uint();
   readPlace(reader, segment);
-  segment.zones = length > 7 && !reader.nil() ? readZones(reader) : undefined;
-  for (let i = 8; i < length; i++) reader.skip();
-  if (!isSane(segment) || segment.index === 0 || length < 7) reader.fail();
-  return !reader.failed;
+  if (segment.index === 0) reader.fail();
+  return readTail(reader, length - 7, segment);
 }
 
 function readHead(reader: MessagePackReader, segment: Segment): void {
@@ -241,16 +232,20 @@ function readPlace(reader: MessagePackReader, segment: Segment): void {
   segment.payloadStart = reader.position - payloadLength;
 }
 
-function isSane(segment: Segment): boolean {
-  return (
+/** Reads the optional elements, of which the zones come first, and checks the whole frame. */
+function readTail(reader: MessagePackReader, elements: number, segment: Segment): boolean {
+  segment.zones = elements > 0 && !reader.nil() ? readZones(reader) : undefined;
+  if (elements > 1) reader.skip(elements - 1);
+  const isSane =
     segment.hops <= MAX_HOPS &&
     segment.count >= 1 &&
     segment.count <= MAX_SEGMENT_COUNT &&
     segment.index < segment.count &&
     segment.sequence > segment.index &&
     // Beyond the safe integer range, loops over sequences would never end.
-    segment.sequence <= Number.MAX_SAFE_INTEGER - (segment.count - 1 - segment.index) - (segment.span - 1)
-  );
+    segment.sequence <= Number.MAX_SAFE_INTEGER - (segment.count - 1 - segment.index) - (segment.span - 1);
+  if (!isSane || elements < 0) reader.fail();
+  return !reader.failed;
 }
 
 /** Whether the frame header uses the shortest encoding, in which `hops` can be incremented in place. */

@@ -1,6 +1,6 @@
 import type { MemberRecord } from '../../../../lib/engine/base/member.js';
 import { randomNodeId } from '../../../../lib/engine/base/node-id.js';
-import { readMemberRecord, writeMemberRecord } from '../../../../lib/engine/wire/member-codec.js';
+import { memberElements, readMemberRecord } from '../../../../lib/engine/wire/member-codec.js';
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
@@ -61,7 +61,7 @@ function encodeRecords(): Uint8Array[] {
     const zone = REGIONS[i % REGIONS.length]!.name;
     const record: MemberRecord = { id: randomNodeId(random.fill), incarnation, state: 'up', endpoint, zone };
     writer.reset();
-    writeMemberRecord(writer, record);
+    writer.value(memberElements(record));
     return writer.take();
   });
 }

@@ -10,9 +10,9 @@ import {
 import {
   MAX_RECORD_BYTES,
   MAX_ZONE_BYTES,
+  memberElements,
   readMemberRecord,
   recordBytes,
-  writeMemberRecord,
 } from '../../../../lib/engine/wire/member-codec.js';
 import { MessagePackReader } from '../../../../lib/engine/wire/message-pack-reader.js';
 import { MessagePackWriter } from '../../../../lib/engine/wire/message-pack-writer.js';
@@ -31,7 +31,7 @@ const SUSPECT: MemberRecord = { ...RECORD, state: 'suspect', suspectedBy: ACCUSE
 
 function write(record: MemberRecord): Uint8Array {
   const writer = new MessagePackWriter(512);
-  writeMemberRecord(writer, record);
+  writer.value(memberElements(record));
   return writer.take();
 }
 
