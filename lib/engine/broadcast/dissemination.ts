@@ -219,7 +219,8 @@ export class Dissemination {
 
   /** Caches and queues the frame that the segmentation wrote last. */
   private originate(frame: Uint8Array, now: number): void {
-    const { segment, slab, end } = this.segmentation;
+    const { segment, writer } = this.segmentation;
+    const { slab, end } = writer!;
     const stream = this.streams.own;
     stream.window.addRange(segment.sequence, segment.last, now);
     this.recordSegment(segment, slab, end - frame.length, end, stream, now);
@@ -333,7 +334,7 @@ export class Dissemination {
     const wasRetransmitted = this.retransmission.arrived(stream, peer, sequence, wasKnown, now);
     if (isDetour && wasRetransmitted) this.failover.repaired(link, now);
     if (stream.scopes !== undefined) this.cacheServer.renewRelay(stream, peer, sequence, now);
-    if (isLarge) this.large.arrived(link);
+    if (isLarge) link.countFirstCopies(1);
     else this.tree.arrived(stream, link, last, wasRetransmitted, now, span);
     this.delivery.arrived(stream, segment, peer, plaintext, start, end, now);
   }

@@ -26,12 +26,8 @@ interface Reviewed {
 export function leastUseful<T extends Reviewed>(replaceable: readonly T[], feeds: readonly T[]): T | undefined {
   const judged = feeds.filter(feed => feed.timeliness.samples >= REVIEW_SAMPLES);
   if (judged.length < 3) return undefined;
-  const [worst, next] = judged.sort((a, b) => behindMs(b) - behindMs(a));
+  const [worst, next] = judged.sort((a, b) => b.timeliness.behindMs - a.timeliness.behindMs);
   if (!replaceable.includes(worst!)) return undefined;
-  const isClear = behindMs(worst!) >= behindMs(next!) * LATE_FACTOR && behindMs(worst!) >= behindMs(next!) + LATE_MS;
-  return isClear ? worst : undefined;
-}
-
-function behindMs(feed: Reviewed): number {
-  return feed.timeliness.behindMs;
+  const nextMs = next!.timeliness.behindMs;
+  return worst!.timeliness.behindMs >= Math.max(nextMs * LATE_FACTOR, nextMs + LATE_MS) ? worst : undefined;
 }

@@ -25,13 +25,8 @@ export interface IncompleteMessage extends Omit<LostMessage, 'origin'> {
   readonly zones: readonly string[] | undefined;
 }
 
-interface CompleteMessage {
-  /** Sequence of the first segment. */
-  readonly sequence: number;
-  readonly payload: Uint8Array;
-  readonly zones: readonly string[] | undefined;
-  readonly hops: number;
-}
+/** Has the sequence of its first segment. */
+type CompleteMessage = Pick<Segment, 'sequence' | 'payload' | 'zones' | 'hops'>;
 
 /** Puts messages of several segments together, within a bound of memory. */
 export class Reassembly {

@@ -9,9 +9,8 @@ const SLAB_BYTES = 16_384;
  * is FIFO, so its first frame shows which slabs are still in use.
  */
 export class SegmentSlabs {
-  /** In the order of their use, the next one being the oldest. */
+  /** In the order of their use, oldest first. */
   private slabs: ArrayBufferLike[] = [];
-  private next = 0;
 
   /** Takes the local stream's lane, and one outbox's capacity as the max bytes to retain. */
   constructor(
@@ -23,23 +22,17 @@ export class SegmentSlabs {
   /** A slab that no outbox needs any more. */
   take(): ArrayBufferLike {
     const { slabs } = this;
-    const oldest = slabs[this.next];
-    if (oldest !== undefined && this.isSent(oldest)) {
-      this.next = (this.next + 1) % slabs.length;
-      return oldest;
-    }
-    const slab = new ArrayBuffer(SLAB_BYTES);
+    const isFree = slabs.length > 0 && this.isSent(slabs[0]!);
+    const slab = isFree ? slabs[0]! : new ArrayBuffer(SLAB_BYTES);
     // At the limit, replace the oldest slab. It is garbage collected once its segments are sent.
-    const isFull = slabs.length * SLAB_BYTES >= this.maxBytes;
-    slabs.splice(this.next, isFull ? 1 : 0, slab);
-    this.next = (this.next + 1) % slabs.length;
+    if (isFree || slabs.length * SLAB_BYTES >= this.maxBytes) slabs.shift();
+    slabs.push(slab);
     return slab;
   }
 
   /** Gives the memory back. */
   clear(): void {
     this.slabs = [];
-    this.next = 0;
   }
 
   /** Whether no outbox holds a segment in the oldest slab. */

@@ -42,8 +42,8 @@ export class Segmentation {
   /** Max bytes in `payloads`. */
   private capacity = 0;
   private readonly slabs: SegmentSlabs;
-  /** Created on demand and released by `rest()`. */
-  private writer: MessagePackWriter | undefined;
+  /** Holds the last frame. Created on demand and released by `rest()`. */
+  writer: MessagePackWriter | undefined;
 
   constructor(
     context: EngineContext,
@@ -133,15 +133,6 @@ export class Segmentation {
     if (isFirst) writeSegment(writer, segment);
     else writeContinuation(writer, segment);
     return writer.take();
-  }
-
-  /** The slab that holds the last frame, up to `end`. */
-  get slab(): Uint8Array {
-    return this.writer!.slab;
-  }
-
-  get end(): number {
-    return this.writer!.end;
   }
 
   /** Nothing was sent for a while: gives the memory back. */

@@ -10,7 +10,7 @@ import { fittingRanges, readNack, REPAIR_SEGMENTS, writeNack } from '../../wire/
 import { MAX_MARKER_SPAN, segmentOf } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import type { OriginTable } from '../stream/origin-table.js';
-import { isQueued, queuedRangesOf, queuedRepairsOf } from '../stream/queued-segments.js';
+import { queuedFor, queuedRepairsOf } from '../stream/queued-segments.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
 import { isRelayedTo, isWithheld, RELAY_LEASE_MS } from '../stream/send-mode.js';
 import { mayHold } from './holder-selection.js';
@@ -62,10 +62,10 @@ export class CacheServer {
 
   /** Sends the cached segments from `first` on. The peer will NACK what is withheld or does not fit. */
   sendFrom(stream: OriginStream, peer: Peer, first: number, now: number): void {
-    const waiting = queuedRangesOf(stream, peer);
+    const isQueued = queuedFor(stream, peer);
     for (const frame of this.cache.from(stream, first)) {
       const scope = stream.scopes?.find(segmentOf(frame)!.sequence);
-      if (isQueued(frame, waiting) || isWithheld(stream, peer, scope?.zones, now)) continue;
+      if (isQueued(frame) || isWithheld(stream, peer, scope?.zones, now)) continue;
       if (!this.peers.send(peer, Priority.bulk, frame, stream.lane)) return;
       this.context.counters.segmentsSent++;
     }
@@ -81,7 +81,7 @@ export class CacheServer {
     const skipped: number[] = [];
     // Queued retransmissions count against the limit, so repeated NACKs cannot fill the outbox.
     let capacity = REPAIR_SEGMENTS - peer.outbox.waitingRepairs;
-    const waiting = queuedRangesOf(stream, peer);
+    const isQueued = queuedFor(stream, peer);
     const repairs = queuedRepairsOf(stream, peer);
     let marked = 0;
     for (let i = 0; i < ranges.length && capacity > 0; i += 2) {
@@ -94,7 +94,7 @@ export class CacheServer {
         const scope = stream.scopes?.find(sequence);
         const frame = isWithheld(stream, peer, scope?.zones, now) ? undefined : this.cache.get(stream, sequence);
         if (frame !== undefined) {
-          if (!isQueued(frame, waiting) && this.peers.send(peer, Priority.repair, frame, stream.lane))
+          if (!isQueued(frame) && this.peers.send(peer, Priority.repair, frame, stream.lane))
             this.context.counters.segmentsRepaired++;
         } else if (scope !== undefined) {
           if (sequence > marked) marked = this.sendMarker(stream, peer, scope, sequence);

@@ -281,15 +281,7 @@ export class BroadcastTree {
 
   /** Grafts the pruned link with the highest positive gain. */
   private graftLeader(pruned: readonly StreamLink[], now: number): void {
-    let leader: StreamLink | undefined;
-    let max = 0;
-    for (const link of pruned) {
-      const gain = graftGainMs(link);
-      if (gain > max) {
-        leader = link;
-        max = gain;
-      }
-    }
+    const [leader] = pruned.filter(link => graftGainMs(link) > 0).sort((a, b) => graftGainMs(b) - graftGainMs(a));
     if (leader !== undefined) this.graft(leader, now);
   }
 
@@ -326,12 +318,8 @@ export class BroadcastTree {
 
   private updateLazyPeers(stream: OriginStream, now: number): void {
     const pruned = this.treeLinks(stream).filter(link => !link.isEager);
-    for (const [link, mode] of chooseLazyPeers(
-      pruned,
-      stream.routing.choices,
-      stream.routing.repairedRatio,
-      this.context.options.random,
-    )) {
+    const { choices, repairedRatio } = stream.routing;
+    for (const [link, mode] of chooseLazyPeers(pruned, choices, repairedRatio, this.context.options.random)) {
       if (mode !== link.receiveMode) this.requestMode(link, mode, now);
     }
   }
@@ -339,12 +327,10 @@ export class BroadcastTree {
   /** Grafts the link with the least lag if no eager peer is left. */
   private ensureEagerPeer(stream: OriginStream, now: number): void {
     if (!stream.routing.hasModes) return;
-    let next: StreamLink | undefined;
-    for (const link of this.treeLinks(stream)) {
-      if (link.isEager) return;
-      if (next === undefined || behindMs(link) < behindMs(next)) next = link;
-    }
-    if (next !== undefined) this.graft(next, now);
+    const links = this.treeLinks(stream);
+    if (links.length === 0 || links.some(link => link.isEager)) return;
+    const next = links.reduce((a, b) => (behindMs(b) < behindMs(a) ? b : a));
+    this.graft(next, now);
   }
 
   /** Repeats a prune or graft that the peer does not follow, since the frame may have been lost. */

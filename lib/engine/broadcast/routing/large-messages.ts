@@ -96,11 +96,6 @@ export class LargeMessages {
     this.unclaimed = 0;
   }
 
-  /** The first copy of a segment of a large message. */
-  arrived(link: StreamLink): void {
-    link.countFirstCopies(1);
-  }
-
   /** Prunes a redundant eager peer, or repeats a prune that may have been lost. */
   duplicateReceived(stream: OriginStream, link: StreamLink, now: number): void {
     if (!link.isEager) return this.tree.repeatMode(link, now);

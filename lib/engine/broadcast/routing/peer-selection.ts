@@ -36,21 +36,12 @@ export function chooseEagerPeers(
   worthMs: number,
   max: number,
 ): number[] {
-  const firsts = slots.map(slot => earliest(times, slot));
-  const best = slots.map((_, i) => firsts[i]! + repairMs);
+  const best = slots.map(slot => earliest(times, slot) + repairMs);
   const chosen: number[] = [];
-  while (chosen.length < max) {
-    let leader = -1;
-    let leaderSaves = -Infinity;
-    for (let peer = 0; peer < times.length; peer++) {
-      if (chosen.includes(peer)) continue;
-      const saves = averageSaving(times[peer], slots, best);
-      if (saves > leaderSaves) {
-        leader = peer;
-        leaderSaves = saves;
-      }
-    }
-    if (leader < 0 || (chosen.length > 0 && leaderSaves < worthMs)) break;
+  while (chosen.length < Math.min(max, times.length)) {
+    const savings = times.map((peer, i) => (chosen.includes(i) ? -Infinity : averageSaving(peer, slots, best)));
+    const leader = savings.indexOf(Math.max(...savings));
+    if (chosen.length > 0 && savings[leader]! < worthMs) break;
     chosen.push(leader);
     for (let i = 0; i < slots.length; i++) {
       const at = times[leader]?.[slots[i]!] ?? NaN;

@@ -2,12 +2,10 @@ import type { EngineContext } from '../../context/engine-context.js';
 import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
-import { writeIhaves } from '../../wire/ihave-frame.js';
+import { type IhaveEntry, writeIhaves } from '../../wire/ihave-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 
-interface StreamStart {
-  readonly newest: number;
-  readonly newestAt: number;
+interface StreamStart extends IhaveEntry {
   /** When the position was first sent. */
   readonly sentAt: number;
 }
@@ -29,8 +27,8 @@ export class StreamStarts {
   /** Sends the position the first time that a peer becomes a link. */
   linked(peer: Peer, now: number): void {
     if (this.byPeer.has(peer)) return;
-    const { newest, newestAt } = this.own;
-    this.byPeer.set(peer, { newest, newestAt, sentAt: now });
+    const { idBytes, boot, newest, newestAt } = this.own;
+    this.byPeer.set(peer, { idBytes, boot, newest, newestAt, sentAt: now });
     this.send(peer, now);
   }
 
@@ -53,9 +51,7 @@ export class StreamStarts {
   private send(peer: Peer, now: number): void {
     const start = this.byPeer.get(peer);
     if (start === undefined) return;
-    const { idBytes, boot } = this.own;
-    const position = { idBytes, boot, ...start };
-    for (const frame of writeIhaves(this.context.writer, [position], now)) {
+    for (const frame of writeIhaves(this.context.writer, [start], now)) {
       this.peers.send(peer, Priority.control, frame);
     }
   }

@@ -17,18 +17,16 @@ interface QueuedRange {
 
 const NOTHING: QueuedRange = { from: Infinity, upTo: -Infinity };
 
-/** Small messages overtake long ones, so each kind has its own range. */
-interface QueuedRanges {
-  readonly small: QueuedRange;
-  readonly long: QueuedRange;
-}
-
-/** The ranges of this stream's segments that are queued for the peer, and so need not be sent again. */
-export function queuedRangesOf(stream: OriginStream, { outbox }: Peer): QueuedRanges {
-  const { lane } = stream;
-  return {
-    small: rangeOf(stream, outbox.framesIn(Priority.event, lane)),
-    long: rangeOf(stream, outbox.framesIn(Priority.bulk, lane)),
+/** Returns a test for the stream's frames that are now queued for the peer, and so need not be sent again. */
+export function queuedFor(stream: OriginStream, { outbox }: Peer): (frame: Uint8Array) => boolean {
+  // Small messages overtake long ones, so each kind has its own range.
+  const small = rangeOf(stream, outbox.framesIn(Priority.event, stream.lane));
+  const long = rangeOf(stream, outbox.framesIn(Priority.bulk, stream.lane));
+  return frame => {
+    if (small === NOTHING && long === NOTHING) return false;
+    const { sequence, count } = segmentOf(frame)!;
+    const { from, upTo } = count > 1 ? long : small;
+    return sequence >= from && sequence <= upTo;
   };
 }
 
@@ -40,14 +38,6 @@ export function queuedRepairsOf(stream: OriginStream, peer: Peer): ReadonlySet<n
     if (sequence !== undefined) sequences.add(sequence);
   });
   return sequences;
-}
-
-/** Whether the frame's segment is in the queued ranges. */
-export function isQueued(frame: Uint8Array, { small, long }: QueuedRanges): boolean {
-  if (small === NOTHING && long === NOTHING) return false;
-  const { sequence, count } = segmentOf(frame)!;
-  const { from, upTo } = count > 1 ? long : small;
-  return sequence >= from && sequence <= upTo;
 }
 
 /** Whether the stream's next segments wait in the queue of its source, so that other peers could only add copies. */

@@ -69,7 +69,12 @@ export class SegmentCache {
       this.store.set(bytes, place);
     }
     this.end = place + size;
-    this.append(stream, sequence, span, now, place, size);
+    const number = (this.oldest + this.count) | 0;
+    this.entries.set(number, stream, sequence, span, now, place, size);
+    this.count++;
+    this.length += span;
+    this.bytes += size;
+    for (let i = 0; i < span; i++) this.note(stream, sequence + i, number);
   }
 
   /** Records when sequences were skipped by a marker, which backfill and baselines need. `add()` may supply them later. */
@@ -182,22 +187,11 @@ export class SegmentCache {
     this.runEnd = end;
   }
 
-  private append(stream: OriginStream, sequence: number, span: number, now: number, place: number, size: number): void {
-    const number = (this.oldest + this.count) | 0;
-    this.entries.set(number, stream, sequence, span, now, place, size);
-    this.count++;
-    this.length += span;
-    this.bytes += size;
-    for (let i = 0; i < span; i++) this.note(stream, sequence + i, number);
-  }
-
   private note(stream: OriginStream, sequence: number, number: number): void {
     const index = (stream.cached ??= new SegmentIndex());
     index.held++;
-    for (;;) {
-      if (!this.isSlotTaken(index, stream, sequence) || !index.mayGrow) return index.note(sequence, number);
-      this.growIndex(index, stream);
-    }
+    while (this.isSlotTaken(index, stream, sequence) && index.mayGrow) this.growIndex(index, stream);
+    index.note(sequence, number);
   }
 
   /** Whether another cached segment needs the sequence's slot. An unused slot holds 0, which may be an entry too. */

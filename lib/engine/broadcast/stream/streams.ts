@@ -49,10 +49,6 @@ export class Streams {
     return this.table.get(id);
   }
 
-  ofPosition({ id }: StreamPosition): OriginStream | undefined {
-    return this.table.get(id);
-  }
-
   originOf(stream: OriginStream): BroadcastOrigin {
     return stream.originIn(this.members.get(stream.id)?.zone);
   }

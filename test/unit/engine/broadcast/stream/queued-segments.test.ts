@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { OriginStream } from '../../../../../lib/engine/broadcast/stream/origin-stream.js';
-import { isQueued, queuedRangesOf } from '../../../../../lib/engine/broadcast/stream/queued-segments.js';
+import { queuedFor } from '../../../../../lib/engine/broadcast/stream/queued-segments.js';
 import { Priority } from '../../../../../lib/engine/peers/outbox.js';
 import type { Peer } from '../../../../../lib/engine/peers/peer.js';
 import { Frame } from '../../../../../lib/engine/wire/frame.js';
@@ -26,26 +26,26 @@ beforeEach(() => {
 
 const push = (bytes: Uint8Array, priority = Priority.bulk) => peer.outbox.push(priority, bytes, stream.lane);
 const queuedSmall = (sequences: number[]) =>
-  sequences.filter(sequence => isQueued(frame(sequence, true), queuedRangesOf(stream, peer)));
+  sequences.filter(sequence => queuedFor(stream, peer)(frame(sequence, true)));
 const marker = (first: number, last: number) =>
   writeMarker(new MessagePackWriter(200), stream, { first, last, zones: ['eu'] }, 1);
 
 describe('what waits for a peer', () => {
   it('reaches from the first to the last segment of longer messages in its outbox', () => {
     for (const sequence of [20, 21, 22]) push(frame(sequence));
-    const waiting = queuedRangesOf(stream, peer);
-    expect([19, 20, 22, 23].map(sequence => isQueued(frame(sequence), waiting))).toEqual([false, true, true, false]);
+    const isQueued = queuedFor(stream, peer);
+    expect([19, 20, 22, 23].map(sequence => isQueued(frame(sequence)))).toEqual([false, true, true, false]);
   });
 
   it('is not known where some were pushed out of their order', () => {
     for (const sequence of [20, 21, 4, 5]) push(frame(sequence));
-    const waiting = queuedRangesOf(stream, peer);
-    expect([5, 20].map(sequence => isQueued(frame(sequence), waiting))).toEqual([false, false]);
+    const isQueued = queuedFor(stream, peer);
+    expect([5, 20].map(sequence => isQueued(frame(sequence)))).toEqual([false, false]);
   });
 
   it('does not hold small messages, which overtake the others', () => {
     for (const sequence of [20, 22]) push(frame(sequence));
-    expect(isQueued(frame(21, true), queuedRangesOf(stream, peer))).toBe(false);
+    expect(queuedFor(stream, peer)(frame(21, true))).toBe(false);
   });
 
   it('includes the queued small messages', () => {
@@ -60,7 +60,7 @@ describe('what waits for a peer', () => {
 
   it('excludes the long messages between two queued small ones', () => {
     for (const sequence of [20, 22]) push(frame(sequence, true), Priority.event);
-    expect(isQueued(frame(21), queuedRangesOf(stream, peer))).toBe(false);
+    expect(queuedFor(stream, peer)(frame(21))).toBe(false);
   });
 
   it('places a marker after the messages that it stands for', () => {
@@ -71,10 +71,10 @@ describe('what waits for a peer', () => {
   it('is nothing when only others of the same lane wait', () => {
     const other = new OriginStream(ORIGIN, BOOT + 1, 1, 0);
     push(frame(20));
-    expect(isQueued(frame(20), queuedRangesOf(other, peer))).toBe(false);
+    expect(queuedFor(other, peer)(frame(20))).toBe(false);
   });
 
   it('is nothing when nothing waits', () => {
-    expect(isQueued(frame(20), queuedRangesOf(stream, peer))).toBe(false);
+    expect(queuedFor(stream, peer)(frame(20))).toBe(false);
   });
 });
