@@ -1,7 +1,7 @@
 import type { Snapshot } from '../snapshot.js';
 import { byId, setText } from './elements.js';
 import { NetworkView } from './network-view.js';
-import { drawTotals } from './panels.js';
+import { drawTotals } from './totals.js';
 import { ServicesView } from './service-view.js';
 
 const REFRESH_MS = 500;
@@ -16,7 +16,7 @@ function draw(): void {
     element.hidden = element.dataset.view !== view;
   for (const name of Object.keys(views)) byId(`to-${name}`).ariaCurrent = name === view ? 'page' : null;
   setText(byId('cluster'), snapshot.cluster);
-  drawTotals(snapshot.members.filter(({ isVisitor }) => !isVisitor));
+  drawTotals(snapshot, view);
   views[view].draw(snapshot);
 }
 

@@ -6,28 +6,6 @@ import { routeTo } from './route.js';
 /** The worst first. */
 const MARKS = ['down', 'suspect', 'unknown', 'up', 'left'];
 
-export function drawTotals(members: readonly MemberView[]): void {
-  const totals: Record<string, (member: MemberView) => number | boolean | undefined> = {
-    up: member => member.state === 'up',
-    suspect: member => member.state === 'suspect',
-    down: member => member.state === 'down',
-    sent: member => member.sentPerSecond,
-    received: member => member.receivedPerSecond,
-    'within-zones': member => member.sameZoneBytes,
-    'across-zones': member => member.crossZoneBytes,
-    missed: member => member.missed,
-  };
-  for (const [id, valueOf] of Object.entries(totals)) {
-    const total = members.reduce((sum, member) => sum + Number(valueOf(member) ?? 0), 0);
-    // Rates take two polls, and some members cannot report.
-    const isPartial = members.some(member => isLive(member) && valueOf(member) === undefined);
-    const isUnknown = isPartial && members.every(member => valueOf(member) === undefined);
-    const format = id.endsWith('zones') ? formatBytes : formatNumber;
-    setText(byId(id), isUnknown ? '–' : `${isPartial ? '≥ ' : ''}${format(total)}`);
-    byId(id).classList.toggle('raised', total > 0);
-  }
-}
-
 export function drawProbe(members: readonly MemberView[], originId: string | undefined): void {
   if (originId === undefined) return setText(byId('probe'), 'Send a probe to see the path that gossip takes.');
   const origin = members.find(({ id }) => id === originId);
@@ -82,7 +60,7 @@ export function drawDetails(members: readonly MemberView[], selected: MemberView
   syncChildren(byId('links'), 'tr', Object.keys(rows)).forEach((row, i) => setChildren(row, 'td', rows[i]));
 }
 
-function isLive({ state }: MemberView): boolean {
+export function isLive({ state }: MemberView): boolean {
   return state === 'up' || state === 'suspect';
 }
 

@@ -28,21 +28,12 @@ export class ServicesView {
 
   draw({ services, flows }: Snapshot): void {
     const selected = services.find(({ name }) => name === this.chosen) ?? services.at(0);
-    drawTotals(services);
     drawGraph(services, flows, selected?.name);
     drawList(services, selected);
     setText(byId('service-name'), selected?.name ?? 'No services');
     drawCharts(selected);
     drawReplicas(selected);
     drawPatterns(selected);
-  }
-}
-
-function drawTotals(services: readonly ChartedService[]): void {
-  const sent = services.flatMap(({ patterns }) => patterns).filter(({ direction }) => direction === 'sent');
-  for (const kind of ['request', 'event']) {
-    const total = sent.reduce((sum, row) => sum + (row.kind === kind ? (row.figures?.perSecond ?? 0) : 0), 0);
-    setText(byId(`${kind}s`), formatNumber(services.some(service => service.sent) ? total : undefined));
   }
 }
 
