@@ -34,7 +34,6 @@ export class EventSender {
   constructor(
     private readonly connection: ClientConnection,
     private readonly encoder: MessageEncoder,
-    private readonly serializer: ProducerSerializer | undefined,
     logger: Pick<GwyhLogger, 'warn'>,
   ) {
     this.lost = new ThrottledWarning(logger);
@@ -59,8 +58,9 @@ export class EventSender {
     const metadata = mergeMetadata(hookMetadata, record?.headers);
     const zones = record?.zones;
     const options = target !== undefined ? { zones, target } : zones === undefined ? undefined : { zones };
-    if (this.serializer !== undefined) {
-      return this.serialize(this.serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, options);
+    const { serializer } = this.encoder;
+    if (serializer !== undefined) {
+      return this.serialize(serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, options);
     }
     const route = this.encoder.routeOf(pattern, 'emit');
     return this.transmit(route, this.encoder.encode(route, plainData, metadata), options);
@@ -81,9 +81,7 @@ export class EventSender {
     if (!isPromise(serialized)) return transmit(serialized);
     const serializing = Promise.resolve(serialized);
     const sending = serializing.then(transmit);
-    const end = () => this.connection.preparing.end();
-    this.connection.preparing.begin();
-    serializing.then(end, end);
+    this.connection.preparing.track(serializing);
     return sending;
   }
 
@@ -116,20 +114,12 @@ export class EventSender {
     if (!connection.isConnected && connection.node.isRunning) connection.markConnected();
     if (connection.isConnected && this.waiting === 0) return this.emit(route, payload, options, encodedRoute);
     this.waiting++;
-    connection.preparing.begin();
     const copy = payload.slice();
-    return connection.connect().then(
-      () => {
-        this.waiting--;
-        connection.preparing.end();
-        return this.emit(route, copy, options, encodedRoute);
-      },
-      (error: unknown) => {
-        this.waiting--;
-        connection.preparing.end();
-        throw error;
-      },
-    );
+    const connecting = connection.connect();
+    const stopWaiting = (): void => void this.waiting--;
+    connecting.then(stopWaiting, stopWaiting);
+    connection.preparing.track(connecting);
+    return connecting.then(() => this.emit(route, copy, options, encodedRoute));
   }
 
   private emit(

@@ -29,9 +29,8 @@ import {
 import { deferNode, type GwyhTransportOptions, isNode, resolveStandalone } from '../options/standalone.js';
 import type { GwyhClientOptions } from './gwyh.client-options.js';
 import { ClientConnection } from './client-connection.js';
-import { MessageEncoder, type Packet } from './message-encoder.js';
+import { MessageEncoder, type Packet, type RequestPacket } from './message-encoder.js';
 import { EventSender } from './event-sender.js';
-import { RequestEncoder, type RequestPacket } from './request-encoder.js';
 
 /**
  * Emits events to all other nodes, and sends requests. Inject it by class wherever `GwyhModule` is imported.
@@ -46,7 +45,7 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
   private readonly connection: ClientConnection;
   private readonly events: EventSender;
   /** Undefined without the `requests` option. */
-  private readonly requests: RequestEncoder | undefined;
+  private readonly requests: MessageEncoder | undefined;
   /** Set if the client creates its own node: how long `close()` waits for emits before it closes the node. */
   private readonly ownGracePeriodMs: number | undefined;
   private closing: Promise<void> | undefined;
@@ -71,11 +70,12 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
     // oxlint-disable-next-line no-underscore-dangle -- the name is Nest's
     this.connection = new ClientConnection(getNode, this._status$, () => this.connect());
     if (this.ownGracePeriodMs === undefined) this.connection.attach();
-    const encoder = new MessageEncoder(new PayloadEncoder(payloads, logger), this.connection, pattern =>
+    const { serializer } = options;
+    const encoder = new MessageEncoder(new PayloadEncoder(payloads, logger), this.connection, serializer, pattern =>
       this.normalizePattern(pattern),
     );
-    this.events = new EventSender(this.connection, encoder, options.serializer, logger);
-    this.requests = requests ? new RequestEncoder(this.connection, encoder, options.serializer) : undefined;
+    this.events = new EventSender(this.connection, encoder, logger);
+    this.requests = requests ? encoder : undefined;
   }
 
   /** Sends an event of the event map. The Observable completes when the event is accepted for sending. */
@@ -292,7 +292,7 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
 
   private encodeRequest(packet: RequestPacket): EncodedRequest | Promise<EncodedRequest> {
     if (this.requests === undefined) throw new GwyhEventsOnlyError();
-    return this.requests.encode(packet);
+    return this.requests.encodeRequest(packet);
   }
 
   private sendPacket(pattern: unknown, data: unknown, target?: ServiceTarget): Promise<void> {

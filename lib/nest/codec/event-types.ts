@@ -68,31 +68,23 @@ export function reasonOpaque(value: object): string | undefined {
 /** Private fields cannot be reflected on: they show only in the class's source, native or as compilers lower them. */
 const PRIVATE_FIELD = /\bthis\.#|^\s*#[\w$]+\s*[;=]|_class_?private_?field|__privateAdd/im;
 
-const verdicts = new WeakMap<object, boolean>();
-const privateFieldVerdicts = new WeakMap<object, boolean>();
+const hasPrivateFields = memoize(prototype => {
+  const owner: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;
+  return typeof owner === 'function' && PRIVATE_FIELD.test(Function.prototype.toString.call(owner));
+});
 
-function hasPrivateFields(prototype: object): boolean {
-  let verdict = privateFieldVerdicts.get(prototype);
-  if (verdict === undefined) {
-    const owner: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;
-    verdict = typeof owner === 'function' && PRIVATE_FIELD.test(Function.prototype.toString.call(owner));
-    privateFieldVerdicts.set(prototype, verdict);
-  }
-  return verdict;
-}
+const hidesState = memoize(prototype =>
+  Reflect.ownKeys(prototype).some(key => {
+    const member: unknown = Object.getOwnPropertyDescriptor(prototype, key)!.value;
+    // Getters, inherited data and the Symbol.toStringTag of built-in classes are not functions.
+    if (typeof member !== 'function' || key === Symbol.iterator || key === Symbol.asyncIterator) return true;
+    return key === 'constructor' && hasPrivateFields(prototype);
+  }),
+);
 
-function hidesState(prototype: object): boolean {
-  let verdict = verdicts.get(prototype);
-  if (verdict === undefined) {
-    verdict = Reflect.ownKeys(prototype).some(key => {
-      const member: unknown = Object.getOwnPropertyDescriptor(prototype, key)!.value;
-      // Getters, inherited data and the Symbol.toStringTag of built-in classes are not functions.
-      if (typeof member !== 'function' || key === Symbol.iterator || key === Symbol.asyncIterator) return true;
-      return key === 'constructor' && hasPrivateFields(prototype);
-    });
-    verdicts.set(prototype, verdict);
-  }
-  return verdict;
+function memoize(test: (prototype: object) => boolean): (prototype: object) => boolean {
+  const verdicts = new WeakMap<object, boolean>();
+  return prototype => verdicts.get(prototype) ?? verdicts.set(prototype, test(prototype)).get(prototype)!;
 }
 
 /** The prototype chain without its root, the `Object.prototype` of whichever realm. */

@@ -1,7 +1,7 @@
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import { writeEvent, type EventMetadata } from './event-codec.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
-import { encodeReply } from './request-codec.js';
+import { ERROR, VALUE } from './request-codec.js';
 import type { WriteRules } from './event-writer.js';
 
 /** Limits on the warnings, since patterns may contain ids: how many, and how many characters of each pattern. */
@@ -42,12 +42,12 @@ export class PayloadEncoder {
 
   encodeReply(pattern: string, value: unknown, maxBytes: number): Uint8Array {
     const { losses } = this;
-    const payload = encodeReply(value, false, maxBytes, this.replyRules);
+    const payload = writeEvent(VALUE, value, undefined, maxBytes, 'send', this.replyRules);
     return this.losses === losses ? payload : this.warnOnce(pattern, payload, value, maxBytes, true);
   }
 
   encodeError(error: unknown, maxBytes: number): Uint8Array {
-    return encodeReply(error, true, maxBytes, ERROR_RULES);
+    return writeEvent(ERROR, error, undefined, maxBytes, 'send', ERROR_RULES);
   }
 
   /** Finds the path by encoding again, strictly, so that no other message pays for it. Returns the payload. */

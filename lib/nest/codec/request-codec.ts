@@ -1,16 +1,10 @@
-import type { WriteRules } from './event-writer.js';
 import { readPattern, readReplyData, writeEvent } from './event-codec.js';
 
 export { NEST_NAMESPACE as NAMESPACE } from '../../runtime/base/reserved-names.js';
 
 // A request is encoded like an event. So is a reply, with one of these in place of the pattern.
-const VALUE = 'reply';
-const ERROR = 'error';
-
-/** Like `writeEvent()`, returns a shared buffer and throws for values that cannot be sent. */
-export function encodeReply(value: unknown, isError: boolean, maxBytes: number, rules: WriteRules): Uint8Array {
-  return writeEvent(isError ? ERROR : VALUE, value, undefined, maxBytes, 'send', rules);
-}
+export const VALUE = 'reply';
+export const ERROR = 'error';
 
 /** Returns the handler's value, or throws its error. */
 export function decodeReply(payload: Uint8Array): unknown {

@@ -2,26 +2,29 @@ import * as system from '../network/system-timers.js';
 
 /** Counts what runs, and waits for it to end. */
 export class InFlight {
-  private running = 0;
+  size = 0;
   private idleListeners: (() => void)[] = [];
-
-  get size(): number {
-    return this.running;
-  }
 
   /** Counts one more, until {@link end}. */
   begin(): void {
-    this.running++;
+    this.size++;
   }
 
   end(): void {
-    if (--this.running > 0 || this.idleListeners.length === 0) return;
+    if (--this.size > 0 || this.idleListeners.length === 0) return;
     for (const listener of this.idleListeners.splice(0)) listener();
+  }
+
+  /** Counts one more until the promise settles. */
+  track(work: Promise<unknown>): void {
+    const end = (): void => this.end();
+    this.begin();
+    work.then(end, end);
   }
 
   /** Resolves to true once nothing runs, or to false after `timeoutMs`. */
   settled(timeoutMs: number): Promise<boolean> {
-    if (this.running === 0) return Promise.resolve(true);
+    if (this.size === 0) return Promise.resolve(true);
     return new Promise(resolve => {
       const finish = (isIdle = false): void => {
         clearTimeout(timer);
