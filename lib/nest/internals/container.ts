@@ -8,6 +8,8 @@ import { expectMethods, expectOfNest } from './expect-of-nest.js';
 export function containerOf(moduleRef: ModuleRef): NestContainer {
   const container: NestContainer | undefined = moduleRef['container'];
   expectOfNest(typeof container?.getModules === 'function', 'ModuleRef.container');
+  const methods = ['isDependencyTreeStatic', 'getStaticTransientInstances', 'getInstanceByContextId'];
+  expectMethods(InstanceWrapper.prototype, 'InstanceWrapper', methods);
   return container;
 }
 
@@ -67,35 +69,27 @@ export function hasPatternHandlers(modules: ModulesContainer): boolean {
     );
 }
 
-/** The providers and controllers of all modules, including those that are loaded later. */
-export class Instances {
-  constructor(private readonly modules: ModulesContainer) {
-    const methods = ['isDependencyTreeStatic', 'getStaticTransientInstances', 'getInstanceByContextId'];
-    expectMethods(InstanceWrapper.prototype, 'InstanceWrapper', methods);
-  }
+/** The classes and factories that are request-scoped, or depend on a request-scoped provider. */
+export function requestScoped(modules: ModulesContainer): Function[] {
+  return wrappersOf(modules).flatMap(wrapper => (wrapper.isDependencyTreeStatic() ? [] : (wrapper.metatype ?? [])));
+}
 
-  /** The classes and factories that are request-scoped, or depend on a request-scoped provider. */
-  requestScoped(): Function[] {
-    return this.wrappers().flatMap(wrapper => (wrapper.isDependencyTreeStatic() ? [] : (wrapper.metatype ?? [])));
-  }
-
-  /** A set, because `useExisting` lists an instance twice. */
-  singletons<Instance>(matches: (value: unknown) => value is Instance): Set<Instance> {
-    const instances = new Set<Instance>();
-    for (const wrapper of this.wrappers()) {
-      const hosts = wrapper.isTransient
-        ? wrapper.getStaticTransientInstances()
-        : [wrapper.getInstanceByContextId(STATIC_CONTEXT)];
-      for (const host of hosts) {
-        // Nest caches the scope, so it must not be asked while the provider's dependencies are being resolved.
-        if (host?.isResolved && matches(host.instance) && wrapper.isDependencyTreeStatic())
-          instances.add(host.instance);
-      }
+/** A set, because `useExisting` lists an instance twice. */
+export function singletons<T>(modules: ModulesContainer, matches: (value: unknown) => value is T): Set<T> {
+  const instances = new Set<T>();
+  for (const wrapper of wrappersOf(modules)) {
+    const hosts = wrapper.isTransient
+      ? wrapper.getStaticTransientInstances()
+      : [wrapper.getInstanceByContextId(STATIC_CONTEXT)];
+    for (const host of hosts) {
+      // Nest caches the scope, so it must not be asked while the provider's dependencies are being resolved.
+      if (host?.isResolved && matches(host.instance) && wrapper.isDependencyTreeStatic()) instances.add(host.instance);
     }
-    return instances;
   }
+  return instances;
+}
 
-  private wrappers(): InstanceWrapper[] {
-    return [...this.modules.values()].flatMap(module => [...module.providers.values(), ...module.controllers.values()]);
-  }
+/** The providers and controllers of all modules that are loaded by now. */
+function wrappersOf(modules: ModulesContainer): InstanceWrapper[] {
+  return [...modules.values()].flatMap(module => [...module.providers.values(), ...module.controllers.values()]);
 }

@@ -1,7 +1,8 @@
 import { SetMetadata } from '@nestjs/common';
+import type { ModulesContainer } from '@nestjs/core';
 import { runInCleanContext } from '../../runtime/base/async-context.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
-import type { Instances } from '../internals/container.js';
+import { requestScoped, singletons } from '../internals/container.js';
 import { describeHandlerError } from '../server/errors/handler-errors.js';
 
 type Instance = Record<string | symbol, (value: unknown) => unknown>;
@@ -22,8 +23,8 @@ export class MethodHook {
   };
 
   /** Throws if a method belongs to a request-scoped class. */
-  checkScopes(instances: Instances): void {
-    const type = instances.requestScoped().find(each => this.methodsOf(each).length > 0);
+  checkScopes(modules: ModulesContainer): void {
+    const type = requestScoped(modules).find(each => this.methodsOf(each).length > 0);
     if (type === undefined) return;
     throw new Error(
       `${this.name} cannot be used in ${type.name}: it is request-scoped, or depends on a ` +
@@ -32,13 +33,13 @@ export class MethodHook {
   }
 
   /** Returns a function for each method, which logs its errors. Lazily loaded modules may add more later. */
-  find(instances: Instances, logger: GwyhLogger): ((value: unknown) => Promise<void>)[] {
+  find(modules: ModulesContainer, logger: GwyhLogger): ((value: unknown) => Promise<void>)[] {
     // Reads the prototype, because a provider may be a proxy that throws on property access.
     const hasHooks = (value: unknown): value is Instance =>
       typeof value === 'object' &&
       value !== null &&
       this.methodsOf(Object.getPrototypeOf(value)?.constructor).length > 0;
-    return [...instances.singletons(hasHooks)].flatMap(instance =>
+    return [...singletons(modules, hasHooks)].flatMap(instance =>
       this.methodsOf(instance.constructor).map(method => async (value: unknown) => {
         try {
           await runInCleanContext(() => instance[method]!(value));

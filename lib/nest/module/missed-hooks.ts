@@ -1,28 +1,25 @@
 import type { ModulesContainer } from '@nestjs/core';
 import type { GwyhLogger, GwyhNode, MissedInfo } from '../../runtime/index.js';
 import { mergeMissed } from '../../runtime/events/missed-notifier.js';
-import { Instances } from '../internals/container.js';
 import { ON_MISSED } from './on-gwyh-missed.decorator.js';
 
 /** Calls the application's `@OnGwyhMissed()` methods. Holds notifications until the application has started. */
 export class MissedHooks {
-  private readonly instances: Instances;
   private isAttached = false;
   private held: MissedInfo | undefined;
 
   /** @param node Partial, because a test may replace it with a mock. */
   constructor(
     node: Partial<GwyhNode>,
-    modules: ModulesContainer,
+    private readonly modules: ModulesContainer,
     private readonly logger: GwyhLogger,
   ) {
-    this.instances = new Instances(modules);
     node.on?.('missed', info => this.notify(info));
   }
 
   /** Throws if a method belongs to a request-scoped class. */
   attach(): void {
-    ON_MISSED.checkScopes(this.instances);
+    ON_MISSED.checkScopes(this.modules);
     this.isAttached = true;
     if (this.held !== undefined) this.notify(this.held);
     this.held = undefined;
@@ -30,6 +27,6 @@ export class MissedHooks {
 
   private notify(info: MissedInfo): void {
     if (!this.isAttached) return void (this.held = mergeMissed(this.held, info));
-    for (const call of ON_MISSED.find(this.instances, this.logger)) void call(info);
+    for (const call of ON_MISSED.find(this.modules, this.logger)) void call(info);
   }
 }

@@ -1,9 +1,8 @@
 import type { ModuleRef } from '@nestjs/core';
 import { GwyhOptionsError, REDACTED } from '../../runtime/base/errors.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
-import { GwyhRequestContext } from '../context/gwyh.request-context.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
-import { containerOf, hasPatternHandlers, Instances, instancesWithStartupHooks } from '../internals/container.js';
+import { containerOf, hasPatternHandlers, instancesWithStartupHooks } from '../internals/container.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { expectInit } from './init-warning.js';
 import { UndeliveredHooks } from './undelivered-hooks.js';
@@ -35,7 +34,7 @@ export class ModuleBootstrap {
     node: GwyhNode,
   ) {
     const modules = containerOf(moduleRef).getModules();
-    this.undelivered = new UndeliveredHooks(node, new Instances(modules), settings);
+    this.undelivered = new UndeliveredHooks(node, modules, settings);
     if (settings.handlers !== 'none' && hasPatternHandlers(modules))
       this.cancelInitWarning = expectInit(settings.logger);
   }
@@ -98,13 +97,7 @@ export class ModuleBootstrap {
 
   private createBootstrap(): Bootstrap {
     const { server } = this;
-    const reporter = new HttpExceptionReporter((context, error) =>
-      server.reportHandlerError(
-        context.getPattern(),
-        error,
-        context instanceof GwyhRequestContext ? 'request' : 'event',
-      ),
-    );
+    const reporter = new HttpExceptionReporter((...failure) => server.reportHandlerError(...failure));
     return createBootstrap(containerOf(this.moduleRef), server, this.settings.inheritAppConfig ?? false, reporter);
   }
 

@@ -1,3 +1,4 @@
+import type { ModulesContainer } from '@nestjs/core';
 import type { Loss } from '../../runtime/delivery/groups/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
@@ -5,7 +6,6 @@ import { setLossListener, settleEvents } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { groupEventId } from '../context/gwyh.context.js';
-import type { Instances } from '../internals/container.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
@@ -21,7 +21,7 @@ export class UndeliveredHooks {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly instances: Instances,
+    private readonly modules: ModulesContainer,
     private readonly settings: ModuleSettings,
   ) {
     setLossListener(node, loss => this.add(loss));
@@ -33,12 +33,12 @@ export class UndeliveredHooks {
   }
 
   checkScopes(): void {
-    ON_UNDELIVERED.checkScopes(this.instances);
+    ON_UNDELIVERED.checkScopes(this.modules);
   }
 
   /** The node closes after all shutdown hooks, when a method would find its database closed. This reports earlier. */
   async settleEvents(): Promise<void> {
-    if (ON_UNDELIVERED.find(this.instances, this.settings.logger).length === 0) return;
+    if (ON_UNDELIVERED.find(this.modules, this.settings.logger).length === 0) return;
     await settleEvents(this.node);
     await this.finish();
   }
@@ -56,17 +56,13 @@ export class UndeliveredHooks {
     const { clock } = this.node;
     const now = clock.now();
     if (now - this.searchedAt >= SEARCH_INTERVAL_MS)
-      [this.methods, this.searchedAt] = [ON_UNDELIVERED.find(this.instances, this.settings.logger), now];
+      [this.methods, this.searchedAt] = [ON_UNDELIVERED.find(this.modules, this.settings.logger), now];
     if (this.methods.length > 0 && this.losses.push(loss) === 1) clock.schedule(now, () => this.flush());
   }
 
   private flush(): void {
-    const { methods, running } = this;
     for (const loss of this.losses.splice(0)) {
-      for (const call of methods) {
-        running.begin();
-        void call(this.describe(loss)).then(() => running.end());
-      }
+      for (const call of this.methods) this.running.track(call(this.describe(loss)));
     }
   }
 

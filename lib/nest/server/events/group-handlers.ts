@@ -1,6 +1,6 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
-import { type GwyhNode, isVisitor } from '../../../runtime/index.js';
+import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
 import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import type { EventRoute } from './event-route.js';
@@ -8,7 +8,17 @@ import { EventRouter } from './event-router.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
-import { type GroupEventHost, runGroupEvent } from './run-group-event.js';
+import type { HandlerHost } from '../../context/handler-host.js';
+import { isPromise } from '../../../runtime/base/is-promise.js';
+import { decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
+import { GwyhContext } from '../../context/gwyh.context.js';
+
+/** What running an event needs from the server. */
+interface GroupEventHost extends HandlerHost {
+  readonly counters: { eventsHandled: number };
+  hookFailed(pattern: string, error: unknown): void;
+  dropUndecodable(error: unknown, meta: BroadcastMeta): void;
+}
 
 /**
  * Runs the event handlers that belong to queue groups. Unlike a broadcast, an event that does not fit the backlog is not
@@ -151,21 +161,49 @@ export class GroupHandlers {
     running: InFlight,
   ): void {
     if (!event.begin()) return;
-    const { from } = event;
-    const meta = {
-      origin: from,
-      sequence: message.sequence,
-      hops: from.id === this.node.id ? 0 : 1,
-      receivedFrom: from.id,
-      attempt: message.attempt,
-    };
     queue.begin();
     running.begin();
-    void runGroupEvent(this.host, routes, message, meta).then(outcome => {
+    void this.run(routes, message, event).then(outcome => {
       if (outcome === 'dropped') event.drop();
       else event.end(outcome === 'failed');
       queue.end();
       running.end();
     });
+  }
+
+  /**
+   * Decodes an event and runs its handlers. Resolves, when they have ended, to the outcome, and never rejects. The
+   * emitter has chosen them by the pattern, so a deserializer cannot change it.
+   */
+  private async run(
+    routes: EventRoute[],
+    { pattern, payload, sequence, attempt }: GroupMessage,
+    { from }: IncomingGroupEvent,
+  ): Promise<'done' | 'failed' | 'dropped'> {
+    const { host } = this;
+    const meta = { origin: from, sequence, hops: from.id === this.node.id ? 0 : 1, receivedFrom: from.id, attempt };
+    let data: unknown;
+    let context: GwyhContext;
+    try {
+      const sent = decodeEvent(payload);
+      const packet = host.deserializer === undefined ? sent : host.deserializer.deserialize(sent, { channel: pattern });
+      const event: GossipEvent = isPromise(packet) ? await packet : packet;
+      data = event.data;
+      context = new GwyhContext(pattern, meta, event.metadata ?? sent.metadata ?? {});
+    } catch (error) {
+      host.dropUndecodable(error, meta);
+      return 'dropped';
+    }
+    host.counters.eventsHandled++;
+    let results: boolean[] = [];
+    try {
+      await host.withHooks(context, async () => {
+        results = await Promise.all(routes.map(route => route.runToEnd(data, context)));
+      });
+    } catch (error) {
+      host.hookFailed(pattern, error);
+      return 'failed';
+    }
+    return results.includes(false) ? 'failed' : 'done';
   }
 }
