@@ -16,6 +16,7 @@ import {
   GwyhClosedError,
   GwyhArgumentError,
   GwyhMessageTooLargeError,
+  GwyhNotReadyError,
   GwyhOptionsError,
 } from './base/errors.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
@@ -57,7 +58,7 @@ import { patternOfKey } from './statistics/pattern-of-key.js';
 import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.js';
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
-import { untilReady } from './lifecycle/until-ready.js';
+import { formatSeed } from './discovery/seed-provider.js';
 import { isReservedNamespace } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';
@@ -172,7 +173,27 @@ export class GwyhNode {
     if (typeof timeoutMs !== 'number') timeoutMs = isUnset(timeoutMs) ? undefined : delay(timeoutMs, 'timeoutMs');
     if (this.isReady) return;
     if (this.isClosed) throw new GwyhClosedError('The node was closed.');
-    await untilReady(this, this.parts.listeners, this.settings, timeoutMs);
+    const { network, peers } = this.settings;
+    await new Promise<void>((resolve, reject) => {
+      let cancelTimeout: (() => void) | undefined;
+      const end = (error?: unknown) => {
+        forget();
+        cancelTimeout?.();
+        if (error === undefined) resolve();
+        else reject(error as Error);
+      };
+      const forget = this.parts.listeners.readiness.add(isReady => {
+        if (isReady) end();
+        else if (this.isClosed) end(new GwyhClosedError('The node was closed before it was ready.'));
+      });
+      if (timeoutMs !== undefined) {
+        cancelTimeout = network.schedule(network.now() + timeoutMs, () => {
+          const tried = peers.map(formatSeed).join(', ');
+          end(new GwyhNotReadyError(`The node was not ready within ${timeoutMs} ms. Seeds tried: ${tried || 'none'}.`));
+        });
+      }
+      this.start().catch(end);
+    });
   }
 
   /** Adds a broadcast listener. Returns a function that removes it. */
@@ -476,8 +497,8 @@ export class GwyhNode {
 
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
   statistics(): NodeStatistics {
-    const { meters } = this;
-    return { patterns: meters.read(), takesAnyEvent: meters.catchAlls.size > 0, avoided: this.requests?.avoided ?? [] };
+    const avoided = this.running?.messaging.client.parts.router.avoided(this.clock.now()) ?? [];
+    return { patterns: this.meters.read(), takesAnyEvent: this.meters.catchAlls.size > 0, avoided };
   }
 
   /**
@@ -535,14 +556,10 @@ export class GwyhNode {
     return this.running?.engine;
   }
 
-  private get requests(): Messaging | undefined {
-    return this.running?.messaging;
-  }
-
   private startedRequests(): Messaging {
-    const { requests } = this;
-    if (requests === undefined) throw new GwyhClosedError('The node is not running: await start() first.');
-    return requests;
+    const { running } = this;
+    if (running === undefined) throw new GwyhClosedError('The node is not running: await start() first.');
+    return running.messaging;
   }
 
   private call(

@@ -1,8 +1,6 @@
-import type { BroadcastEvent, HandlerLoad, NodeId } from '../engine/index.js';
 import type { BroadcastOptions } from './events/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import type { Patterns } from './directory/interest.js';
-import type { RequestHandler, ServeOptions } from './messaging/request-types.js';
 import { parseZones } from './config/zones.js';
 import type { Loss } from './delivery/groups/lost-events.js';
 import type { ServiceTarget } from './delivery/groups/service-emitter.js';
@@ -10,21 +8,12 @@ import type { GroupListener } from './directory/own-groups.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 
-/** What a server and a client use of a node beyond its published API. */
-export interface NodeInternals {
+type InternalMethod = 'onBroadcastEvent' | 'announceInterest' | 'setHandlerLoad' | 'serveReserved' | 'emitEvent';
+
+/** What a server and a client use of a node beyond its published API. The declarations of `GwyhNode` omit these keys. */
+export interface NodeInternals extends Pick<GwyhNode, InternalMethod & keyof GwyhNode> {
   readonly meters: Meters;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
-  onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
-  announceInterest(listener: object, patterns?: Patterns): () => void;
-  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
-  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
-  emitEvent(
-    pattern: string,
-    payload: Uint8Array,
-    options: BroadcastOptions | undefined,
-    isRouted?: boolean,
-    encodedPattern?: string,
-  ): Promise<void>;
 }
 
 /**

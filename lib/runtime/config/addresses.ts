@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { decodeEndpoint, encodeEndpoint, type Endpoint } from '../../engine/index.js';
 import type { Seed } from '../discovery/seed-provider.js';
-import { SrvProvider } from '../discovery/srv-provider.js';
+import { listSrv } from '../discovery/srv-provider.js';
 import { GwyhOptionsError } from '../base/errors.js';
 import { type HostPort, parseHostPort } from '../network/host-port.js';
 import { parseJsonArray, unquote } from './spelling.js';
@@ -50,7 +50,8 @@ function parseSeed(value: unknown, source: string): Seed {
   const service = typeof value === 'string' ? /^["']?srv:(?:\/\/)?(.*?)["']?$/i.exec(unquote(value))?.[1] : undefined;
   // "srv:7000" is a host named "srv".
   if (service === undefined || /^\d+(?:\/udp)?$/i.test(service)) return parsePeer(value, source);
-  if (/^[\w-]+(?:\.[\w-]+)*\.?$/.test(service)) return new SrvProvider(service);
+  if (/^[\w-]+(?:\.[\w-]+)*\.?$/.test(service))
+    return { name: `srv:${service}`, list: (network, signal) => listSrv(service, network, signal) };
   throw new GwyhOptionsError(source, value, 'use a DNS name without a port, such as "srv:_gossip._udp.example.com".');
 }
 

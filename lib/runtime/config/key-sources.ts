@@ -31,7 +31,7 @@ export function resolveKeys(option: unknown, environment: Environment, logger: G
     return checkKeys(entries.filter(Boolean), 'GWYH_KEYS', logger);
   }
   if (isUnset(path)) return undefined;
-  return readKeyFile(unquote(path), logger);
+  return parseKeyFile(unquote(path), readKeyFile(unquote(path)), logger);
 }
 
 /** The absolute path of the key file, if that is the source that `resolveKeys()` uses. */
@@ -147,17 +147,6 @@ function splitKeyText(text: string, source: string): unknown[] {
   });
 }
 
-function readKeyFile(path: string, logger: GwyhLogger): string[] {
-  let bytes: Buffer;
-  try {
-    bytes = readAtMost(path, MAX_FILE_BYTES + 1);
-  } catch (error) {
-    throw unreadableFile(path, error);
-  }
-  checkFileSize(path, bytes.length);
-  return parseKeyFile(path, bytes, logger);
-}
-
 function parseKeyFile(path: string, bytes: Buffer, logger: GwyhLogger): string[] {
   // Windows PowerShell redirects output as UTF-16 with a byte order mark.
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8';
@@ -186,18 +175,22 @@ function invalidFile(path: string, fix: string): Error {
 }
 
 /** Pipes and devices report no size, so the limit applies while reading. */
-function readAtMost(path: string, maxBytes: number): Buffer {
-  const buffer = Buffer.alloc(maxBytes);
-  const file = openSync(path, 'r');
+function readKeyFile(path: string): Buffer {
+  const buffer = Buffer.alloc(MAX_FILE_BYTES + 1);
+  let length = 0;
+  let file: number | undefined;
   try {
-    let length = 0;
-    while (length < maxBytes) {
-      const count = readSync(file, buffer, length, maxBytes - length, null);
+    file = openSync(path, 'r');
+    while (length < buffer.length) {
+      const count = readSync(file, buffer, length, buffer.length - length, null);
       if (count === 0) break;
       length += count;
     }
-    return buffer.subarray(0, length);
+  } catch (error) {
+    throw unreadableFile(path, error);
   } finally {
-    closeSync(file);
+    if (file !== undefined) closeSync(file);
   }
+  checkFileSize(path, length);
+  return buffer.subarray(0, length);
 }

@@ -1,9 +1,8 @@
 import type { GwyhEngine } from '../../engine/index.js';
-import type { BroadcastQueue } from '../pump/broadcast-queue.js';
-import type { NodeSettings } from '../config/node-settings.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import type { EnginePump } from '../pump/engine-pump.js';
 import type { Delivery } from '../delivery/delivery.js';
+import type { NodeParts } from './node-parts.js';
 
 /** While peers keep confirming events, the wait may last this many times `closeTimeoutMs`. */
 export const MAX_TIMEOUTS = 5;
@@ -18,9 +17,8 @@ const LEAVE_PAUSE_MS = 25;
 
 /** Hands the last events over, and only then announces the leave: peers end their sessions when they receive it. */
 export async function leaveGracefully(
-  { network, closeTimeoutMs }: NodeSettings,
+  { settings: { network, closeTimeoutMs }, queue }: NodeParts,
   engine: GwyhEngine,
-  queue: BroadcastQueue,
   pump: EnginePump,
   socket: DatagramSocket,
   delivery: Delivery,

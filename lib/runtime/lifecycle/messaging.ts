@@ -21,12 +21,13 @@ import { OneWaySender } from '../requests/one-way-sender.js';
 import type { Query } from '../requests/query.js';
 import { RequestClient } from '../requests/request-client.js';
 import { RequestServer } from '../requests/request-server.js';
-import type { AvoidedMember } from '../statistics/statistics-types.js';
 
 const DRAIN_POLL_MS = 5;
 
 /** What messaging needs from its node. */
 interface MessagingHost extends LossListener, Omit<DeliveryParts & RequestParts, keyof MessagingParts | 'pump'> {
+  readonly settings: NodeSettings;
+  readonly services: Services;
   readonly labels: MessagingParts['labels'];
   tagsChanged(id: NodeId): void;
 }
@@ -47,12 +48,11 @@ export class Messaging {
 
   constructor(
     self: MemberIdentity,
-    private readonly settings: NodeSettings,
     engine: GwyhEngine,
     pump: EnginePump,
-    services: Services,
-    host: MessagingHost,
+    private readonly host: MessagingHost,
   ) {
+    const { settings, services } = host;
     const scheduler = (this.scheduler = new Scheduler(settings.network));
     const hooks = { beforeRequest: (to: NodeId) => this.events.precede(to), resumeWriters: () => this.resumeWriters() };
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, hooks));
@@ -70,7 +70,7 @@ export class Messaging {
     const router = new Router(self, engine, directory, reachability, join, query =>
       this.server.servesOwnCall(query.service),
     );
-    const shared = { settings, engine, services, messenger, scheduler, directory, join, reachability, router };
+    const shared = { engine, messenger, scheduler, directory, join, reachability, router };
     const parts = { ...host, ...shared, pump, meters: services.meters };
     this.client = new RequestClient(parts);
     this.allCaller = new AllCaller(parts, this.client);
@@ -90,10 +90,6 @@ export class Messaging {
     const { client, server, events } = this;
     const gauges = { requestsPending: client.size, requestsRunning: server.size };
     return { ...client.counters, ...server.counters, ...gauges, ...events.metrics };
-  }
-
-  get avoided(): AvoidedMember[] {
-    return this.client.parts.router.avoided(this.scheduler.now());
   }
 
   sendTo(member: NodeId, query: Query): void {
@@ -151,7 +147,7 @@ export class Messaging {
 
   /** Lets open requests finish within `closeTimeoutMs`, then fails the rest. */
   async close(): Promise<void> {
-    const deadline = this.scheduler.now() + this.settings.closeTimeoutMs;
+    const deadline = this.scheduler.now() + this.host.settings.closeTimeoutMs;
     await this.drain();
     const { allCaller, client, server, oneWay } = this;
     await this.waitWhile(() => client.isAwaitingReply || server.hasUnackedReplies || oneWay.hasUnacked, deadline);
@@ -162,7 +158,7 @@ export class Messaging {
   /** Hands the events for groups and services over ahead of `close()`, and gives up those that no member takes. */
   async settleEvents(): Promise<void> {
     const { events, scheduler } = this;
-    const { closeTimeoutMs } = this.settings;
+    const { closeTimeoutMs } = this.host.settings;
     const limit = scheduler.now() + MAX_TIMEOUTS * closeTimeoutMs;
     events.beginHandover();
     for (let pending = Infinity; events.pending > 0 && events.pending < pending;) {
@@ -184,12 +180,12 @@ export class Messaging {
     server.refuseWaiting();
     await this.waitWhile(
       () => server.size > 0 || server.isAwaitingCallers || this.events.groupReceiver.isDraining,
-      this.scheduler.now() + this.settings.closeTimeoutMs,
+      this.scheduler.now() + this.host.settings.closeTimeoutMs,
     );
   }
 
   private async waitWhile(condition: () => boolean, deadline: number): Promise<void> {
-    const { network } = this.settings;
+    const { network } = this.host.settings;
     while (condition() && this.scheduler.now() < deadline)
       await new Promise<void>(resolve => void network.schedule(network.now() + DRAIN_POLL_MS, () => resolve()));
   }

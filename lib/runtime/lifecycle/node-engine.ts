@@ -1,16 +1,12 @@
-import { ENGINE_DEFAULTS, type EngineOptions, GwyhEngine, type Keyring, type NodeId } from '../../engine/index.js';
+import { ENGINE_DEFAULTS, GwyhEngine, type Keyring, NOTICE_ZONE } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import { isWildcardHost } from '../network/host-port.js';
-import { maxDatagramBytes, type NodeSettings } from '../config/node-settings.js';
+import { maxDatagramBytes } from '../config/node-settings.js';
+import type { NodeParts } from './node-parts.js';
 
 /** Creates the engine for a bound socket. */
-export function makeEngine(
-  id: NodeId,
-  settings: NodeSettings,
-  keyring: Keyring,
-  socket: DatagramSocket,
-  host: Required<Pick<EngineOptions, 'isChannelOpen' | 'isChannelOrdered' | 'handlerLoad'>>,
-): GwyhEngine {
+export function makeEngine(parts: NodeParts, keyring: Keyring, socket: DatagramSocket): GwyhEngine {
+  const { id, settings, listeners, channels } = parts;
   const { network } = settings;
   return new GwyhEngine(
     {
@@ -31,7 +27,9 @@ export function makeEngine(
       timeLockMs: settings.timeLockMs,
       receiveBufferBytes: socket.receiveBufferBytes ?? ENGINE_DEFAULTS.receiveBufferBytes,
       isOrdered: settings.ordered,
-      ...host,
+      isChannelOpen: zone => zone === NOTICE_ZONE || listeners.isChannelOpen(zone),
+      isChannelOrdered: zone => zone === NOTICE_ZONE || channels.isOrdered(zone),
+      handlerLoad: origin => parts.handlerLoad?.(origin),
       random: network.random,
       wallClock: () => network.wallClock(),
     },

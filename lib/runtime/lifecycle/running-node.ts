@@ -1,9 +1,10 @@
 import {
   type BroadcastResult,
   type EngineEvent,
+  formatEndpoint,
   type GwyhEngine,
   type Keyring,
-  NOTICE_ZONE,
+  type Member,
 } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import { EnginePump } from '../pump/engine-pump.js';
@@ -13,7 +14,7 @@ import { leaveGracefully } from './graceful-leave.js';
 import { describeKeys, fingerprintsOf } from '../config/keys.js';
 import { KeyFileWatcher } from '../config/key-file-watcher.js';
 import { LeftBehindWarnings } from '../warnings/left-behind-warnings.js';
-import { describeMember, type MemberInfo } from '../members/member-info.js';
+import type { MemberInfo } from '../members/member-info.js';
 import { makeEngine } from './node-engine.js';
 import { SeedResolver } from '../discovery/seed-resolver.js';
 import { ConnectionWarnings } from '../warnings/connection-warnings.js';
@@ -42,11 +43,7 @@ export class RunningNode {
   ) {
     const { id, settings, listeners, labels } = parts;
     const { network } = settings;
-    const engine = (this.engine = makeEngine(id, settings, keyring, socket, {
-      isChannelOpen: zone => zone === NOTICE_ZONE || listeners.isChannelOpen(zone),
-      isChannelOrdered: zone => zone === NOTICE_ZONE || parts.channels.isOrdered(zone),
-      handlerLoad: origin => parts.handlerLoad?.(origin),
-    }));
+    const engine = (this.engine = makeEngine(parts, keyring, socket));
     this.pump = new EnginePump(
       engine,
       network,
@@ -60,7 +57,7 @@ export class RunningNode {
     );
     const self = Object.freeze({ id, zone: settings.zone });
     this.leftBehind = new LeftBehindWarnings(network, labels);
-    this.messaging = new Messaging(self, settings, engine, this.pump, parts.services, {
+    this.messaging = new Messaging(self, engine, this.pump, {
       ...parts,
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       onLoss: loss => parts.onLoss?.(loss),
@@ -134,10 +131,20 @@ export class RunningNode {
     };
   }
 
-  describe(member: Parameters<typeof describeMember>[0]): MemberInfo {
-    const { id } = member;
+  describe({ id, endpoint, zone, state }: Pick<Member, 'id' | 'endpoint' | 'zone' | 'state'>): MemberInfo {
+    const peer = this.engine.peer(id);
     const { directory } = this.messaging;
-    return describeMember(member, this.engine.peer(id), directory.profileOf(id).tags, directory.nameOf(id));
+    return {
+      id,
+      address: formatEndpoint(endpoint),
+      zone,
+      tags: directory.profileOf(id).tags,
+      ...directory.nameOf(id),
+      state,
+      feed: peer?.roles.isFeedActive ?? false,
+      subscriber: peer?.roles.isSubscriber ?? false,
+      roundTripMs: peer?.roundTrip.smoothedMs,
+    };
   }
 
   setKeyring(keyring: Keyring): void {
@@ -172,7 +179,7 @@ export class RunningNode {
     messaging.events.gossip.isClosing = true;
     parts.services.drain();
     await messaging.close();
-    await leaveGracefully(parts.settings, engine, parts.queue, this.pump, this.socket, messaging.events);
+    await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
     // Not earlier: a job may close before its seeds are resolved.
     this.seeds.stop();
     engine.context.counters.broadcastsUndelivered += parts.queue.countBroadcasts();

@@ -1,4 +1,4 @@
-import { formatEndpoint, type Member, type NodeId, type Peer } from '../../engine/index.js';
+import type { NodeId } from '../../engine/index.js';
 import type { Tags } from '../config/tags.js';
 
 /**
@@ -33,23 +33,4 @@ export interface MemberInfo {
 export interface MemberName {
   readonly service: string;
   readonly host: string;
-}
-
-export function describeMember(
-  member: Pick<Member, 'id' | 'endpoint' | 'zone' | 'state'>,
-  peer: Peer | undefined,
-  tags: Tags,
-  name: MemberName | undefined,
-): MemberInfo {
-  return {
-    id: member.id,
-    address: formatEndpoint(member.endpoint),
-    zone: member.zone,
-    tags,
-    ...name,
-    state: member.state,
-    feed: peer?.roles.isFeedActive ?? false,
-    subscriber: peer?.roles.isSubscriber ?? false,
-    roundTripMs: peer?.roundTrip.smoothedMs,
-  };
 }
