@@ -45,6 +45,7 @@ export class LoadingCache implements Subscriber {
   readonly client: BusClient;
   private readonly entries: TaggedTable<Entry>;
   private readonly loads: TaggedTable<Load>;
+  private evictions = 0;
   private readonly counters = { hits: 0, misses: 0, loads: 0, discardedLoads: 0, invalidated: 0, flushes: 0 };
 
   constructor(
@@ -52,7 +53,7 @@ export class LoadingCache implements Subscriber {
     private readonly settings: StoreSettings,
     private readonly ttlMs: number,
   ) {
-    this.entries = new TaggedTable(settings.maxEntries);
+    this.entries = new TaggedTable(settings.maxEntries, () => this.evictions++);
     this.loads = new TaggedTable(maxLoads(settings));
     this.client = new BusClient(node, settings, this);
   }
@@ -100,8 +101,8 @@ export class LoadingCache implements Subscriber {
   }
 
   stats(): GwyhCacheStats {
-    const { size, evictions } = this.entries;
-    return { entries: size, ...this.counters, evictions, sendErrors: this.client.sendErrors };
+    const { entries, counters, evictions, client } = this;
+    return { entries: entries.size, ...counters, evictions, sendErrors: client.sendErrors };
   }
 
   private async run(id: string, load: Load, loader: () => unknown, ttlMs: number): Promise<unknown> {

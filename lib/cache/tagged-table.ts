@@ -3,7 +3,6 @@ import type { Invalidation } from './invalidation.js';
 
 /** A bounded LRU table with an index by tag. A tag takes memory only while a row carries it. */
 export class TaggedTable<Row extends { readonly tags: readonly string[] }> extends LRUCache<string, Row> {
-  evictions = 0;
   private readonly idsByTag = new Map<string, Set<string>>();
 
   constructor(maxRows: number, onEvict?: (row: Row) => void) {
@@ -12,10 +11,7 @@ export class TaggedTable<Row extends { readonly tags: readonly string[] }> exten
       maxSize: maxRows,
       sizeCalculation: () => 1,
       dispose: (row, id, reason) => {
-        if (reason === 'evict') {
-          this.evictions++;
-          onEvict?.(row);
-        }
+        if (reason === 'evict') onEvict?.(row);
         for (const tag of row.tags) {
           const ids = this.idsByTag.get(tag);
           if (ids?.delete(id) && ids.size === 0) this.idsByTag.delete(tag);

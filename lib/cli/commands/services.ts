@@ -11,7 +11,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
 import { print, printTable, toJson } from '../output.js';
-import { askMember, type MemberReport, survey } from '../survey.js';
+import { askMember, type MemberReport, survey, trackLeavers } from '../survey.js';
 import { ASKING, join, visit } from '../visit.js';
 
 interface ServicesFlags extends GlobalFlags {
@@ -36,11 +36,10 @@ export async function services(flags: ServicesFlags): Promise<number> {
 /** Rates need a second status. */
 async function measure(node: GwyhNode, first: MemberReport, flags: ServicesFlags): Promise<Observation> {
   if (first.status?.statistics === undefined) return { ...first, isSilent: first.answer === 'unreachable' };
-  let hasLeft = false;
-  node.on('left', ({ id }) => void (hasLeft ||= id === first.member.id));
+  const left = trackLeavers(node);
   await delay(flags.window, undefined, { ref: false });
   const last = await askMember(node, first.member, flags.timeout);
-  if (hasLeft) return { ...first, member: { ...first.member, state: 'left' } };
+  if (left.has(first.member.id)) return { ...first, member: { ...first.member, state: 'left' } };
   if (last.status === undefined) return { ...last, status: first.status, isSilent: true };
   return { ...last, rates: ratesBetween(first.status, last.status) };
 }

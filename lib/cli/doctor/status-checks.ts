@@ -14,16 +14,8 @@ export function checkStatuses(reports: readonly MemberReport[]): Finding[] {
   const answered = reports.filter((report): report is Answered => report.status !== undefined);
   const older = reports.filter(({ answer }) => answer === 'unsupported');
   const silent = reports.filter(({ answer }) => answer === 'unreachable');
-  const findings =
-    answered.length > 0
-      ? [
-          checkClocks(answered),
-          ...checkSettings(answered),
-          checkKeys(answered),
-          ...checkBuffers(answered),
-          checkSockets(answered),
-        ]
-      : [];
+  const checks = [checkClocks, checkSettings, checkKeys, checkBuffers, checkSockets];
+  const findings = answered.length > 0 ? checks.flatMap(check => check(answered)) : [];
   if (older.length > 0) {
     const fix = ['Upgrade these members to check their paths, clocks, settings and keys.'];
     findings.push(warn('versions', `Older version, no status: ${addresses(older)}.`, fix));
