@@ -6,6 +6,7 @@ const SOCKET_BUFFER_DATAGRAMS = 200;
 /** A node in a simulated process that can stall or crash, with a record of all that its application sees. */
 export class Instance {
   node: GwyhNode;
+  endpoint: { address: string; port: number };
   /** When each event was handled, by its number. */
   handledAt = new Map<number, number>();
   duplicates = 0;
@@ -30,6 +31,7 @@ export class Instance {
     readonly host: string,
     { Node = GwyhNode, patterns = undefined, isGossipOnly = false, ...options },
   ) {
+    this.endpoint = { address: host, port: 6969 };
     const run = callback => (this.isStalled ? void this.deferred.push(callback) : callback());
     const warn = line => void this.warnings.push(line);
     this.node = new Node({
@@ -77,10 +79,6 @@ export class Instance {
     this.node.on('up', ({ id }) => void this.members.add(id));
     this.node.on('down', ({ id }) => void this.members.delete(id));
     this.node.on('left', ({ id }) => void this.members.delete(id));
-  }
-
-  get endpoint() {
-    return { address: this.host, port: 6969 };
   }
 
   get isRunning() {
