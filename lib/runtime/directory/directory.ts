@@ -47,9 +47,6 @@ const MAX_QUEUED_BYTES = 4_194_304;
 /** Replaced catalogs that are kept as bases for edits, of all members together. */
 const MAX_REPLACED = 32;
 
-/** A member that asks for more unknown profiles than this is joining, and has no replica's catalog either. */
-const MAX_EDITED = 8;
-
 interface Entry {
   readonly record: ProfileRecord;
   /** The catalog's line for a member that has this version of the profile. */
@@ -80,7 +77,10 @@ export class Directory {
   private changes = 0;
   private pausedUntil = 0;
   private readonly replaced: Base[] = [];
-  private readonly decoder = new ProfileDecoder(reference => this.findBase(reference));
+  private readonly decoder = new ProfileDecoder(
+    reference => this.findBase(reference),
+    () => [...this.entries.values()].map(({ record }) => record.catalog),
+  );
   private readonly batchTimer = new Timer(now => this.announce(now));
   private readonly retryTimer = new Timer(now => this.retry(now));
 
@@ -192,14 +192,16 @@ export class Directory {
   private receiveProfiles(from: NodeId, body: Uint8Array): boolean {
     const records = this.decoder.decode(body);
     if (records === undefined) return false;
+    const unresolved: ProfileReference[] = [];
     for (const record of records) {
       if (!this.isNew(record)) continue;
       if (record.catalog !== EMPTY_PROFILE.catalog) this.store(record, from);
       else {
         this.want(from, record);
-        this.send(from, Kind.want, encodeReferences([{ owner: record.owner, version: WHOLE }]));
+        unresolved.push({ owner: record.owner, version: WHOLE });
       }
     }
+    this.send(from, Kind.want, encodeReferences(unresolved));
     // A long download is not a reason to ask others for the same profiles.
     const now = this.scheduler.now();
     for (const wanted of this.wanted.values()) if (wanted.asked === from) wanted.askedAt = now;
@@ -273,18 +275,26 @@ export class Directory {
       : this.replaced.find(each => each.owner === owner && each.version === version);
   }
 
-  /** Edits of the version that the receiver has, or of an earlier replica's catalog, whichever is shorter. */
+  /** Edits of the version that the receiver has. */
   private editedLineOf({ owner, catalog }: ProfileRecord, version: number): string {
     const entry = this.entries.get(owner)!;
     if (entry.edited?.version === version) return entry.edited.line;
-    const replica = [...this.entries.values()].find(
-      ({ record, change }) =>
-        change < entry.change && record.catalog.json === catalog.json && !this.absent.has(record.owner),
-    );
-    const bases = [this.findBase({ owner, version }), replica && baseOf(replica.record)];
-    const [own, shared] = bases.map(base => (base === undefined ? catalog.json : encodeEdited(catalog, base)));
-    entry.edited = { version, line: shared!.length < own!.length ? shared! : own! };
+    const base = this.findBase({ owner, version });
+    entry.edited = { version, line: base === undefined ? catalog.json : encodeEdited(catalog, base) };
     return entry.edited.line;
+  }
+
+  /** For each catalog, the replica that the receiver most likely has: it was announced first, and is not asked for. */
+  private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
+    const replicas = new Map<string, Entry>();
+    let latest = 0;
+    for (const owner of asked.keys()) latest = Math.max(latest, this.entries.get(owner)?.change ?? 0);
+    for (const [owner, entry] of this.entries) {
+      const { json } = entry.record.catalog;
+      const isEarlier = entry.change < (replicas.get(json)?.change ?? latest);
+      if (isEarlier && !asked.has(owner) && !this.absent.has(owner)) replicas.set(json, entry);
+    }
+    return replicas;
   }
 
   private markAbsent(id: NodeId): void {
@@ -313,11 +323,15 @@ export class Directory {
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
     this.beforeProfiles(to);
     const versions = new Map(references.map(({ owner, version }) => [owner, version]));
-    const isJoining = references.filter(({ version }) => version === 0).length > MAX_EDITED;
-    const takesEdits = !isJoining && Boolean(this.profileOf(to).catalog.interest?.revision);
+    // A member announces its revision only once it is ready. The capability came with the same release.
+    const takesEdits =
+      this.engine.peer(to)?.supports(Capability.relay) ?? this.profileOf(to).catalog.interest?.revision;
+    let replicas: Map<string, Entry> | undefined;
     const lineOf = (record: ProfileRecord): string => {
       const version = versions.get(record.owner)!;
-      return takesEdits && version !== WHOLE ? this.editedLineOf(record, version) : record.catalog.json;
+      if (!takesEdits || version === WHOLE) return record.catalog.json;
+      const replica = (replicas ??= this.findReplicas(versions)).get(record.catalog.json);
+      return replica ? encodeEdited(record.catalog, baseOf(replica.record)) : this.editedLineOf(record, version);
     };
     this.send(to, Kind.profiles, encodeProfiles(records, lineOf));
   }
@@ -337,6 +351,7 @@ export class Directory {
     const changed = [...this.entries.values()].filter(
       ({ change, record }) => change > oldest && !this.absent.has(record.owner),
     );
+    changed.sort((a, b) => a.change - b.change);
     for (const { to, announced } of neighbours) {
       // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
       if (own.change > announced)

@@ -17,7 +17,8 @@ const MAX_REFERENCES = Math.floor(UNICAST_KEPT_BYTES / REFERENCE_BYTES);
 /** As the version in a `want`: the catalog is needed whole. */
 export const WHOLE = 256 ** VERSION_BYTES - 1;
 
-const MAX_SHARED_CATALOGS = 64;
+/** After so many new catalogs, those that no member has any more are forgotten. */
+const SWEEP_CATALOGS = 64;
 const NEWLINE = 10;
 
 /** The names that a member advertises, as `ServiceName` keys. Replicas share one catalog. */
@@ -153,12 +154,17 @@ export function* encodeProfiles(
 /** Reads `profiles` messages, and shares equal catalogs between them. */
 export class ProfileDecoder {
   private readonly catalogs = new Map<string, Catalog>();
+  private parsed = 0;
 
-  constructor(private readonly findBase?: (reference: ProfileReference) => Base | undefined) {}
+  constructor(
+    private readonly findBase?: (reference: ProfileReference) => Base | undefined,
+    private readonly listHeld?: () => Catalog[],
+  ) {}
 
   /** Undefined if malformed. A record whose base is unknown has the catalog of `EMPTY_PROFILE`. */
   decode(body: Uint8Array): ProfileRecord[] | undefined {
     const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+    if (this.parsed >= SWEEP_CATALOGS) this.sweep();
     const records: ProfileRecord[] = [];
     let catalog: Catalog | undefined;
     for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
@@ -176,6 +182,12 @@ export class ProfileDecoder {
     return records;
   }
 
+  private sweep(): void {
+    const held = new Set(this.listHeld?.());
+    for (const [json, catalog] of this.catalogs) if (!held.has(catalog)) this.catalogs.delete(json);
+    this.parsed = 0;
+  }
+
   private editedCatalogOf(line: string): Catalog | undefined {
     const { base: reference, edits } = (parseJson(line) ?? {}) as Record<string, unknown>;
     if (!Array.isArray(reference)) return undefined;
@@ -191,7 +203,7 @@ export class ProfileDecoder {
     const { names, patterns, interest, ...rest } = (parseJson(json) ?? {}) as Record<string, unknown>;
     if (!isStrings(names) || !isStrings(patterns)) return undefined;
     const catalog = new Catalog(names, patterns, Interest.parse(interest), parseHandling(rest), json);
-    if (this.catalogs.size >= MAX_SHARED_CATALOGS) this.catalogs.clear();
+    this.parsed++;
     this.catalogs.set(json, catalog);
     return catalog;
   }

@@ -39,3 +39,12 @@ it('members do not download the catalog of a new replica again', async () => {
   await hosts.pass(3_000, 50);
   expect(replica.got).toHaveLength(30);
 });
+
+it('nodes that start together refer to the catalogs of replicas', async () => {
+  const hosts = new Hosts();
+  for (const host of upTo(60))
+    await hosts.add(Object.fromEntries(upTo(200).map(i => [`${'x'.repeat(100)}.${host % 6}.${i}`, null])));
+  await hosts.join();
+  // A catalog has 22 kB. Without references to replicas, a node sends as much as 46 of them.
+  expect(bytesOf(hosts) / 60).toBeLessThan(38 * 22_000);
+});

@@ -105,3 +105,16 @@ it.each([['api'], ['=api'], ['{'], [['a']], [{ n: 1 }], [new Map()], [{ n: 'x'.r
     expect(() => resolveSettings({ tags }, {})).toThrow(/Option "tags"/);
   },
 );
+
+it('shares the catalogs of any number of services, and forgets those that no member has', () => {
+  const held = [];
+  const decoder = new ProfileDecoder(undefined, () => held);
+  const decode = service => {
+    const [body] = encodeProfiles([profileRecord(OWNER, 1, { tags: {}, catalog: new Catalog([service], []) }, NAME)]);
+    return decoder.decode(body)[0].catalog;
+  };
+  const replaced = decode('replaced');
+  for (let i = 0; i < 300; i++) held.push(decode(`service-${i}`));
+  expect(held.filter((catalog, i) => decode(`service-${i}`) !== catalog)).toEqual([]);
+  expect(decode('replaced')).not.toBe(replaced);
+});
