@@ -1,4 +1,4 @@
-import { Capability, type GwyhEngine, isLive, type NodeId, Timer } from '../../engine/index.js';
+import { Capability, type GwyhEngine, type NodeId, Timer } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { nearestName } from '../config/spelling.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
@@ -31,7 +31,7 @@ const MAX_PAUSE_MS = 500;
 /** A source that sends no profile for this long is replaced by the next one. New links are updated as often. */
 const RETRY_MS = 1_000;
 
-/** A member whose profile has not arrived within this time is assumed to have none. */
+/** A profile reaches every member within this time. A member whose profile has not arrived by then is assumed to have none. */
 const SPREAD_MS = 10_000;
 
 /** Profiles kept of nodes that are down or not yet known as members. */
@@ -51,10 +51,11 @@ interface Entry {
   readonly record: ProfileRecord;
   /** The catalog's line for a member that has this version of the profile. */
   edited?: { readonly version: number; readonly line: string };
-  /** The value of `changes` when the entry last had to be announced. */
-  change: number;
-  /** The member that sent the profile, and so needs no announcement. */
-  source: NodeId | undefined;
+  /** The value of `changes` when the entry last had to be announced, and the time. */
+  readonly change: number;
+  readonly at: number;
+  /** Until the next announcement, the members that need none because they have the profile. */
+  holders: Set<NodeId> | undefined;
 }
 
 interface Wanted extends ProfileReference {
@@ -74,6 +75,8 @@ export class Directory {
   private readonly wanted = new Map<NodeId, Wanted>();
   /** The last change that was announced to each member. */
   private readonly announced = new Map<NodeId, number>();
+  /** Members that were not told of the old profiles. */
+  private readonly spared = new Set<NodeId>();
   private changes = 0;
   private pausedUntil = 0;
   private readonly replaced: Base[] = [];
@@ -93,7 +96,7 @@ export class Directory {
     private readonly beforeProfiles: (to: NodeId) => void,
   ) {
     const { id } = messenger.self;
-    this.entries.set(id, { record: profileRecord(id, 0, EMPTY_PROFILE, services.name), change: 0, source: undefined });
+    this.replace(profileRecord(id, 0, EMPTY_PROFILE, services.name));
     this.updateOwnEntry();
   }
 
@@ -156,13 +159,10 @@ export class Directory {
 
   memberChanged(id: NodeId): void {
     const entry = this.entries.get(id);
-    if (!this.isLive(id)) {
+    if (!this.messenger.isLive(id)) {
       this.unsupported.delete(id);
       if (entry !== undefined) this.markAbsent(id);
-    } else if (this.absent.delete(id) && entry!.record.version > 0) {
-      entry!.change = ++this.changes;
-      entry!.source = undefined;
-    }
+    } else if (this.absent.delete(id)) this.replace(entry!.record);
     if (this.changes === 0) return;
     this.announceSoon();
     this.scheduler.after(this.retryTimer, RETRY_MS);
@@ -170,9 +170,12 @@ export class Directory {
 
   /** Messages to the member were discarded. */
   abandoned(id: NodeId, isUnsupported: boolean): void {
-    if (isUnsupported && this.isLive(id)) this.unsupported.add(id);
+    if (isUnsupported && this.messenger.isLive(id)) this.unsupported.add(id);
     this.queried.delete(id);
-    if (this.announced.delete(id)) this.announceSoon();
+    this.spared.delete(id);
+    if (!this.announced.delete(id)) return;
+    if (this.messenger.isLive(id)) this.announced.set(id, 0);
+    this.announceSoon();
   }
 
   /** Handles `have`, `want` and `profiles`. Returns false if the message is malformed. */
@@ -214,8 +217,10 @@ export class Directory {
 
   /** Notes that a member has a profile. Returns whether to ask it now. */
   private want(from: NodeId, reference: ProfileReference): boolean {
-    if (!this.isNew(reference)) return false;
     const { owner, version } = reference;
+    const entry = this.entries.get(owner);
+    if (entry?.record.version === version) entry.holders?.add(from);
+    if (!this.isNew(reference)) return false;
     const wanted = this.wanted.get(owner);
     if (wanted?.version === version) wanted.sources.add(from);
     if (wanted === undefined ? this.wanted.size >= MAX_WANTED : wanted.version >= version) return false;
@@ -236,7 +241,7 @@ export class Directory {
     let ownersAsked = 0;
     for (const [owner, wanted] of this.wanted) {
       if (now < wanted.askedAt + RETRY_MS) continue;
-      const source = [...wanted.sources].filter(id => this.isLive(id)).at(-1);
+      const source = [...wanted.sources].filter(id => this.messenger.isLive(id)).at(-1);
       if (source === undefined) this.wanted.delete(owner);
       else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
         wanted.sources.delete(source);
@@ -254,18 +259,20 @@ export class Directory {
   private store(record: ProfileRecord, source: NodeId): void {
     const { owner, version } = record;
     const { tags } = this.profileOf(owner);
-    this.replace({ record, change: version > 0 ? ++this.changes : 0, source });
-    if (version >= (this.wanted.get(owner)?.version ?? 0)) this.wanted.delete(owner);
-    if (this.isLive(owner)) {
+    const wanted = this.wanted.get(owner);
+    this.replace(record, (wanted?.version === version ? wanted.sources : new Set<NodeId>()).add(source));
+    if (version >= (wanted?.version ?? 0)) this.wanted.delete(owner);
+    if (this.messenger.isLive(owner)) {
       this.announceSoon();
       this.onChange(owner, JSON.stringify(tags) !== JSON.stringify(record.tags));
     } else this.markAbsent(owner);
   }
 
-  private replace(entry: Entry): void {
-    const before = this.entries.get(entry.record.owner)?.record;
-    if (before !== undefined && this.replaced.push(baseOf(before)) > MAX_REPLACED) this.replaced.shift();
-    this.entries.set(entry.record.owner, entry);
+  private replace(record: ProfileRecord, holders?: Set<NodeId>): void {
+    const before = this.entries.get(record.owner)?.record ?? record;
+    if (before !== record && this.replaced.push(baseOf(before)) > MAX_REPLACED) this.replaced.shift();
+    const change = record.version > 0 ? ++this.changes : 0;
+    this.entries.set(record.owner, { record, change, at: this.scheduler.now(), holders });
   }
 
   private findBase({ owner, version }: ProfileReference): Base | undefined {
@@ -284,15 +291,15 @@ export class Directory {
     return entry.edited.line;
   }
 
-  /** For each catalog, the replica that the receiver most likely has: it was announced first, and is not asked for. */
+  /** By catalog and by service, the replica that the receiver most likely has: announced first, and not asked for. */
   private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
     const replicas = new Map<string, Entry>();
     let latest = 0;
     for (const owner of asked.keys()) latest = Math.max(latest, this.entries.get(owner)?.change ?? 0);
     for (const [owner, entry] of this.entries) {
-      const { json } = entry.record.catalog;
-      const isEarlier = entry.change < (replicas.get(json)?.change ?? latest);
-      if (isEarlier && !asked.has(owner) && !this.absent.has(owner)) replicas.set(json, entry);
+      if (entry.change >= latest || asked.has(owner) || this.absent.has(owner)) continue;
+      for (const key of [entry.record.catalog.json, entry.record.name?.service ?? ''])
+        if (entry.change < (replicas.get(key)?.change ?? latest)) replicas.set(key, entry);
     }
     return replicas;
   }
@@ -310,11 +317,7 @@ export class Directory {
     const { profile } = this.services;
     const { version, tags, catalog } = this.entries.get(id)!.record;
     if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
-    this.replace({
-      record: profileRecord(id, version + 1, profile, this.services.name),
-      change: ++this.changes,
-      source: undefined,
-    });
+    this.replace(profileRecord(id, version + 1, profile, this.services.name));
   }
 
   private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {
@@ -330,7 +333,9 @@ export class Directory {
     const lineOf = (record: ProfileRecord): string => {
       const version = versions.get(record.owner)!;
       if (!takesEdits || version === WHOLE) return record.catalog.json;
-      const replica = (replicas ??= this.findReplicas(versions)).get(record.catalog.json);
+      replicas ??= this.findReplicas(versions);
+      // The catalog of a node that is still starting only resembles those of its service.
+      const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
       return replica ? encodeEdited(record.catalog, baseOf(replica.record)) : this.editedLineOf(record, version);
     };
     this.send(to, Kind.profiles, encodeProfiles(records, lineOf));
@@ -343,7 +348,7 @@ export class Directory {
   private announce(now: number): void {
     this.updateOwnEntry();
     if (this.changes === 0) return;
-    const neighbours = [...new Set(this.neighbours())].map(to => ({ to, announced: this.announced.get(to) ?? 0 }));
+    const neighbours = this.neighbours(now).map(to => ({ to, announced: this.announced.get(to) ?? 0 }));
     const oldest = Math.min(...neighbours.map(({ announced }) => announced));
     if (oldest >= this.changes) return;
     this.pausedUntil = now + Math.min(MAX_PAUSE_MS, this.engine.members.length * PAUSE_MS_PER_MEMBER);
@@ -357,30 +362,45 @@ export class Directory {
       if (own.change > announced)
         this.sendProfiles(to, [{ owner: own.record.owner, version: announced > 0 ? own.record.version - 1 : WHOLE }]);
       const unannounced = changed.filter(
-        ({ change, source, record }) => change > announced && source !== to && record.owner !== to,
+        ({ change, holders, record }) => change > announced && !holders?.has(to) && record.owner !== to,
       );
       this.send(to, Kind.have, encodeReferences(unannounced.map(({ record }) => record)));
       this.announced.set(to, this.changes);
     }
+    for (const entry of changed) entry.holders = undefined;
   }
 
   /** Links make gossip fast. The ring of members with unicast makes it complete, whatever versions the links run. */
-  private neighbours(): NodeId[] {
-    const { members, links } = this.engine;
-    const ids = links.map(({ id }) => id).filter(id => !this.isUnsupported(id) && this.isLive(id));
+  private neighbours(now: number): NodeId[] {
+    const next = this.nextInRing();
+    const links = this.engine.links
+      .map(({ id }) => id)
+      .filter(id => !this.isUnsupported(id) && this.messenger.isLive(id));
+    for (const id of links) if (!this.announced.has(id)) this.spareOldProfiles(id, now - SPREAD_MS);
+    if (next !== undefined && this.spared.delete(next)) this.announced.set(next, 0);
+    return next === undefined || links.includes(next) ? links : [...links, next];
+  }
+
+  /** Links change all the time. Listing every profile for each would cost the square of the cluster's size. */
+  private spareOldProfiles(id: NodeId, before: number): void {
+    if (this.engine.member(id)!.changedAt >= before) return;
+    let last = 0;
+    for (const { change, at } of this.entries.values()) if (at < before) last = Math.max(last, change);
+    this.announced.set(id, last);
+    this.spared.add(id);
+  }
+
+  private nextInRing(): NodeId | undefined {
+    const { members } = this.engine;
     const first = Math.max(
       0,
       members.findIndex(({ id }) => id > this.messenger.self.id),
     );
     for (let i = 0; i < members.length; i++) {
       const { id, state } = members[(first + i) % members.length]!;
-      if (state === 'up' && !this.isUnsupported(id)) return [...ids, id];
+      if (state === 'up' && !this.isUnsupported(id)) return id;
     }
-    return ids;
-  }
-
-  private isLive(id: NodeId): boolean {
-    return isLive(this.engine.member(id)?.state ?? 'down');
+    return undefined;
   }
 }
 
