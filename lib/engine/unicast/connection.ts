@@ -318,7 +318,7 @@ export class Connection {
 
   /** Prepares for another message. */
   private openStream(now: number, isPatient: boolean): SendStream {
-    const stream = (this.outgoing ??= new SendStream(++this.bases.next, at => this.route.recordLoss(at)));
+    const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.route.overtaken));
     const wasPatient = this.isPatient;
     if (this.queuedBytes === 0) {
       this.urgentUntil = this.impatientUntil = 0;
@@ -485,7 +485,9 @@ export class Connection {
     route.timedOut(this.lossProbes, silentMs, stream.acked < this.urgentUntil, now);
     if (route.hasDetour) stream.probe(route.relay && this.lossProbes === 1 ? REPEATED_FRAMES : 1);
     else if (!isHeld) stream.probe();
-    if (isHeld) this.sendAround(stream, now);
+    if (!isHeld) return;
+    this.sendAround(stream, now);
+    route.divertedNumber = stream.lastNumber;
   }
 
   /** The retransmission timeout, with exponential backoff. */

@@ -70,6 +70,8 @@ export class Route {
   relayedSince = Infinity;
   /** How late prompt acks have recently been although nothing was lost, as when the member's handlers are busy. */
   pauseMs = 0;
+  /** The last frame that went around a blocked outbox, until the member has reported the gap that it left. Otherwise 0. */
+  divertedNumber = 0;
   private isConfined = false;
   /** How long the member had been silent at the last timeout, or 0 if the direct path has answered since. */
   private silentMs = 0;
@@ -155,6 +157,11 @@ export class Route {
     this.safeIdleMs = IDLE_MS;
   }
 
+  /** A frame that only a relay has overtaken may still be on its way. */
+  readonly overtaken = (number: number, now: number): void => {
+    if (number < this.directNumber && number > this.divertedNumber) this.recordLoss(now);
+  };
+
   /** Call before an event. Returns whether its ack should measure the direct path. */
   prepare(peer: Peer | undefined, now: number): boolean {
     if (peer !== undefined && peer.roundTrip.lastAt > this.measuredAt)
@@ -207,10 +214,11 @@ export class Route {
     this.search = undefined;
   }
 
-  ackedDirectly({ number, lag = 0, hasLost }: UnicastAck, now: number): void {
+  ackedDirectly({ number, lag = 0, hasLost, ranges }: UnicastAck, now: number): void {
     const { timed } = this;
-    if (hasLost) this.recordLoss(now);
+    if (hasLost && this.divertedNumber === 0) this.recordLoss(now);
     this.directNumber = number - lag;
+    if (ranges.length === 0 && this.directNumber > this.divertedNumber) this.divertedNumber = 0;
     this.confirmDirect();
     if (timed === undefined || this.directNumber < timed.number) return;
     this.timed = undefined;
@@ -248,7 +256,7 @@ export class Route {
   /** The stream was abandoned, and the next one numbers its frames anew. */
   reset(): void {
     this.winner = this.search = this.searching = this.timed = undefined;
-    this.directNumber = this.relayedNumber = this.searchedMs = 0;
+    this.directNumber = this.relayedNumber = this.divertedNumber = this.searchedMs = 0;
     this.relayedSince = Infinity;
     this.context.timers.cancel(this.timer);
   }

@@ -32,6 +32,7 @@ export class SendStream {
   acked: number;
   sent: number;
   end: number;
+  lastNumber = 0;
   /** From transmission to ack. */
   readonly roundTrip = new RoundTripEstimator();
   private promptUntil = 0;
@@ -40,14 +41,13 @@ export class SendStream {
   private bufferOffset: number;
   private readonly chunks: Chunk[] = [];
   private lostChunks = 0;
-  private lastNumber = 0;
   private ackedNumber = 0;
   /** The last ack says nothing about data from this offset on, because it had no room for more ranges. */
   private reportedUntil = Infinity;
 
   constructor(
     readonly base: number,
-    private readonly onLoss?: (now: number) => void,
+    private readonly onLoss?: (number: number, now: number) => void,
   ) {
     this.acked = this.sent = this.end = this.bufferOffset = base;
   }
@@ -141,7 +141,7 @@ export class SendStream {
       if (chunk.sentAt + delayMs > now) next = Math.min(next, chunk.sentAt + delayMs);
       else {
         this.setState(chunk, 'lost');
-        this.onLoss?.(now);
+        this.onLoss?.(chunk.number, now);
       }
     }
     return next;
