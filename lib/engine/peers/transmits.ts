@@ -45,7 +45,10 @@ export class Transmits {
     const first = this.handshakes.nextTransmit();
     if (first !== undefined) return { to: first.to, datagram: this.counted(first.datagram), segmentBytes: undefined };
     for (let peer = peers.dequeue(); peer !== undefined; peer = peers.dequeue()) {
-      const usesRuns = takesRuns && peer.flow.wantsRuns && peer.runLimit.maxLength(now) > 1;
+      // The frames of a unicast message need no padding, so their runs pay at any rate.
+      const wantsRuns =
+        peer.flow.wantsRuns || (peer.flow.hasRate && peer.outbox.unicastBytes > 2 * NETWORK_DATAGRAM_BYTES);
+      const usesRuns = takesRuns && wantsRuns && peer.runLimit.maxLength(now) > 1;
       const transmit = usesRuns ? this.packRuns(peer, now) : this.packOne(peer, now);
       if (peer.outbox.hasControl || (!peer.outbox.isEmpty && !peer.paced.isSet)) peers.enqueue(peer);
       if (transmit !== undefined) return transmit;

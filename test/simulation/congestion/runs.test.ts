@@ -8,8 +8,16 @@ import { narrow } from './narrow-path-cluster.js';
 
 const keys = [`hex:${'5a'.repeat(32)}`];
 
-async function startCluster({ offload = true, size = 2, loss = 0, seed = 1, mtu = 1_472, way = 'unicast' } = {}) {
-  const network = new VirtualNetwork({ seed, conditions: { latencyMs: 1, loss } });
+async function startCluster({
+  offload = true,
+  size = 2,
+  loss = 0,
+  seed = 1,
+  mtu = 1_472,
+  way = 'unicast',
+  latencyMs = 1,
+} = {}) {
+  const network = new VirtualNetwork({ seed, conditions: { latencyMs, loss } });
   const path = Object.assign(narrow(network, mtu), { maxRunBytes: Infinity });
   const runs = offload ? simulateOffload(network, run => run.bytes > path.maxRunBytes) : [];
   const warnings = [];
@@ -78,6 +86,15 @@ describe('runs of datagrams', () => {
     expect(bytesSent / before.bytesSent).toBeLessThan(maxRatio);
     expect(bytesOf(offloaded.runs) / bytesSent).toBeGreaterThan(0.8);
     for (const { bytes, size } of offloaded.runs) expect(bytes <= 65_000 && bytes / size <= 64).toBe(true);
+  });
+
+  it('carry events of a few datagrams at a low rate', async () => {
+    const { network, nodes, runs } = await startCluster({ latencyMs: 60 });
+    for (let i = 0; i < 100; i++) {
+      void nodes[0].broadcast(new Uint8Array(4_000));
+      await network.run(100);
+    }
+    expect(bytesOf(runs) / nodes[0].metrics().bytesSent).toBeGreaterThan(0.8);
   });
 
   it.each(['gossip', 'unicast'])('do not delay or pad a lone event by %s', async way => {
