@@ -293,7 +293,7 @@ export class GwyhEngine {
   hasSettled(origin: string, sequence: number): boolean {
     const { streams } = this.coordinator.dissemination;
     const { baseline = 0, retired = 0 } = streams.positions.get(origin) ?? {};
-    const stream = streams.ofOrigin(origin);
+    const stream = streams.table.get(origin);
     if (stream === undefined) return Math.max(baseline, retired) >= sequence;
     const { order, window, isBackfilling } = stream;
     if (order.passed >= sequence || order.isHolding) return order.passed >= sequence;

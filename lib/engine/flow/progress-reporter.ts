@@ -69,7 +69,7 @@ export class ProgressReporter {
     const poll = readPoll(reader);
     if (poll === undefined || poll.origin === this.context.options.id) return;
     const { origin } = poll;
-    const stream = this.streams.ofOrigin(origin);
+    const stream = this.streams.table.get(origin);
     if (peer.isLink) stream?.link(peer).provedToHold(poll.held);
     const watch = poll.round > (this.watches.get(origin)?.round ?? 0) ? this.watch(origin, now) : undefined;
     if (watch === undefined) return;
@@ -108,7 +108,7 @@ export class ProgressReporter {
     const { origin } = progress;
     const direct = this.peers.get(origin);
     const ways = [direct?.isLink && !direct.isUnresponsive ? direct : undefined, this.watches.get(origin)?.parent];
-    const peer = [...ways, this.streams.ofOrigin(origin)?.upstream].find(
+    const peer = [...ways, this.streams.table.get(origin)?.upstream].find(
       way => way !== undefined && this.peers.get(way.id) === way && way.supports(Capability.flow),
     );
     const next = { ...progress, hops: progress.hops + 1 };
@@ -149,7 +149,7 @@ export class ProgressReporter {
   }
 
   private sample(origin: NodeId, watch: Watch, now: number): StreamProgress | undefined {
-    const stream = this.streams.ofOrigin(origin);
+    const stream = this.streams.table.get(origin);
     if (stream === undefined) return undefined;
     const load = this.context.options.handlerLoad?.(origin);
     if (watch.progress?.stream !== stream) watch.progress = new StreamProgress(stream, load, now);

@@ -55,7 +55,7 @@ export class LossDetector {
   sourceFound(position: StreamPosition, peer: Peer, settled: number, now: number): void {
     this.watch(position);
     const watch = this.watches.get(position)!;
-    const stream = this.streams.ofOrigin(position.id);
+    const stream = this.streams.table.get(position.id);
     const isNew = (watch.sources?.get(peer) ?? 0) <= this.settledOf(position);
     if (stream !== undefined && isNew) this.dissemination.retransmission.holderFound(stream, now);
     (watch.sources ??= new WeakMap()).set(peer, settled);
@@ -63,7 +63,7 @@ export class LossDetector {
 
   /** The sequence up to which everything was delivered, was reported, or precedes the join. */
   settledOf(position: StreamPosition): number {
-    const window = this.streams.ofOrigin(position.id)?.window;
+    const window = this.streams.table.get(position.id)?.window;
     const start = startOf(position);
     if (window === undefined) return start;
     window.excuse(start);
@@ -86,7 +86,7 @@ export class LossDetector {
     const { streams } = this;
     const isStartKnown = ++watch.ticks > BASELINE_TICKS || position.isBaselineExact;
     const start = this.settledOf(position);
-    let stream = streams.ofOrigin(position.id);
+    let stream = streams.table.get(position.id);
     if (stream === undefined) {
       if (start >= position.highest) return false;
       if (!isStartKnown) return true;

@@ -145,7 +145,7 @@ export class Reconciliation implements PositionSource {
     const { cache } = this.dissemination;
     const { id, boot, highest, highestAt, expired, isTracked } = position;
     if (id === peer.id || highest === 0 || this.streams.positions.get(id) !== position) return undefined;
-    const stream = this.streams.ofOrigin(position.id);
+    const stream = this.streams.table.get(position.id);
     if (isRoutine && (stream?.links.get(peer)?.held ?? 0) >= highest) return undefined;
 
     const baseline = stream === undefined ? position.emittedBy(joinedAt) : this.emittedBy(stream, joinedAt);
@@ -161,7 +161,7 @@ export class Reconciliation implements PositionSource {
     const baseline = position?.baseline ?? 0;
     position?.limitBaseline(sequence - 1);
     if (position === undefined || baseline < sequence) return;
-    const window = this.streams.ofOrigin(position.id)?.window;
+    const window = this.streams.table.get(position.id)?.window;
     // Beyond the baseline, a loss was reported.
     if (window !== undefined && window.excused <= baseline) window.excused = Math.min(window.excused, sequence - 1);
     this.detector.watch(position);
@@ -190,7 +190,7 @@ export class Reconciliation implements PositionSource {
   private merge(peer: Peer, record: PositionRecord, now: number): void {
     const position = this.streams.positionOf(record.id, record.boot);
     if (position === undefined) return;
-    const stream = this.streams.ofOrigin(position.id);
+    const stream = this.streams.table.get(position.id);
     const { highest, expired, isTracked } = position;
     position.advance(record.highest, now - record.ageMs);
     position.expire(record.expired);
@@ -245,7 +245,7 @@ export class Reconciliation implements PositionSource {
       const { reported, highest } = position;
       const isRoutine = position !== own.position && reported > 0;
       position.reported = highest;
-      const stream = reported > 0 ? this.streams.ofOrigin(position.id) : undefined;
+      const stream = reported > 0 ? this.streams.table.get(position.id) : undefined;
       // Other zones have no use for a position that only restricted messages have moved.
       const zones = stream && commonZones(stream, Math.min(reported + 1, highest), highest);
       for (const [peer, sender] of this.senders) {
@@ -267,7 +267,7 @@ export class Reconciliation implements PositionSource {
   /** The sequence up to which nothing of the peer's own stream is awaited. */
   private receivedFrom(peer: Peer): number {
     const position = this.streams.positions.get(peer.id);
-    const window = position && this.streams.ofOrigin(position.id)?.window;
+    const window = position && this.streams.table.get(position.id)?.window;
     // Without a baseline, earlier sequences may still turn out to be wanted.
     if (position === undefined || (position.baseline === undefined && window?.expectedFrom !== 1)) return 0;
     return Math.min(this.detector.settledOf(position), window?.settled ?? Infinity);

@@ -45,10 +45,6 @@ export class Streams {
     stream.isLocal = (stream.zone ?? zone) === zone;
   }
 
-  ofOrigin(id: NodeId): OriginStream | undefined {
-    return this.table.get(id);
-  }
-
   originOf(stream: OriginStream): BroadcastOrigin {
     return stream.originIn(this.members.get(stream.id)?.zone);
   }
