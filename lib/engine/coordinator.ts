@@ -72,9 +72,7 @@ export class Coordinator {
     const members = membership.table;
 
     this.connectionSetup = new ConnectionSetup(context, this.sessions, {
-      get hello() {
-        return helloOf(context.options, membership.ownRecord.incarnation);
-      },
+      hello: () => helloOf(context.options, membership.self.record.incarnation),
       sessionEstablished: this.sessionEstablished.bind(this),
       isMember: endpoint => members.hasEndpoint(endpoint),
       isPeer: id => peers.isResponsive(id, clock.now),
@@ -101,16 +99,16 @@ export class Coordinator {
       handshakeNeeded,
       linkChanged,
       peerLost,
-      get isReady() {
-        return readiness.isReady;
-      },
+      isReady: () => readiness.isReady,
       heartbeatSent: (peer, now) => {
         if (!peers.carriesBroadcasts(peer)) return;
         this.dissemination.streamStarts.heartbeatSent(peer, now);
         this.reconciliation.heartbeatSent(peer, now);
       },
-      heartbeatAnswered: (peer, sentAt) => this.dissemination.streamStarts.heartbeatAnswered(peer, sentAt),
-      roundTripMeasured: (peer, now) => this.feeds.measured(peer, now),
+      heartbeatAnswered: (peer, sentAt, now) => {
+        this.dissemination.streamStarts.heartbeatAnswered(peer, sentAt);
+        this.feeds.measured(peer, now);
+      },
       linkSilent: (peer, since, now) => this.liveness.silent(peer.id, since, now),
       feedRefused: (peer, now) => this.feeds.refused(peer, now),
       peerReadinessChanged: now => readiness.update(now),
@@ -138,7 +136,7 @@ export class Coordinator {
   private linkChanged(peer: Peer, now: number): void {
     const { roles } = peer;
     this.peers.refreshLink(peer);
-    this.membership.linksChanged(now);
+    this.membership.isolation.linksChanged(now);
     if (this.peers.carriesBroadcasts(peer)) {
       this.dissemination.linkChanged(peer, now);
       this.reconciliation.linkChanged(peer, now);

@@ -347,7 +347,7 @@ export class GwyhEngine {
     return {
       ...this.context.counters.record(),
       members: membership.table.live.length,
-      suspects: membership.suspects,
+      suspects: membership.suspicions.size,
       tombstones: membership.table.tombstoneCount,
       sessions: sessions.size,
       timers: this.context.timers.size,

@@ -1,3 +1,4 @@
+import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import { CubicWindow } from './cubic.js';
 import { EXCESS_LOSS, LossClassifier, lossesExceed } from './loss-classifier.js';
 
@@ -8,9 +9,6 @@ import { EXCESS_LOSS, LossClassifier, lossesExceed } from './loss-classifier.js'
  * let a queue build before the sender reacts.
  */
 export const MIN_ROUND_MS = 25;
-
-/** A full datagram, bytes. */
-const DATAGRAM_BYTES = 1_200;
 
 /** Bytes that a link sends in its first round (RFC 9002, section 7.2, and RFC 6928). */
 export const INITIAL_ROUND_BYTES = 12_000;
@@ -76,7 +74,7 @@ const DRAIN_ROUNDS = 4;
  * Additive increase per round, equal for all flows so that they converge. `MAX_GROWTH_RATIO` caps it relative to the
  * rate, or slow links would queue at once.
  */
-const GROWTH = DATAGRAM_BYTES / MIN_ROUND_MS;
+const GROWTH = NETWORK_DATAGRAM_BYTES / MIN_ROUND_MS;
 const MAX_GROWTH_RATIO = 0.08;
 /** Extra additive increase that speeds up convergence on fast links. */
 const FAST_GROWTH = GROWTH / 2;
@@ -236,7 +234,7 @@ export class CongestionController {
 
   /** Halves the rate on a report timeout. Call periodically while a request made at `since` is unanswered. */
   onSilence(roundTripMs: number, since: number, now: number): void {
-    const sendingMs = (NO_REPORT_DATAGRAMS * DATAGRAM_BYTES) / this.rate;
+    const sendingMs = (NO_REPORT_DATAGRAMS * NETWORK_DATAGRAM_BYTES) / this.rate;
     const timeoutMs = Math.max(NO_REPORT_MS, NO_REPORT_ROUND_TRIPS * roundTripMs, sendingMs);
     if (now - Math.max(since, this.halvedAt) < timeoutMs) return;
     this.halvedAt = now;

@@ -1,3 +1,4 @@
+import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import { BURST_WINDOW_MS, BurstWindow } from './burst-window.js';
 import { CongestionController, IDLE_HALVING_MS, INITIAL_ROUND_BYTES, MIN_ROUND_MS } from './congestion-controller.js';
 import { Pacer } from './pacer.js';
@@ -182,7 +183,7 @@ export class Flow {
         return now;
       }
       // At a low rate this runs only once per datagram, so allow a longer gap.
-      const usualMs = Math.max(MIN_ROUND_MS, (2 * FULL_BYTES) / this.control.rate);
+      const usualMs = Math.max(MIN_ROUND_MS, (2 * NETWORK_DATAGRAM_BYTES) / this.control.rate);
       if (now - this.limitedAt > usualMs) this.limitedSince = now;
       this.limitedAt = now;
     }
@@ -233,7 +234,7 @@ export class Flow {
     if (!path.take(session, report, control.mode === 'steady', now)) return false;
     this.burst.onReport(
       bytesInFlight - path.bytesInFlight,
-      FULL_BYTES * (path.datagramsSettledLost - datagramsSettledLost),
+      NETWORK_DATAGRAM_BYTES * (path.datagramsSettledLost - datagramsSettledLost),
       now,
     );
     this.unansweredRequests = 0;
@@ -265,7 +266,7 @@ export class Flow {
     const since = path.roundAt - path.roundTripMs;
     path.endRound(control.mode === 'steady' || control.mode === 'drain', now);
     if (!this.isPaced) return;
-    const slackMs = Math.max(MIN_ROUND_MS, FULL_BYTES / control.rate);
+    const slackMs = Math.max(MIN_ROUND_MS, NETWORK_DATAGRAM_BYTES / control.rate);
     // Waiting for the receiver is no reason to raise the rate.
     const isReceiverLimited = this.stalledAt >= since && control.rate > MAX_RATE_TO_ARRIVAL * path.arrivalRate;
     const before = control.rate;
@@ -360,8 +361,5 @@ export function costOf(bytes: number, datagrams: number): number {
 
 /** `costOf` for bytes sent in full datagrams. */
 function costInFull(bytes: number): number {
-  return costOf(bytes, bytes / FULL_BYTES);
+  return costOf(bytes, bytes / NETWORK_DATAGRAM_BYTES);
 }
-
-/** A full datagram, bytes. */
-const FULL_BYTES = 1_200;

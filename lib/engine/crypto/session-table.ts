@@ -5,29 +5,24 @@ import { readMaskedHeader, unmasked } from './data-header.js';
 import type { Keyring } from './keyring.js';
 import type { Session } from './session.js';
 
-export interface SessionTableLimits {
+const SESSION_TABLE_LIMITS = {
   /** Max sessions, about 1 kB each. Must allow about three per peer (previous, current, next). */
-  readonly maxSessions: number;
+  maxSessions: 4096,
   /**
    * Max sessions awaiting the initiator's first packet. An initiator does not notice an eviction, so this must cover
    * one round trip of joiners: it equals the Ohai limit per second.
    */
-  readonly maxUnconfirmed: number;
+  maxUnconfirmed: 1000,
   /** How long a session may stay unconfirmed. Matches the time for which the initiator retransmits its OkBoss. */
-  readonly unconfirmedMs: number;
+  unconfirmedMs: 10_000,
   /**
    * Max sessions per node id: previous, current, and the next of each side. Keeps one peer from filling the table. With
    * fewer, each side of a simultaneous open drops the session that the other prefers.
    */
-  readonly maxPerNode: number;
-}
-
-const SESSION_TABLE_LIMITS: SessionTableLimits = {
-  maxSessions: 4096,
-  maxUnconfirmed: 1000,
-  unconfirmedMs: 10_000,
   maxPerNode: 4,
 };
+
+export type SessionTableLimits = Readonly<typeof SESSION_TABLE_LIMITS>;
 
 /**
  * All live sessions by the index that arrives in packets. Indices of pending handshakes are taken from the same space.

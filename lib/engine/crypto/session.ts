@@ -55,6 +55,9 @@ export class Session {
   readonly id: string;
   /** When `needsRekey` turns true by age alone. */
   rekeyAt: number;
+  /** When `isExpired` turns true by age alone. */
+  expiry: number;
+  isClosed = false;
 
   /**
    * The other side has proved that it holds the keys. For the initiator the GoTeam was the proof; the responder waits
@@ -71,8 +74,6 @@ export class Session {
   private readonly createdAt: number;
   private readonly jitter: number;
   private sent = 0;
-  private expiresAt: number;
-  private wiped = false;
   private mayDerive = true;
   private readonly window = new ReplayWindow();
   private readonly sendKey = new Uint8Array(TRAFFIC_KEY_BYTES);
@@ -92,7 +93,7 @@ export class Session {
     this.jitter = secrets.jitter;
     this.createdAt = secrets.createdAt;
     this.confirmed = secrets.role === 'initiator';
-    this.expiresAt = secrets.createdAt + REJECT_AFTER_MS;
+    this.expiry = secrets.createdAt + REJECT_AFTER_MS;
     const rekeyAfter = secrets.role === 'initiator' ? REKEY_AFTER_MS : RESPONDER_REKEY_AFTER_MS;
     this.rekeyAt = secrets.createdAt + rekeyAfter * (1 - REKEY_JITTER + 2 * REKEY_JITTER * secrets.jitter);
     splitTrafficBlock(secrets.sendBlock, this.sendKey, this.sendNonce);
@@ -122,17 +123,13 @@ export class Session {
     this.rekeyAt = this.createdAt + MIN_FIRST_REKEY_MS + this.jitter * (maxMs - MIN_FIRST_REKEY_MS);
   }
 
-  get isClosed(): boolean {
-    return this.wiped;
-  }
-
   /**
    * Seals the `length` bytes of plaintext at `buffer[24]`, in place. Returns the length of the datagram that now begins
    * at `buffer[0]`, or 0 when the session may not send any more.
    */
   seal(buffer: Uint8Array, length: number, now: number): number {
     const end = DATA_OVERHEAD + length;
-    if (this.wiped || now >= this.expiresAt || this.sent >= REJECT_AFTER_PACKETS) return 0;
+    if (this.isClosed || now >= this.expiry || this.sent >= REJECT_AFTER_PACKETS) return 0;
     if (!(length >= 0) || buffer.length < end) return 0;
     const counter = this.sent;
     // Counted before it is used: whatever happens below, the nonce is never taken again.
@@ -151,8 +148,8 @@ export class Session {
    */
   open(datagram: Uint8Array, counter: number, now: number): Uint8Array | undefined {
     if (datagram.length < DATA_OVERHEAD) return this.drop('too_short');
-    if (this.wiped) return this.drop('closed');
-    if (now >= this.expiresAt || this.failedOpens >= REJECT_AFTER_FORGERIES) return this.drop('expired');
+    if (this.isClosed) return this.drop('closed');
+    if (now >= this.expiry || this.failedOpens >= REJECT_AFTER_FORGERIES) return this.drop('expired');
     if (counter >= REJECT_AFTER_PACKETS) return this.drop('counter_limit');
     const verdict = this.window.check(counter);
     if (verdict !== 'fresh') return this.drop(verdict);
@@ -180,21 +177,16 @@ export class Session {
   /** Whether the session can neither send nor receive any more and should be removed. */
   isExpired(now: number): boolean {
     return (
-      this.wiped ||
-      now >= this.expiresAt ||
+      this.isClosed ||
+      now >= this.expiry ||
       this.sent >= REJECT_AFTER_PACKETS ||
       this.failedOpens >= REJECT_AFTER_FORGERIES
     );
   }
 
-  /** When `isExpired` turns true by age alone. */
-  get expiry(): number {
-    return this.expiresAt;
-  }
-
   /** Derives the session for early data. Only once, because a second one would reuse its nonces, and not when retired. */
   deriveEarly(): Session | undefined {
-    if (this.wiped || !this.mayDerive) return undefined;
+    if (this.isClosed || !this.mayDerive) return undefined;
     this.mayDerive = false;
     const [sendBlock, receiveBlock] = [earlyBlock(this.sendKey), earlyBlock(this.receiveKey)];
     const [index, remoteIndex] = [~this.index >>> 0, ~this.remoteIndex >>> 0];
@@ -205,19 +197,19 @@ export class Session {
     sodium.sodium_memzero(sendBlock);
     sodium.sodium_memzero(receiveBlock);
     early.confirmed = true;
-    early.expiresAt = createdAt + EARLY_KEYS_MS;
+    early.expiry = createdAt + EARLY_KEYS_MS;
     return early;
   }
 
   /** Marks the session as replaced: it expires within `PREVIOUS_SESSION_MS`. */
   retire(now: number): void {
     this.mayDerive = false;
-    this.expiresAt = Math.min(this.expiresAt, now + PREVIOUS_SESSION_MS);
+    this.expiry = Math.min(this.expiry, now + PREVIOUS_SESSION_MS);
   }
 
   /** Zeroes the keys. The session refuses everything from here on. */
   wipe(): void {
-    this.wiped = true;
+    this.isClosed = true;
     for (const secret of [this.sendKey, this.receiveKey, this.sendNonce, this.receiveNonce])
       sodium.sodium_memzero(secret);
   }

@@ -65,11 +65,11 @@ const MIN_NACKS = 2;
 /** Results of the indirect probes of a silent member. */
 interface ProbeResults {
   /** Helpers asked. */
-  readonly asked: number;
+  asked: number;
   /** Helpers that reached the member. */
-  readonly acks: number;
+  acks: number;
   /** Helpers that tried and did not. */
-  readonly nacks: number;
+  nacks: number;
   /** Whether any other live member could act as a helper. */
   readonly hasOthers: boolean;
   /** Whether the member is already suspect. */
@@ -90,13 +90,17 @@ export function judge({ asked, acks, nacks, hasOthers, isSuspected }: ProbeResul
   return nacks >= Math.max(1, Math.min(MIN_NACKS, asked - 1)) ? 'suspect' : 'local_fault';
 }
 
-interface FailureDetectorHost {
+/** What `FailureDetector` and `IndirectProbes` need of the node. */
+export interface ProbeHost {
   /** Counts the live members, excluding the given one and this node. */
   othersThan(id: NodeId): number;
   isSuspected(id: NodeId): boolean;
   requestIndirectProbe(helper: Peer, id: NodeId, now: number): void;
-  /** Starts a handshake, in case only the session was lost. */
-  dial(id: NodeId, now: number): void;
+  probeAnswered(helper: Peer, id: NodeId, isReached: boolean, now: number): void;
+  /** Sends a heartbeat at once and repeats it until it is answered. */
+  ping(peer: Peer, now: number): void;
+  /** Starts a handshake, in case only the session was lost. Returns false if the member's address is unknown. */
+  dial(id: NodeId, now: number): boolean;
   /** Looks for other helpers when no link answers. */
   seekOthers(now: number): void;
   /** Whether the member has answered a Hello since that time in a pending handshake. */
@@ -106,15 +110,12 @@ interface FailureDetectorHost {
   isUnconfirmed(id: NodeId): boolean;
 }
 
-interface Probe {
+interface Probe extends Pick<ProbeResults, 'asked' | 'acks' | 'nacks'> {
   readonly id: NodeId;
   /** When the silence began. */
   readonly since: number;
   /** Helpers that have not answered yet. */
   readonly awaited: Set<Peer>;
-  asked: number;
-  acks: number;
-  nacks: number;
   round: number;
   /** Nacks end the round no sooner than this: a helper may have begun earlier, for another node. */
   earliestVerdictAt: number;
@@ -133,7 +134,7 @@ export class FailureDetector {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly health: LocalHealth,
-    private readonly host: FailureDetectorHost,
+    private readonly host: ProbeHost,
   ) {}
 
   get size(): number {

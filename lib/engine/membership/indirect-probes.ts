@@ -5,7 +5,7 @@ import { Priority } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
-import { detectionMs, INDIRECT_PROBE_RATIO } from './failure-detector.js';
+import { detectionMs, INDIRECT_PROBE_RATIO, type ProbeHost } from './failure-detector.js';
 import type { LocalHealth } from './local-health.js';
 import { readProbeResult, writeProbeRequest, writeProbeResult } from '../wire/probe-frames.js';
 
@@ -14,16 +14,6 @@ export const MAX_RELAYED_PROBES = 64;
 
 /** Max requesters per probe. All links of a failed member may ask at once. */
 export const MAX_REQUESTERS = 32;
-
-interface IndirectProbesHost {
-  /** Sends a heartbeat at once and repeats it until it is answered. */
-  ping(peer: Peer, now: number): void;
-  /** Starts a handshake. Returns false if the member's address is unknown. */
-  dial(id: NodeId, now: number): boolean;
-  /** Whether the member has answered a Hello since that time in a pending handshake. */
-  isAnswering(id: NodeId, since: number): boolean;
-  probeAnswered(helper: Peer, id: NodeId, isReached: boolean, now: number): void;
-}
 
 interface RelayedProbe {
   /** Time of the first request. */
@@ -40,7 +30,7 @@ export class IndirectProbes {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly health: LocalHealth,
-    private readonly host: IndirectProbesHost,
+    private readonly host: ProbeHost,
   ) {}
 
   get size(): number {

@@ -7,7 +7,7 @@ import { RING_RATIO } from '../peers/heartbeat-schedule.js';
 import { type Heartbeats, isFresh } from '../peers/heartbeats.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
-import { detectionMs, FailureDetector, type Verdict } from './failure-detector.js';
+import { detectionMs, FailureDetector, type ProbeHost, type Verdict } from './failure-detector.js';
 import { IndirectProbes } from './indirect-probes.js';
 import type { LocalHealth } from './local-health.js';
 import type { Membership } from './membership.js';
@@ -39,7 +39,7 @@ export class Liveness {
     private readonly listener: LivenessListener,
   ) {
     const { table } = membership;
-    this.detector = new FailureDetector(context, peers, health, {
+    const host: ProbeHost = {
       othersThan: id => table.live.length - (table.isLive(id) ? 1 : 0),
       isSuspected: id => table.get(id)?.state === 'suspect',
       requestIndirectProbe: (helper, id) => this.probes.request(helper, id),
@@ -48,16 +48,14 @@ export class Liveness {
       isAnswering: (id, since) => this.isAnswering(id, since),
       judged: (id, verdict, now) => this.judged(id, verdict, now),
       isUnconfirmed: id => membership.isUnconfirmed(id),
-    });
-    this.probes = new IndirectProbes(context, peers, health, {
       ping: (peer, now) => heartbeats.ping(peer, now),
-      dial: (id, now) => this.dial(id, now),
-      isAnswering: (id, since) => this.isAnswering(id, since),
       probeAnswered: (helper, id, isReached, now) => {
         this.detector.probeAnswered(helper, id, isReached, now);
         listener.memberProbed(id, isReached);
       },
-    });
+    };
+    this.detector = new FailureDetector(context, peers, health, host);
+    this.probes = new IndirectProbes(context, peers, health, host);
   }
 
   /** Called repeatedly while a link or a dialled feed has not answered since `since`. */
@@ -83,7 +81,7 @@ export class Liveness {
       if (id === member.id || now - peer.lastReceivedAt > latelyMs) this.heartbeats.ping(peer, now);
     }
     // In a mass failure any link may have failed together with its monitors, so ping all quiet links.
-    if (this.membership.suspects > this.peers.links.length)
+    if (this.membership.suspicions.size > this.peers.links.length)
       this.pingLinks(link => !isFresh(link, this.context.options.heartbeat, Infinity, now), now);
   }
 

@@ -54,9 +54,9 @@ export interface MembershipListener {
 export class Membership {
   readonly table = new MemberTable();
   readonly updates: MembershipUpdates;
-  private readonly self: OwnRecord;
+  readonly self: OwnRecord;
   private readonly antiEntropy: AntiEntropy;
-  private readonly suspicions: Suspicions;
+  readonly suspicions: Suspicions;
   readonly isolation: Isolation;
   private readonly reconnector: Reconnector;
   private joinedAt = Infinity;
@@ -87,10 +87,6 @@ export class Membership {
     });
   }
 
-  get ownRecord(): MemberRecord {
-    return this.self.record;
-  }
-
   /** XOR over all live members, ourselves included: equal for nodes of the same view. */
   get digest(): number {
     return (this.table.digest ^ this.self.hash) >>> 0;
@@ -103,10 +99,6 @@ export class Membership {
 
   get hasTableOfLink(): boolean {
     return this.peers.links.some(peer => peer.roles.isReady && this.antiEntropy.isInSync(peer));
-  }
-
-  get suspects(): number {
-    return this.suspicions.size;
   }
 
   /** Whether the node is or was a member. */
@@ -195,10 +187,6 @@ export class Membership {
     this.updates.announce(now);
   }
 
-  linksChanged(now: number): void {
-    this.isolation.linksChanged(now);
-  }
-
   onUpdates(peer: Peer, reader: MessagePackReader, length: number, now: number): void {
     this.readRecords(peer, reader, length - 1, true, now);
   }
@@ -213,7 +201,7 @@ export class Membership {
     const isFirst = after.length === 0;
     let position = isFirst ? 0 : table.positionAfter(nodeIdFromBytes(after));
     for (let page = 1; page <= PAGES_PER_REQUEST; page++) {
-      const own = page === 1 && isFirst ? this.ownRecord : undefined;
+      const own = page === 1 && isFirst ? this.self.record : undefined;
       const { frame, end } = writeMembersPage(context.writer, table.live, position, own, peer.datagramSize.frameBytes);
       this.peers.send(peer, Priority.control, frame);
       position = end;
@@ -298,7 +286,7 @@ export class Membership {
 
   /** Handles a record about this node, and refutes it if it is wrong. */
   private applyOwnRecord(record: MemberRecord, now: number, sender?: Peer): 'known' | 'stale' {
-    const { incarnation } = this.ownRecord;
+    const { incarnation } = this.self.record;
     if (this.self.hasLeft || record.incarnation < incarnation) return 'stale';
     // The max incarnation cannot be exceeded, so refuting it would loop.
     if (record.incarnation === incarnation && (record.state === 'up' || incarnation === MAX_INCARNATION))
@@ -352,6 +340,6 @@ export class Membership {
   }
 
   private recordFor(id: NodeId): MemberRecord | undefined {
-    return id === this.context.options.id ? this.ownRecord : this.table.get(id);
+    return id === this.context.options.id ? this.self.record : this.table.get(id);
   }
 }

@@ -2,7 +2,7 @@ import type { Endpoint } from '../base/endpoint.js';
 import { DATA_OVERHEAD } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
-import type { HandshakeEvent } from '../crypto/handshake/handshake-events.js';
+import type { HandshakeEvent, HandshakeOptions } from '../crypto/handshake/handshake-events.js';
 import { Handshakes } from '../crypto/handshake/handshakes.js';
 import type { Keyring } from '../crypto/keyring.js';
 import type { SessionTable } from '../crypto/session-table.js';
@@ -10,17 +10,13 @@ import type { Session } from '../crypto/session.js';
 import { decodeHelloPayload, encodeHelloPayload, type HelloPayload } from '../wire/hello-payload.js';
 
 /** Receives the outcomes of handshakes. */
-export interface ConnectionSetupListener {
+export interface ConnectionSetupListener extends Required<Pick<HandshakeOptions, 'isPeer' | 'isVouchedFor'>> {
   /** This node's handshake payload. */
-  readonly hello: HelloPayload;
+  hello(): HelloPayload;
   /** Both sides hold the session and know it. */
   sessionEstablished(session: Session, endpoint: Endpoint, hello: HelloPayload, now: number): void;
   /** Whether a current or recent member has this address. */
   isMember(endpoint: Endpoint): boolean;
-  /** Whether we are in touch with the node. */
-  isPeer(id: NodeId): boolean;
-  /** Whether the node belongs to this cluster: it answered at a seed, or a member has told of it. */
-  isVouchedFor(id: NodeId, endpoint: Endpoint): boolean;
   /** A node that nobody vouches for has answered at the endpoint, and gets no session. */
   strangerAnswered(id: NodeId, endpoint: Endpoint): void;
   /** A peer has answered at this endpoint, too. */
@@ -52,18 +48,14 @@ export class ConnectionSetup {
       random,
       wallClock,
       timeLockMs,
-      payload: () => encodeHelloPayload(listener.hello),
+      payload: () => encodeHelloPayload(listener.hello()),
       isPeer: id => listener.isPeer(id),
       isVouchedFor: (id, endpoint) => listener.isVouchedFor(id, endpoint),
     });
   }
 
-  get pending(): number {
-    return this.unconfirmed.size;
-  }
-
   get metrics(): Record<string, number> {
-    const metrics: Record<string, number> = { unconfirmedSessions: this.pending };
+    const metrics: Record<string, number> = { unconfirmedSessions: this.unconfirmed.size };
     const { drops } = this.handshakes;
     for (const [reason, count] of Object.entries(drops)) metrics[`drop.handshake.${reason}`] = count;
     return metrics;

@@ -66,13 +66,11 @@ export interface HeartbeatListener {
   feedRefused(peer: Peer, now: number): void;
   /** A heartbeat goes to the peer: what is queued now shares its datagram. */
   heartbeatSent(peer: Peer, now: number): void;
-  /** The peer answered the heartbeat sent at `sentAt`. */
-  heartbeatAnswered(peer: Peer, sentAt: number): void;
-  /** A new round trip was measured. */
-  roundTripMeasured(peer: Peer, now: number): void;
+  /** The peer answered the heartbeat sent at `sentAt`, which measured a round trip. */
+  heartbeatAnswered(peer: Peer, sentAt: number, now: number): void;
   readonly membership: GossipedMembership;
   peerReadinessChanged(now: number): void;
-  readonly isReady: boolean;
+  isReady(): boolean;
 }
 
 /**
@@ -146,9 +144,8 @@ export class Heartbeats {
       peer.heartbeat.answerRate += ANSWER_GAIN * (Number(i === answered) - peer.heartbeat.answerRate);
     const sentAt = unanswered.sentAtOf(answered);
     peer.roundTrip.sample(now - sentAt, now);
-    this.listener.heartbeatAnswered(peer, sentAt);
     unanswered.clear();
-    this.listener.roundTripMeasured(peer, now);
+    this.listener.heartbeatAnswered(peer, sentAt, now);
     if (peer.roles.isFeed) this.setActive(peer, (roles & Role.subscribed) !== 0, now);
     this.schedule(peer, now);
     this.listener.membership.digestReceived(peer, digest, now);
@@ -225,7 +222,7 @@ export class Heartbeats {
     if (peer.roles.isRingFeed) roles |= Role.ring;
     if (peer.roles.isSubscriber) roles |= Role.subscribed;
     // A link to an observer must not make a node believe that it has joined.
-    if (this.listener.isReady && !this.context.options.isObserver) roles |= Role.ready;
+    if (this.listener.isReady() && !this.context.options.isObserver) roles |= Role.ready;
     return writeHeartbeat(writer, type, { token, roles, digest: this.listener.membership.digest });
   }
 

@@ -61,8 +61,7 @@ export class PeerAddress {
   /** Returns the token to send to a new source address, or undefined if it is too soon. */
   challenge(from: Endpoint, random: RandomFill, now: number): Uint8Array | undefined {
     const { candidate } = this;
-    if (now < this.settledUntil) return undefined;
-    if (candidate !== undefined && now - candidate.sentAt < CHALLENGE_MS) return undefined;
+    if (now < this.settledUntil || this.isValidating(now)) return undefined;
     // The same address keeps its token, because the response to the last challenge may be in flight.
     const isSame = candidate !== undefined && sameEndpoint(candidate.endpoint, from);
     const token = isSame ? candidate.token : new Uint8Array(PATH_TOKEN_BYTES);

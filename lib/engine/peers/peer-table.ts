@@ -21,13 +21,7 @@ import { Peer } from './peer.js';
  */
 export const SIMULTANEOUS_OPEN_MS = 1_000;
 
-export interface ZoneLayout {
-  readonly hasOtherZones: boolean;
-  /** Whether other zones exist, and this node is the only member of its own. */
-  readonly isAloneInZone: boolean;
-  /** Whether every two zones have a bridge. */
-  readonly isBridged: boolean;
-}
+export type ZoneLayout = Pick<PeerTable, 'hasOtherZones' | 'isAloneInZone' | 'isBridged'>;
 
 export interface PeerTableListener {
   /** The peer's service timer has fired. */
@@ -43,10 +37,11 @@ export class PeerTable {
   readonly links: Peer[] = [];
   /** The links that carry broadcasts. Not to be changed from outside. */
   readonly broadcastLinks: Peer[] = [];
-  /** The `ZoneLayout`. */
   hasOtherZones = false;
+  /** Whether other zones exist, and this node is the only member of its own. */
   isAloneInZone = false;
-  private isBridged = false;
+  /** Whether every two zones have a bridge. */
+  isBridged = false;
   /** Whether links to other zones get markers instead of the messages for third zones. */
   sendsMarkers = false;
   private readonly sendQueue = new Fifo<Peer>();

@@ -142,7 +142,8 @@ export function checkPeers(peers: PeerTable): void {
 
 export function checkConnectionSetup(setup: ConnectionSetup): void {
   checkHandshakes(setup.handshakes);
-  if (setup.pending > setup['sessions'].size) throw new Error('unconfirmed sessions that are not in the table');
+  if (setup['unconfirmed'].size > setup['sessions'].size)
+    throw new Error('unconfirmed sessions that are not in the table');
 }
 
 export function checkHandshakes(handshakes: Handshakes): void {

@@ -73,7 +73,7 @@ function startMembership({ context, peers }: EngineLab, incarnation = OWN_INCARN
 function meet(number: number, now = clock, incarnation = 1): Peer {
   const met = lab.meet(number, { now, isSubscriber: true });
   membership.peerConnected(met, incarnation, endpointOf(number), now);
-  membership.linksChanged(now);
+  membership.isolation.linksChanged(now);
   flush();
   for (const link of lab.peers.links) framesTo(link);
   return met;
@@ -384,7 +384,7 @@ describe('a suspicion', () => {
     membership.suspect(idOf(9), clock);
     checkMembership(membership);
     expect([stateOf(9), eventsSince(), newsTo(peer)]).toEqual(['suspect', ['suspect 9'], ['9 5 suspect by 80']]);
-    expect(membership.suspects).toBe(1);
+    expect(membership.suspicions.size).toBe(1);
   });
 
   it('that is repeated is not gossiped', () => {
@@ -456,7 +456,7 @@ describe('a suspicion', () => {
     newsTo(peer);
     hear(teller, [record(9, 6)]);
     expect([eventsSince(), newsTo(peer), back]).toEqual([['suspect 9', 'up 9'], ['9 6 up'], [idOf(9)]]);
-    expect(membership.suspects).toBe(0);
+    expect(membership.suspicions.size).toBe(0);
     lab.advanceTo(60_000);
     expect(stateOf(9)).toBe('up');
   });
@@ -510,7 +510,7 @@ describe('a suspicion', () => {
 });
 
 /** The number of refutations, including preemptive ones. */
-const refutations = () => membership.ownRecord.incarnation - OWN_INCARNATION;
+const refutations = () => membership.self.record.incarnation - OWN_INCARNATION;
 
 describe('a stalled node', () => {
   const LONG_MS = STALL_RATIO * DETECTION_MS;
@@ -578,7 +578,7 @@ describe('a stalled node', () => {
   it('does not refute after leaving', () => {
     membership.leave(clock);
     membership.woke(clock, LONG_MS, () => true);
-    expect(membership.ownRecord).toMatchObject({ incarnation: OWN_INCARNATION, state: 'left' });
+    expect(membership.self.record).toMatchObject({ incarnation: OWN_INCARNATION, state: 'left' });
   });
 });
 
@@ -613,7 +613,7 @@ describe('an update about this node', () => {
 
   it('never drives the incarnation beyond what others accept', () => {
     hear(peer, [record(SELF, MAX_INCARNATION, 'down', null)]);
-    expect(membership.ownRecord.incarnation).toBe(MAX_INCARNATION);
+    expect(membership.self.record.incarnation).toBe(MAX_INCARNATION);
     newsTo(peer);
     // The max incarnation cannot be exceeded, so refuting it would loop.
     hear(peer, [record(SELF, MAX_INCARNATION, 'down', null)]);
@@ -623,7 +623,7 @@ describe('an update about this node', () => {
   it('changes nothing any more once we have left', () => {
     membership.leave(clock);
     hear(peer, [record(SELF, OWN_INCARNATION, 'down', null)]);
-    expect(membership.ownRecord).toMatchObject({ state: 'left', incarnation: OWN_INCARNATION });
+    expect(membership.self.record).toMatchObject({ state: 'left', incarnation: OWN_INCARNATION });
   });
 });
 
@@ -733,7 +733,7 @@ describe('a node without any link', () => {
     newsTo(peer);
     eventsSince();
     lab.peers.remove(peer);
-    membership.linksChanged(1_000);
+    membership.isolation.linksChanged(1_000);
   });
 
   it('eventually drops all members and tries to reconnect', () => {
@@ -744,7 +744,7 @@ describe('a node without any link', () => {
     checkMembership(membership);
     expect(membership.table.live).toEqual([]);
     expect(eventsSince().toSorted()).toEqual(['down 1', 'down 9']);
-    expect(membership.suspects).toBe(0);
+    expect(membership.suspicions.size).toBe(0);
     // The seeds may be gone for good.
     knocked = [];
     lab.advanceTo(1_000 + ALONE_MS + 60_000);
@@ -768,8 +768,8 @@ describe('a node without any link', () => {
   });
 
   it('counts the time from when the last link went', () => {
-    membership.linksChanged(5_000);
-    membership.linksChanged(20_000);
+    membership.isolation.linksChanged(5_000);
+    membership.isolation.linksChanged(20_000);
     lab.advanceTo(1_000 + ALONE_MS);
     expect(membership.table.live).toEqual([]);
   });
@@ -900,7 +900,7 @@ describe('a different digest', () => {
 
   it('counts ourselves as the other counts us', () => {
     const other = startMembership(new EngineLab({ id: idOf(1) }), 1);
-    other.table.merge({ ...membership.ownRecord, endpoint: endpointOf(SELF) }, 0);
+    other.table.merge({ ...membership.self.record, endpoint: endpointOf(SELF) }, 0);
     expect(other.digest).toBe(membership.digest);
   });
 });
@@ -908,9 +908,9 @@ describe('a different digest', () => {
 describe('our own record', () => {
   it('has an endpoint only if one is advertised', () => {
     startLab({ bound: () => endpointOf(7) });
-    expect(membership.ownRecord.endpoint).toBeUndefined();
+    expect(membership.self.record.endpoint).toBeUndefined();
     startLab({ bound: () => endpointOf(7), advertised: endpointOf(8) });
-    expect(membership.ownRecord.endpoint).toEqual(endpointOf(8));
+    expect(membership.self.record.endpoint).toEqual(endpointOf(8));
   });
 
   it('announces a leave to all links', () => {

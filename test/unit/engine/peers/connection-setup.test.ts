@@ -29,12 +29,8 @@ class Side {
     this.endpoint = endpointOf(number);
     this.hello = { zone: `zone-${number}`, incarnation: number, advertised: undefined, capabilities: 0 };
     this.lab = new EngineLab({ id: idOf(number), random, ...(keyring === undefined ? {} : { keyring }) });
-    // Read again for each handshake.
-    const hello = () => this.hello;
     this.connectionSetup = new ConnectionSetup(this.lab.context, this.lab.sessions, {
-      get hello() {
-        return hello();
-      },
+      hello: () => this.hello,
       sessionEstablished: (session, endpoint, said) => this.met.push({ session, endpoint, hello: said }),
       isPeer: id => this.peers.includes(id),
       peerAnswered: (id, endpoint) => this.metAgain.push({ id, endpoint }),
@@ -45,6 +41,10 @@ class Side {
       dialFailed: expected => this.failed.push(expected),
       addressProbed: (endpoint, id) => this.inhabitants.push({ endpoint, id }),
     });
+  }
+
+  get pending() {
+    return this.connectionSetup.metrics.unconfirmedSessions;
   }
 
   get drops() {
@@ -96,11 +96,11 @@ describe('two nodes after a handshake', () => {
   });
 
   it('establish the responder when the first packet rules out a replay', () => {
-    expect([b.met.length, b.connectionSetup.pending]).toEqual([0, 1]);
+    expect([b.met.length, b.pending]).toEqual([0, 1]);
     const session = b.lab.sessions.match(sealedBy(a))!;
     b.connectionSetup.confirm(session, 0);
     expect(b.met).toMatchObject([{ endpoint: a.endpoint, hello: a.hello, session: { remoteId: idOf(1) } }]);
-    expect(b.connectionSetup.pending).toBe(0);
+    expect(b.pending).toBe(0);
     checkConnectionSetup(b.connectionSetup);
   });
 
@@ -117,7 +117,7 @@ describe('two nodes after a handshake', () => {
     a.connectionSetup.handshakes.dial(6_000, other);
     exchange(a, b, 6_000);
     expect(a.metAgain).toEqual([{ id: b.lab.context.options.id, endpoint: other }]);
-    expect([a.met.length, countDials(a.connectionSetup.handshakes), b.connectionSetup.pending]).toEqual([1, 0, 1]);
+    expect([a.met.length, countDials(a.connectionSetup.handshakes), b.pending]).toEqual([1, 0, 1]);
   });
 
   it('open a second session for a dial with the expected id, as in a rekey', () => {
@@ -129,12 +129,12 @@ describe('two nodes after a handshake', () => {
 
   it('forget the handshake when the first packet never comes', () => {
     b.connectionSetup.timeout(b.connectionSetup.deadline());
-    expect([b.connectionSetup.pending, b.lab.sessions.size]).toEqual([0, 0]);
+    expect([b.pending, b.lab.sessions.size]).toEqual([0, 0]);
   });
 
   it('forget it when its key is removed meanwhile', () => {
     b.connectionSetup.setKeyring(0, OTHER_KEYRING);
-    expect([b.connectionSetup.pending, b.lab.sessions.size]).toEqual([0, 0]);
+    expect([b.pending, b.lab.sessions.size]).toEqual([0, 0]);
     checkConnectionSetup(b.connectionSetup);
   });
 
@@ -142,7 +142,7 @@ describe('two nodes after a handshake', () => {
     a.connectionSetup.wipe();
     b.connectionSetup.wipe();
     expect(a.met[0]!.session.isClosed).toBe(true);
-    expect([a.lab.sessions.size, b.lab.sessions.size, b.connectionSetup.pending]).toEqual([0, 0, 0]);
+    expect([a.lab.sessions.size, b.lab.sessions.size, b.pending]).toEqual([0, 0, 0]);
   });
 });
 

@@ -65,17 +65,14 @@ function startLab(overrides: ConstructorParameters<typeof EngineLab>[0] = {}): v
     },
     feedRefused: () => told.push('refused'),
     heartbeatSent: () => undefined,
-    heartbeatAnswered: () => undefined,
-    roundTripMeasured: peer => measured.push(peer.roundTrip.minimumMs),
+    heartbeatAnswered: peer => measured.push(peer.roundTrip.minimumMs),
     membership: {
       digest: DIGEST,
       digestReceived: (_peer, digest) => told.push(`digest ${digest.toString(16)}`),
       updates: { piggyback: (peer, now) => newsTold.push({ to: peer.id, now }) },
     },
     peerReadinessChanged: () => told.push('readiness'),
-    get isReady() {
-      return isReady;
-    },
+    isReady: () => isReady,
   });
 }
 
