@@ -1,8 +1,6 @@
 import { type Endpoint, formatEndpoint, type RandomFill, Timer, TimerHeap } from '../engine/index.js';
 import type { DatagramListener, DatagramNetwork, DatagramSocket } from '../runtime/network/datagram-network.js';
 import { setImmediate, setTimeout } from '../runtime/network/system-timers.js';
-import { DatagramCopies } from './datagram-copies.js';
-import { DatagramQueue } from './datagram-queue.js';
 import { type Host, Hosts } from './host.js';
 import type { PathModel } from './path-model.js';
 import { SeededRandom } from './seeded-random.js';
@@ -45,6 +43,9 @@ const FIRST_FREE_PORT = 49_152;
 /** Max virtual ms per real ms in `until()`: a closing application may be waiting for real I/O. */
 const PACE_MS = 20;
 
+/** Max size of a pooled copy of a datagram, bytes. A retained copy keeps its whole pool alive. */
+const POOLED_BYTES = 1_024;
+
 /** Wall clock at the beginning of every run: 2023-11-14T22:13:20Z. */
 const EPOCH_MS = 1_700_000_000_000;
 
@@ -64,11 +65,9 @@ export class VirtualNetwork implements DatagramNetwork {
   private readonly generator: SeededRandom;
   private readonly paths: PathModel | undefined;
   private readonly timers = new TimerHeap();
-  private readonly datagrams = new DatagramQueue(this.arrive.bind(this));
-  private readonly copies = new DatagramCopies();
-  /** End-of-turn callbacks: those pending and those being run. */
-  private turnEnds: (() => void)[] = [];
-  private turnEndsCalled: (() => void)[] = [];
+  /** Datagrams in flight, ordered by arrival time and then by send order. */
+  private readonly datagrams = new TimerHeap();
+  private readonly turnEnds: (() => void)[] = [];
   private readonly hosts = new Hosts();
   private readonly islands = new Map<string, number>();
   private time = 0;
@@ -200,7 +199,7 @@ export class VirtualNetwork implements DatagramNetwork {
     else {
       const at = this.paths.arrival(from.number, receiver.number, datagram.length, this.time);
       if (at === Infinity) this.counts.lost++;
-      else this.datagrams.push(Math.max(at, this.time), from, receiver, datagram, false);
+      else this.arriveAt(Math.max(at, this.time), from, receiver, datagram, false);
     }
   }
 
@@ -325,11 +324,7 @@ export class VirtualNetwork implements DatagramNetwork {
   }
 
   private endTurn(): void {
-    const callbacks = this.turnEnds;
-    this.turnEnds = this.turnEndsCalled;
-    for (let i = 0; i < callbacks.length; i++) callbacks[i]!();
-    callbacks.length = 0;
-    this.turnEndsCalled = callbacks;
+    for (const callback of this.turnEnds.splice(0)) callback();
   }
 
   private sendUnderConditions(from: Host, to: Host, datagram: Uint8Array): void {
@@ -345,16 +340,24 @@ export class VirtualNetwork implements DatagramNetwork {
   private deliver(from: Host, to: Host, datagram: Uint8Array, conditions: Conditions): void {
     let delay = (conditions.latencyMs ?? 1) + (conditions.jitterMs ?? 0) * this.generator.unit();
     if (this.generator.unit() < (conditions.reordering ?? 0)) delay += conditions.reorderingMs ?? 10;
-    this.datagrams.push(this.time + delay, from, to, datagram, true);
+    this.arriveAt(this.time + delay, from, to, datagram, true);
+  }
+
+  /** @param isReceived whether the receiver's processing delay has already been applied. */
+  private arriveAt(at: number, from: Host, to: Host, datagram: Uint8Array, isReceived: boolean): void {
+    this.datagrams.set(new Timer(() => this.arrive(from, to, datagram, isReceived)), at);
   }
 
   private arrive(from: Host, to: Host, datagram: Uint8Array, isReceived: boolean): void {
     if (to.listener === undefined) return void this.counts.lost++;
     const at = isReceived ? this.time : this.paths!.received(to.number, datagram.length, this.time);
     if (at === Infinity) return void this.counts.lost++;
-    if (at > this.time) return this.datagrams.push(at, from, to, datagram, true);
+    if (at > this.time) return this.arriveAt(at, from, to, datagram, true);
     this.counts.arrived++;
-    to.listener(from.endpoint, this.copies.copy(datagram));
+    // Receivers decrypt in place, and a duplicate needs the ciphertext. The pool of `Buffer` makes the copy cheap.
+    const { buffer, byteOffset, length } =
+      datagram.length > POOLED_BYTES ? new Uint8Array(datagram) : Buffer.from(datagram);
+    to.listener(from.endpoint, new Uint8Array(buffer, byteOffset, length));
   }
 }
 
