@@ -22,3 +22,5 @@ export const LOOPBACK_BULK_BYTES = 65_000;
 
 /** Largest datagram in a jumbo frame of 9,000 bytes, over IPv6. */
 export const JUMBO_DATAGRAM_BYTES = 8_952;
+
+export const NO_BYTES = new Uint8Array(0);

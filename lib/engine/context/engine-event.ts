@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../base/limits.js';
 import type { Endpoint } from '../base/endpoint.js';
 import type { Member } from '../base/member.js';
 import type { NodeId } from '../base/node-id.js';
@@ -113,8 +114,6 @@ export class BroadcastEvent implements BroadcastMeta {
     return new Uint8Array(memory, offset + this.#start, this.#end - this.#start);
   }
 }
-
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Caches `buffer` and `byteOffset`: reading them costs as much as creating a view, and many events share a datagram.

@@ -1,4 +1,4 @@
-import { MAX_FRAME_BYTES } from '../base/limits.js';
+import { MAX_FRAME_BYTES, NO_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
@@ -69,8 +69,6 @@ const STALL_RETRIES = 3;
 /** A peer that has been silent for this long, despite retransmissions, may have dropped the session. */
 const REDIAL_MS = 1_000;
 
-const NO_BYTES = new Uint8Array(0);
-
 export interface UnicastMessage {
   /** Messages of one lane arrive in order. */
   readonly lane: number;
@@ -112,7 +110,7 @@ export class Connection {
   readonly path: PathMonitor;
   readonly route: Route;
   readonly parser: MessageParser;
-  private readonly incoming: ReceiveStream;
+  readonly incoming: ReceiveStream;
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */
   private queue: MessageQueue | undefined;
@@ -225,11 +223,6 @@ export class Connection {
     this.outgoing = this.queue = this.bulkWriter = undefined;
     this.route.reset();
     this.recount();
-  }
-
-  /** Frees what was received of a member that has departed. */
-  release(): void {
-    this.incoming.release();
   }
 
   /** A new session is established. */

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../base/limits.js';
 import { Fifo } from '../base/fifo.js';
 import {
   FRAGMENT_BYTES,
@@ -12,7 +13,6 @@ import type { SendStream } from './send-stream.js';
 /** Estimated memory of a queued message besides its body. */
 const OVERHEAD_BYTES = 256;
 
-const NO_BYTES = new Uint8Array(0);
 const header = new Uint8Array(HEADER_BYTES);
 
 /** A message that could not enter the stream at once. */

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../base/limits.js';
 import { RoundTripEstimator } from '../congestion/round-trip.js';
 import { MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
 import { HEADER_BYTES, writeHeader } from './message-framing.js';
@@ -12,8 +13,6 @@ export const UNICAST_WINDOW_CHUNKS = 1_024;
  * latest sample plus this, or it would outlast a queue that has drained.
  */
 const MAX_JUMP_MS = 250;
-
-const NO_BYTES = new Uint8Array(0);
 
 /** A transmitted range of the stream. */
 interface Chunk {

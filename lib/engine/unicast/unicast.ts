@@ -239,7 +239,7 @@ export class Unicast implements ConnectionHost {
   }
 
   private markDeparted(connection: Connection): void {
-    connection.release();
+    connection.incoming.release();
     this.early.erase(connection.id);
     this.departed.delete(connection.id);
     this.departed.add(connection.id);

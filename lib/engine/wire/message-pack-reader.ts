@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../base/limits.js';
 import { isWrittenAs } from '../base/ascii.js';
 import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes } from '../base/node-id.js';
 
@@ -7,7 +8,7 @@ import { NODE_ID_BYTES, type NodeId, nodeIdFromBytes } from '../base/node-id.js'
  * the end of a frame. Binary comes out as a view of the datagram.
  */
 export class MessagePackReader {
-  private buffer: Uint8Array = EMPTY;
+  private buffer: Uint8Array = NO_BYTES;
   private end = 0;
   /** Zone names repeat, and comparing with the previous one is faster than decoding. */
   private lastText = '';
@@ -56,7 +57,7 @@ export class MessagePackReader {
   /** A view, valid as long as the datagram is. */
   bytes(): Uint8Array {
     const length = this.skipBytes();
-    return length === 0 ? EMPTY : this.buffer.subarray(this.position - length, this.position);
+    return length === 0 ? NO_BYTES : this.buffer.subarray(this.position - length, this.position);
   }
 
   /** Skips a binary and returns its length. The value then ends at `position`. */
@@ -92,7 +93,7 @@ export class MessagePackReader {
     const value = this.bytes();
     if (value.length === length) return value;
     this.fail();
-    return EMPTY;
+    return NO_BYTES;
   }
 
   /** Empty if the value is no node id. */
@@ -194,7 +195,6 @@ export class MessagePackReader {
   }
 }
 
-const EMPTY = new Uint8Array(0);
 /** Keeps a byte order mark, so that strings re-encode unchanged. */
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

@@ -1,3 +1,5 @@
+import { writeUint } from '../base/byte-order.js';
+
 /** Undefined stands for nil. */
 export type Value = number | string | Uint8Array | undefined | readonly Value[];
 
@@ -10,7 +12,6 @@ export class MessagePackWriter {
   private buffer: Uint8Array;
   /** Caches `buffer.buffer`, whose getter costs more than creating a view. */
   private memory: ArrayBufferLike;
-  private view: DataView;
   /** Where the frame that is being written begins, and the one before ends. */
   private start = 0;
   private position = 0;
@@ -26,7 +27,6 @@ export class MessagePackWriter {
   ) {
     this.memory = takeSlab();
     this.buffer = new Uint8Array(this.memory);
-    this.view = new DataView(this.memory);
   }
 
   /** Begins a frame. */
@@ -34,7 +34,6 @@ export class MessagePackWriter {
     if (this.buffer.length - this.start < this.capacity) {
       this.memory = this.takeSlab();
       this.buffer = new Uint8Array(this.memory);
-      this.view = new DataView(this.memory);
       this.start = 0;
     }
     this.position = this.start;
@@ -79,44 +78,21 @@ export class MessagePackWriter {
 
   array(length: number): void {
     if (length < 16) this.byte(0x90 | length);
-    else {
-      this.byte(0xdc);
-      this.view.setUint16(this.position, length);
-      this.position += 2;
-    }
+    else this.integer(0xdc, 2, length);
   }
 
   /** An integer from 0 to 2^53 - 1. */
   uint(value: number): void {
     if (value < 0x80) this.byte(value);
-    else if (value < 0x100) {
-      this.byte(0xcc);
-      this.byte(value);
-    } else if (value < 0x1_0000) {
-      this.byte(0xcd);
-      this.view.setUint16(this.position, value);
-      this.position += 2;
-    } else if (value < 0x1_0000_0000) {
-      this.byte(0xce);
-      this.view.setUint32(this.position, value);
-      this.position += 4;
-    } else {
-      this.byte(0xcf);
-      this.view.setUint32(this.position, Math.floor(value / 0x1_0000_0000));
-      this.view.setUint32(this.position + 4, value >>> 0);
-      this.position += 8;
-    }
+    else if (value < 0x100) this.integer(0xcc, 1, value);
+    else if (value < 0x1_0000) this.integer(0xcd, 2, value);
+    else if (value < 0x1_0000_0000) this.integer(0xce, 4, value);
+    else this.integer(0xcf, 8, value);
   }
 
   bytes(value: Uint8Array): void {
-    if (value.length < 0x100) {
-      this.byte(0xc4);
-      this.byte(value.length);
-    } else {
-      this.byte(0xc5);
-      this.view.setUint16(this.position, value.length);
-      this.position += 2;
-    }
+    if (value.length < 0x100) this.integer(0xc4, 1, value.length);
+    else this.integer(0xc5, 2, value.length);
     this.buffer.set(value, this.position);
     this.position += value.length;
   }
@@ -144,6 +120,12 @@ export class MessagePackWriter {
 
   nil(): void {
     this.byte(0xc0);
+  }
+
+  private integer(head: number, size: number, value: number): void {
+    this.byte(head);
+    writeUint(this.buffer, this.position, size, value);
+    this.position += size;
   }
 
   private byte(value: number): void {

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../base/limits.js';
 import { readUint32, writeUint64 } from '../base/byte-order.js';
 import { NODE_ID_BYTES, sameNodeId } from '../base/node-id.js';
 import sodium from '../base/sodium.cjs';
@@ -77,8 +78,6 @@ export function partOf(datagram: Uint8Array, start: number, end: number): Uint8A
   const isSmall = end - start < MIN_VIEW_RATIO * datagram.length;
   return isSmall ? datagram.slice(start, end) : datagram.subarray(start, end);
 }
-
-const NO_BYTES = new Uint8Array(0);
 
 /** Identifies a frame's message within its stream by the sequence of the first segment. */
 export function messageOfSegment(frame: Uint8Array): number {

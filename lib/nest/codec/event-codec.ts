@@ -52,11 +52,9 @@ export function encodeEvent(
   { maxBytes, payloads, replace }: EncodeOptions = {},
 ): Uint8Array {
   if (typeof pattern !== 'string') throw new GwyhArgumentError('pattern', pattern, 'use a string.');
-  const rules = { onLoss: payloads === 'lenient' ? ignoreLoss : undefined, isReply: false, replace };
+  const rules = { onLoss: payloads === 'lenient' ? () => undefined : undefined, isReply: false, replace };
   return Buffer.from(writeEvent(pattern, data, metadata, maxBytes, 'emit', rules));
 }
-
-function ignoreLoss(): void {}
 
 /**
  * Encodes an event into a shared buffer: use or copy the result before the next call. Throws like `encodeEvent()`.

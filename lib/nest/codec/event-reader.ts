@@ -98,18 +98,6 @@ export class EventReader {
         return false;
       case 0xc3:
         return true;
-      case 0xc4:
-        return this.binary(this.uint8());
-      case 0xc5:
-        return this.binary(this.uint16());
-      case 0xc6:
-        return this.binary(this.uint32());
-      case 0xc7:
-        return this.extension(this.uint8(), depth);
-      case 0xc8:
-        return this.extension(this.uint16(), depth);
-      case 0xc9:
-        return this.extension(this.uint32(), depth);
       case 0xca:
         return this.copied(4).getFloat32(0);
       case 0xcb:
@@ -130,12 +118,6 @@ export class EventReader {
         return this.copied(4).getInt32(0);
       case 0xd3:
         return numberIfExact(this.copied(8).getBigInt64(0));
-      case 0xd9:
-        return this.string(this.uint8());
-      case 0xda:
-        return this.string(this.uint16());
-      case 0xdb:
-        return this.string(this.uint32());
       case 0xdc:
         return this.array(this.uint16(), depth);
       case 0xdd:
@@ -149,6 +131,9 @@ export class EventReader {
         return object;
       }
       default:
+        if (head >= 0xd9 && head <= 0xdb) return this.string(this.length(head - 0xd9));
+        if (head >= 0xc4 && head <= 0xc6) return this.binary(this.length(head - 0xc4));
+        if (head >= 0xc7 && head <= 0xc9) return this.extension(this.length(head - 0xc7), depth);
         // fixext: 1, 2, 4, 8 or 16 bytes.
         if (head >= 0xd4 && head <= 0xd8) return this.extension(1 << (head - 0xd4), depth);
         throw new RangeError(`no MessagePack type starts with 0x${head.toString(16)}`);
@@ -261,6 +246,11 @@ export class EventReader {
     const start = this.advance(length);
     for (let i = 0; i < length; i++) scratch[i] = this.bytes[start + i]!;
     return numbers;
+  }
+
+  /** Strings, binaries and extensions each have three forms, with a length of 1, 2 or 4 bytes. */
+  private length(form: number): number {
+    return form === 0 ? this.uint8() : form === 1 ? this.uint16() : this.uint32();
   }
 
   private uint8(): number {

@@ -270,7 +270,8 @@ export class Directory {
 
   private replace(record: ProfileRecord, holders?: Set<NodeId>): void {
     const before = this.entries.get(record.owner)?.record ?? record;
-    if (before !== record && this.replaced.push(baseOf(before)) > MAX_REPLACED) this.replaced.shift();
+    if (before !== record) this.replaced.push({ ...before, catalog: { json: before.catalog.json } });
+    if (this.replaced.length > MAX_REPLACED) this.replaced.shift();
     const change = record.version > 0 ? ++this.changes : 0;
     this.entries.set(record.owner, { record, change, at: this.scheduler.now(), holders });
   }
@@ -278,7 +279,7 @@ export class Directory {
   private findBase({ owner, version }: ProfileReference): Base | undefined {
     const current = this.entries.get(owner)?.record;
     return current?.version === version
-      ? baseOf(current)
+      ? current
       : this.replaced.find(each => each.owner === owner && each.version === version);
   }
 
@@ -336,7 +337,7 @@ export class Directory {
       replicas ??= this.findReplicas(versions);
       // The catalog of a node that is still starting only resembles those of its service.
       const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
-      return replica ? encodeEdited(record.catalog, baseOf(replica.record)) : this.editedLineOf(record, version);
+      return replica ? encodeEdited(record.catalog, replica.record) : this.editedLineOf(record, version);
     };
     this.send(to, Kind.profiles, encodeProfiles(records, lineOf));
   }
@@ -402,8 +403,4 @@ export class Directory {
     }
     return undefined;
   }
-}
-
-function baseOf({ owner, version, catalog }: ProfileRecord): Base {
-  return { owner, version, text: catalog.json };
 }

@@ -116,12 +116,12 @@ export function decodeReferences(body: Uint8Array): ProfileReference[] | undefin
 
 /** One version of a member's catalog, as JSON. */
 export interface Base extends ProfileReference {
-  readonly text: string;
+  readonly catalog: Pick<Catalog, 'json'>;
 }
 
 /** The line for a catalog if the receiver has the base. */
-export function encodeEdited({ json }: Catalog, { owner, version, text }: Base): string {
-  const edited = JSON.stringify({ base: [owner, version], edits: findEdits(text, json) });
+export function encodeEdited({ json }: Catalog, { owner, version, catalog }: Base): string {
+  const edited = JSON.stringify({ base: [owner, version], edits: findEdits(catalog.json, json) });
   return edited.length < json.length ? edited : json;
 }
 
@@ -193,7 +193,7 @@ export class ProfileDecoder {
     if (!Array.isArray(reference)) return undefined;
     const base = this.findBase?.({ owner: reference[0], version: reference[1] });
     if (base === undefined) return EMPTY_PROFILE.catalog;
-    const json = applyEdits(base.text, edits, UNICAST_EXTRA_BYTES);
+    const json = applyEdits(base.catalog.json, edits, UNICAST_EXTRA_BYTES);
     return json === undefined || json.includes('\n') ? undefined : this.catalogOf(json);
   }
 

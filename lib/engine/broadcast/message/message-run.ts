@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../base/limits.js';
 import { Segment } from '../../wire/segment-frame.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 
@@ -12,7 +13,7 @@ export class MessageRun {
   /** Undefined while no run is open. */
   stream: OriginStream | undefined;
   /** What the segments are read from. */
-  bytes: Uint8Array = NOTHING;
+  bytes: Uint8Array = NO_BYTES;
   /** How many segments have come. */
   length = 0;
   private first = 0;
@@ -81,8 +82,6 @@ export class MessageRun {
   /** Ends the run and releases the datagram. */
   close(): void {
     this.stream = undefined;
-    this.bytes = NOTHING;
+    this.bytes = NO_BYTES;
   }
 }
-
-const NOTHING = new Uint8Array(0);

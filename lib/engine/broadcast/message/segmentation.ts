@@ -1,4 +1,4 @@
-import { LOOPBACK_DATAGRAM_BYTES, MAX_FRAME_BYTES } from '../../base/limits.js';
+import { LOOPBACK_DATAGRAM_BYTES, MAX_FRAME_BYTES, NO_BYTES } from '../../base/limits.js';
 import type { EngineContext } from '../../context/engine-context.js';
 import { outboxCapacity } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
@@ -122,7 +122,7 @@ export class Segmentation {
     const isFirst = cutAt === 0;
     if (!isFirst && ++segment.index === segment.count) {
       // Release the payload after the last segment.
-      segment.payload = NOTHING;
+      segment.payload = NO_BYTES;
       return undefined;
     }
     if (!isFirst) segment.zones = this.restZones;
@@ -161,5 +161,3 @@ export class Segmentation {
     return this.slabs.take();
   };
 }
-
-const NOTHING = new Uint8Array(0);

@@ -1,4 +1,4 @@
-import { MAX_FRAME_BYTES } from '../../base/limits.js';
+import { MAX_FRAME_BYTES, NO_BYTES } from '../../base/limits.js';
 import { CACHE_BYTES, CACHE_MS, type SegmentCacheLimits } from '../../context/engine-options.js';
 import { SEGMENTED_RATIO } from '../../peers/outbox.js';
 import { splitBatch } from '../../wire/batch-frame.js';
@@ -28,7 +28,7 @@ export class SegmentCache {
   private readonly lent = new Map<number, WeakRef<Uint8Array>>();
   /** Number of the oldest entry: they are numbered in the order they came, modulo 2^32. */
   private oldest = 0;
-  private store = NOTHING;
+  private store = NO_BYTES;
   /** Where the next frame goes, unless it has to begin at the front. */
   private end = 0;
   /** The deferred copy of adjacent frames: source, range and destination offset. */
@@ -271,7 +271,7 @@ export class SegmentCache {
     this.end = 0;
     this.run = undefined;
     // Free the memory that a burst needed.
-    if (this.store.length > INITIAL_BYTES) this.store = NOTHING;
+    if (this.store.length > INITIAL_BYTES) this.store = NO_BYTES;
   }
 
   /** Where the oldest frame stands. */
@@ -295,8 +295,6 @@ export class SegmentCache {
     this.end += isWrapped ? behind : -start;
   }
 }
-
-const NOTHING = new Uint8Array(0);
 
 /** Stands in the store for skipped sequences, because the ring cannot hold an empty entry. */
 const PLACEHOLDER = new Uint8Array(1);

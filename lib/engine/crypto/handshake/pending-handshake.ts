@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../base/limits.js';
 import { type Endpoint, formatEndpoint } from '../../base/endpoint.js';
 import type { NodeId } from '../../base/node-id.js';
 import sodium from '../../base/sodium.cjs';
@@ -18,9 +19,9 @@ export class PendingHandshake {
 
   /** Our receive index, signed Hello core, its MAC and ephemeral secret. New ones for every new Hello. */
   index = 0;
-  core: Uint8Array = EMPTY;
-  mac: Uint8Array = EMPTY;
-  secretKey: Uint8Array = EMPTY;
+  core: Uint8Array = NO_BYTES;
+  mac: Uint8Array = NO_BYTES;
+  secretKey: Uint8Array = NO_BYTES;
   /** Wall clock minus monotonic clock when the Hello was created. */
   clockOffset = 0;
   /** When the last valid Ohai arrived. */
@@ -29,10 +30,10 @@ export class PendingHandshake {
   hellos = 0;
 
   /** Set once the Ohai arrives: the secrets for the GoTeam, and the OkBoss to retransmit unchanged. */
-  secret: Uint8Array = EMPTY;
-  goTeamKey: Uint8Array = EMPTY;
+  secret: Uint8Array = NO_BYTES;
+  goTeamKey: Uint8Array = NO_BYTES;
   remoteId: NodeId = '';
-  okBoss: Uint8Array = EMPTY;
+  okBoss: Uint8Array = NO_BYTES;
   okBossUntil = Infinity;
   okBossSentAt = -Infinity;
 
@@ -63,9 +64,7 @@ export class PendingHandshake {
     sodium.sodium_memzero(this.secretKey);
     sodium.sodium_memzero(this.secret);
     sodium.sodium_memzero(this.goTeamKey);
-    this.secretKey = this.secret = this.goTeamKey = this.okBoss = EMPTY;
+    this.secretKey = this.secret = this.goTeamKey = this.okBoss = NO_BYTES;
     this.okBossUntil = Infinity;
   }
 }
-
-const EMPTY = new Uint8Array(0);
