@@ -5,6 +5,7 @@ import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
 import {
   type Base,
+  type Catalog,
   decodeReferences,
   EMPTY_PROFILE,
   encodeEdited,
@@ -33,6 +34,9 @@ const RETRY_MS = 1_000;
 
 /** A profile reaches every member within this time. A member whose profile has not arrived by then is assumed to have none. */
 const SPREAD_MS = 10_000;
+
+/** After a fault, new links are told of all profiles for this long, ms. */
+const REPAIR_MS = 60_000;
 
 /** Profiles kept of nodes that are down or not yet known as members. */
 const MAX_ABSENT = 4_096;
@@ -73,10 +77,13 @@ export class Directory {
   /** Members that were asked for their own profile. */
   private readonly queried = new Set<NodeId>();
   private readonly wanted = new Map<NodeId, Wanted>();
+  /** Owners of wanted profiles that ran out of sources. They are asked when they can be reached again. */
+  private readonly unanswered = new Set<NodeId>();
   /** The last change that was announced to each member. */
   private readonly announced = new Map<NodeId, number>();
   /** Members that were not told of the old profiles. */
   private readonly spared = new Set<NodeId>();
+  private sparesFrom = 0;
   private changes = 0;
   private pausedUntil = 0;
   private readonly replaced: Base[] = [];
@@ -162,7 +169,12 @@ export class Directory {
     if (!this.messenger.isLive(id)) {
       this.unsupported.delete(id);
       if (entry !== undefined) this.markAbsent(id);
-    } else if (this.absent.delete(id)) this.replace(entry!.record);
+    } else if (this.absent.delete(id)) {
+      this.replace(entry!.record);
+      // A recent profile has only overtaken the news of its owner.
+      if (entry!.at < this.scheduler.now() - SPREAD_MS) this.repair();
+    }
+    this.askAgain(id);
     if (this.changes === 0) return;
     this.announceSoon();
     this.scheduler.after(this.retryTimer, RETRY_MS);
@@ -173,8 +185,9 @@ export class Directory {
     if (isUnsupported && this.messenger.isLive(id)) this.unsupported.add(id);
     this.queried.delete(id);
     this.spared.delete(id);
+    if (!isUnsupported) this.askAgain(id);
     if (!this.announced.delete(id)) return;
-    if (this.messenger.isLive(id)) this.announced.set(id, 0);
+    if (this.messenger.isLive(id) && !isUnsupported) this.repair();
     this.announceSoon();
   }
 
@@ -242,8 +255,11 @@ export class Directory {
     for (const [owner, wanted] of this.wanted) {
       if (now < wanted.askedAt + RETRY_MS) continue;
       const source = [...wanted.sources].filter(id => this.messenger.isLive(id)).at(-1);
-      if (source === undefined) this.wanted.delete(owner);
-      else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
+      if (source === undefined) {
+        this.wanted.delete(owner);
+        if (this.unanswered.add(owner).size > MAX_ABSENT)
+          this.unanswered.delete(this.unanswered.values().next().value!);
+      } else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
         wanted.sources.delete(source);
         wanted.asked = source;
         wanted.askedAt = now;
@@ -256,10 +272,22 @@ export class Directory {
     this.announceSoon();
   }
 
+  private askAgain(owner: NodeId): void {
+    if (this.unanswered.has(owner) && this.messenger.isLive(owner)) this.request(owner, [{ owner, version: 0 }]);
+  }
+
+  /** Announcements may have been lost, and the ring may be cut. */
+  private repair(): void {
+    this.sparesFrom = this.scheduler.now() + REPAIR_MS;
+    for (const id of this.spared) this.announced.set(id, 0);
+    this.spared.clear();
+  }
+
   private store(record: ProfileRecord, source: NodeId): void {
     const { owner, version } = record;
     const { tags } = this.profileOf(owner);
     const wanted = this.wanted.get(owner);
+    this.unanswered.delete(owner);
     this.replace(record, (wanted?.version === version ? wanted.sources : new Set<NodeId>()).add(source));
     if (version >= (wanted?.version ?? 0)) this.wanted.delete(owner);
     if (this.messenger.isLive(owner)) {
@@ -298,7 +326,7 @@ export class Directory {
     let latest = 0;
     for (const owner of asked.keys()) latest = Math.max(latest, this.entries.get(owner)?.change ?? 0);
     for (const [owner, entry] of this.entries) {
-      if (entry.change >= latest || asked.has(owner) || this.absent.has(owner)) continue;
+      if (entry.change === 0 || asked.has(owner) || this.absent.has(owner)) continue;
       for (const key of [entry.record.catalog.json, entry.record.name?.service ?? ''])
         if (entry.change < (replicas.get(key)?.change ?? latest)) replicas.set(key, entry);
     }
@@ -331,13 +359,16 @@ export class Directory {
     const takesEdits =
       this.engine.peer(to)?.supports(Capability.relay) ?? this.profileOf(to).catalog.interest?.revision;
     let replicas: Map<string, Entry> | undefined;
+    const lines = new Map<Catalog, string>();
     const lineOf = (record: ProfileRecord): string => {
       const version = versions.get(record.owner)!;
       if (!takesEdits || version === WHOLE) return record.catalog.json;
       replicas ??= this.findReplicas(versions);
       // The catalog of a node that is still starting only resembles those of its service.
       const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
-      return replica ? encodeEdited(record.catalog, replica.record) : this.editedLineOf(record, version);
+      if (!replica) return this.editedLineOf(record, version);
+      if (!lines.has(record.catalog)) lines.set(record.catalog, encodeEdited(record.catalog, replica.record));
+      return lines.get(record.catalog)!;
     };
     this.send(to, Kind.profiles, encodeProfiles(records, lineOf));
   }
@@ -377,7 +408,8 @@ export class Directory {
     const links = this.engine.links
       .map(({ id }) => id)
       .filter(id => !this.isUnsupported(id) && this.messenger.isLive(id));
-    for (const id of links) if (!this.announced.has(id)) this.spareOldProfiles(id, now - SPREAD_MS);
+    for (const id of links)
+      if (!this.announced.has(id) && now >= this.sparesFrom) this.spareOldProfiles(id, now - SPREAD_MS);
     if (next !== undefined && this.spared.delete(next)) this.announced.set(next, 0);
     return next === undefined || links.includes(next) ? links : [...links, next];
   }
