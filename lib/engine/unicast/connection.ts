@@ -435,8 +435,7 @@ export class Connection {
     host.activate(this);
     if (outgoing === undefined) return;
     if (this.queuedBytes === 0) {
-      const releaseAt = this.busySince + KEEP_BUFFERS_MS;
-      if (this.bulkWriter !== undefined && now < releaseAt) return this.wakeAt(releaseAt);
+      if (now < this.releaseAt && this.releaseAt < Infinity) return this.wakeAt(this.releaseAt);
       this.bulkWriter = undefined;
       return outgoing.release();
     }
@@ -500,17 +499,18 @@ export class Connection {
 
   /** At a high rate the timer stays, because a wake-up now and then costs less than re-arming it for every request. */
   private postponeTimer(): void {
-    const { outgoing, queuedBytes } = this;
-    // A large buffer needs the timer to be freed, and an overtaken chunk to be found lost.
-    if (
-      !this.isSparse ||
-      this.bulkWriter ||
-      (outgoing && (outgoing.bufferBytes > PATIENT_BYTES || outgoing.isOvertaken))
-    )
-      return;
-    const at = Math.min(this.incoming.ackAt, queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : Infinity);
+    // An overtaken chunk needs the timer to be found lost.
+    if (!this.isSparse || this.outgoing?.isOvertaken) return;
+    const sendAt = this.queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : this.releaseAt;
+    const at = Math.min(this.incoming.ackAt, sendAt);
     if (at === Infinity) this.context.timers.cancel(this.timer);
     else if (at > this.timer.at) this.context.timers.set(this.timer, at);
+  }
+
+  /** When the buffers of a large message are freed, if there are any. */
+  private get releaseAt(): number {
+    const isLarge = this.bulkWriter !== undefined || (this.outgoing?.bufferBytes ?? 0) > PATIENT_BYTES;
+    return isLarge ? this.busySince + KEEP_BUFFERS_MS : Infinity;
   }
 
   private wakeAt(at: number): void {

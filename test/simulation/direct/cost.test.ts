@@ -16,6 +16,14 @@ it.each([
     expect(spent[name] / spent.events, `${name} per event`).toBeLessThan(limit);
 });
 
+it('an acknowledged event of 50 kB leaves no timer to wake its emitter', async () => {
+  const { measure } = await startServices(2, 2);
+  await measure(2_000, 10, 50_000);
+  const { events, handled, wakeUps } = await measure(5_000, 10, 50_000);
+  expect(handled).toBe(2 * events);
+  expect(wakeUps / events).toBeLessThan(2);
+});
+
 it.each([false, true])(
   'a lone event and its ack bypass the outbox and the pacer (queue group: %s)',
   async isGrouped => {

@@ -25,7 +25,7 @@ export async function startServices(services: number, replicas: number, isGroupe
   const read = () => ({ ...counts, datagrams: total('datagramsSent'), bytes: total('bytesSent') });
 
   /** What the whole cluster spends while each instance emits at this rate, with Poisson arrivals, to the next service. */
-  async function measure(ms: number, perSecond: number) {
+  async function measure(ms: number, perSecond: number, bytes = 500) {
     const random = new SeededRandom(1);
     const before = read();
     const end = network.now() + ms;
@@ -33,7 +33,7 @@ export async function startServices(services: number, replicas: number, isGroupe
     const emitUntil = perSecond > 0 ? end : -Infinity;
     while (network.now() < emitUntil) {
       const { service, client } = instances[random.below(instances.length)];
-      client.emit(`to.${(service + 1) % services}`, 'x'.repeat(500));
+      client.emit(`to.${(service + 1) % services}`, 'x'.repeat(bytes));
       events++;
       await network.run((-1_000 * Math.log(1 - random.unit())) / (perSecond * instances.length));
     }
