@@ -2,6 +2,9 @@ import type { LaneInterest } from '../../directory/interest.js';
 import { GossipOrder, type GossipRun } from './gossip-order.js';
 import { Positions, Topic } from './topic.js';
 
+/** A lane records a position for each event, whereas a listener records one for each batch. */
+const GROWTH = 8;
+
 /** This node's own events of one lane. */
 export class Lane {
   /** Stands for the lane in messages without events. */
@@ -14,9 +17,9 @@ export class Lane {
   gossipedAt = -Infinity;
   /** The values of `last` and `offset` that were announced in the broadcast stream. */
   fence = { last: 0, offset: 0 };
-  readonly positions = new Positions();
+  readonly positions = new Positions(GROWTH);
   /** The same for the batches that have left the log. */
-  readonly expired = new Positions();
+  readonly expired = new Positions(GROWTH);
   private latest: { run: GossipRun; bystanders: object; offset: number } | undefined;
 
   constructor(

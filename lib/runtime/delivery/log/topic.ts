@@ -72,34 +72,57 @@ export interface Position {
   at: number;
 }
 
-/** How far each topic of one emitter's lane goes. */
+/** How far each topic of one emitter's lane goes. Compacted lazily, so that most patterns with ids are never looked up. */
 export class Positions {
-  /** Whether the position without a pattern also stands for older topics. */
-  isMerged = false;
-  private readonly byKey = new Map<string, Position>();
+  /** Oldest first. Beyond `compacted`, topics may repeat. */
+  private entries: Position[] = [];
+  private compacted = 0;
+  private hasOverflowed = false;
 
-  get all(): Position[] {
-    return [...this.byKey.values()];
+  /** @param growth by what factor the table may grow before it is compacted. Trades memory for time. */
+  constructor(private readonly growth = 1.25) {}
+
+  /** Whether the position without a pattern also stands for older topics. */
+  get isMerged(): boolean {
+    return this.all.length > 0 && this.hasOverflowed;
+  }
+
+  get all(): readonly Position[] {
+    if (this.entries.length > this.compacted) this.compact();
+    return this.entries;
   }
 
   record(topic: Topic, sequence: number, at: number): void {
-    const position = this.byKey.get(topic.id);
-    if (position !== undefined) {
-      position.sequence = Math.max(position.sequence, sequence);
-      position.at = Math.max(position.at, at);
-      return;
+    const last = this.entries.at(-1);
+    if (last?.topic === topic) advance(last, sequence, at);
+    else if (this.entries.push({ topic, sequence, at }) > this.growth * (this.compacted + 4)) this.compact();
+  }
+
+  private compact(): void {
+    const byId = new Map<string, Position>();
+    let rest: Position | undefined;
+    for (const each of this.entries.toReversed()) {
+      let position = rest ?? byId.get(each.topic.id);
+      if (position === undefined && byId.size === MAX_POSITIONS) {
+        // The older topics become one position that concerns every listener, which errs towards reporting.
+        const topic = new Topic(each.topic.lane);
+        position = rest = byId.get(topic.id) ?? { ...each, topic };
+        byId.set(topic.id, rest);
+        this.hasOverflowed = true;
+      }
+      if (position === undefined) byId.set(each.topic.id, each);
+      else advance(position, each.sequence, each.at);
     }
-    this.byKey.set(topic.id, { topic, sequence, at });
-    if (this.byKey.size <= MAX_POSITIONS) return;
-    // The older half becomes one position that concerns every listener, which errs towards reporting.
-    this.isMerged = true;
-    const anything = new Topic(topic.lane);
-    const older = this.all.sort((a, b) => a.sequence - b.sequence).slice(0, MAX_POSITIONS / 2);
-    for (const each of older) this.byKey.delete(each.topic.id);
-    this.record(anything, older.at(-1)!.sequence, older.at(-1)!.at);
+    this.entries = [...byId.values()].toReversed();
+    this.compacted = byId.size;
   }
 
   for(interest: LaneInterest | undefined, zone: string): Position[] {
     return this.all.filter(({ topic }) => topic.isFor(interest, zone));
   }
+}
+
+function advance(position: Position, sequence: number, at: number): void {
+  position.sequence = Math.max(position.sequence, sequence);
+  position.at = Math.max(position.at, at);
 }

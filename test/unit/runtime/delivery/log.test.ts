@@ -7,6 +7,7 @@ import { EventLog } from '../../../../lib/runtime/delivery/log/event-log.js';
 import { GossipOrder } from '../../../../lib/runtime/delivery/log/gossip-order.js';
 import { PagePool } from '../../../../lib/runtime/delivery/log/page-pool.js';
 import { Positions, Topic } from '../../../../lib/runtime/delivery/log/topic.js';
+import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import { Clock, times } from './lab.js';
 
 const [A, B] = ['a', 'b'].map(pattern => new Topic('', pattern));
@@ -190,10 +191,36 @@ describe('positions', () => {
     expect(positions.all.map(({ sequence }) => sequence)).toEqual([2, 2, 2, 2]);
   });
 
-  it('merge the older half of 1,025 topics', () => {
-    const positions = new Positions();
-    times(1_025, i => positions.record(new Topic('', `a.${i}`), i + 1, 0));
-    expect([positions.all.length, positions.all.find(({ topic }) => !topic.pattern).sequence]).toEqual([514, 512]);
+  it.each([
+    [1_024, undefined],
+    [1_025, 1],
+    [20_000, 18_976],
+  ])('of %i topics keep the latest 1,024, and merge the others up to %s', (count, merged) => {
+    for (const positions of [new Positions(), new Positions(8)]) {
+      times(count, i => positions.record(new Topic('', `a.${i + 1}`), i + 1, i + 1));
+      expect(positions.isMerged).toBe(merged !== undefined);
+      const latest = times(1_024, i => count - 1_023 + i).map(sequence => [`a.${sequence}`, sequence, sequence]);
+      expect(positions.all.map(({ topic, sequence, at }) => [topic.pattern, sequence, at])).toEqual(
+        merged ? [[undefined, merged, merged], ...latest] : latest,
+      );
+    }
+  });
+
+  it('cover the last event of every topic, whenever they are read', () => {
+    const random = new SeededRandom(1);
+    const [positions, last] = [new Positions(8), new Map()];
+    const [HOT, RAW] = [new Topic('', 'hot'), new Topic('')];
+    for (let sequence = 1; sequence <= 60_000; sequence++) {
+      const draw = random.unit();
+      const topic = draw < 0.1 ? HOT : draw < 0.1002 ? RAW : new Topic('', `a.${Math.floor(3_000 * random.unit())}`);
+      positions.record(topic, sequence, sequence);
+      last.set(topic.pattern, sequence);
+      if (random.unit() > 0.0003) continue;
+      const table = new Map(positions.all.map(each => [each.topic.pattern, each.sequence]));
+      const uncovered = [...last].filter(([pattern, at]) => !((table.get(pattern) ?? table.get(undefined)) >= at));
+      expect([uncovered, table.get('hot'), table.size <= 1_025]).toEqual([[], last.get('hot'), true]);
+    }
+    expect(positions.isMerged).toBe(true);
   });
 });
 
