@@ -1,10 +1,7 @@
 import { isWrittenAs } from '../../engine/index.js';
 import { bigIntFromBytes, EventExtension, MAX_READ_DEPTH } from './event-extensions.js';
 import { decodeText } from './event-surrogates.js';
-import { RecurringTexts } from './recurring-texts.js';
-
-/** Up to this length, building a string in JavaScript is faster than a native call. */
-const SHORT_STRING_BYTES = 24;
+import { readAscii, RecurringTexts } from './recurring-texts.js';
 
 /** Longer arrays grow as elements arrive, since the announced length may be false. Growing reserves 17 slots at least. */
 const MAX_PREALLOCATED = 64;
@@ -186,16 +183,7 @@ export class EventReader {
 
   private string(length: number): string {
     const start = this.advance(length);
-    if (length > SHORT_STRING_BYTES) return this.utf8(start);
-    const { bytes } = this;
-    const codes = CHARACTER_CODES[length]!;
-    for (let i = 0; i < length; i++) {
-      const byte = bytes[start + i]!;
-      if (byte > 0x7f) return this.utf8(start);
-      codes[i] = byte;
-    }
-    // One string; adding up characters would make as many.
-    return String.fromCharCode.apply(undefined, codes);
+    return readAscii(this.bytes, start, this.position) ?? this.utf8(start);
   }
 
   private utf8(start: number): string {
@@ -288,9 +276,6 @@ const recurring = new RecurringTexts();
 const shared = Array.from({ length: 16_384 }, () => '');
 const scratch = new Uint8Array(8);
 const numbers = new DataView(scratch.buffer);
-
-/** One list of each length. */
-const CHARACTER_CODES = Array.from({ length: SHORT_STRING_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0));
 
 /** Assigning an integer key reserves 17 slots at least, several times the size of a small object. Parsing does not. */
 function objectWithKey(key: string | number): Record<string, unknown> {

@@ -53,7 +53,7 @@ export const STRICT: WriteRules = { onLoss: undefined, isReply: false };
 export class EventWriter {
   private bytes = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   private view = new DataView(this.bytes.buffer);
-  private views: (Uint8Array | undefined)[] = noViews();
+  private readonly views = Array.from<Uint8Array | undefined>({ length: VIEWS });
   private position = 0;
   private collections = 0;
   private maxBytes = 0;
@@ -464,12 +464,8 @@ export class EventWriter {
     larger.set(this.bytes.subarray(0, keep));
     this.bytes = larger;
     this.view = new DataView(larger.buffer);
-    this.views = noViews();
+    this.views.fill(undefined);
   }
-}
-
-function noViews(): undefined[] {
-  return Array.from({ length: VIEWS }, () => undefined);
 }
 
 const FIXED_EXTENSIONS = [1, 2, 4, 8, 16];

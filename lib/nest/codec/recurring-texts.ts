@@ -35,7 +35,7 @@ export class RecurringTexts {
       let at = slot * (1 + MAX_BYTES);
       spellings[at] = end - start;
       for (let i = start; i < end; i++) spellings[++at] = bytes[i]!;
-      this.texts[slot] = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+      this.texts[slot] = readAscii(bytes, start, end)!;
     }
     this.slot = this.successors[this.slot] = slot;
     return this.texts[slot];
@@ -48,4 +48,16 @@ export class RecurringTexts {
     for (let i = start; i < end; i++) if (spellings[++at] !== bytes[i]) return false;
     return true;
   }
+}
+
+/** One list of each length. */
+const CHARACTER_CODES = Array.from({ length: MAX_BYTES + 1 }, (_, length) => Array.from({ length }, () => 0));
+
+/** For a short text, this is faster than a native call. Undefined if the bytes are not ASCII, or too many. */
+export function readAscii(bytes: Uint8Array, start: number, end: number): string | undefined {
+  if (end - start > MAX_BYTES) return undefined;
+  const codes = CHARACTER_CODES[end - start]!;
+  for (let i = start; i < end; i++) if ((codes[i - start] = bytes[i]!) > 0x7f) return undefined;
+  // One string; adding up characters would make as many.
+  return String.fromCharCode.apply(undefined, codes);
 }
