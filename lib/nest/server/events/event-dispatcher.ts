@@ -241,12 +241,7 @@ export class EventDispatcher implements EventRouteHost {
       return this.dropUndecodable(error, broadcast);
     }
     if (deserializer === undefined) return this.dispatch(pattern, routes!, data, metadata, broadcast);
-    this.deserialize(
-      deserializer,
-      router,
-      metadata === undefined ? { pattern, data } : { pattern, data, metadata },
-      broadcast,
-    );
+    this.deserialize(deserializer, router, { pattern, data, ...(metadata && { metadata }) }, broadcast);
   }
 
   private deserialize(

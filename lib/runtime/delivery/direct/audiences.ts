@@ -1,4 +1,5 @@
 import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../../engine/index.js';
+import { LookupCache } from '../../base/lookup-cache.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { isVisitor } from '../../members/visitor.js';
 import { markOf } from '../messages/direct-messages.js';
@@ -69,7 +70,7 @@ export class Audiences {
   private readonly unknown = new Set<Member>();
   /** Whether the interest of all members was known once. Members that come up later are newcomers. */
   private hasMatched = false;
-  private readonly routes = new Map<string, Route>();
+  private readonly routes = new LookupCache<string, Route>();
   /** By lane, zones, and which of the `interests` match. Replicas share their interest. */
   private readonly audiences = new Map<string, Audience>();
   private interests: Interest[] | undefined;
@@ -82,14 +83,11 @@ export class Audiences {
     const name = pattern ?? lane;
     const isPlain = zones === undefined && (pattern === undefined || name.charCodeAt(0) > 32);
     const key = isPlain ? name : ` ${JSON.stringify([pattern, zones])}`;
-    let route = this.routes.get(key);
-    if (route === undefined) {
-      const topic = new Topic(lane, pattern, zones?.slice());
-      route = { topic, audience: this.audienceOf(topic) };
-      if (this.routes.size >= MAX_CACHED) this.routes.clear();
-      if (topic.pattern === pattern) this.routes.set(key, route);
-    }
-    return route;
+    const known = this.routes.get(key);
+    if (known !== undefined) return known;
+    const topic = new Topic(lane, pattern, zones?.slice());
+    const route = { topic, audience: this.audienceOf(topic) };
+    return topic.pattern === pattern ? this.routes.offer(key, route) : route;
   }
 
   /** The route of an event that is gossiped whoever listens. */

@@ -2,14 +2,14 @@ import type { NodeId } from '../../../engine/index.js';
 import type { Catalog } from '../../directory/profile.js';
 import type { Vacancy } from '../../messaging/group-messages.js';
 import { compilePattern } from '../../messaging/wildcards.js';
+import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
 
 /** Subscriptions without a member that are remembered. */
 const MAX_VACANT = 4_096;
 
-/** Limits on the cache of lookups: entries, and characters of each. */
-const MAX_CACHED = 1_024;
+/** The lookup of a longer pattern is not cached. */
 const MAX_CACHED_LENGTH = 256;
 
 /** A group that has had no member for this long is taken for removed, ms. */
@@ -51,7 +51,7 @@ export class KnownGroups {
   private readonly byMember = new Map<NodeId, { catalog: Catalog; subscriptions: Subscription[] }>();
   /** Since when each has had no member, oldest first. */
   private vacant = new Map<Subscription, number>();
-  private readonly cached = new Map<string, readonly Destination[]>();
+  private readonly cached = new LookupCache<string, readonly Destination[]>();
 
   /** Since when the oldest vacant subscription has had no member. Infinity if there is none. */
   get vacantSince(): number {
@@ -86,10 +86,7 @@ export class KnownGroups {
   /** Those that began before that time. */
   listVacancies(before: number, now: number): Vacancy[] {
     const earlier = [...this.vacant].filter(([, since]) => since < before);
-    return earlier.map(([{ key }, since]) => [
-      ...(JSON.parse(key) as [string, boolean, string]),
-      Math.ceil(now - since),
-    ]);
+    return earlier.map(([{ key }, at]) => [...(JSON.parse(key) as [string, boolean, string]), Math.ceil(now - at)]);
   }
 
   /** Returns the subscriptions that were not known. */
@@ -122,12 +119,7 @@ export class KnownGroups {
     if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones);
     // A plain pattern that looks like the key of another lookup gets a key of that form too.
     const key = zones === undefined && pattern[0] !== '[' ? pattern : JSON.stringify([pattern, zones]);
-    let destinations = this.cached.get(key);
-    if (destinations === undefined) {
-      if (this.cached.size >= MAX_CACHED) this.cached.clear();
-      this.cached.set(key, (destinations = this.match(pattern, zones)));
-    }
-    return destinations;
+    return this.cached.get(key) ?? this.cached.offer(key, this.match(pattern, zones));
   }
 
   /** Like `find()`, but only the groups that take the event through one of the `chosen` subscriptions. */

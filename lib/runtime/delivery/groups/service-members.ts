@@ -1,5 +1,6 @@
 import { announcesInterest, type NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
+import { LookupCache } from '../../base/lookup-cache.js';
 import { NEST_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
@@ -8,8 +9,6 @@ import { Topic } from '../log/topic.js';
 import { type Destination, FORGET_MS, KnownGroups } from './known-groups.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import type { DownReplicas } from './down-replicas.js';
-
-const MAX_CACHED = 256;
 
 interface Replica {
   readonly id: NodeId;
@@ -34,7 +33,7 @@ export interface Recipients {
 export class ServiceMembers {
   private readonly replicas = new Map<NodeId, Replica>();
   private readonly groups = new KnownGroups();
-  private readonly cached = new Map<string, Recipients | undefined>();
+  private readonly cached = new LookupCache<string, Recipients | undefined>();
   private hasWarned = false;
   private absence: { until: number; text: string | undefined } | undefined;
 
@@ -75,11 +74,9 @@ export class ServiceMembers {
   /** Undefined while no member handles the pattern. */
   find(pattern: string, zones: readonly string[] | undefined, timeoutMs: number, now: number): Recipients | undefined {
     const { cached, groups } = this;
-    const hasForgotten = groups.vacantSince < Infinity && groups.forget(now - FORGET_MS).length > 0;
-    if (hasForgotten || cached.size >= MAX_CACHED) cached.clear();
+    if (groups.vacantSince < Infinity && groups.forget(now - FORGET_MS).length > 0) cached.clear();
     const key = `${timeoutMs} ${zones && JSON.stringify(zones)} ${pattern}`;
-    if (!cached.has(key)) cached.set(key, this.match(pattern, zones, timeoutMs));
-    return cached.get(key);
+    return cached.has(key) ? cached.get(key) : cached.offer(key, this.match(pattern, zones, timeoutMs));
   }
 
   /** Why `find()` has no result. */

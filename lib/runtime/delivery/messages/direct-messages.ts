@@ -1,4 +1,5 @@
 import { type NodeId, readUint, writeUint } from '../../../engine/index.js';
+import { LookupCache } from '../../base/lookup-cache.js';
 import { parseJson } from '../../base/parse-json.js';
 import { isStrings } from '../../directory/interest.js';
 import { LENGTH_BYTES } from '../log/batch.js';
@@ -34,7 +35,6 @@ export const QUEUED = 2 ** 48 - 1;
 /** Of the topics in one `positions` message, so that it fits any member's limit. */
 const MAX_KEY_BYTES = 32_768;
 
-const MAX_CACHED_TOPICS = 1_024;
 const MAX_UINT32 = 2 ** 32 - 1;
 
 /** Consecutive events, as one listener gets them. The message's id is `last`. */
@@ -85,7 +85,7 @@ export function peekTopic(start: Uint8Array): Topic | undefined {
 
 export class EventsDecoder {
   /** By a hash of their bytes, so that a known topic is found without making a string. */
-  private readonly topics = new Map<number, Topic>();
+  private readonly topics = new LookupCache<number, Topic>();
 
   /** Undefined if malformed. The payloads are a view of the body. */
   decode(last: number, body: Uint8Array): EventsMessage | undefined {
@@ -123,10 +123,8 @@ export class EventsDecoder {
     let isSame = bytes?.length === end - HEADER_BYTES;
     for (let i = HEADER_BYTES; isSame && i < end; i++) isSame = bytes![i - HEADER_BYTES] === body[i];
     if (isSame) return known;
-    if (this.topics.size >= MAX_CACHED_TOPICS) this.topics.clear();
     const topic = Topic.parse(Buffer.from(body.subarray(HEADER_BYTES, end)).toString());
-    if (topic !== undefined) this.topics.set(hash, topic);
-    return topic;
+    return topic && this.topics.offer(hash, topic);
   }
 }
 
