@@ -95,7 +95,8 @@ it('routes are cached, up to 1,024 with patterns of up to 1,024 characters', () 
   lab.delivery.profileChanged(member.id);
   expect(find('a') === first).toBe(true);
   times(1_025, i => find('a', [`zone-${i}`]));
-  expect(find('a').audience === first.audience).toBe(false);
+  expect([find('a') === first, find('b') === find('b')]).toEqual([true, false]);
+  expect(find('b').audience === first.audience).toBe(false);
 });
 
 it('an event is unhandled unless a member, a group or the emitter handles it', () => {

@@ -245,7 +245,8 @@ describe('a lookup', () => {
     expect(known.find('a')).toBe(first);
     expect(known.find('x'.repeat(257))).not.toBe(known.find('x'.repeat(257)));
     times(1_024, i => known.find(`c.${i}`));
-    expect(known.find('a')).not.toBe(first);
+    expect(known.find('a')).toBe(first);
+    expect(known.find('d')).not.toBe(known.find('d'));
   });
 });
 

@@ -50,7 +50,8 @@ describe('an events message', () => {
     expect(['Aa', 'BB'].map(each => topicOf(each).pattern)).toEqual(['Aa', 'BB']);
     expect(topicOf('a')).toBe(first);
     times(1_024, i => topicOf(`a.${i}`));
-    expect(topicOf('a')).not.toBe(first);
+    expect(topicOf('a')).toBe(first);
+    expect(topicOf('b')).not.toBe(topicOf('b'));
   });
 });
 
