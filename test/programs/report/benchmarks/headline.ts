@@ -1,6 +1,6 @@
 import type { BareResult } from '../../bench/bare/bare.js';
 import { type Figures, figuresOf, type ServicesResult } from '../../bench/services/result.js';
-import { SERVICES_LOAD } from '../../bench/services/services-table.js';
+import { EVENT_BYTES, EVENTS_PER_SECOND, REPLICAS, SERVICES } from '../../bench/services/rows.js';
 import { median } from '../../bench/statistics.js';
 import type { TransportsResult } from '../../bench/transports/transports.js';
 import { mergeRows, provenance, type SavedRuns } from '../saved-runs.js';
@@ -49,7 +49,8 @@ export function headline(saved: SavedRuns): string {
   if (cells.length === 0) return paragraphs([`See ${LINK}.`]);
   return paragraphs([
     markdownTable(['', 'gwyh', 'NATS', 'Better'], cells),
-    `At full speed, one process emits small events to three listeners. The everyday load is a system of services.\n${SERVICES_LOAD} CPU and bytes include the broker's.`,
+    `At full speed, one process emits small events to three listeners. The everyday load has ${SERVICES} services with ${REPLICAS} replicas each, and
+each replica emits ${EVENTS_PER_SECOND} events of ${EVENT_BYTES} bytes a second to one other service. NATS's CPU and bytes include those of its broker.`,
     `${provenance([...services, ...withNest, ...bare])} Only gwyh encrypts. Figures are medians; ${LINK} has the ranges and the method.`,
   ]);
 }

@@ -15,7 +15,8 @@ export const services: Section<ServicesResult> = {
     return [
       `${SERVICES_LOAD}
 With plain handlers, both replicas of that service handle each event. In a queue group, one does. In the case of six
-replicas, there is a single service, and every replica handles every event.`,
+replicas, there is a single service, and every replica handles every event. The objects of 5 kB and 50 kB are lists of small
+records, and their size is that of their JSON.`,
       `Each replica is a Nest process. All share a network namespace, on a non-loopback address with an MTU of 1,500 and no
 delay. NATS is Nest's NATS transport with nats-server ${all('natsVersion')}, and is not encrypted. The transports ${results[0]?.isConcurrent ? 'run at the same time in two namespaces' : 'take turns'}, with
 new processes and the same Poisson arrivals. Each measurement lasts ${all('seconds')} s and follows ${all('warmUpSeconds')} s of warm-up.
