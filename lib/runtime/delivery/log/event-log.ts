@@ -41,13 +41,11 @@ export class EventLog {
   }
 
   laneOf(name: string): Lane {
-    let lane = this.lanes.get(name);
-    if (lane === undefined) {
-      // The application's events share a unicast lane with those for queue groups, which keeps them all in order.
-      lane = new Lane(name, name === APPLICATION_LANE ? EVENT_LANE : EVENT_LANE - 1 - this.lanes.size);
-      this.lanes.set(name, lane);
-    }
-    return lane;
+    const { lanes } = this;
+    // The application's events share a unicast lane with those for queue groups, which keeps them all in order.
+    const unicastLane = name === APPLICATION_LANE ? EVENT_LANE : EVENT_LANE - 1 - lanes.size;
+    if (!lanes.has(name)) lanes.set(name, new Lane(name, unicastLane));
+    return lanes.get(name)!;
   }
 
   add(batch: Batch): void {
@@ -95,6 +93,7 @@ export class EventLog {
     if (this.batches.length > 0) return this.scheduler.after(this.expiryTimer, this.limits.maxAgeMs / 16);
     this.batches.clear();
     this.pages.clear();
+    for (const lane of this.lanes.values()) for (const table of [lane.positions, lane.expired]) table.compact();
   }
 
   private evict(): void {

@@ -88,7 +88,7 @@ export class Positions {
   }
 
   get all(): readonly Position[] {
-    if (this.entries.length > this.compacted) this.compact();
+    this.compact();
     return this.entries;
   }
 
@@ -98,7 +98,8 @@ export class Positions {
     else if (this.entries.push({ topic, sequence, at }) > this.growth * (this.compacted + 4)) this.compact();
   }
 
-  private compact(): void {
+  compact(): void {
+    if (this.entries.length === this.compacted) return;
     const byId = new Map<string, Position>();
     let rest: Position | undefined;
     for (const each of this.entries.toReversed()) {
