@@ -3,7 +3,7 @@ import { type Figures, figuresOf, type ServicesResult } from '../../bench/servic
 import { EVENT_BYTES, EVENTS_PER_SECOND, REPLICAS, SERVICES } from '../../bench/services/rows.js';
 import { median } from '../../bench/statistics.js';
 import type { TransportsResult } from '../../bench/transports/transports.js';
-import { mergeRows, provenance, type SavedRuns } from '../saved-runs.js';
+import { mergeRows, provenance, type SavedRun, type SavedRuns } from '../saved-runs.js';
 import { markdownTable, medianText, paragraphs } from '../text.js';
 import { type EventSample, eventSamples } from './events.js';
 
@@ -49,10 +49,16 @@ export function headline(saved: SavedRuns): string {
   if (cells.length === 0) return paragraphs([`See ${LINK}.`]);
   return paragraphs([
     markdownTable(['', 'gwyh', 'NATS', 'Better'], cells),
-    `At full speed, one process emits small events to three listeners. The everyday load has ${SERVICES} services with ${REPLICAS} replicas each, and
-each replica emits ${EVENTS_PER_SECOND} events of ${EVENT_BYTES} bytes a second to one other service. NATS's CPU and bytes include those of its broker.`,
-    `${provenance([...services, ...withNest, ...bare])} Only gwyh encrypts. Figures are medians; ${LINK} has the ranges and the method.`,
+    `At full speed, one process emits small events to three listeners. ${sourceOf([...withNest, ...bare])}`,
+    `The everyday load has ${SERVICES} services with ${REPLICAS} replicas each, and
+each replica emits ${EVENTS_PER_SECOND} events of ${EVENT_BYTES} bytes a second to one other service. NATS's CPU and bytes include those of its broker.
+${sourceOf(services)}`,
+    `Only gwyh encrypts. Figures are medians; ${LINK} has the ranges and the method.`,
   ]);
+}
+
+function sourceOf(runs: readonly SavedRun[]): string {
+  return runs.length > 0 ? provenance(runs) : '';
 }
 
 type Values = (transport: 'gwyh' | 'nats') => number[];
