@@ -206,6 +206,18 @@ describe('positions', () => {
     }
   });
 
+  it.each([
+    [undefined, 1_300],
+    [8, 8_300],
+  ])('with a growth of %s stay below %i entries although nothing reads them', (growth, limit) => {
+    const positions = new Positions(growth);
+    const sizes = times(30_000, i => {
+      positions.record(new Topic('', `a.${i}`), i + 1, 0);
+      return positions.entries.length;
+    });
+    expect(Math.max(...sizes)).toBeLessThan(limit);
+  });
+
   it('cover the last event of every topic, whenever they are read', () => {
     const random = new SeededRandom(1);
     const [positions, last] = [new Positions(8), new Map()];
