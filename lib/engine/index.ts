@@ -3,6 +3,7 @@ export { isWrittenAs } from './base/ascii.js';
 export { readUint, writeUint } from './base/byte-order.js';
 export { type Endpoint, formatEndpoint, isLoopback, sameEndpoint } from './base/endpoint.js';
 export { Fifo } from './base/fifo.js';
+export { put } from './base/put.js';
 export { JUMBO_DATAGRAM_BYTES, LOOPBACK_DATAGRAM_BYTES, NETWORK_DATAGRAM_BYTES } from './base/limits.js';
 export { isLive, type Member, type MemberRecord } from './base/member.js';
 export {

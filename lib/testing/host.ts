@@ -1,4 +1,4 @@
-import { type Endpoint, formatEndpoint } from '../engine/index.js';
+import { type Endpoint, formatEndpoint, put } from '../engine/index.js';
 import type { DatagramListener } from '../runtime/network/datagram-network.js';
 
 /** An endpoint of the virtual network and its listener. */
@@ -25,11 +25,7 @@ export class Hosts {
     const known = this.byObject.get(endpoint);
     if (known !== undefined) return known;
     const text = formatEndpoint(endpoint);
-    let host = this.byText.get(text);
-    if (host === undefined) {
-      host = new Host(endpoint, this.byText.size);
-      this.byText.set(text, host);
-    }
+    const host = this.byText.get(text) ?? put(this.byText, text, new Host(endpoint, this.byText.size));
     this.byObject.set(endpoint, host);
     return host;
   }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../base/node-id.js';
+import { put } from '../base/put.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Peer } from '../peers/peer.js';
@@ -119,8 +120,7 @@ export class AntiEntropy {
     if (now - at < SYNC_PAUSE_MS * 2 ** times) return;
     this.begunAt = now;
     this.fetched.delete(digest);
-    this.fetched.set(digest, { times: Math.min(times + 1, MAX_PAUSE_DOUBLINGS), at: now });
-    if (this.fetched.size > FETCHED_DIGESTS) this.fetched.delete(this.fetched.keys().next().value!);
+    put(this.fetched, digest, { times: Math.min(times + 1, MAX_PAUSE_DOUBLINGS), at: now }, FETCHED_DIGESTS);
     this.peer = peer;
     this.backoff = 1;
     this.requestAfter(undefined, now);

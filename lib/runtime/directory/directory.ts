@@ -1,4 +1,4 @@
-import { Capability, type GwyhEngine, type NodeId, Timer } from '../../engine/index.js';
+import { Capability, type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { nearestName } from '../config/spelling.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
@@ -263,8 +263,7 @@ export class Directory {
         wanted.sources.delete(source);
         wanted.asked = source;
         wanted.askedAt = now;
-        if (!bySource.has(source)) bySource.set(source, []);
-        bySource.get(source)!.push(wanted);
+        (bySource.get(source) ?? put(bySource, source, [])).push(wanted);
       }
     }
     for (const [source, references] of bySource) this.request(source, references);

@@ -1,4 +1,4 @@
-import { NODE_ID_BYTES, type NodeId, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../engine/index.js';
+import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../engine/index.js';
 import { parseJson } from '../base/parse-json.js';
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from '../messaging/messages.js';
@@ -204,8 +204,7 @@ export class ProfileDecoder {
     if (!isStrings(names) || !isStrings(patterns)) return undefined;
     const catalog = new Catalog(names, patterns, Interest.parse(interest), parseHandling(rest), json);
     this.parsed++;
-    this.catalogs.set(json, catalog);
-    return catalog;
+    return put(this.catalogs, json, catalog);
   }
 }
 

@@ -1,5 +1,5 @@
 import { format, types } from 'node:util';
-import type { BroadcastEvent, BroadcastMeta, LostMessage, MissedInfo } from '../../engine/index.js';
+import { type BroadcastEvent, type BroadcastMeta, type LostMessage, type MissedInfo, put } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
 import type { GwyhLogger } from '../logging/logger.js';
@@ -78,13 +78,11 @@ export class NodeListeners {
   constructor(private readonly logger: GwyhLogger) {}
 
   member(event: MemberEventName | 'tags'): ListenerList<MemberInfo> {
-    if (!this.members.has(event)) this.members.set(event, new ListenerList(this.onError));
-    return this.members.get(event)!;
+    return this.members.get(event) ?? put(this.members, event, new ListenerList(this.onError));
   }
 
   channel(zone: string): ListenerList<Uint8Array, BroadcastMeta> {
-    if (!this.channels.has(zone)) this.channels.set(zone, new ListenerList(this.onError));
-    return this.channels.get(zone)!;
+    return this.channels.get(zone) ?? put(this.channels, zone, new ListenerList(this.onError));
   }
 
   readonly isChannelOpen = (zone: string): boolean => (this.channels.get(zone)?.all.length ?? 0) > 0;

@@ -1,4 +1,4 @@
-import { type GwyhEngine, isLive, type NodeId } from '../../engine/index.js';
+import { type GwyhEngine, isLive, type NodeId, put } from '../../engine/index.js';
 import type { AvoidedMember } from '../statistics/statistics-types.js';
 import { Balancer } from './load-balancer.js';
 import type { Candidate } from './candidate.js';
@@ -142,12 +142,10 @@ export class Router {
 
   private routeOf(query: RouteQuery): Route {
     const { routes, self } = this;
-    let route = routes.get(query.routeKey);
-    if (route === undefined) {
-      if (routes.size >= MAX_ROUTES) routes.delete(routes.keys().next().value!);
-      route = { balancer: new Balancer(self.zone, this.rotation++), version: -1, starting: [] };
-      routes.set(query.routeKey, route);
-    }
+    const key = query.routeKey;
+    const route =
+      routes.get(key) ??
+      put(routes, key, { balancer: new Balancer(self.zone, this.rotation++), version: -1, starting: [] }, MAX_ROUTES);
     if (route.version !== this.version) {
       route.version = this.version;
       const members = [self, ...this.engine.members].filter(member => this.matches(query, member));

@@ -1,4 +1,4 @@
-import { type BroadcastResult, Fifo } from '../../engine/index.js';
+import { type BroadcastResult, Fifo, put } from '../../engine/index.js';
 import { channelOf } from '../events/channel.js';
 import { GwyhQueueFullError } from '../base/errors.js';
 import { hasRoom } from '../base/memory-share.js';
@@ -147,9 +147,7 @@ export class BroadcastQueue {
   }
 
   private laneOf(channel = ''): QueueLane {
-    let lane = this.lanes.get(channel);
-    if (lane === undefined) this.lanes.set(channel, (lane = new QueueLane()));
-    return lane;
+    return this.lanes.get(channel) ?? put(this.lanes, channel, new QueueLane());
   }
 
   /** A lane that another has outrun does not wait for room: with one broadcast at a time, it would never get its share. */

@@ -1,4 +1,4 @@
-import { Capability, type NodeId, Timer, type UnicastEvent } from '../../engine/index.js';
+import { Capability, type NodeId, put, Timer, type UnicastEvent } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
@@ -157,8 +157,7 @@ export class RequestServer implements ReplySink {
   private addCaller(id: NodeId): Caller {
     const identity = Object.freeze(this.parts.messenger.identify(id));
     const caller: Caller = { identity, requests: new Map(), repliedAt: -Infinity, state: 'idle', awaitedUntil: 0 };
-    this.callers.set(id, caller);
-    return caller;
+    return put(this.callers, id, caller);
   }
 
   private accept(caller: Caller, { id, body, length }: UnicastEvent): void {

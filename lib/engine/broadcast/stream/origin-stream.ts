@@ -1,4 +1,5 @@
 import { idPrefix, type NodeId, nodeIdFromBytes } from '../../base/node-id.js';
+import { put } from '../../base/put.js';
 import type { Timer } from '../../base/timer-heap.js';
 import type { BroadcastOrigin } from '../../context/engine-event.js';
 import { LANES } from '../../peers/fair-queue.js';
@@ -154,9 +155,7 @@ export class OriginStream {
   }
 
   link(peer: Peer): StreamLink {
-    let link = this.links.get(peer);
-    if (link === undefined) this.links.set(peer, (link = new StreamLink(this, peer)));
-    return link;
+    return this.links.get(peer) ?? put(this.links, peer, new StreamLink(this, peer));
   }
 
   receivedFirstFrom(peer: Peer): void {

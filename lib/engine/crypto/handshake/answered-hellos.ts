@@ -1,4 +1,5 @@
 import { readUint32 } from '../../base/byte-order.js';
+import { put } from '../../base/put.js';
 import { TokenBucket } from './token-bucket.js';
 
 /** Envelopes remembered: 4 s of the highest Ohai rate. The oldest is forgotten first, so a flood cannot grow it. */
@@ -33,9 +34,8 @@ export class AnsweredHellos {
   add(nonce: Uint8Array, address: Uint8Array): void {
     const id = fingerprint(nonce);
     const addresses = this.answered.get(id) ?? [];
-    if (addresses.length === 0 && this.answered.size >= MAX_ANSWERED_HELLOS)
-      this.answered.delete(this.answered.keys().next().value!);
-    this.answered.set(id, [...addresses.slice(-MAX_ADDRESSES + 1), String.fromCharCode(...address)]);
+    const recent = [...addresses.slice(-MAX_ADDRESSES + 1), String.fromCharCode(...address)];
+    put(this.answered, id, recent, MAX_ANSWERED_HELLOS);
   }
 }
 

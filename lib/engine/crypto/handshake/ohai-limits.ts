@@ -1,4 +1,5 @@
 import { addressPrefix } from '../../base/address-bytes.js';
+import { put } from '../../base/put.js';
 import { TokenBucket } from './token-bucket.js';
 
 /** Global Ohai rate limit, about 1% of a core. Excess joiners succeed on a retransmission. */
@@ -28,12 +29,9 @@ export class OhaiLimits {
 
   private prefixBucket(now: number, address: Uint8Array): TokenBucket {
     const prefix = addressPrefix(address);
-    let bucket = this.prefixes.get(prefix);
-    if (bucket === undefined) {
-      if (this.prefixes.size >= MAX_PREFIXES) this.prefixes.delete(this.prefixes.keys().next().value!);
-      bucket = new TokenBucket(PREFIX_OHAIS_PER_SECOND, PREFIX_BURST, now);
-      this.prefixes.set(prefix, bucket);
-    }
-    return bucket;
+    return (
+      this.prefixes.get(prefix) ??
+      put(this.prefixes, prefix, new TokenBucket(PREFIX_OHAIS_PER_SECOND, PREFIX_BURST, now), MAX_PREFIXES)
+    );
   }
 }

@@ -1,4 +1,4 @@
-import { type HandlerLoad, type NodeId, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
+import { type HandlerLoad, type NodeId, put, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
 import type { HandlerQueue, WaitingEvent } from './handler-queue.js';
 
 /** An origin is slowed once this many of its events or their segments wait, until none has had to for `RELEASE_MS`. */
@@ -114,8 +114,7 @@ export class BacklogShares {
       waitedAt: 0,
       isSlowed: false,
     };
-    this.shares.set(origin, share);
-    return share;
+    return put(this.shares, origin, share);
   }
 }
 

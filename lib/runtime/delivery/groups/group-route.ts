@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../engine/index.js';
+import { type NodeId, put } from '../../../engine/index.js';
 import type { Attempt } from '../../load-balancing/attempts.js';
 import type { Loss } from './lost-events.js';
 import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
@@ -145,8 +145,7 @@ export class GroupRoute extends Consumer implements Account {
   }
 
   sent(event: OutgoingEvent, to: NodeId): void {
-    let load = this.loads.get(to);
-    if (load === undefined) this.loads.set(to, (load = { events: 0, bytes: 0, limit: Infinity }));
+    const load = this.loads.get(to) ?? put(this.loads, to, { events: 0, bytes: 0, limit: Infinity });
     load.events++;
     load.bytes += event.body.length;
     this.open++;

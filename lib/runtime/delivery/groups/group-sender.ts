@@ -1,4 +1,4 @@
-import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
+import { type NodeId, put, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
 import { countAttempts } from '../../directory/handling.js';
@@ -237,12 +237,10 @@ export class GroupSender extends Attempts<OutgoingEvent> {
 
   private routeOf(destination: Destination): GroupRoute {
     const { routes } = this;
-    let route = routes.get(destination.routeKey);
+    const route = routes.get(destination.routeKey);
     if (route !== undefined) return route;
     if (routes.size >= MAX_ROUTES) for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
-    route = new GroupRoute(destination, this.parts, this.budget, this.receiver);
-    routes.set(destination.routeKey, route);
-    return route;
+    return put(routes, destination.routeKey, new GroupRoute(destination, this.parts, this.budget, this.receiver));
   }
 
   /** `soon`: there is a member, but the event must wait a moment. So must the group's later events, to stay in order. */

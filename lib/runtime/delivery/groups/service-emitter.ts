@@ -1,4 +1,4 @@
-import { type NodeId, Timer } from '../../../engine/index.js';
+import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { decodeGroupMessage } from '../../messaging/group-messages.js';
@@ -139,9 +139,7 @@ export class ServiceEmitter {
     if (services.size >= MAX_SERVICES)
       for (const [key, each] of services) if (each.unfinished === 0) services.delete(key);
     const members = new ServiceMembers(name, this.parts, this.down);
-    const service: Service = { name, members, waiting: new Map(), bytes: 0, hasChanged: false, unfinished: 0 };
-    services.set(name, service);
-    return service;
+    return put(services, name, { name, members, waiting: new Map(), bytes: 0, hasChanged: false, unfinished: 0 });
   }
 
   /** With some profiles missing, an event could skip a group or a replica. */

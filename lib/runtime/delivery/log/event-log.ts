@@ -1,4 +1,4 @@
-import { Fifo, Timer } from '../../../engine/index.js';
+import { Fifo, put, Timer } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
@@ -41,11 +41,9 @@ export class EventLog {
   }
 
   laneOf(name: string): Lane {
-    const { lanes } = this;
     // The application's events share a unicast lane with those for queue groups, which keeps them all in order.
-    const unicastLane = name === APPLICATION_LANE ? EVENT_LANE : EVENT_LANE - 1 - lanes.size;
-    if (!lanes.has(name)) lanes.set(name, new Lane(name, unicastLane));
-    return lanes.get(name)!;
+    const unicastLane = name === APPLICATION_LANE ? EVENT_LANE : EVENT_LANE - 1 - this.lanes.size;
+    return this.lanes.get(name) ?? put(this.lanes, name, new Lane(name, unicastLane));
   }
 
   add(batch: Batch): void {

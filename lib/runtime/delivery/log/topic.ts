@@ -84,7 +84,8 @@ export class Positions {
 
   /** Whether the position without a pattern also stands for older topics. */
   get isMerged(): boolean {
-    return this.all.length > 0 && this.hasOverflowed;
+    this.compact();
+    return this.hasOverflowed;
   }
 
   get all(): readonly Position[] {

@@ -1,4 +1,4 @@
-import { type BroadcastEvent, NODE_ID_BYTES, type NodeId, NOTICE_ZONE } from '../../../engine/index.js';
+import { type BroadcastEvent, NODE_ID_BYTES, type NodeId, NOTICE_ZONE, put } from '../../../engine/index.js';
 import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
 
 /** Addressee (16 bytes), kind (1), id (6), the notice's number (4), its length (4), and the part's offset (4). */
@@ -58,7 +58,6 @@ export class Notices {
     if (notice.bytes >= length) {
       return this.onNotice(carrier, bytes[16]!, bytes.readUIntBE(17, 6), Buffer.concat(notice.parts));
     }
-    this.incomplete.set(key, notice);
-    if (this.incomplete.size > MAX_INCOMPLETE) this.incomplete.delete(this.incomplete.keys().next().value!);
+    put(this.incomplete, key, notice, MAX_INCOMPLETE);
   }
 }

@@ -2,6 +2,7 @@ import {
   areHandlersBusy,
   type BroadcastEvent,
   type NodeId,
+  put,
   Timer,
   TYPICAL_SEGMENT_BYTES,
   type UnicastEvent,
@@ -267,9 +268,7 @@ export class DirectReceiver {
       if (this.sources.size >= this.parts.engine.members.length + MAX_DEPARTED) this.forgetOldest();
       this.sources.set(origin, (lanes = new Map()));
     }
-    let source = lanes.get(lane);
-    if (source === undefined) lanes.set(lane, (source = new Source(origin, lane, this.parts)));
-    return source;
+    return lanes.get(lane) ?? put(lanes, lane, new Source(origin, lane, this.parts));
   }
 
   private forgetOldest(): void {

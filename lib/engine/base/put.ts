@@ -1,0 +1,5 @@
+/** Sets an entry and returns its value. If the map then exceeds `maxSize`, its oldest entry is removed. */
+export function put<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>, maxSize = Infinity): Value {
+  if (map.set(key, value).size > maxSize) map.delete(map.keys().next().value!);
+  return value;
+}
