@@ -10,7 +10,7 @@ export const ON_UNDELIVERED = new MethodHook('@OnGwyhUndelivered()', 'gwyh:on-un
  * @publicApi
  */
 export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailure {
-  /** An object pattern is given as JSON. */
+  /** An object pattern is given as JSON. For the reason `discarded`, it can be the group's own pattern. */
   readonly pattern: string;
   /** As it was sent, after any serializer. Undefined for the reason `discarded`. */
   readonly data: Data;

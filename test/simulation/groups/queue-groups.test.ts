@@ -151,6 +151,42 @@ describe('a group that the emitter does not know yet', () => {
     expect(late.node.metrics().groupEventsLost).toBe(2);
   });
 
+  it.each([
+    ['ids', 1_000, id => `order.${id}.paid`, 'order.*.paid'],
+    ['ids', 3_000, id => `order.${id}.paid`, 'order.*.paid'],
+    ['ids', 3_000, id => `order.${id}`, '>'],
+    ['names', 5_000, id => `${String(id).replace(/\d/g, digit => 'abcdefghij'[digit])}.paid`, '*.paid'],
+  ])('counts the discarded events if %s make %i patterns', async (_kind, count, toPattern, pattern) => {
+    const cluster = new GroupCluster();
+    // The second pattern matches nothing, and must not make events count twice.
+    await cluster.start([pattern, 'order.*.*.shipped'].map(each => [each, 'g', () => undefined]));
+    const late = await cluster.start();
+    cluster.isolate(late.node);
+    for (const id of numbers(count)) await late.emit(toPattern(id), id);
+    await cluster.network.run(35_000);
+    cluster.network.heal();
+    await cluster.network.run(30_000);
+    expect(late.node.metrics().groupEventsLost).toBe(count);
+  });
+
+  it('counts rare discarded events among those with ids, for their own group only', async () => {
+    const cluster = new GroupCluster();
+    for (const pattern of ['user.created', 'user.deleted', 'job', 'mail.*'])
+      await cluster.start([[pattern, pattern, () => 0]]);
+    const late = await cluster.start();
+    cluster.isolate(late.node);
+    await late.emit('user.created', 0);
+    for (const id of numbers(4_000)) await late.emit(id === 2_000 ? 'job' : `user.${id}`, id);
+    await cluster.network.run(35_000);
+    cluster.network.heal();
+    await cluster.network.run(30_000);
+    expect(late.node.metrics().groupEventsLost).toBe(2);
+    expect(cluster.complaints.filter(line => line.includes('Queue group')).sort()).toEqual([
+      expect.stringContaining('Queue group "job": 1 event'),
+      expect.stringContaining('Queue group "user.created": 1 event'),
+    ]);
+  });
+
   it('gets the events since its first members started, once each, and no old ones', async () => {
     const { cluster, network, runs, addMember, emitAll } = await setUp(0);
     await cluster.add(1);

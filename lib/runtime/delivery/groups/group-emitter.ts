@@ -5,6 +5,7 @@ import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { decodeAge, decodeVacancies, type Vacancy } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
+import { countIn } from '../log/discarded-events.js';
 import type { Topic } from '../log/topic.js';
 import type { GroupSender } from './group-sender.js';
 import { FORGET_MS, type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
@@ -253,9 +254,7 @@ export class GroupEmitter {
     const now = this.parts.scheduler.now();
     const gapsOf = (pattern: string, zones?: readonly string[]): Gap[] =>
       known.findGaps(behind, pattern, zones).filter(({ until }) => until >= joinedBy);
-    const skipped = new Set(
-      log.discarded.patterns.filter(each => log.discarded.count(each, this.forgottenAt, since) > 0),
-    );
+    const skipped = new Set<string>();
     const isTaken = ({ topic, topics = [topic], groupPattern }: Batch): boolean =>
       topics.some(({ pattern }) => behind.some(each => each.matches(groupPattern ?? pattern!)));
     this.direct.flush();
@@ -271,11 +270,14 @@ export class GroupEmitter {
           if (at < until) sender.sendLate(destination, event, until < Infinity, now);
       }
     }
-    for (const pattern of log.discarded.patterns) {
-      for (const { destination, until } of gapsOf(pattern)) {
-        const count = log.discarded.count(pattern, since, until);
+    for (const [patterns, periods] of log.discarded.tallies(behind.map(each => each.pattern))) {
+      if (countIn(periods, this.forgottenAt, since) > 0) for (const pattern of patterns) skipped.add(pattern);
+      // If several patterns of a group share a tally, the widest gap counts.
+      const gaps = patterns.flatMap(pattern => gapsOf(pattern)).sort((a, b) => a.until - b.until);
+      for (const [group, { destination, until }] of new Map(gaps.map(gap => [gap.destination.group, gap]))) {
+        const count = countIn(periods, since, until);
         if (count > 0)
-          this.lost.add({ group: destination.group, pattern, reason: 'discarded', mayHaveRun: false, count });
+          this.lost.add({ group, pattern: destination.pattern, reason: 'discarded', mayHaveRun: false, count });
       }
     }
     for (const each of behind) each.since = [...skipped].some(each.matches) ? since : -Infinity;

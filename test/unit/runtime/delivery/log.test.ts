@@ -3,6 +3,7 @@ import { Backlog } from '../../../../lib/runtime/delivery/direct/backlog.js';
 import { Ledger } from '../../../../lib/runtime/delivery/gossip/ledger.js';
 import { splitBatch } from '../../../../lib/runtime/delivery/log/batch.js';
 import { Batcher } from '../../../../lib/runtime/delivery/log/batcher.js';
+import { countIn } from '../../../../lib/runtime/delivery/log/discarded-events.js';
 import { EventLog } from '../../../../lib/runtime/delivery/log/event-log.js';
 import { GossipOrder } from '../../../../lib/runtime/delivery/log/gossip-order.js';
 import { PagePool } from '../../../../lib/runtime/delivery/log/page-pool.js';
@@ -28,6 +29,9 @@ function seal(...event) {
   batcher.flush();
   return logged().at(-1);
 }
+
+const discardedPatterns = () => [...log.discarded.tallies([])].flatMap(([patterns]) => patterns);
+const countDiscarded = (since, until) => countIn([...log.discarded.tallies([])][0][1], since, until);
 
 describe('a batch', () => {
   it.each([
@@ -69,7 +73,7 @@ describe('a batch', () => {
     add(0);
     expect(splitBatch(seal(0))).toMatchObject(times(2, () => ({ last: 0, groupSequence: 0 })));
     clock.pass(2_000);
-    expect([sent, audience.lane.expired.all, log.discarded.patterns]).toEqual([[], [], []]);
+    expect([sent, audience.lane.expired.all, discardedPatterns()]).toEqual([[], [], []]);
   });
 
   it('occupies a page only if it fills half of it', () => {
@@ -89,7 +93,7 @@ describe('the log', () => {
     clock.pass(800);
     expect(logged()).toMatchObject([{ last: 3 }]);
     expect(audience.lane.expired.all).toMatchObject([{ sequence: 1 }, { sequence: 2 }]);
-    expect(log.discarded.patterns).toEqual(['a', 'b']);
+    expect(discardedPatterns()).toEqual(['a', 'b']);
     clock.pass(800);
     expect([logged(), clock.isIdle]).toEqual([[], true]);
   });
@@ -245,9 +249,13 @@ it('a ledger gives the totals at a sequence, and forgets only evicted events', (
 });
 
 describe('discarded events', () => {
-  it('are counted for the latest 1,024 patterns at most', () => {
-    times(1_025, i => log.discarded.add(`a.${i}`, 0));
-    expect(log.discarded.patterns).toHaveLength(513);
+  it('are counted by prefix beyond 1,024 patterns with ids', () => {
+    times(1_030, i => log.discarded.add(`a.${i}`, 0));
+    const tallies = [...log.discarded.tallies(['a.*', '*.b', 'a.5', 'a.1029', 'a.b', 'b.*'])];
+    expect(tallies.slice(1_023)).toMatchObject([
+      [['a.1023'], [{ count: 1 }]],
+      [['a.*', '*.b', 'a.1029'], [{ count: 6 }]],
+    ]);
   });
 
   it('count as evenly spread within 250 ms', () => {
@@ -258,12 +266,12 @@ describe('discarded events', () => {
         [100, 300],
         [300, 900],
         [900, 1_001],
-      ].map(range => log.discarded.count('a', ...range)),
+      ].map(range => countDiscarded(...range)),
     ).toEqual([2, 2, 0, 1]);
   });
 
   it('lose precision beyond 32 periods', () => {
     times(100, i => log.discarded.add('a', 1_000 * i));
-    expect([log.discarded.count('a', 100, 900), log.discarded.count('a', 0, Infinity)]).toEqual([1, 100]);
+    expect([countDiscarded(100, 900), countDiscarded(0, Infinity)]).toEqual([1, 100]);
   });
 });
