@@ -8,7 +8,7 @@ const INTERVAL_MS = 10_000;
 const CLOCK: Clock = {
   now: () => performance.now(),
   schedule(at, callback) {
-    const timer = setTimeout(callback, at - performance.now()).unref();
+    const timer = setTimeout(callback, Math.max(0, at - performance.now())).unref();
     return () => clearTimeout(timer);
   },
 };

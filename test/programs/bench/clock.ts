@@ -11,5 +11,5 @@ export function nowUs(): number {
 
 /** Resolves when {@link nowUs} has reached this time; at once if it has already. */
 export async function pauseUntil(atUs: number): Promise<void> {
-  while (nowUs() < atUs) await setTimeout(Math.ceil((atUs - nowUs()) / 1_000));
+  for (let now = nowUs(); now < atUs; now = nowUs()) await setTimeout(Math.ceil((atUs - now) / 1_000));
 }
