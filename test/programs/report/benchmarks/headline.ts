@@ -13,8 +13,9 @@ const SERVICE_FIGURES: readonly (readonly [row: string, figure: keyof Figures, t
   ['plain', 'p50Ms', 'Everyday load: median latency, ms'],
   ['plain', 'p99Ms', 'Everyday load: p99 latency, ms'],
   ['groups', 'cpuMs', 'The same in queue groups: CPU per event, ms'],
+  ['busy', 'p99Ms', 'Five times the everyday load, short of CPU: p99 latency, ms'],
   ['50kB', 'cpuMs', 'Objects of 50 kB: CPU per event, ms'],
-  ['idle', 'idleCpuMs', 'Idle: CPU per process, ms a second'],
+  ['50kB', 'p50Ms', 'Objects of 50 kB: median latency, ms'],
 ];
 
 const LINK = '[Benchmarks](docs/performance/benchmarks.md)';
