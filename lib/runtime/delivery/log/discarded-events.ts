@@ -1,10 +1,10 @@
 import { put } from '../../../engine/index.js';
 import { hasWildcards } from '../../messaging/wildcards.js';
 
-/** Further patterns are counted by prefix, and further prefixes under the empty one. */
+/** Entries per table. Further patterns are counted by prefix, and further prefixes under the empty prefix. */
 const MAX_TALLIES = 2_048;
 
-/** The first word and the character after it, such as "order." in "order.17.paid". Only that one can be a dot. */
+/** The first word and the character after it, such as "order." in "order.17.paid". Ends at the first dot or earlier. */
 const PREFIX = /^[^\w.]{0,8}[a-z]{0,32}.?/i;
 
 /** A pattern's events are counted in periods of this many ms at first. */
