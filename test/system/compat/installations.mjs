@@ -11,6 +11,7 @@ export const RELEASES = {
   '0.2.0': '9846bd2824fd750b3d53fdc6004e83db2d68caac',
   '0.3.0': 'beb77035abc5382c046e93deee8e93162c884715',
   '0.4.0': '08ade15b38fffc71ffd535551b270054f278d6f4',
+  '0.5.0': '524668a902904730d8b6053b7e4c7a34df84a1af',
 };
 
 /** The version name of the working tree. */

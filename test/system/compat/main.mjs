@@ -30,8 +30,8 @@ const since = release => ALL.slice(ALL.indexOf(release));
  * clusters, whose steps it would delay. The longest scenarios come first.
  */
 const SCENARIOS = [
-  // 0.3.0 and 0.4.0 have the same sample app.
-  { name: 'released sample apps', releases: ALL.filter(release => release !== '0.3.0'), run: sampleApp },
+  // 0.3.0 to 0.5.0 have the same sample app.
+  { name: 'released sample apps', releases: ALL.filter(each => !['0.3.0', '0.4.0'].includes(each)), run: sampleApp },
   ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes, blocks: true })),
   { name: 'known changes to types', releases: [], run: knownChanges, blocks: true },
   {

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { CURRENT } from '../installations.mjs';
+import { CURRENT, isAtLeast } from '../installations.mjs';
 
 const isNamed = version => !['0.1.0', '0.2.0'].includes(version);
+const hasServiceEvents = version => isAtLeast(version, '0.5.0');
 
-/** An older service's group gets the events for it, its plain handler is reported, and no other release sees them. */
+/** A service's group gets the events for it, and no other service sees them. Before 0.5.0, a plain handler is reported. */
 export async function serviceClients(cluster, releases) {
   const handlers = { work: 'workers', news: false };
   const versions = [...releases, CURRENT];
@@ -15,14 +16,14 @@ export async function serviceClients(cluster, releases) {
     assert.deepEqual(await emitter.call('confirm', version, 'work', `work/${version}`), []);
     assert.deepEqual(
       await emitter.call('confirm', version, 'news', `news/${version}`),
-      version === CURRENT ? [] : ['unsupported'],
+      hasServiceEvents(version) ? [] : ['unsupported'],
     );
   }
   await emitter.call('emitTo', 'news', 'all/news/0');
   for (const [i, version] of versions.entries()) {
     const expected = [
       isNamed(version) && `work/${version}`,
-      version === CURRENT && `news/${version}`,
+      hasServiceEvents(version) && `news/${version}`,
       'all/news/0',
     ].filter(Boolean);
     await instances[i].receives(expected);
