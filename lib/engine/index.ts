@@ -51,7 +51,7 @@ export { type Peer, RESPONSIVE_MS } from './peers/peer.js';
 export type { Transmit } from './peers/transmits.js';
 export { FRAGMENT_BYTES, UNICAST_KEPT_BYTES } from './unicast/message-framing.js';
 export type { QueuedMessage } from './unicast/message-queue.js';
-export { UNICAST_EXTRA_BYTES, UNREACHABLE_MS } from './unicast/connection.js';
+export { UNICAST_EXTRA_BYTES, type UnicastMessage, UNREACHABLE_MS } from './unicast/connection.js';
 export { decodeEndpoint, encodeEndpoint } from './wire/endpoint-codec.js';
 export { BYSTANDER_POSITION, TYPICAL_SEGMENT_BYTES, type Progress as GossipProgress } from './wire/flow-frames.js';
 export { Capability } from './wire/hello-payload.js';

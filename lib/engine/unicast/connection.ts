@@ -10,18 +10,22 @@ import { Capability } from '../wire/hello-payload.js';
 import { MessagePackWriter } from '../wire/message-pack-writer.js';
 import {
   RELAY_OVERHEAD,
+  RelayFlag,
   UNICAST_OVERHEAD,
   type UnicastAck,
   type UnicastData,
   writeUnicastAck,
   writeUnicastData,
 } from '../wire/unicast-frames.js';
-import { FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
+import { LateAcks } from './late-acks.js';
+import { CONFINE_KIND, FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
 import { ACK_DELAY_MS, PATIENT_ACK_DELAY_MS, PATIENT_BYTES, ReceiveStream } from './receive-stream.js';
+import { maxRelayedBytes } from './relays.js';
 import { Route, type RouteHost } from './route.js';
 import { SendStream } from './send-stream.js';
+import { Speculation, type SpeculationHost } from './speculation.js';
 
 /** A body may exceed `maxMessageBytes` by this much, for names and for the runtime's own messages. */
 export const UNICAST_EXTRA_BYTES = 131_072;
@@ -38,7 +42,7 @@ const LONE_MS = 900;
 /** Without a prompt ack, the sender sends so many tail loss probes (RFC 8985). */
 const LOSS_PROBES = 3;
 
-/** A new way to the member gets so many unacknowledged frames at once, which saves the later ones a round trip. */
+/** A new session gets so many unacknowledged frames at once, which saves the later ones a round trip. */
 const REPEATED_FRAMES = 12;
 
 /**
@@ -63,6 +67,9 @@ const KEEP_BUFFERS_MS = 1_000;
 
 const DIAL_RETRY_MS = 250;
 
+/** The stream data in a frame that fits any path. */
+const BASE_FRAME_BYTES = MAX_FRAME_BYTES - UNICAST_OVERHEAD - RELAY_OVERHEAD;
+
 /** Retransmission timeouts in a row before the peer is blamed. Fewer may only mean that this node was stalled. */
 const STALL_RETRIES = 3;
 
@@ -72,7 +79,7 @@ const REDIAL_MS = 1_000;
 export interface UnicastMessage {
   /** Messages of one lane arrive in order. */
   readonly lane: number;
-  /** 1 to 254. */
+  /** 1 to 253. */
   readonly kind: number;
   readonly id: number;
   readonly body: Uint8Array;
@@ -82,14 +89,19 @@ export interface UnicastMessage {
   readonly isStable: boolean;
   /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
   readonly isPatient?: boolean | undefined;
-  /** Set for events, which may take relays. The loss of an urgent one is always noticed at once. */
-  readonly event?: { readonly isUrgent: boolean; readonly zones?: readonly string[] | undefined } | undefined;
+  /**
+   * Set for the application's messages, which seek the quickest path. A `call` is answered, or is an answer. An `event`
+   * is not, so its loss shows only in the acks. The loss of an `urgentEvent` is always noticed at once.
+   */
+  readonly content?: 'call' | 'event' | 'urgentEvent' | undefined;
+  /** Whether it must stay in the zones of the two ends. So must the answer to such a call. */
+  readonly isRestricted?: boolean | undefined;
   /** Another lane, whose present messages go first unless that takes too long. */
   readonly behind?: number | undefined;
 }
 
 /** What a connection needs from the table of all connections. */
-export interface ConnectionHost extends RouteHost {
+export interface ConnectionHost extends RouteHost, SpeculationHost {
   /** The sum over all connections. */
   queuedBytes: number;
   readonly transmits: Pick<Transmits, 'sendAlone'>;
@@ -111,6 +123,8 @@ export class Connection {
   readonly route: Route;
   readonly parser: MessageParser;
   readonly incoming: ReceiveStream;
+  private readonly lateAcks = new LateAcks();
+  private readonly speculation: Speculation;
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */
   private queue: MessageQueue | undefined;
@@ -120,6 +134,14 @@ export class Connection {
   private retryAt = Infinity;
   private lossProbeAt = Infinity;
   private lossProbes = 0;
+  /** Since when an overdue ack has been awaited. Infinity while none is overdue. */
+  private overdueSince = Infinity;
+  /** The newest frame that is known to have arrived on the direct path. */
+  private directNumber = 0;
+  /** The last frame that skipped the direct path, until the member has reported the gap that it left. Otherwise 0. */
+  private skippedNumber = 0;
+  /** Whether this stream has asked the member to confine its own. */
+  private hasSentConfine = false;
   /** The stream offsets up to which data gets tail loss probes, and up to which its acks must not wait long. */
   private urgentUntil = 0;
   private impatientUntil = 0;
@@ -144,11 +166,13 @@ export class Connection {
     private readonly bases: { next: number },
   ) {
     const { events, options } = context;
-    this.parser = new MessageParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) =>
-      events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length }),
-    );
+    this.parser = new MessageParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) => {
+      if (kind === CONFINE_KIND) this.route.confine();
+      else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
+    });
     this.incoming = new ReceiveStream(this.parser);
     this.route = new Route(id, context, peers, host);
+    this.speculation = new Speculation(id, peers, host, this.route, this.lateAcks);
     this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
   }
 
@@ -163,29 +187,27 @@ export class Connection {
 
   /** Returns the message if it has to wait. */
   send(
-    { lane, kind, id, body, prefix, isStable, isPatient, event, behind }: UnicastMessage,
+    { lane, kind, id, body, prefix, isStable, isPatient, content, isRestricted, behind }: UnicastMessage,
     now: number,
   ): QueuedMessage | undefined {
-    const { route } = this;
     const peer = this.peers.get(this.id);
+    const isEvent = content === 'event' || content === 'urgentEvent';
     const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
-    const isLossy = route.isLossy(now);
-    const mayWait = isPatient === true && isLight && !isLossy && !event?.isUrgent;
+    // A relayed frame is always acknowledged at once.
+    const isCalm = !this.lateAcks.hasRecentLoss(now) && this.route.name === 'direct';
+    const mayWait = isPatient === true && isLight && isCalm && content !== 'urgentEvent';
     const stream = this.openStream(now, mayWait);
-    const isLone = now - this.eventAt > (now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS);
-    const isUrgent = isLight && (event ? event.isUrgent || isLossy || isLone : isLossy && this.isSparse);
-    if (event !== undefined) {
-      this.eventAt = now;
-      route.role = 'emitter';
-    }
-    if (event?.zones !== undefined) route.confine();
-    const isTimed = event !== undefined && this.queuedBytes < MAX_AHEAD_BYTES && route.prepare(peer, now);
+    const isUrgent = isLight && this.isUrgent(content, now);
+    if (isRestricted) this.confine(stream, content === 'call');
+    if (isEvent) this.eventAt = now;
+    if (isEvent && this.queuedBytes + body.length <= BASE_FRAME_BYTES) this.speculation.planCold(now);
+    const isTimed = content !== undefined && this.queuedBytes < MAX_AHEAD_BYTES && this.reviewPath(peer, now);
     // Only members with unicast listen to events.
     const isDirect =
       body.length <= FRAGMENT_BYTES &&
       this.queue?.isEmpty !== false &&
       this.takesMore(stream) &&
-      (peer?.supports(Capability.unicast) ?? event !== undefined);
+      (peer?.supports(Capability.unicast) ?? isEvent);
     let queued: QueuedMessage | undefined;
     if (isDirect) stream.write(kind, id, body, prefix);
     else {
@@ -221,29 +243,32 @@ export class Connection {
   abandon(): void {
     this.bases.next = Math.max(this.bases.next, this.outgoing?.end ?? 0);
     this.outgoing = this.queue = this.bulkWriter = undefined;
+    this.directNumber = this.skippedNumber = 0;
+    this.hasSentConfine = false;
     this.route.reset();
+    this.speculation.cancelSearch();
+    this.speculation.search.reset();
     this.recount();
   }
 
   /** A new session is established. */
-  resume(): void {
+  resume(peer: Peer): void {
     if (this.outgoing === undefined) return;
     this.outgoing.probe(this.queuedBytes < PATIENT_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
-    this.route.confirmDirect();
+    this.route.connected(peer);
     this.restartTimers();
     this.host.activate(this);
   }
 
   /** @param peer the member, or a relay. */
   receiveData(peer: Peer, data: UnicastData, now: number): void {
-    const { incoming, route } = this;
+    const { incoming } = this;
     this.via = peer.id === this.id ? undefined : peer.id;
     const result = incoming.receive(data);
     if (result === 'refused') return this.context.counters.drop('unicast_window');
     this.receivedAt = now;
     if (this.via !== undefined) {
-      route.role ??= 'listener';
       this.ackVia.add(peer.id);
       // If only the relay's ack were prompt, a good direct path would look silent.
       if (incoming.ackAt < Infinity) incoming.ackAt = now;
@@ -264,9 +289,15 @@ export class Connection {
   receiveAck(peer: Peer, ack: UnicastAck, now: number): void {
     const stream = this.outgoing;
     if (stream === undefined || ack.offset < stream.base) return;
-    if (peer.id === this.id) this.route.ackedDirectly(ack, now);
-    else this.route.ackedVia(peer, ack, now);
+    const { acked } = stream;
+    const isRelayed = peer.id !== this.id;
+    if (isRelayed) this.recordRelayedAck(peer, ack, now);
+    else this.recordDirectAck(ack, now);
+    const roundTripMs = stream.measure(ack, isRelayed, now);
+    if (roundTripMs !== undefined) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
+      this.host.budget.earn(stream.acked - acked);
+      this.speculation.recordAck(isRelayed);
       this.path.acknowledged(now);
       this.restartTimers();
     }
@@ -284,22 +315,18 @@ export class Connection {
     if (outgoing !== undefined && this.queuedBytes > 0) {
       // Earlier releases take a prompt frame for a patient one.
       if (peer?.supports(Capability.relay) === false) outgoing.promptBefore((this.urgentUntil = 0));
-      const relay = route.bypass(now);
+      const { relay } = route;
       if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
       else if (peer === undefined) this.sendAround(outgoing, now);
       else if (peer.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
       else this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
-      route.endSearch();
+      this.speculation.cancelSearch();
       if (this.retryAt === Infinity) {
         if (!peer?.isSessionCertain(now) && relay === undefined) this.host.dial(id, now);
         this.retryAt = now + this.retryMs(outgoing, relay ?? peer, now);
       }
-      if (this.lossProbeAt === Infinity && outgoing.acked < this.urgentUntil && this.lossProbes < LOSS_PROBES) {
-        // A handshake takes two round trips.
-        const roundTrips = (relay ?? peer) ? 1.25 : 2.5;
-        const ms = Math.max(route.roundTripMs, relay ? (outgoing.roundTrip.smoothedMs ?? 0) : 0);
-        this.lossProbeAt = now + Math.max(roundTrips * ms + 1.5, route.pauseMs) * Math.max(1, this.lossProbes);
-      }
+      if (this.lossProbeAt === Infinity && outgoing.acked < this.urgentUntil && this.lossProbes < LOSS_PROBES)
+        this.lossProbeAt = now + this.lossProbeMs(relay ?? peer, now);
       this.wakeAt(Math.min(this.retryAt, this.lossProbeAt));
     }
     if (this.incoming.ackAt <= now) this.ackDirectly(peer, now);
@@ -309,9 +336,62 @@ export class Connection {
     return isDone;
   }
 
+  /** Whether the next message gets a prompt ack and tail loss probes. */
+  private isUrgent(content: UnicastMessage['content'], now: number): boolean {
+    if (content === 'urgentEvent') return true;
+    const isLossy = this.lateAcks.hasRandomLoss(now);
+    if (content !== 'event') return isLossy && this.isSparse;
+    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS;
+    return isLossy || now - this.eventAt > loneMs;
+  }
+
+  private confine(stream: SendStream, isBothWays: boolean): void {
+    this.route.confine();
+    if (!isBothWays || this.hasSentConfine) return;
+    this.hasSentConfine = true;
+    stream.write(CONFINE_KIND, 0, NO_BYTES);
+  }
+
+  /** Call before a message of the application. Returns whether its ack should measure the round trip. */
+  private reviewPath(peer: Peer | undefined, now: number): boolean {
+    const { route } = this;
+    const heartbeats = peer?.roundTrip;
+    route.reportsCut = true;
+    if (heartbeats !== undefined && heartbeats.lastAt > route.directDelay.sampledAt) {
+      // The lower of the two, because the last heartbeat may have waited for a pause.
+      route.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs!), heartbeats.lastAt);
+    }
+    this.speculation.planShortcut(now);
+    return route.delay.requestSample(now);
+  }
+
+  private recordDirectAck({ number, lag = 0, hasLost, ranges }: UnicastAck, now: number): void {
+    if (hasLost && this.skippedNumber === 0) this.lateAcks.recordLoss(now);
+    else if (this.overdueSince < now && ranges.length === 0) this.lateAcks.recordPause(now - this.overdueSince, now);
+    this.directNumber = number - lag;
+    if (ranges.length === 0 && this.directNumber > this.skippedNumber) this.skippedNumber = 0;
+    this.route.ackedDirectly(this.directNumber, now);
+  }
+
+  private recordRelayedAck(relay: Peer, { number }: UnicastAck, now: number): void {
+    this.route.ackedVia(relay, number, now);
+    this.speculation.search.lastRelay = this.route.relay?.id ?? relay.id;
+  }
+
+  private recordRoundTrip(ms: number, now: number): void {
+    const { delay } = this.route;
+    delay.sample(ms, now);
+    if (delay.hasQueue) this.lateAcks.recordQueue(now);
+  }
+
+  /** A frame that only a relay has overtaken may still be on its way. */
+  private readonly recordOvertaken = (number: number, now: number): void => {
+    if (number < this.directNumber && number > this.skippedNumber) this.lateAcks.recordLoss(now);
+  };
+
   /** Prepares for another message. */
   private openStream(now: number, isPatient: boolean): SendStream {
-    const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.route.overtaken));
+    const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.recordOvertaken));
     const wasPatient = this.isPatient;
     if (this.queuedBytes === 0) {
       this.urgentUntil = this.impatientUntil = 0;
@@ -332,21 +412,28 @@ export class Connection {
   private restartTimers(): void {
     this.retryAt = this.lossProbeAt = Infinity;
     this.lossProbes = 0;
+    this.overdueSince = Infinity;
   }
 
-  /** Without a session, or past a blocked outbox, relays carry what is in the stream. */
+  /** Without a session, or past a blocked outbox, only copies leave. */
   private sendAround(stream: SendStream, now: number): void {
-    while (stream.canSend && this.route.hasDetour)
-      this.nextData(stream, MAX_FRAME_BYTES - UNICAST_OVERHEAD - RELAY_OVERHEAD, now, false);
+    const { speculation } = this;
+    while (stream.canSend && (speculation.isSearching || speculation.usesEarlyData(now))) {
+      this.nextData(stream, BASE_FRAME_BYTES, now);
+      this.skippedNumber = stream.lastNumber;
+    }
   }
 
   private sendVia(relay: Peer, stream: SendStream, peer: Peer | undefined, now: number): boolean {
-    const maxBytes = relay.datagramSize.frameBytes - UNICAST_OVERHEAD - RELAY_OVERHEAD;
+    const { relays, transmits } = this.host;
     for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
       // Other streams share the lane, so a light one does not wait for it.
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
-      if (peer === undefined || !this.route.takeProbe(now)) this.nextData(stream, maxBytes, now, false);
-      else this.host.transmits.sendAlone(peer, this.nextFrame(stream, maxBytes, now), now);
+      const data = this.nextData(stream, maxRelayedBytes(relay), now);
+      relays.sendData(relay, this.id, RelayFlag.dial, data);
+      if (peer !== undefined && this.speculation.payDirectProbe(data.bytes.length, now))
+        transmits.sendAlone(peer, this.encode(data), now);
+      else this.skippedNumber = data.number;
     }
     return true;
   }
@@ -377,7 +464,7 @@ export class Connection {
     const maxBytes = peer.datagramSize.frameBytes - UNICAST_OVERHEAD;
     const isLone = this.isSparse && stream.end - stream.sent <= maxBytes && !stream.hasLost;
     if (isLone && stream.canSend && peer.isQuiet(now)) {
-      this.host.transmits.sendAlone(peer, this.nextFrame(stream, maxBytes, now), now);
+      this.host.transmits.sendAlone(peer, this.encode(this.nextData(stream, maxBytes, now)), now);
       if (this.queue?.isEmpty !== false && !stream.canSend) return true;
     }
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
@@ -386,21 +473,21 @@ export class Connection {
       // A refused frame would still use up the slabs of the bulk writer.
       if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
       if (this.queuedBytes > MIN_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
-      this.peers.send(peer, Priority.unicast, this.nextFrame(stream, maxBytes, now, this.bulkWriter));
+      this.peers.send(peer, Priority.unicast, this.encode(this.nextData(stream, maxBytes, now), this.bulkWriter));
     }
     return true;
   }
 
-  private nextFrame(stream: SendStream, maxBytes: number, now: number, writer = this.context.writer): Uint8Array {
-    const data = this.nextData(stream, maxBytes, now, this.queuedBytes > MAX_AHEAD_BYTES);
+  /** Adds the ack that is due on the direct path, if any. */
+  private encode(data: UnicastData, writer = this.context.writer): Uint8Array {
     writer.reset();
     if (this.incoming.ackAt < Infinity && !this.incoming.hasGap) writeUnicastAck(writer, this.incoming.takeAck(true));
     writeUnicastData(writer, data);
     return writer.take();
   }
 
-  /** Takes the next transmission, and gives the relays their copies. */
-  private nextData(stream: SendStream, maxBytes: number, now: number, isBulk: boolean): UnicastData {
+  /** Takes the next transmission, and sends its speculative copies. */
+  private nextData(stream: SendStream, maxBytes: number, now: number): UnicastData {
     const { hasLost } = stream;
     if (hasLost) {
       this.context.counters.unicastRetransmissions++;
@@ -408,7 +495,7 @@ export class Connection {
       this.impatientUntil = Math.max(this.impatientUntil, stream.sent);
     }
     const data = stream.next(maxBytes, now, this.isPatient);
-    this.route.race(data, isBulk ? 'bulk' : hasLost ? 'repeat' : 'new', now);
+    this.speculation.sendCopies(data, now);
     return data;
   }
 
@@ -448,7 +535,7 @@ export class Connection {
     this.retryAt = Infinity;
     // A handshake in progress is not silence.
     if (!peer?.isSessionCertain(now) && host.isAnswering(id, now - this.retryMs(outgoing, undefined, now))) return;
-    path.timedOut(peer !== undefined || this.route.bypass(now) !== undefined);
+    path.timedOut(peer !== undefined || this.route.relay !== undefined);
     if (path.state === 'responsive') return;
     // Queued messages stay out of the stream of a silent member, so something else must draw its ack.
     if (outgoing.queuedBytes === 0) this.writeProbe(outgoing);
@@ -463,23 +550,33 @@ export class Connection {
     }
   }
 
+  /** Sends a tail loss probe, or retransmits after the timeout. */
   private retransmit(stream: SendStream, peer: Peer | undefined, now: number): void {
-    const { route } = this;
-    const relay = route.bypass(now);
+    const { speculation } = this;
+    const { relay } = this.route;
     const next = relay ?? peer;
-    const silentMs = now - Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
+    const silentSince = Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
     this.lossProbes++;
     // What congestion control still holds back is not lost, unless the link has stopped reporting too.
     const isHeld = next !== undefined && next.outbox.unicastBytesIn(relay ? RELAY_LANE : 0) > 0;
     if (isHeld && now - Math.max(next.flow.path.reportedAt, this.path.progressAt) < EARLY_BACKOFF_MS) return;
+    if (now < this.retryAt && !speculation.payLossProbe(stream.oldestBytes, now)) return;
     // Other members tell a loss from a pause, and report it.
-    if (peer?.supports(Capability.relay) === false) route.recordLoss(now);
-    route.timedOut(this.lossProbes, silentMs, stream.acked < this.urgentUntil, now);
-    if (route.hasDetour) stream.probe(route.relay && this.lossProbes === 1 ? REPEATED_FRAMES : 1);
-    else if (!isHeld) stream.probe();
-    if (!isHeld) return;
-    this.sendAround(stream, now);
-    route.divertedNumber = stream.lastNumber;
+    if (peer?.supports(Capability.relay) === false) this.lateAcks.recordLoss(now);
+    this.overdueSince = silentSince;
+    speculation.planAfterTimeout(this.lossProbes, now - silentSince, stream.acked < this.urgentUntil, now);
+    if (isHeld && !speculation.isSearching) return;
+    stream.probe();
+    if (isHeld) this.sendAround(stream, now);
+  }
+
+  /** The wait for a prompt ack. @param next the member or the relay; undefined without a session. */
+  private lossProbeMs(next: Peer | undefined, now: number): number {
+    const { roundTripMs, delay } = this.route;
+    // A handshake takes two round trips.
+    const roundTrips = next === undefined ? 2.5 : 1.25;
+    const expectedMs = roundTrips * Math.max(roundTripMs, delay.lastMs) + 1.5;
+    return Math.max(expectedMs, this.lateAcks.allowanceMs(now)) * Math.max(1, this.lossProbes);
   }
 
   /** The retransmission timeout, with exponential backoff. */

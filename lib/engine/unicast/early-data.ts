@@ -9,6 +9,7 @@ import type { PeerAddress } from '../peers/peer-address.js';
 import type { Peer } from '../peers/peer.js';
 import type { Transmits } from '../peers/transmits.js';
 import { Capability } from '../wire/hello-payload.js';
+import { encodeUnicastData, type UnicastData } from '../wire/unicast-frames.js';
 
 /** Early data has no congestion control, so it stays within the initial window (RFC 9002, section 7.2). */
 const MAX_PACKETS = 10;
@@ -41,13 +42,18 @@ export class EarlyData {
     this.eraseAtExpiry(session);
   }
 
-  /** Does nothing without keys. */
-  send(to: NodeId, frame: Uint8Array, now: number): void {
-    const { session, address } = this.members.get(to) ?? {};
-    if (session === undefined || session.sentCount >= MAX_PACKETS) return;
+  canSend(to: NodeId): boolean {
+    const member = this.members.get(to);
+    return member !== undefined && member.session.sentCount < MAX_PACKETS;
+  }
+
+  /** Requires `canSend`. */
+  send(to: NodeId, data: UnicastData, now: number): void {
+    const { session, address } = this.members.get(to)!;
+    const frame = encodeUnicastData(this.context.writer, data);
     const datagram = new Uint8Array(DATA_OVERHEAD + frame.length);
     datagram.set(frame, DATA_OVERHEAD);
-    if (session.seal(datagram, frame.length, now) > 0) this.transmits.sendSealed(address!.endpoint, datagram);
+    if (session.seal(datagram, frame.length, now) > 0) this.transmits.sendSealed(address.endpoint, datagram);
     session.retire(now);
     this.eraseAtExpiry(session);
   }

@@ -8,6 +8,8 @@ export const UNICAST_KEPT_BYTES = 4_096;
 
 /** Kinds that the engine uses itself. A probe is empty, and only draws an ack. */
 export const PROBE_KIND = 0;
+/** Empty too. Asks that the stream in the other direction, which carries the replies, stays in the zones of its ends. */
+export const CONFINE_KIND = 254;
 export const FRAGMENT_KIND = 255;
 
 /** A larger body is sent in fragments of this size. */

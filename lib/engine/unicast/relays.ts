@@ -1,21 +1,23 @@
 import type { NodeId } from '../base/node-id.js';
 import type { EngineContext } from '../context/engine-context.js';
-import { TokenBucket } from '../crypto/handshake/token-bucket.js';
 import type { MemberTable } from '../membership/member-table.js';
 import { Priority, RELAY_LANE } from '../peers/outbox.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { Capability } from '../wire/hello-payload.js';
-import { type Relayed, RelayFlag, writeRelayed } from '../wire/unicast-frames.js';
+import {
+  encodeUnicastData,
+  RELAY_OVERHEAD,
+  type Relayed,
+  RelayFlag,
+  UNICAST_OVERHEAD,
+  type UnicastData,
+  writeRelayed,
+} from '../wire/unicast-frames.js';
 import { UNICAST_WINDOW_BYTES } from './send-stream.js';
-
-/** A node searches with this many bytes of frames at once, and with a quarter of that each second. */
-const SEARCH_BYTES = 65_536;
 
 /** Carries unicast frames through other members, and for them. A relay keeps no state. */
 export class Relays {
-  readonly searchBudget = new TokenBucket(SEARCH_BYTES / 4, SEARCH_BYTES, -Infinity);
-
   constructor(
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
@@ -34,7 +36,21 @@ export class Relays {
 
   /** Whether a peer is in this node's zone, or in the member's. */
   isWithinZones(peer: Peer, id: NodeId): boolean {
-    return !peer.isRemote || peer.zone === this.members.get(id)?.zone;
+    return !peer.isRemote || this.isInZoneOf(peer, id);
+  }
+
+  isInZoneOf(peer: Peer, id: NodeId): boolean {
+    return peer.zone === this.members.get(id)?.zone;
+  }
+
+  /** Splits a frame that leaves no room for the relay's header. */
+  sendData(via: Peer, to: NodeId, flags: number, data: UnicastData): void {
+    const { options, writer } = this.context;
+    const maxBytes = maxRelayedBytes(via);
+    for (let at = 0; at < data.bytes.length; at += maxBytes) {
+      const part = { ...data, offset: data.offset + at, bytes: data.bytes.subarray(at, at + maxBytes) };
+      this.send(via, { from: options.id, to, flags, frame: encodeUnicastData(writer, part) });
+    }
   }
 
   send(via: Peer, relayed: Relayed): void {
@@ -57,4 +73,9 @@ export class Relays {
     for (const link of this.candidatesFor(to, (flags & RelayFlag.confined) !== 0))
       if (link !== previous) this.send(link, next);
   }
+}
+
+/** The most stream data that a frame through this link holds. */
+export function maxRelayedBytes(via: Peer): number {
+  return via.datagramSize.frameBytes - UNICAST_OVERHEAD - RELAY_OVERHEAD;
 }

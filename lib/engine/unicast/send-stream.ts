@@ -22,6 +22,7 @@ interface Chunk {
   sentAt: number;
   /** Its ack may have been held back, and so says nothing about the round trip. */
   isPatient: boolean;
+  isPrompt: boolean;
   state: 'in_flight' | 'lost' | 'received';
 }
 
@@ -69,6 +70,12 @@ export class SendStream {
     return this.chunks[0]?.sentAt;
   }
 
+  /** The size of the chunk that a probe retransmits. */
+  get oldestBytes(): number {
+    const [chunk] = this.chunks;
+    return chunk === undefined ? 0 : chunk.end - chunk.start;
+  }
+
   get hasLost(): boolean {
     return this.lostChunks > 0;
   }
@@ -99,9 +106,21 @@ export class SendStream {
     chunk.number = ++this.lastNumber;
     chunk.sentAt = now;
     const isPrompt = chunk.start < this.promptUntil;
+    chunk.isPrompt = isPrompt;
     chunk.isPatient = isPatient && !isPrompt;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);
     return { number: chunk.number, base: this.base, offset: chunk.start, bytes, isPatient: chunk.isPatient, isPrompt };
+  }
+
+  /**
+   * The round trip that an ack measures, if the member sent it without delay: for a prompt frame, after a gap, or
+   * through a relay. Call before `onAck`.
+   */
+  measure({ number, ranges }: UnicastAck, isRelayed: boolean, now: number): number | undefined {
+    const isImmediate = isRelayed || ranges.length > 0;
+    if (number <= this.ackedNumber || (!isImmediate && this.acked >= this.promptUntil)) return undefined;
+    const chunk = this.chunks.find(each => each.number === number);
+    return chunk !== undefined && (isImmediate || chunk.isPrompt) ? now - chunk.sentAt : undefined;
   }
 
   /**
@@ -164,7 +183,15 @@ export class SendStream {
   private takeNew(maxBytes: number, now: number): Chunk {
     const start = this.sent;
     this.sent = Math.min(this.sendLimit, start + maxBytes);
-    const chunk: Chunk = { start, end: this.sent, number: 0, sentAt: now, isPatient: false, state: 'in_flight' };
+    const chunk: Chunk = {
+      start,
+      end: this.sent,
+      number: 0,
+      sentAt: now,
+      isPatient: false,
+      isPrompt: false,
+      state: 'in_flight',
+    };
     this.chunks.push(chunk);
     return chunk;
   }

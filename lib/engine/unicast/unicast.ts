@@ -17,6 +17,7 @@ import { EarlyData } from './early-data.js';
 import type { IncompleteUnicast } from './message-framing.js';
 import type { QueuedMessage } from './message-queue.js';
 import { Relays } from './relays.js';
+import { SpeculationBudget } from './speculation-budget.js';
 
 /** Links that are asked to probe a silent member. */
 const HELPERS = 2;
@@ -31,6 +32,7 @@ const MAX_DEPARTED = 4_096;
 export class Unicast implements ConnectionHost {
   /** Queued and unacknowledged bytes for all members. */
   queuedBytes = 0;
+  readonly budget = new SpeculationBudget();
   readonly relays: Relays;
   readonly early: EarlyData;
   private readonly reader = new MessagePackReader();
@@ -91,9 +93,9 @@ export class Unicast implements ConnectionHost {
     return this.connections.get(id)?.queuedInLane(lane) ?? 0;
   }
 
-  /** Whether a relay has brought an ack that the direct path has not. */
+  /** Whether a relay carries the stream to the member, and the direct path has not answered since. */
   isRelayed(id: NodeId): boolean {
-    return (this.connections.get(id)?.route.relayedSince ?? Infinity) < Infinity;
+    return this.connections.get(id)?.route.name === 'bypassed';
   }
 
   incompleteFrom(id: NodeId): IncompleteUnicast[] {
@@ -123,7 +125,7 @@ export class Unicast implements ConnectionHost {
   peerConnected(peer: Peer): void {
     this.failReplaced(peer.id, peer.endpoint);
     if (this.connections.has(peer.id)) this.early.renew(peer);
-    this.connections.get(peer.id)?.resume();
+    this.connections.get(peer.id)?.resume(peer);
   }
 
   /** A node has answered at the endpoint, so the process of any other member there must have ended. */

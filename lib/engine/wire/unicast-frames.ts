@@ -63,6 +63,13 @@ export function writeUnicastData(
   if (isPatient || isPrompt) writer.uint(isPrompt ? 2 : 1);
 }
 
+/** Returns the frame alone. */
+export function encodeUnicastData(writer: MessagePackWriter, data: UnicastData): Uint8Array {
+  writer.reset();
+  writeUnicastData(writer, data);
+  return writer.take();
+}
+
 /** Reads the elements after the type. Undefined if they are malformed. */
 export function readUnicastData(reader: MessagePackReader, length = 5): UnicastData | undefined {
   const number = reader.uint();

@@ -8,6 +8,9 @@ import type { MemberIdentity } from './request-types.js';
 /** Estimated memory of a queued message to this node besides its body. */
 const LOCAL_OVERHEAD_BYTES = 128;
 
+/** The kinds that carry the application's data. */
+const CALL_KINDS = new Set<number>([Kind.request, Kind.oneWay, Kind.reply, Kind.lastReply, Kind.groupEvent]);
+
 /**
  * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
  * order: its id at the caller, and the negative id at the server. Queue groups have two lanes. All others use lane 0.
@@ -82,8 +85,16 @@ export class Messenger {
   /**
    * Returns the message if it has to wait. Keeps the body of a request or a group's event, and copies any other. A request
    * follows the events that were emitted before.
+   * @param isRestricted whether the message and its answers must stay in the zones of the two nodes.
    */
-  send(to: NodeId, kind: number, id: number, body = NO_BYTES, lane = id): QueuedMessage | undefined {
+  send(
+    to: NodeId,
+    kind: number,
+    id: number,
+    body = NO_BYTES,
+    lane = id,
+    isRestricted = false,
+  ): QueuedMessage | undefined {
     if (kind === Kind.request) this.hooks.beforeRequest(to);
     if (to === this.self.id) {
       if (this.local.length === 0) this.settings.network.endOfTurn(this.deliverLocal);
@@ -100,7 +111,8 @@ export class Messenger {
       body,
       isStable: kind === Kind.request || kind === Kind.groupEvent,
       isPatient: kind === Kind.groupDone || kind === Kind.eventProgress,
-      event: undefined,
+      content: CALL_KINDS.has(kind) ? 'call' : undefined,
+      isRestricted,
       behind: kind === Kind.request ? EVENT_LANE : undefined,
     });
     if (kind === Kind.groupEvent) this.pump.drainPromptly(body.length);

@@ -49,7 +49,7 @@ export class RequestAttempts extends Attempts<Call> {
   }
 
   protected write({ query }: Call, to: NodeId, id: number): QueuedMessage | undefined {
-    return this.parts.messenger.send(to, Kind.request, id, query.body);
+    return this.parts.messenger.send(to, Kind.request, id, query.body, id, query.zones !== undefined);
   }
 
   protected confirm(attempts: readonly Attempt[]): void {

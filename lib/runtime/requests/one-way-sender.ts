@@ -28,7 +28,7 @@ export class OneWaySender {
     if (directory.isUnsupported(to)) throw failureError(this.parts, query, 'unsupported', to);
     if (messenger.isCrowded(to)) throw new GwyhQueueFullError('message');
     const lane = FIRST_LANE + query.service.prefix.reduce((hash, byte) => (Math.imul(hash, 31) + byte) >>> 0, 0);
-    messenger.send(to, Kind.oneWay, 0, query.body, lane);
+    messenger.send(to, Kind.oneWay, 0, query.body, lane, query.zones !== undefined);
     const meter = meterOf(this.parts, query, to);
     if (meter !== undefined) meter.count++;
     this.sentAt.set(to, engine.now);

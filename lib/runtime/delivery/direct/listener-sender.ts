@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../engine/index.js';
+import type { NodeId, UnicastMessage } from '../../../engine/index.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
@@ -336,11 +336,24 @@ export class ListenerSender extends PacedListener {
   }
 
   /** Keeps the body and the prefix. */
-  private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, event?: Topic): void {
+  private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, topic?: Topic): void {
     const { parts, notices, isFlushing, isClosing } = this.host;
     if (this.isDetoured) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
     const isPatient = kind === Kind.events && !isClosing;
-    const message = { lane, kind, id, body, prefix, isStable: true, isPatient, event, behind: undefined };
+    const content = topic && (topic.isUrgent ? 'urgentEvent' : 'event');
+    const isRestricted = topic?.zones !== undefined;
+    const message: UnicastMessage = {
+      lane,
+      kind,
+      id,
+      body,
+      prefix,
+      isStable: true,
+      isPatient,
+      content,
+      isRestricted,
+      behind: undefined,
+    };
     parts.engine.send(isFlushing ? parts.engine.now : parts.pump.timeOfMessage(), this.member.id, message);
     if (!isFlushing) parts.pump.drainAfterReactions();
   }

@@ -213,8 +213,8 @@ export class GroupSender extends Attempts<OutgoingEvent> {
     attempt.call.route.ended(attempt.call, attempt.member.id, isRefused);
   }
 
-  protected write({ body }: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
-    return this.parts.messenger.send(to, Kind.groupEvent, id, body, EVENT_LANE);
+  protected write({ body, route }: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
+    return this.parts.messenger.send(to, Kind.groupEvent, id, body, EVENT_LANE, route.destination.zones !== undefined);
   }
 
   protected confirm(attempts: readonly Attempt<OutgoingEvent>[]): void {

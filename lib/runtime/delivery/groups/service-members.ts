@@ -114,8 +114,8 @@ export class ServiceMembers {
       .filter(({ isOld }) => !isOld)
       .map(({ id, plain }) => {
         // Patterns that a wildcard matches may contain ids, so they share a route.
-        const routeKey = `${id} ${plain!.patterns!.names.includes(pattern) ? pattern : '>'}`;
-        return { routeKey, group: NO_GROUP, pattern, zones: undefined, member: id };
+        const routeKey = JSON.stringify([id, plain!.patterns!.names.includes(pattern) ? pattern : '>', zones]);
+        return { routeKey, group: NO_GROUP, pattern, zones, member: id };
       });
     return {
       topic: new Topic(APPLICATION_LANE, pattern),

@@ -1,0 +1,140 @@
+import { MAX_FRAME_BYTES } from '../base/limits.js';
+import type { NodeId } from '../base/node-id.js';
+import type { PeerTable } from '../peers/peer-table.js';
+import type { UnicastData } from '../wire/unicast-frames.js';
+import type { EarlyData } from './early-data.js';
+import type { LateAcks } from './late-acks.js';
+import { DIAL_MS, NEAR_MS, type Occasion, RelaySearch } from './relay-search.js';
+import type { Relays } from './relays.js';
+import type { Route } from './route.js';
+import type { SpeculationBudget } from './speculation-budget.js';
+
+/** After a random loss, prompt frames are raced for this long, ms. */
+const RACE_MS = 8_000;
+
+/** Up to this round trip, a cold event waits for the handshake unless it can go as early data, ms. */
+const COLD_MS = 10;
+
+/** Some NATs forget a flow after 20 s. */
+const IDLE_MS = 15_000;
+
+/** Shorter silences are mostly pauses of the member, ms. */
+const SILENCE_MS = 100;
+
+export interface SpeculationHost {
+  readonly budget: SpeculationBudget;
+  readonly relays: Relays;
+  readonly early: EarlyData;
+}
+
+/**
+ * Decides what is sent to one member without knowing that it is needed: tail loss probes, early data, and copies on
+ * other paths. The node's budget pays for each. Times are monotonic ms.
+ */
+export class Speculation {
+  readonly search: RelaySearch;
+  /** The search that the next frame makes. */
+  private planned: Occasion | undefined;
+  /** The longest idle time that the direct path has survived, and the one that the next ack will prove. */
+  private safeIdleMs = IDLE_MS;
+  private testedIdleMs = 0;
+
+  constructor(
+    private readonly id: NodeId,
+    private readonly peers: PeerTable,
+    private readonly host: SpeculationHost,
+    private readonly route: Route,
+    private readonly lateAcks: LateAcks,
+  ) {
+    this.search = new RelaySearch(id, host.relays, host.budget);
+  }
+
+  get isSearching(): boolean {
+    return this.planned !== undefined;
+  }
+
+  /** Call before an event that fits one frame. */
+  planCold(now: number): void {
+    const peer = this.peers.get(this.id);
+    if (peer?.isLink || this.route.relay !== undefined || this.route.roundTripMs <= COLD_MS) return;
+    if (peer?.isSessionCertain(now)) {
+      const idleMs = now - peer.lastReceivedAt;
+      if (idleMs <= this.safeIdleMs || this.testedIdleMs > 0) return;
+      this.testedIdleMs = idleMs;
+    } else if (this.host.early.canSend(this.id)) return;
+    this.plan({ name: 'cold' });
+  }
+
+  /** Call before a message of the application. */
+  planShortcut(now: number): void {
+    const { route } = this;
+    if (this.isSearching || route.isUnsettled || this.lateAcks.isCongested(now)) return;
+    const ms = route.delay.usualMs;
+    if (ms !== undefined && this.search.isShortcutDue(ms, now)) this.plan({ name: 'shortcut', ms });
+  }
+
+  /** An ack is overdue for the `count`th time. */
+  planAfterTimeout(count: number, silentMs: number, isUrgent: boolean, now: number): void {
+    const { lateAcks } = this;
+    this.testedIdleMs = 0;
+    // On a congested path, only a long silence says that another path could do better.
+    if (silentMs < (lateAcks.isCongested(now) ? DIAL_MS : lateAcks.allowanceMs(now))) return;
+    if (silentMs >= DIAL_MS) this.route.liftConfinement();
+    if (silentMs < SILENCE_MS) {
+      if (isUrgent) this.plan({ name: 'overdue', count });
+    } else if (this.search.isSilenceDue(silentMs, now)) this.plan({ name: 'silence', ms: silentMs });
+  }
+
+  cancelSearch(): void {
+    this.planned = undefined;
+  }
+
+  /** The first ack of a frame has come. */
+  recordAck(isRelayed: boolean): void {
+    if (isRelayed) this.safeIdleMs = IDLE_MS;
+    else this.safeIdleMs = Math.max(this.safeIdleMs, 1.1 * this.testedIdleMs);
+    this.testedIdleMs = 0;
+  }
+
+  /** Returns whether a frame of that size may be retransmitted before its timeout. */
+  payLossProbe(bytes: number, now: number): boolean {
+    return !this.lateAcks.isCongested(now) && this.host.budget.pay(bytes, 1, 'urgent', now);
+  }
+
+  /** Returns whether a relayed frame of that size should try the direct path too. */
+  payDirectProbe(bytes: number, now: number): boolean {
+    if (!this.route.isProbeDue(now) || !this.host.budget.pay(bytes, 1, 'urgent', now)) return false;
+    this.route.recordProbe(now);
+    return true;
+  }
+
+  /** Whether the next frame will go as early data. */
+  usesEarlyData(now: number): boolean {
+    const { early, budget } = this.host;
+    if (this.peers.get(this.id)?.isSessionCertain(now) || !early.canSend(this.id)) return false;
+    return this.route.roundTripMs > NEAR_MS && budget.canPay(MAX_FRAME_BYTES, 1, 'optional', now);
+  }
+
+  /** Call for each frame. */
+  sendCopies(data: UnicastData, now: number): void {
+    const { route } = this;
+    const { early, budget, relays } = this.host;
+    if (this.usesEarlyData(now) && budget.pay(data.bytes.length, 1, 'optional', now)) early.send(this.id, data, now);
+    const occasion = this.planned ?? (this.isRaced(data, now) ? { name: 'loss' } : undefined);
+    if (occasion === undefined) return;
+    this.planned = undefined;
+    // The links are chosen only now, because a restricted message may have joined the frame since the plan was made.
+    const links = relays.candidatesFor(this.id, route.isConfined).filter(link => link !== route.relay);
+    this.search.send(occasion, data, links, route.isConfined, now);
+  }
+
+  private isRaced({ isPrompt }: UnicastData, now: number): boolean {
+    if (!isPrompt || this.route.name !== 'direct') return false;
+    return this.lateAcks.hasRandomLoss(now, RACE_MS) && this.route.roundTripMs > NEAR_MS;
+  }
+
+  private plan(occasion: Occasion): void {
+    // A search without links would take frames from the stream that then go nowhere.
+    if (this.host.relays.candidatesFor(this.id, this.route.isConfined).length > 0) this.planned = occasion;
+  }
+}
