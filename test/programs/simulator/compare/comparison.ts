@@ -13,19 +13,22 @@ export interface Row {
 
 export const isWorse = ({ before, after }: Row): boolean => worseColumns(before, after).length > 0;
 
-/** Runs the first seed, and the others only if the row looks worse, which may be bad luck. */
-export async function compareRow(name: string, before: Source, after: Source, seeds: readonly number[]): Promise<Row> {
-  const measure = async (some: readonly number[]): Promise<Row> => ({
-    name,
-    seeds: some.length,
-    before: await before(name, some),
-    after: await after(name, some),
-  });
-  const first = await measure(seeds.slice(0, 1));
-  return isWorse(first) ? measure(seeds) : first;
+export async function compareOnAllSeeds(
+  name: string,
+  before: Source,
+  after: Source,
+  seeds: readonly number[],
+): Promise<Row> {
+  return { name, seeds: seeds.length, before: await before(name, seeds), after: await after(name, seeds) };
 }
 
-const text = (value: number): string => value.toLocaleString('en-US');
+/** Runs the first seed, and the others only if the row looks worse, which may be bad luck. */
+export async function compareRow(name: string, before: Source, after: Source, seeds: readonly number[]): Promise<Row> {
+  const first = await compareOnAllSeeds(name, before, after, seeds.slice(0, 1));
+  return isWorse(first) ? compareOnAllSeeds(name, before, after, seeds) : first;
+}
+
+const text = (value: number | undefined): string => value?.toLocaleString('en-US') ?? '-';
 
 /** Two lines for each row, and then a list of the rows that are worse. */
 export function comparisonText(rows: readonly Row[], beforeLabel: string, afterLabel: string): string {

@@ -1,35 +1,63 @@
-/** A figure is worse if it exceeds `ratio` times the earlier one, plus `margin`. */
-export const COLUMNS = {
-  lost: { title: 'lost', ratio: 1, margin: 0 },
-  lostSilently: { title: 'silently', ratio: 1, margin: 0 },
-  p50Ms: { title: 'p50 ms', ratio: 1.25, margin: 2 },
-  p99Ms: { title: 'p99 ms', ratio: 1.25, margin: 5 },
-  emitMs: { title: 'emit ms', ratio: 1.25, margin: 1 },
-  bytes: { title: 'bytes', ratio: 1.25, margin: 10_000 },
-  datagrams: { title: 'datagrams', ratio: 1.25, margin: 100 },
-  warnings: { title: 'warnings', ratio: 1.25, margin: 0 },
-};
+interface Rule {
+  readonly title: string;
+  /** Whether `after` is acceptable. `before` is absent if the earlier figures lack this column. */
+  allows(after: number, before: number | undefined): boolean;
+  readonly isHigherBetter?: boolean;
+  /** Whether one bad seed is a fault, and not bad luck. */
+  readonly countsEverySeed?: boolean;
+}
 
-export type Column = keyof typeof COLUMNS;
-export type Figures = Readonly<Record<Column, number>>;
+/** Percent. A larger change means that the nodes keep a disturbance going by themselves. */
+const MAX_LOAD_CHANGE = 15;
 
+function growsAtMost(ratio: number, margin: number): Rule['allows'] {
+  return (after, before = Infinity) => after <= ratio * before + margin;
+}
+
+const RULES = {
+  lost: { title: 'lost', allows: growsAtMost(1, 0), countsEverySeed: true },
+  lostSilently: { title: 'silently', allows: growsAtMost(1, 0), countsEverySeed: true },
+  p50Ms: { title: 'p50 ms', allows: growsAtMost(1.25, 2) },
+  p99Ms: { title: 'p99 ms', allows: growsAtMost(1.25, 5) },
+  emitMs: { title: 'emit ms', allows: growsAtMost(1.25, 1) },
+  bytes: { title: 'bytes', allows: growsAtMost(1.25, 10_000) },
+  zoneBytes: { title: 'between zones', allows: growsAtMost(1.25, 10_000) },
+  datagrams: { title: 'datagrams', allows: growsAtMost(1.25, 100) },
+  warnings: { title: 'warnings', allows: growsAtMost(1.25, 0) },
+  delivered: { title: 'delivered', allows: (after, before = 0) => after >= 0.75 * before, isHigherBetter: true },
+  loadChange: { title: 'load change %', allows: after => after <= MAX_LOAD_CHANGE, countsEverySeed: true },
+} satisfies Record<string, Rule>;
+
+export type Column = keyof typeof RULES;
+/** Not every row has every column. */
+export type Figures = Readonly<Partial<Record<Column, number>>>;
+
+export const COLUMNS: Readonly<Record<Column, Rule>> = RULES;
 export const COLUMN_NAMES = Object.keys(COLUMNS) as Column[];
 
 export function worseColumns(before: Figures, after: Figures): Column[] {
-  return COLUMN_NAMES.filter(name => !(after[name] <= COLUMNS[name].ratio * before[name] + COLUMNS[name].margin));
+  return columnsOf(after).filter(name => !COLUMNS[name].allows(after[name]!, before[name]));
 }
 
-/** The median of each figure, but the highest loss: a loss on any seed is a fault. */
+/** The median of each figure, or the worst value if every seed counts. */
 export function typicalOf(runs: readonly Figures[]): Figures {
-  const { lost, lostSilently } = worstOf(runs);
-  return { ...atRank(runs, runs.length >> 1), lost, lostSilently };
+  return atRank(runs, name => (COLUMNS[name].countsEverySeed ? runs.length - 1 : runs.length >> 1));
 }
 
 export function worstOf(runs: readonly Figures[]): Figures {
-  return atRank(runs, runs.length - 1);
+  return atRank(runs, () => runs.length - 1);
 }
 
-function atRank(runs: readonly Figures[], rank: number): Figures {
-  const valueOf = (name: Column): number => runs.map(run => run[name]).toSorted((a, b) => a - b)[rank]!;
-  return Object.fromEntries(COLUMN_NAMES.map(name => [name, Math.round(10 * valueOf(name)) / 10])) as Figures;
+function columnsOf(figures: Figures): Column[] {
+  return COLUMN_NAMES.filter(name => figures[name] !== undefined);
+}
+
+/** Rank 0 is the best value. */
+function atRank(runs: readonly Figures[], rankOf: (name: Column) => number): Figures {
+  const entries = columnsOf(runs[0]!).map(name => {
+    const values = runs.map(run => run[name]!).toSorted((a, b) => a - b);
+    if (COLUMNS[name].isHigherBetter) values.reverse();
+    return [name, Math.round(10 * values[rankOf(name)]!) / 10];
+  });
+  return Object.fromEntries(entries);
 }

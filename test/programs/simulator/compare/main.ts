@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 import { runProgram, UsageError } from '../../../support/processes/program.js';
 import { teller } from '../program.js';
-import { compareRow, comparisonText, isWorse, type Row, type Source } from './comparison.js';
+import { compareOnAllSeeds, compareRow, comparisonText, isWorse, type Row, type Source } from './comparison.js';
 import { typicalOf, worstOf } from './figures.js';
 import { Runner } from './runner.js';
 import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
@@ -20,6 +20,7 @@ Options:
   --update        save the worst figures of all seeds, for the working tree or one commit
   --seed <n>      the first seed (1)
   --seeds <n>     how many seeds a row gets if it looks worse on the first (3)
+  --all-seeds     run every row on all those seeds, even if the first looks fine
   --warnings      print what the newer side logged on the first seed
   --help
 
@@ -32,6 +33,7 @@ const OPTIONS = {
   update: { type: 'boolean' },
   seed: { type: 'string', default: '1' },
   seeds: { type: 'string', default: '3' },
+  'all-seeds': { type: 'boolean' },
   warnings: { type: 'boolean' },
   help: { type: 'boolean' },
 } as const;
@@ -71,13 +73,14 @@ await runProgram(async () => {
 
   const older = oldCommit === undefined ? undefined : new Runner(oldCommit);
   const newer = new Runner(newCommit);
+  const compare = values['all-seeds'] ? compareOnAllSeeds : compareRow;
   const tell = teller();
   const rows: Row[] = [];
   try {
     for (const [index, name] of names.entries()) {
       tell(`row ${index + 1} of ${names.length}, ${name}`);
       if (values.update) saveFigures(name, worstOf(await newer.figures(name, seeds)));
-      else rows.push(await compareRow(name, older ? measuredBy(older) : saved, measuredBy(newer), seeds));
+      else rows.push(await compare(name, older ? measuredBy(older) : saved, measuredBy(newer), seeds));
       if (!values.warnings) continue;
       for (const warning of (await newer.run(name, seeds[0]!)).warnings) process.stdout.write(`${name}: ${warning}\n`);
     }

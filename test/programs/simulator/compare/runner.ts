@@ -4,14 +4,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { buildOf } from './builds.js';
 import type { Figures } from './figures.js';
+import type { Run } from './scenarios/measure.js';
 
 /** The library's memory budgets follow the heap limit, so it is the same on every machine. */
 const NODE_FLAGS = ['--max-old-space-size=4096', '--max-semi-space-size=64'];
-
-interface Run {
-  readonly figures: Figures;
-  readonly warnings: readonly string[];
-}
 
 /** Runs rows on one commit, or on the working tree, and keeps the results on disk. */
 export class Runner {

@@ -1,6 +1,8 @@
 import type { GwyhCache } from '../../../../lib/cache/index.js';
 import type { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../../lib/index.js';
 import type { PathModel, VirtualNetwork } from '../../../../lib/testing/index.js';
+import type { Cpu } from './cpu.js';
+import { EventLoop } from './event-loop.js';
 import type { Library } from './library.js';
 
 const KEYS = [`hex:${'9c1d7e42'.repeat(8)}`];
@@ -32,6 +34,8 @@ export interface Instance {
   readonly client: GwyhClientProxy;
   readonly server: GwyhServer;
   readonly cache: GwyhCache | undefined;
+  /** Only in a cluster with a `cpu`. */
+  readonly eventLoop: EventLoop | undefined;
   hasJoined: boolean;
   hasCrashed?: boolean;
   /** When it last raised `missed`. */
@@ -52,6 +56,8 @@ export class Cluster {
   /** By host number. Includes those that have stopped. */
   readonly instances: Instance[] = [];
   readonly warnings: string[] = [];
+  /** Instances that start while this is set run only when it lets them. */
+  cpu: Cpu | undefined;
   private readonly sent: Traffic = { bytes: 0, datagrams: 0 };
 
   constructor(
@@ -96,8 +102,9 @@ export class Cluster {
       if (!this.instances[host]?.hasCrashed) this.warnings.push(String(text));
     };
     const logger = { log() {}, warn, error: warn };
+    const eventLoop = this.cpu && new EventLoop(network, this.cpu, host);
     const node = new library.GwyhNode({
-      network,
+      network: eventLoop?.network ?? network,
       logger,
       keys: KEYS,
       bind: `${address}:${PORT}`,
@@ -119,6 +126,7 @@ export class Cluster {
         concurrency: service.concurrency,
       }),
       cache: service.hasCache ? new library.GwyhCache(node, { logger, ttlMs: 3_600_000 }) : undefined,
+      eventLoop,
       hasJoined: false,
       missedAt: -Infinity,
       stoppedAt: Infinity,

@@ -1,3 +1,4 @@
+import { THREE_REGIONS } from './links.js';
 import { EVENTS_PER_SCRIPT } from './loads.js';
 import { DEFAULTS, type Scenario } from './scenario.js';
 
@@ -15,7 +16,7 @@ export const DIMENSIONS: readonly Record<string, Partial<Scenario>>[] = [
     burst: { load: 'burst', events: 1_000 },
     script: { load: 'script', events: 8 * EVENTS_PER_SCRIPT },
   },
-  { lan: {}, '75ms': { isWan: true } },
+  { lan: {}, '75ms': { geography: THREE_REGIONS } },
   { '0%': {}, '1%': { loss: 0.01 }, '5%': { loss: 0.05 } },
   { fast: {}, slow: { handlerMs: 20, concurrency: 1 } },
   { stable: {}, deploy: { hasDeploy: true } },

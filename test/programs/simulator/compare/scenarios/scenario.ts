@@ -1,20 +1,39 @@
+import type { VirtualNetwork } from '../../../../../lib/testing/index.js';
+import type { SeededRandom } from '../../../../../lib/testing/seeded-random.js';
+import type { Cpu } from '../../nodes/cpu.js';
 import type { Kind } from '../../nodes/workload.js';
+import { type Geography, ONE_LAN } from './links.js';
 import type { Trial } from './trial.js';
 
-/** One row of the table: an emitter, the replicas of a service that listens, and bystanders that handle other events. */
+/** What a load can measure by itself. */
+export interface LoadFigures {
+  /** Deliveries by the time of the last call. */
+  readonly delivered: number;
+  /** What was sent into the bottleneck at the end of the load, or by all nodes if there is no bottleneck. */
+  readonly offeredBytes: number;
+}
+
+type Load = (trial: Trial) => Promise<LoadFigures | void>;
+
+/** One row of the table: emitters, the replicas of a service that listens, and bystanders that handle other events. */
 export interface Scenario {
   readonly name: string;
   readonly kind: Kind;
+  readonly emitters: number;
   readonly listeners: number;
   readonly bystanders: number;
   readonly bytes: number;
   /** How many patterns are used in turn, or `ids` for a new one in each event. */
   readonly patterns: number | 'ids';
-  readonly load: 'idle' | 'steady' | 'loop' | 'burst' | 'script' | ((trial: Trial) => Promise<unknown>);
+  readonly load: 'idle' | 'steady' | 'loop' | 'burst' | 'script' | Load;
+  /** If `load` includes a disturbance, the same load without it. */
+  readonly undisturbedLoad?: Load;
   readonly events: number;
-  /** Between the events of `steady` and `idle`. */
+  /** Between the events of `steady` and `idle`, and on average under pressure. */
   readonly intervalMs: number;
-  readonly isWan: boolean;
+  readonly geography: Geography;
+  /** By default, no process waits for a CPU. */
+  readonly createCpu?: (network: VirtualNetwork, random: SeededRandom) => Cpu;
   readonly loss: number;
   readonly handlerMs: number;
   readonly concurrency?: number;
@@ -26,6 +45,7 @@ export interface Scenario {
 
 export const DEFAULTS: Omit<Scenario, 'name'> = {
   kind: 'plain',
+  emitters: 1,
   listeners: 3,
   bystanders: 0,
   bytes: 100,
@@ -33,7 +53,7 @@ export const DEFAULTS: Omit<Scenario, 'name'> = {
   load: 'steady',
   events: 200,
   intervalMs: 50,
-  isWan: false,
+  geography: ONE_LAN,
   loss: 0,
   handlerMs: 0,
   hasDeploy: false,

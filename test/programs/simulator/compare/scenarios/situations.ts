@@ -1,4 +1,5 @@
 import type { Instance } from '../../nodes/cluster.js';
+import { THREE_REGIONS } from './links.js';
 import { atSteadyRate } from './loads.js';
 import { DEFAULTS, type Scenario } from './scenario.js';
 import { OTHER_PATTERN, patternOf, type Trial } from './trial.js';
@@ -134,7 +135,7 @@ const BY_NAME: Record<string, Situation> = {
   'lone 500 kB, one bystander': { listeners: 16, bystanders: 1, bytes: 500_000, events: 1, prepare: limitUplink },
   'rare events, 2 % loss': { ...RARE, loss: 0.02 },
   'rare invalidations, 2 % loss': { ...RARE, kind: 'cache', loss: 0.02 },
-  'first event, 75 ms': { load: 'idle', listeners: 14, isWan: true, events: 15, intervalMs: 2_000 },
+  'first event, 75 ms': { load: 'idle', listeners: 14, geography: THREE_REGIONS, events: 15, intervalMs: 2_000 },
   'first event, NAT': { load: 'idle', listeners: 14, events: 15, intervalMs: 2_000, prepare: addNats },
   'first event, 60 members': {
     listeners: 8,

@@ -1,3 +1,4 @@
+import { SeededRandom } from '../../../../../lib/testing/seeded-random.js';
 import { runInVirtualTime } from '../../nodes/clock.js';
 import { Cluster, type Instance, type Service } from '../../nodes/cluster.js';
 import type { Library } from '../../nodes/library.js';
@@ -5,7 +6,7 @@ import { Workload } from '../../nodes/workload.js';
 import type { Figures } from '../figures.js';
 import { Links } from './links.js';
 import { LOADS } from './loads.js';
-import type { Scenario } from './scenario.js';
+import type { LoadFigures, Scenario } from './scenario.js';
 
 /** The pattern that bystanders handle. */
 export const OTHER_PATTERN = 'mail.send';
@@ -16,6 +17,8 @@ export class Trial {
   readonly cluster: Cluster;
   readonly workload: Workload;
   readonly services: Record<'emitter' | 'listener' | 'bystander', Service>;
+  /** For the load. The network draws from another source, so every commit gets the same calls. */
+  readonly random: SeededRandom;
   private readonly text: string;
   private sent = 0;
 
@@ -25,8 +28,10 @@ export class Trial {
     seed: number,
   ) {
     const { kind, patterns, handlerMs, concurrency } = scenario;
-    this.links = new Links(scenario.isWan, seed);
+    this.links = new Links(scenario.geography, seed);
     this.cluster = new Cluster(library, this.links, seed);
+    this.random = new SeededRandom(seed).fork();
+    this.cluster.cpu = scenario.createCpu?.(this.cluster.network, this.random.fork());
     this.workload = new Workload(this.cluster, kind);
     this.text = 'x'.repeat(scenario.bytes);
     const hasCache = kind === 'cache';
@@ -41,6 +46,10 @@ export class Trial {
 
   get emitter(): Instance {
     return this.cluster.instances.find(each => each.service === this.services.emitter)!;
+  }
+
+  get emitters(): Instance[] {
+    return this.cluster.running(this.services.emitter);
   }
 
   get listeners(): Instance[] {
@@ -58,7 +67,7 @@ export class Trial {
     return this.workload.send(sender, listeners, patternOf(part), this.text);
   }
 
-  run(): Promise<Figures> {
+  run(): Promise<Figures & Partial<LoadFigures>> {
     const { cluster, scenario, workload } = this;
     return runInVirtualTime(cluster.network, async () => {
       await this.formCluster();
@@ -67,14 +76,20 @@ export class Trial {
       if (scenario.load === 'idle') await cluster.sleep(120_000);
 
       cluster.warnings.length = 0;
-      const meter = cluster.meterTraffic();
+      const meter = this.meterTraffic();
       const load = typeof scenario.load === 'string' ? LOADS[scenario.load] : scenario.load;
-      await Promise.all([load(this), scenario.hasDeploy && this.deploy()]);
+      const [loadFigures] = await Promise.all([load(this), scenario.hasDeploy && this.deploy()]);
       // The wait for an event that never arrives does not count as traffic.
       let traffic = meter();
       await workload.drain(() => (traffic = meter()));
-      return { ...workload.figures(), ...traffic, warnings: cluster.warnings.length };
+      return { ...workload.figures(), ...traffic, ...loadFigures, warnings: cluster.warnings.length };
     });
+  }
+
+  private meterTraffic(): () => Figures {
+    const meter = this.cluster.meterTraffic();
+    const { zoneBytes } = this.links;
+    return () => ({ ...meter(), zoneBytes: this.links.zoneBytes - zoneBytes });
   }
 
   private async formCluster(): Promise<void> {
@@ -82,7 +97,7 @@ export class Trial {
     const all = [
       ...Array<Service>(scenario.listeners).fill(services.listener),
       ...Array<Service>(scenario.bystanders).fill(services.bystander),
-      services.emitter,
+      ...Array<Service>(scenario.emitters).fill(services.emitter),
     ];
     for (const service of all) {
       await cluster.start(service);

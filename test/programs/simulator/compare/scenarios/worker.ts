@@ -2,12 +2,11 @@
 import { pathToFileURL } from 'node:url';
 import { loadLibrary } from '../../nodes/library.js';
 import { SCENARIOS } from './index.js';
-import { Trial } from './trial.js';
+import { measure } from './measure.js';
 
 const library = await loadLibrary(pathToFileURL(`${process.argv[2]}/`));
 
 process.on('message', async ({ name, seed }: { name: string; seed: number }) => {
   const scenario = SCENARIOS.find(each => each.name === name)!;
-  const trial = new Trial(library, scenario, seed);
-  process.send!({ figures: await trial.run(), warnings: trial.cluster.warnings });
+  process.send!(await measure(library, scenario, seed));
 });
