@@ -38,8 +38,11 @@ export class GwyhEngine {
     this.frames = new FrameDispatch(this.context, this.coordinator);
   }
 
-  /** Processes a datagram and takes ownership of it: the engine decrypts it in place and keeps views of it. */
-  receive(now: number, from: Endpoint, datagram: Uint8Array): void {
+  /**
+   * Processes a datagram and takes ownership of it: the engine decrypts it in place and keeps views of it.
+   * @param waitedMs how long it may have waited for a stalled or busy host. That time is not attributed to the path.
+   */
+  receive(now: number, from: Endpoint, datagram: Uint8Array, waitedMs = 0): void {
     const { sessions, connectionSetup, peers, liveness, transmits, unicast } = this.coordinator;
     this.needsNoAnswer = false;
     // A reply after leaving would make peers add this node again.
@@ -65,7 +68,7 @@ export class GwyhEngine {
     if (isProbed) liveness.probes.reached(peer.id);
     const hasMoved = !peer.address.receivedFrom(from) && counter === session.highestReceived;
     if (hasMoved) transmits.sendOffPath(peer, from, challengePath(peer, from, this.context, now), now);
-    const isUnicast = this.frames.read(peer, from, plaintext, session, counter, now);
+    const isUnicast = this.frames.read(peer, from, plaintext, session, counter, now, waitedMs);
     this.needsNoAnswer = isUnicast && unicast.isIdle && wasConfirmed && !isProbed && !hasMoved;
   }
 
@@ -79,7 +82,8 @@ export class GwyhEngine {
   timeout(now: number, lateMs = now - this.deadline(), mayAnnounce: () => boolean = () => true): void {
     if (this.hasLeft) return;
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
-    this.context.overload.waited(now - this.deadline(), now);
+    // Only the time spent reading counts. A smaller window would not shorten the stall before it.
+    this.context.overload.waited(now - this.deadline() - lateMs, now);
     this.now = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
@@ -88,6 +92,11 @@ export class GwyhEngine {
   /** Reports how long an input or event waited for the busy host. Long delays shrink the receive window. */
   waited(now: number, ms: number): void {
     this.context.overload.waited(ms, now);
+  }
+
+  /** Reports that the datagrams drained since the last input may have left as late as `leftAt`, because of a stall. */
+  sentLate(leftAt: number): void {
+    for (const peer of this.coordinator.peers.all()) peer.flow.path.sentLate(this.now, leftAt);
   }
 
   /** Tells an origin to slow down, as `EngineOptions.handlerLoad` describes from now on. */

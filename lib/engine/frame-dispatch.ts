@@ -19,8 +19,17 @@ export class FrameDispatch {
   /**
    * Returns whether all frames were unicast data or acks.
    * @param counter the packet's number in its session.
+   * @param waitedMs how long the packet may have waited for this host.
    */
-  read(peer: Peer, from: Endpoint, plaintext: Uint8Array, session: Session, counter: number, now: number): boolean {
+  read(
+    peer: Peer,
+    from: Endpoint,
+    plaintext: Uint8Array,
+    session: Session,
+    counter: number,
+    now: number,
+    waitedMs: number,
+  ): boolean {
     const { reader } = this;
     const { heartbeats, membership, liveness, dissemination, reconciliation, flow, unicast, transmits, reports } =
       this.handlers;
@@ -55,11 +64,11 @@ export class FrameDispatch {
           unicast.onRelayed(peer, reader, now);
           break;
         case Frame.heartbeat:
-          heartbeats.onHeartbeat(peer, reader, session, counter, now);
+          heartbeats.onHeartbeat(peer, reader, session, counter, now, waitedMs);
           break;
         case Frame.heartbeatReply:
-          heartbeats.onReply(peer, reader, session, counter, now);
-          break;
+          heartbeats.onReply(peer, reader, length, session, counter, now, waitedMs);
+          continue;
         case Frame.membershipUpdates:
           membership.onUpdates(peer, reader, length, now);
           continue;
@@ -123,11 +132,11 @@ export class FrameDispatch {
           liveness.probes.onResult(peer, reader, now);
           break;
         case Frame.reportRequest:
-          reports.onRequest(peer, session, counter, now);
+          reports.onRequest(peer, session, counter, now, waitedMs);
           break;
         case Frame.report:
-          reports.onReport(peer, reader, now);
-          break;
+          reports.onReport(peer, reader, length, now, waitedMs);
+          continue;
       }
       // Skip padding, unknown frames and trailing elements, for forward compatibility.
       reader.skip(length - elements);

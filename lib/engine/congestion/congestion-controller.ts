@@ -121,7 +121,7 @@ type CongestionMode = 'start' | 'steady' | 'drain' | 'cubic' | 'queue_probe';
 /** The measurements of one round. */
 export interface Round {
   readonly ms: number;
-  /** From sending to report, ms. */
+  /** From sending to report, without waits for either host, ms. */
   readonly roundTripMs: number;
   /** Queueing delay, and the delay variation without a queue, ms. */
   readonly queueMs: number;
@@ -185,6 +185,8 @@ export class CongestionController {
   private queueProbedAt = -Infinity;
   /** How start-up ended, if delay alone ended it. */
   private startUpEnd: { rate: number; queueMs: number; at: number } | undefined;
+  /** The state before the first of the current report timeouts, and how long that timeout was. */
+  private beforeSilence: { rate: number; mode: CongestionMode; timeoutMs: number } | undefined;
 
   private initialRate = 0;
   private readonly losses = new LossClassifier();
@@ -237,9 +239,23 @@ export class CongestionController {
     const sendingMs = (NO_REPORT_DATAGRAMS * NETWORK_DATAGRAM_BYTES) / this.rate;
     const timeoutMs = Math.max(NO_REPORT_MS, NO_REPORT_ROUND_TRIPS * roundTripMs, sendingMs);
     if (now - Math.max(since, this.halvedAt) < timeoutMs) return;
+    this.beforeSilence ??= { rate: this.rate, mode: this.mode, timeoutMs };
     this.halvedAt = now;
     this.rate = Math.max(MIN_RATE, this.rate / 2);
     if (this.mode === 'start') this.enter('steady');
+  }
+
+  /**
+   * Undoes the report timeouts if a stall caused them. Call for each report. Returns whether it did.
+   * @param netSilenceMs how long a report was outstanding, without waits for either host.
+   */
+  onSilenceEnded(netSilenceMs: number): boolean {
+    const before = this.beforeSilence;
+    this.beforeSilence = undefined;
+    if (before === undefined || netSilenceMs >= before.timeoutMs) return false;
+    this.rate = before.rate;
+    if (before.mode === 'start') this.enter('start');
+    return true;
   }
 
   /** The link was not used for some rounds: whatever queue there was is gone. */
@@ -256,6 +272,7 @@ export class CongestionController {
     const halvings = Math.floor(idleMs / IDLE_HALVING_MS);
     if (halvings < 1) return;
     this.halvedAt = now;
+    this.beforeSilence = undefined;
     if (this.rate > this.initialRate) this.rate = Math.max(this.initialRate, this.rate / 2 ** halvings);
     this.restart(this.rate);
   }
@@ -361,7 +378,7 @@ export class CongestionController {
   }
 
   /** Whether loss exceeds the background level. A process stall only causes delay. */
-  private hasLost({ sent, missing }: Round): boolean {
+  hasLost({ sent, missing }: Pick<Round, 'sent' | 'missing'>): boolean {
     return lossesExceed({ settled: sent, lost: missing }, this.pathLoss, EXCESS_LOSS);
   }
 

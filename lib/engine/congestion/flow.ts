@@ -227,11 +227,16 @@ export class Flow {
     return (isStalled || isMissing) && now >= this.retryRequestAt && this.requestReport(now, true);
   }
 
-  /** Applies a report. Returns false if it is stale or invalid. See `Round` for `growthRatio`. */
-  onReport(session: number, report: Report, growthRatio: number, now: number): boolean {
+  /**
+   * Applies a report. Returns false if it is stale or invalid. See `Round` for `growthRatio`.
+   * @param waitedMs how long the report may have waited for this host.
+   */
+  onReport(session: number, report: Report, growthRatio: number, now: number, waitedMs = 0): boolean {
     const { path, control } = this;
     const { bytesInFlight, datagramsSettledLost } = path;
-    if (!path.take(session, report, control.mode === 'steady', now)) return false;
+    const silentMs = this.silentFor(now);
+    if (!path.take(session, report, control.mode === 'steady', now, waitedMs)) return false;
+    if (control.onSilenceEnded(silentMs - path.reportedWaitMs)) this.applyRate(now);
     this.burst.onReport(
       bytesInFlight - path.bytesInFlight,
       NETWORK_DATAGRAM_BYTES * (path.datagramsSettledLost - datagramsSettledLost),
@@ -261,7 +266,7 @@ export class Flow {
 
   private endRound(growthRatio: number, now: number): void {
     const { path, control } = this;
-    const { roundMs, isBetweenReports } = path;
+    const { roundMs, isBetweenReports, isDurationUncertain } = path;
     // The round's datagrams were sent one round trip earlier.
     const since = path.roundAt - path.roundTripMs;
     path.endRound(control.mode === 'steady' || control.mode === 'drain', now);
@@ -269,18 +274,21 @@ export class Flow {
     const slackMs = Math.max(MIN_ROUND_MS, NETWORK_DATAGRAM_BYTES / control.rate);
     // Waiting for the receiver is no reason to raise the rate.
     const isReceiverLimited = this.stalledAt >= since && control.rate > MAX_RATE_TO_ARRIVAL * path.arrivalRate;
+    // A stall causes no loss. With loss, what may have been a wait for a host is taken for a full buffer.
+    const hasLost = control.hasLost(path.last);
     const before = control.rate;
     control.onRound(
       {
         ...path.last,
         ms: roundMs,
-        roundTripMs: Math.max(1, path.roundTripMs),
-        queueMs: path.queueMs,
+        roundTripMs: Math.max(1, path.netRoundTrip.smoothedMs!),
+        queueMs: hasLost ? path.queueMs + path.uncertainMs : path.queueMs,
         noiseMs: path.noiseMs,
         arrivalRate: path.arrivalRate,
         isLimited: this.limitedAt >= since,
         isRateSample:
           isBetweenReports &&
+          (hasLost || !isDurationUncertain) &&
           this.stalledAt < since &&
           this.limitedSince <= since + roundMs / 4 &&
           this.limitedAt >= path.reportedSentAt - slackMs,
@@ -312,7 +320,7 @@ export class Flow {
     this.burst.restart(now);
     if (idleMs >= IDLE_HALVING_MS) this.burst.reopen();
     if (hasPaused) control.onPause();
-    if (before === 0) control.start(INITIAL_ROUND_BYTES / Math.max(MIN_ROUND_MS, path.roundTripMs));
+    if (before === 0) control.start(INITIAL_ROUND_BYTES / Math.max(MIN_ROUND_MS, path.firstRoundTripMs));
     else if (idleMs >= IDLE_HALVING_MS) control.onIdle(idleMs, now);
     else if (this.unansweredSince > path.reportedAt) control.onSilence(path.roundTripMs, this.unansweredSince, now);
     if (control.rate !== before) this.applyRate(now);

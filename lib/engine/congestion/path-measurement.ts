@@ -32,6 +32,9 @@ const REORDERING_MEMORY_MS = 5_000;
 /** Increase of the idle round trip that resets the base delay, ms. */
 const LONGER_MS = 5;
 
+/** Max wait at either end of a round that gives an arrival rate, as a fraction of the round. */
+const MAX_WAIT_RATIO = 1 / 4;
+
 /** Size probes that are remembered on a link that requests no reports. */
 const MAX_PROBES = 32;
 
@@ -44,6 +47,8 @@ export interface Report {
   readonly arrivedAt: number;
   /** The receive window, in `costOf` units. */
   readonly window: number;
+  /** How much earlier that datagram may have arrived, if the peer was stalled or busy, ms. Default: 0. */
+  readonly waitedMs?: number;
 }
 
 /** Cumulative totals at one report. */
@@ -56,18 +61,26 @@ interface Mark {
   settled: number;
   /** NaN for the time before the first report. */
   arrivedAt: number;
+  /** As in `Report`. */
+  waitedMs: number;
 }
 
 /**
  * Derives a path's round trip, queueing delay, loss and arrival rate from receiver reports. A round lasts from one
  * report until a datagram sent after it is reported.
+ *
+ * A wait for either host says nothing about the path, so only the delay beyond it counts as queueing.
  */
 export class PathMeasurement {
-  /** From sending to report. */
+  /** From sending to report, which tells when to expect one. */
   readonly roundTrip = new RoundTripEstimator();
+  /** The same without the waits for either host. */
+  readonly netRoundTrip = new RoundTripEstimator();
   /** Arrival rate (bytes per ms) and queueing delay (ms) of the last round. */
   arrivalRate = 0;
   queueMs = 0;
+  /** Further delay of that round that a wait for a host may explain, ms. */
+  uncertainMs = 0;
   /** Smoothed loss ratio, and the total lost. */
   lossRatio = 0;
   datagramsLost = 0;
@@ -76,6 +89,8 @@ export class PathMeasurement {
   reportedSentAt = -Infinity;
   /** Queueing delay of that request, ms. */
   reportedQueueMs = 0;
+  /** How long that request and its report may have waited for either host, ms. */
+  reportedWaitMs = 0;
   /** When the round began, and how long it lasts as of the last report, ms. */
   roundAt = -Infinity;
   roundMs = 0;
@@ -91,7 +106,9 @@ export class PathMeasurement {
   private readonly begun = newMark();
   /** Counter of the first datagram that left after the round began. */
   private roundEnd = 0;
+  /** The round's least queueing delay, and its least delay including waits, ms. */
   private roundQueueMs = Infinity;
+  private roundDelayMs = Infinity;
   /** Ring buffer of recent queueing delays, ms. */
   private readonly recentQueuesMs = new Float64Array(QUEUE_REPORTS);
   private reports = 0;
@@ -131,6 +148,11 @@ export class PathMeasurement {
     return this.roundTrip.smoothedMs ?? this.heartbeats.smoothedMs ?? UNKNOWN_ROUND_TRIP_MS;
   }
 
+  /** The round trip that a first rate is based on, ms. Any one sample may include a stall that nobody noticed. */
+  get firstRoundTripMs(): number {
+    return Math.min(this.shortestRoundTripMs, this.heartbeats.lastNetMs);
+  }
+
   get shortestRoundTripMs(): number {
     const shortest = Math.min(this.minRoundTrip.value, this.heartbeats.shortestMs);
     return shortest === Infinity ? UNKNOWN_ROUND_TRIP_MS : shortest;
@@ -155,6 +177,11 @@ export class PathMeasurement {
     return !Number.isNaN(this.begun.arrivedAt);
   }
 
+  /** Whether stalls of the peer leave the round's duration, and so its arrival rate, in doubt. */
+  get isDurationUncertain(): boolean {
+    return Math.max(this.begun.waitedMs, this.reported.waitedMs) > MAX_WAIT_RATIO * this.roundMs;
+  }
+
   /** Whether the round has enough data to be ended early. */
   get hasBegun(): boolean {
     return this.reported.counter > this.begun.counter && this.roundMs >= MIN_ROUND_MS / 4;
@@ -165,31 +192,31 @@ export class PathMeasurement {
     this.history.add(counter, bytes, now);
   }
 
+  /** The datagrams recorded at `sentAt` may have left as late as `leftAt`. */
+  sentLate(sentAt: number, leftAt: number): void {
+    this.history.markLate(sentAt, leftAt);
+  }
+
   /** The last datagram was a size probe, whose loss is no sign of congestion (RFC 8899, section 3). */
   sentProbe(): void {
     if (this.probes.push(this.history.next - 1) > MAX_PROBES) this.probes.shift();
   }
 
-  /** Applies a report. Returns false if it is stale or invalid. See `OneWayDelay.sample` for `isSteady`. */
-  take(session: number, report: Report, isSteady: boolean, now: number): boolean {
-    const { reported, history, delay } = this;
-    const { counter, arrivedAt } = report;
+  /**
+   * Applies a report. Returns false if it is stale or invalid. See `OneWayDelay.sample` for `isSteady`.
+   * @param ownWaitMs how long the report may have waited for this host.
+   */
+  take(session: number, report: Report, isSteady: boolean, now: number, ownWaitMs: number): boolean {
+    const { reported, history } = this;
+    const { counter, arrivedAt, waitedMs = 0 } = report;
     if (session !== this.session || counter <= reported.counter) return false;
     if (report.received > history.next) return false;
     if (!history.find(counter, found)) return false;
     // A request that overtook the one before it has counted fewer datagrams.
     const received = Math.max(reported.received, this.receivedWithProbes(report));
-    const roundTripMs = now - found.sentAt;
-    this.roundTrip.add(roundTripMs);
-    this.minRoundTrip.sample(roundTripMs, now);
-    const excessMs = roundTripMs - this.shortestRoundTripMs;
-    // Cap by the round trip's excess, because a clock step or a suspended host shifts all one-way delays.
-    this.reportedQueueMs = Math.min(
-      delay.sample(arrivedAt - found.sentAt, excessMs, isSteady, now),
-      Math.max(0, excessMs),
-    );
-    this.roundQueueMs = Math.min(this.roundQueueMs, this.reportedQueueMs);
-    this.recentQueuesMs[this.reports++ % QUEUE_REPORTS] = this.reportedQueueMs;
+    const outboundWaitMs = found.lateMs + waitedMs;
+    this.reportedWaitMs = outboundWaitMs + ownWaitMs;
+    this.sampleDelays(now - found.sentAt, arrivedAt - found.sentAt, outboundWaitMs, isSteady, now);
     this.reportedAt = now;
     this.reportedSentAt = found.sentAt;
     this.settle(counter + 1 - received);
@@ -197,6 +224,7 @@ export class PathMeasurement {
     reported.bytes = found.bytes;
     reported.received = received;
     reported.arrivedAt = arrivedAt;
+    reported.waitedMs = waitedMs;
     const { begun } = this;
     // The first round has no earlier report: it lasts from the first datagram to this one.
     this.roundMs = Number.isNaN(begun.arrivedAt) ? now - this.roundAt : arrivedAt - begun.arrivedAt;
@@ -218,6 +246,7 @@ export class PathMeasurement {
     this.arrivalRate = ((reported.bytes - begun.bytes) * (arrived / last.sent)) / this.roundMs;
     this.lossRatio += SMOOTHING * (last.lost / last.sent - this.lossRatio);
     this.queueMs = this.roundQueueMs;
+    this.uncertainMs = this.roundDelayMs - this.roundQueueMs;
     const hasJitter = this.delay.noiseMs > Math.max(JITTER_MS, JITTER_NOISES * this.noiseMs);
     const isExplained = this.queueMs <= MAX_JITTER_NOISES * this.delay.noiseMs;
     if (hasJitter && isAlone && isExplained) this.queueMs = Math.min(this.queueMs, ...this.recentQueuesMs);
@@ -249,8 +278,8 @@ export class PathMeasurement {
    */
   wasQuiet(since: number): void {
     const { heartbeats, shortestRoundTripMs } = this;
-    const { lastMs, lastAt } = heartbeats;
-    if (lastMs === Infinity || lastAt - lastMs < since || lastMs - shortestRoundTripMs < LONGER_MS) return;
+    const { lastMs, lastNetMs, lastAt } = heartbeats;
+    if (lastMs === Infinity || lastAt - lastMs < since || lastNetMs - shortestRoundTripMs < LONGER_MS) return;
     heartbeats.lengthened();
     this.minRoundTrip.reset();
     this.delay.resetBaseDelay();
@@ -261,6 +290,28 @@ export class PathMeasurement {
     this.delay.reset();
     this.minRoundTrip.reset();
     this.restart(now);
+  }
+
+  /** The minimums take the samples as they are: a wait is an upper bound, and subtracting it could undercut the path. */
+  private sampleDelays(
+    roundTripMs: number,
+    oneWayMs: number,
+    outboundWaitMs: number,
+    isSteady: boolean,
+    now: number,
+  ): void {
+    this.roundTrip.add(roundTripMs);
+    this.minRoundTrip.sample(roundTripMs, now);
+    const excessMs = roundTripMs - this.shortestRoundTripMs;
+    const netExcessMs = excessMs - this.reportedWaitMs;
+    // Cap by the round trip's excess, because a clock step or a suspended host shifts all one-way delays.
+    const delayMs = Math.min(this.delay.sample(oneWayMs, netExcessMs, isSteady, now), Math.max(0, excessMs));
+    const queueMs = Math.max(0, delayMs - outboundWaitMs);
+    this.roundDelayMs = Math.min(this.roundDelayMs, delayMs);
+    this.netRoundTrip.add(this.shortestRoundTripMs + Math.max(queueMs, netExcessMs));
+    this.reportedQueueMs = queueMs;
+    this.roundQueueMs = Math.min(this.roundQueueMs, queueMs);
+    this.recentQueuesMs[this.reports++ % QUEUE_REPORTS] = queueMs;
   }
 
   /** Counts lost probes as received. A report does not say which datagrams are missing, so probes are presumed first. */
@@ -277,6 +328,7 @@ export class PathMeasurement {
     this.roundAt = now;
     this.roundEnd = this.history.next;
     this.roundQueueMs = Infinity;
+    this.roundDelayMs = Infinity;
   }
 
   private begin(session: number, now: number): void {
@@ -303,7 +355,7 @@ export class PathMeasurement {
 }
 
 function newMark(): Mark {
-  return { counter: -1, bytes: 0, received: 0, missing: 0, lost: 0, settled: 0, arrivedAt: NaN };
+  return { counter: -1, bytes: 0, received: 0, missing: 0, lost: 0, settled: 0, arrivedAt: NaN, waitedMs: 0 };
 }
 
-const found = { sentAt: 0, bytes: 0 };
+const found = { sentAt: 0, lateMs: 0, bytes: 0 };

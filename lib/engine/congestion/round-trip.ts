@@ -35,6 +35,8 @@ export class RoundTrip extends RoundTripEstimator {
   /** The last sample, ms, and when it came. */
   lastMs = Infinity;
   lastAt = -Infinity;
+  /** The last sample without the time that it may have waited for either host, ms. A lower bound. */
+  lastNetMs = Infinity;
   private readonly min = new WindowedMinimum(NEARNESS_WINDOW_MS);
   private readonly minOfPath = new WindowedMinimum(ROUND_TRIP_WINDOW_MS);
 
@@ -48,7 +50,9 @@ export class RoundTrip extends RoundTripEstimator {
     return this.minOfPath.value;
   }
 
-  sample(ms: number, now: number): void {
+  /** @param waitedMs how much of it may have been a wait for either host. */
+  sample(ms: number, now: number, waitedMs = 0): void {
+    this.lastNetMs = Math.max(0, ms - waitedMs);
     this.lastMs = ms;
     this.lastAt = now;
     this.add(ms);

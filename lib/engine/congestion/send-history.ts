@@ -14,8 +14,11 @@ const CROWDED_MS = 0.9;
  */
 const MARK_MS = 10_000;
 
-/** The fields of a mark: its time, the counter after its last datagram, and all bytes up to there. */
-const [TIME, END, TOTAL, FIELDS] = [0, 1, 2, 3];
+/**
+ * The fields of a mark: its time, the counter after its last datagram, all bytes up to there, and how much later its
+ * datagrams may have left.
+ */
+const [TIME, END, TOTAL, LATE, FIELDS] = [0, 1, 2, 3, 4];
 
 /**
  * Maps a reported packet counter to its send time and cumulative bytes. Datagrams sent at the same time share one mark.
@@ -45,12 +48,20 @@ export class SendHistory {
     this.ring[at + TOTAL] = this.bytes;
   }
 
+  /** The datagrams recorded at `sentAt`, if they are the newest, may have left as late as `leftAt`. */
+  markLate(sentAt: number, leftAt: number): void {
+    if (this.count === 0) return;
+    const at = this.offsetOf(this.count - 1);
+    if (sentAt - this.ring[at + TIME]! <= CROWDED_MS) this.ring[at + LATE] = leftAt - sentAt;
+  }
+
   /** Fills in `found` and evicts earlier marks. Returns false if the counter was evicted or never sent. */
-  find(counter: number, found: { sentAt: number; bytes: number }): boolean {
+  find(counter: number, found: { sentAt: number; lateMs: number; bytes: number }): boolean {
     if (counter >= this.next) return false;
     while (this.count > 1 && this.oldest(END) <= counter) this.forgetFirst();
     if (this.count === 0 || counter < this.endBefore) return false;
     found.sentAt = this.oldest(TIME);
+    found.lateMs = this.oldest(LATE);
     // Datagrams of one instant are mostly full ones, of one size.
     const share = (counter + 1 - this.endBefore) / (this.oldest(END) - this.endBefore);
     found.bytes = this.totalBefore + share * (this.oldest(TOTAL) - this.totalBefore);
@@ -72,7 +83,9 @@ export class SendHistory {
     if (this.count === this.capacity) while (this.count > 0 && this.oldest(TIME) < now - MARK_MS) this.forgetFirst();
     if (this.count === MAX_MARKS) this.forgetFirst();
     else if (this.count === this.capacity) this.grow();
-    this.ring[this.offsetOf(this.count++) + TIME] = now;
+    const at = this.offsetOf(this.count++);
+    this.ring[at + TIME] = now;
+    this.ring[at + LATE] = 0;
   }
 
   /** In two copies of a full ring, the marks follow the head without wrapping. */

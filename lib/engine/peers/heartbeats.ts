@@ -3,7 +3,7 @@ import type { HeartbeatOptions } from '../context/engine-options.js';
 import { PREVIOUS_SESSION_MS } from '../crypto/session-limits.js';
 import type { Session } from '../crypto/session.js';
 import { BRIDGE_SHIFT, Frame, ORIGIN_CLASSES, Role } from '../wire/frame.js';
-import { readHeartbeat, writeHeartbeat } from '../wire/link-frames.js';
+import { readHeartbeat, readHeartbeatReply, writeHeartbeat } from '../wire/link-frames.js';
 import type { MessagePackReader } from '../wire/message-pack-reader.js';
 import { HeartbeatSchedule } from './heartbeat-schedule.js';
 import { type Admission, admit } from './link-limits.js';
@@ -110,8 +110,15 @@ export class Heartbeats {
     } else this.schedule(peer, now);
   }
 
-  /** @param counter of the packet, in its session. */
-  onHeartbeat(peer: Peer, reader: MessagePackReader, session: Session, counter: number, now: number): void {
+  /** @param counter of the packet, in its session. @param waitedMs how long the packet may have waited for this host. */
+  onHeartbeat(
+    peer: Peer,
+    reader: MessagePackReader,
+    session: Session,
+    counter: number,
+    now: number,
+    waitedMs = 0,
+  ): void {
     const heartbeat = readHeartbeat(reader);
     if (heartbeat === undefined || this.hasGone(peer)) return;
     const { token, roles, digest } = heartbeat;
@@ -121,7 +128,7 @@ export class Heartbeats {
       if (peer.roles.isFeedActive && (roles & Role.subscribed) === 0) this.ping(peer, now);
     }
     this.listener.membership.updates.piggyback(peer, now);
-    this.peers.send(peer, Priority.control, this.encode(Frame.heartbeatReply, token, peer));
+    this.peers.send(peer, Priority.control, this.encode(Frame.heartbeatReply, token, peer, waitedMs));
     if (peer.heartbeat.isAnswered) {
       peer.heartbeat.nextAt = this.regular.afterAnswering(peer, now);
       this.schedule(peer, now);
@@ -129,8 +136,17 @@ export class Heartbeats {
     this.listener.membership.digestReceived(peer, digest, now);
   }
 
-  onReply(peer: Peer, reader: MessagePackReader, session: Session, counter: number, now: number): void {
-    const heartbeat = readHeartbeat(reader);
+  /** Reads the frame, which has `length` elements, to its end. */
+  onReply(
+    peer: Peer,
+    reader: MessagePackReader,
+    length: number,
+    session: Session,
+    counter: number,
+    now: number,
+    waitedMs = 0,
+  ): void {
+    const heartbeat = readHeartbeatReply(reader, length);
     if (heartbeat === undefined || this.hasGone(peer)) return;
     const { token, roles, digest } = heartbeat;
     if (acceptRoles(peer, session, counter)) this.applyRoles(peer, roles, now);
@@ -143,7 +159,7 @@ export class Heartbeats {
     for (let i = 0; i <= answered; i++)
       peer.heartbeat.answerRate += ANSWER_GAIN * (Number(i === answered) - peer.heartbeat.answerRate);
     const sentAt = unanswered.sentAtOf(answered);
-    peer.roundTrip.sample(now - sentAt, now);
+    peer.roundTrip.sample(now - sentAt, now, heartbeat.waitedMs + waitedMs);
     unanswered.clear();
     this.listener.heartbeatAnswered(peer, sentAt, now);
     if (peer.roles.isFeed) this.setActive(peer, (roles & Role.subscribed) !== 0, now);
@@ -215,7 +231,7 @@ export class Heartbeats {
     this.schedule(peer, now);
   }
 
-  private encode(type: number, token: number, peer: Peer): Uint8Array {
+  private encode(type: number, token: number, peer: Peer, waitedMs = 0): Uint8Array {
     const { writer } = this.context;
     let roles = peer.roles.ownBridge << BRIDGE_SHIFT;
     if (peer.roles.isFeed) roles |= Role.feed;
@@ -223,7 +239,7 @@ export class Heartbeats {
     if (peer.roles.isSubscriber) roles |= Role.subscribed;
     // A link to an observer must not make a node believe that it has joined.
     if (this.listener.isReady() && !this.context.options.isObserver) roles |= Role.ready;
-    return writeHeartbeat(writer, type, { token, roles, digest: this.listener.membership.digest });
+    return writeHeartbeat(writer, type, { token, roles, digest: this.listener.membership.digest }, waitedMs);
   }
 
   /** When the next heartbeat is due; Infinity for a peer that is no link and has answered. */

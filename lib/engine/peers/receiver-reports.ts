@@ -26,24 +26,31 @@ export class ReceiverReports {
     private readonly peers: PeerTable,
   ) {}
 
-  /** `[15]`, in the packet with this counter of this session. */
-  onRequest(peer: Peer, session: Session, counter: number, now: number): void {
+  /** `[15]`, in the packet with this counter of this session, which may have waited for this host for `waitedMs`. */
+  onRequest(peer: Peer, session: Session, counter: number, now: number, waitedMs = 0): void {
     const isNew = now - peer.reportRequestedAt >= ACTIVE_SENDER_MS;
     peer.reportRequestedAt = now;
     this.count(isNew ? -Infinity : this.countedAt, now);
     const { writer, options, overload } = this.context;
     const capacity = options.receiveBufferBytes * overload.windowRatio(now);
     const window = Math.floor(capacity / this.senders);
-    const report = { session: session.index, counter, received: session.receivedCount, arrivedAt: now, window };
+    const report = {
+      session: session.index,
+      counter,
+      received: session.receivedCount,
+      arrivedAt: now,
+      window,
+      waitedMs,
+    };
     this.peers.send(peer, Priority.control, writeReport(writer, report));
   }
 
-  /** `[16, session, counter, received, arrived, window]` */
-  onReport(peer: Peer, reader: MessagePackReader, now: number): void {
-    const report = readReport(reader);
+  /** `[16, session, counter, received, arrived, window, waited?]`, which has `length` elements and is read to its end. */
+  onReport(peer: Peer, reader: MessagePackReader, length: number, now: number, waitedMs = 0): void {
+    const report = readReport(reader, length);
     if (report === undefined) return;
     this.count(this.countedAt, now);
-    if (!peer.flow.onReport(report.session, report, 1 / this.limited, now)) return;
+    if (!peer.flow.onReport(report.session, report, 1 / this.limited, now, waitedMs)) return;
     peer.datagramSize.reported(peer.flow.path.datagramsMissing, now);
     if (peer.runLimit.onReport(report.session, report, now)) {
       this.context.events.push({ type: 'runs_dropped', id: peer.id });

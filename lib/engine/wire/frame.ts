@@ -7,7 +7,7 @@ export const Frame = {
   padding: 0,
   /** `[1, token, roles, digest]`: a liveness check that requires a reply. */
   heartbeat: 1,
-  /** `[2, token, roles, digest]`: the answer, with the token of the heartbeat. */
+  /** `[2, token, roles, digest, waited?]`: the answer, with the token of the heartbeat. */
   heartbeatReply: 2,
   /** `[3, record...]`: members that changed. */
   membershipUpdates: 3,
@@ -35,7 +35,7 @@ export const Frame = {
   probeResult: 14,
   /** `[15]`: requests an immediate receiver report. */
   reportRequest: 15,
-  /** `[16, session, counter, received, arrived, window]`: what arrived up to the request, and its arrival time, µs. */
+  /** `[16, session, counter, received, arrived, window, waited?]`: what arrived up to the request, and its arrival time, µs. */
   report: 16,
   /** `[17, hops, tag, sequence, index, count, payload, zones?]`: a later segment of a message in a known stream. */
   continuation: 17,

@@ -1,5 +1,5 @@
 /** The frames that keep a link alive and measure its path. Each reader returns undefined if the frame is malformed. */
-import { Frame } from './frame.js';
+import { FIXED_ELEMENTS, Frame } from './frame.js';
 import type { MessagePackReader } from './message-pack-reader.js';
 import type { MessagePackWriter } from './message-pack-writer.js';
 
@@ -14,6 +14,11 @@ interface Heartbeat {
   readonly digest: number;
 }
 
+interface HeartbeatReply extends Heartbeat {
+  /** How long the heartbeat may have waited for the peer, in ms; µs on the wire. */
+  readonly waitedMs: number;
+}
+
 interface ReportFrame {
   readonly session: number;
   readonly counter: number;
@@ -21,11 +26,20 @@ interface ReportFrame {
   /** In ms; µs on the wire. */
   readonly arrivedAt: number;
   readonly window: number;
+  /** How long the request may have waited for the reporter, in ms; µs on the wire. */
+  readonly waitedMs: number;
 }
 
-/** `[1, token, roles, digest]`, or the reply with type 2. */
-export function writeHeartbeat(writer: MessagePackWriter, type: number, heartbeat: Heartbeat): Uint8Array {
-  return writer.frame([type, heartbeat.token, heartbeat.roles, heartbeat.digest]);
+/** `[1, token, roles, digest]`, or the reply `[2, token, roles, digest, waited?]`. */
+export function writeHeartbeat(
+  writer: MessagePackWriter,
+  type: number,
+  heartbeat: Heartbeat,
+  waitedMs = 0,
+): Uint8Array {
+  const elements = [type, heartbeat.token, heartbeat.roles, heartbeat.digest];
+  if (waitedMs > 0) elements.push(toMicroseconds(waitedMs));
+  return writer.frame(elements);
 }
 
 export function readHeartbeat(reader: MessagePackReader): Heartbeat | undefined {
@@ -33,28 +47,54 @@ export function readHeartbeat(reader: MessagePackReader): Heartbeat | undefined 
   return reader.failed ? undefined : heartbeat;
 }
 
-/** `[16, session, counter, received, arrived, window]` */
+/** `[16, session, counter, received, arrived, window, waited?]` */
 export function writeReport(writer: MessagePackWriter, report: ReportFrame): Uint8Array {
   writer.reset();
-  writer.array(6);
+  writer.array(report.waitedMs > 0 ? 7 : 6);
   writer.uint(Frame.report);
   writer.uint(report.session);
   writer.uint(report.counter);
   writer.uint(report.received);
-  writer.uint(Math.max(0, Math.round(report.arrivedAt * 1_000)));
+  writer.uint(toMicroseconds(report.arrivedAt));
   writer.uint(report.window);
+  if (report.waitedMs > 0) writer.uint(toMicroseconds(report.waitedMs));
   return writer.take();
 }
 
-export function readReport(reader: MessagePackReader): ReportFrame | undefined {
+/** Reads the frame to its end. */
+export function readReport(reader: MessagePackReader, length: number): ReportFrame | undefined {
   const report = {
     session: reader.uint(),
     counter: reader.uint(),
     received: reader.uint(),
     arrivedAt: reader.uint() / 1_000,
     window: reader.uint(),
+    waitedMs: readWaited(reader, length - FIXED_ELEMENTS[Frame.report]!),
   };
   return reader.failed ? undefined : report;
+}
+
+/** Reads the frame to its end. */
+export function readHeartbeatReply(reader: MessagePackReader, length: number): HeartbeatReply | undefined {
+  const reply = {
+    token: reader.uint(),
+    roles: reader.uint(),
+    digest: reader.uint(),
+    waitedMs: readWaited(reader, length - FIXED_ELEMENTS[Frame.heartbeatReply]!),
+  };
+  return reader.failed ? undefined : reply;
+}
+
+/** Reads the optional elements of an answer. `waited` is absent if it is 0, and before release 0.6.0. */
+function readWaited(reader: MessagePackReader, elements: number): number {
+  if (elements <= 0) return 0;
+  const waitedMs = reader.uint() / 1_000;
+  reader.skip(elements - 1);
+  return waitedMs;
+}
+
+function toMicroseconds(ms: number): number {
+  return Math.max(0, Math.round(ms * 1_000));
 }
 
 /** The challenge `[9, token]`, or the response with type 10. */

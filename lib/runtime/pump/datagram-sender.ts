@@ -16,6 +16,8 @@ export const BYTES_AT_ONCE = 8_192;
 
 /** Brings datagrams from the engine to the socket. */
 export class DatagramSender {
+  /** Datagrams and runs sent so far. */
+  sentCount = 0;
   /** Taken from the engine, and not sent yet. */
   private readonly transmits: (Transmit | undefined)[] = Array.from({ length: DATAGRAMS_AT_ONCE }, () => undefined);
 
@@ -52,6 +54,7 @@ export class DatagramSender {
       transmits[i] = undefined;
       socket.send(to, datagram, segmentBytes);
     }
+    this.sentCount += count;
     return transmit !== undefined;
   }
 }

@@ -1,20 +1,19 @@
 import { type Endpoint, type EngineEvent, Fifo, type GwyhEngine } from '../../engine/index.js';
 import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
+import { withSlack } from '../network/timer-slack.js';
 import { DatagramSender } from './datagram-sender.js';
+import { InputWait, MIN_STALL_MS } from './input-wait.js';
 import { mayAnnounceAfterStall } from './stall.js';
 
 /** A full socket is looked at again after this long, ms. */
 const SOCKET_RETRY_MS = 1;
 
-/**
- * Timer lateness that indicates a process stall, ms. The timeout then waits until the socket is read, or every peer
- * would look silent. A lower value wastes turns on a busy machine.
- */
+/** A timer that is this late is kept even if input moves the deadline, ms. Failure detection needs its lateness. */
 const LATE_MS = 100;
 
 /**
- * Max event loop turns for that catch-up, so that a flood cannot starve timers. It also lasts no longer than the stall
- * did. Each turn reads a few dozen datagrams.
+ * After a stall, a timeout waits until the socket is read, or every peer would look silent. It waits for at most this
+ * many turns of the event loop, and no longer than it was late, so that a flood cannot starve timers.
  */
 const CATCH_UP_TURNS = 100;
 
@@ -67,8 +66,11 @@ export const MESSAGES_AT_ONE_TIME = 16;
 /** Drives an engine: sends its datagrams, dispatches its events and sets its timer. */
 export class EnginePump {
   private readonly sender: DatagramSender;
+  private readonly inputWait: InputWait;
   private cancelTimer: () => void = () => undefined;
   private timerAt = Infinity;
+  /** When the timer fires in a healthy process, given the timer slack. */
+  private timerExpectedAt = Infinity;
   private isTurnDue = false;
   /** When the first input of this turn came. */
   private turnBegunAt = 0;
@@ -97,9 +99,10 @@ export class EnginePump {
   private dispatchUntil = 0;
   private isSocketFull = false;
   private isStopped = false;
-  /** Datagrams deferred while busy, and their sources. */
+  /** Datagrams deferred while busy, their sources, and their earliest possible arrival times. */
   private readonly backlog = new Fifo<Uint8Array>();
   private readonly backlogFrom = new Fifo<Endpoint>();
+  private readonly backlogSince = new Fifo<number>();
   private backlogBytes = 0;
   private backlogDropped = 0;
 
@@ -116,18 +119,21 @@ export class EnginePump {
     private readonly beforeSend: () => void = () => undefined,
   ) {
     this.sender = new DatagramSender(engine, socket);
+    this.inputWait = new InputWait(callback => network.endOfTurn(callback));
   }
 
   receive(from: Endpoint, datagram: Uint8Array): void {
     if (this.isStopped) return;
     this.arrivals++;
     const now = this.network.now();
+    this.inputWait.recordDelay(now - this.timerExpectedAt, now);
+    const waitedMs = this.inputWait.recordRead(now);
     if (!this.isTurnDue) this.turnBegunAt = now;
     if (this.busySince === Infinity) this.busySince = now;
     const isBusy = now - this.turnBegunAt >= TURN_MS || this.engine.waitingEvents >= MAX_EVENTS;
     const isHeld = isBusy || this.backlog.length > 0;
-    if (isHeld) this.hold(from, datagram);
-    else this.engine.receive(now, from, datagram);
+    if (isHeld) this.hold(from, datagram, now - waitedMs);
+    else this.engine.receive(now, from, datagram, waitedMs);
     if (isHeld || !this.isQuiet(datagram.length, now)) return this.drainLater(this.turn);
     if (!this.engine.needsNoAnswer || this.isSocketFull) return this.turn();
     this.drainedAt = now;
@@ -216,8 +222,11 @@ export class EnginePump {
   /** Sends pending datagrams. Returns false if the socket is full. */
   private send(): boolean {
     this.beforeSend();
+    const sentBefore = this.sender.sentCount;
     this.isSocketFull = !this.sender.send();
     this.drainedAt = this.network.now();
+    const isLate = this.drainedAt - this.engine.now >= MIN_STALL_MS;
+    if (isLate && this.sender.sentCount > sentBefore) this.engine.sentLate(this.drainedAt);
     return !this.isSocketFull;
   }
 
@@ -263,26 +272,27 @@ export class EnginePump {
     if (this.backlog.length > 0) this.drainSoon();
   };
 
-  private hold(from: Endpoint, datagram: Uint8Array): void {
+  private hold(from: Endpoint, datagram: Uint8Array, since: number): void {
     if (this.backlogBytes + datagram.length > BACKLOG_BYTES) {
       this.backlogDropped++;
       return;
     }
     this.backlog.push(datagram);
     this.backlogFrom.push(from);
+    this.backlogSince.push(since);
     this.backlogBytes += datagram.length;
   }
 
   /** Feeds the backlog to the engine within the turn's budget. */
   private catchUpBacklog(): void {
-    const { engine, network, backlog, backlogFrom } = this;
+    const { engine, network, backlog, backlogFrom, backlogSince } = this;
     if (backlog.length === 0) return;
     let now = network.now();
     const until = now + TURN_MS;
     while (backlog.length > 0 && engine.waitingEvents < MAX_EVENTS && now < until) {
       const datagram = backlog.shift()!;
       this.backlogBytes -= datagram.length;
-      engine.receive(now, backlogFrom.shift()!, datagram);
+      engine.receive(now, backlogFrom.shift()!, datagram, now - backlogSince.shift()!);
       now = network.now();
     }
   }
@@ -340,22 +350,27 @@ export class EnginePump {
     if (this.isStopped || this.busySince === Infinity) return;
     const now = this.network.now();
     this.engine.waited(now, now - this.busySince);
+    this.inputWait.recordDelay(now - this.busySince, now);
   }
 
   private wakeAt(at: number): void {
     if (at === this.timerAt || this.isStopped || this.catchUpTurns > 0) return;
-    // Keep an overdue timer: its lateness is the evidence of a stall.
-    if (this.timerAt < this.network.now() - LATE_MS) return;
+    const now = this.network.now();
+    if (this.timerAt < now - LATE_MS) return;
+    this.inputWait.recordDelay(now - this.timerExpectedAt, now);
     this.cancelTimer();
     this.timerAt = at;
+    this.timerExpectedAt = Math.max(now, withSlack(at, now));
     this.cancelTimer = at === Infinity ? () => undefined : this.network.schedule(at, this.wake);
   }
 
   private readonly wake = (): void => {
     const now = this.network.now();
     this.lateMs = now - this.timerAt;
+    this.inputWait.recordDelay(now - this.timerExpectedAt, now);
     this.timerAt = Infinity;
-    if (this.lateMs < LATE_MS) return this.timeout();
+    this.timerExpectedAt = Infinity;
+    if (!this.inputWait.hasStalledRecently(now)) return this.timeout();
     this.catchUpUntil = now + this.lateMs;
     this.catchUpTurns = CATCH_UP_TURNS;
     this.arrivals = 0;

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { SendHistory } from '../../../../lib/engine/congestion/send-history.js';
 
 let history: SendHistory;
-const found = { sentAt: 0, bytes: 0 };
+const found = { sentAt: 0, lateMs: 0, bytes: 0 };
 
 beforeEach(() => {
   history = new SendHistory();
@@ -12,14 +12,14 @@ describe('the history of what was sent', () => {
   it('returns the send time and cumulative bytes of a datagram', () => {
     for (let counter = 0; counter < 10; counter++) history.add(counter, 100, 10 * counter);
     expect(history.find(4, found)).toBe(true);
-    expect(found).toEqual({ sentAt: 40, bytes: 500 });
+    expect(found).toEqual({ sentAt: 40, lateMs: 0, bytes: 500 });
     expect([history.next, history.bytes]).toEqual([10, 1_000]);
   });
 
   it('takes the datagrams of one instant together', () => {
     for (let counter = 0; counter < 1_000; counter++) history.add(counter, 100, 5);
     expect(history.find(499, found)).toBe(true);
-    expect(found).toEqual({ sentAt: 5, bytes: 50_000 });
+    expect(found).toEqual({ sentAt: 5, lateMs: 0, bytes: 50_000 });
     expect(history.find(999, found)).toBe(true);
     expect(found.bytes).toBe(100_000);
   });
@@ -37,7 +37,7 @@ describe('the history of what was sent', () => {
     for (let counter = 0; counter < 5_000; counter++) history.add(counter, 100, counter);
     expect(history.find(100, found)).toBe(false);
     expect(history.find(4_990, found)).toBe(true);
-    expect(found).toEqual({ sentAt: 4_990, bytes: 499_100 });
+    expect(found).toEqual({ sentAt: 4_990, lateMs: 0, bytes: 499_100 });
   });
 
   it('knows what left a long round trip ago, however often something does', () => {
@@ -51,7 +51,7 @@ describe('the history of what was sent', () => {
     for (let counter = 0; counter < 17; counter++) history.add(counter, 100, 1_000 * counter);
     expect(history.find(5, found)).toBe(false);
     expect(history.find(6, found)).toBe(true);
-    expect(found).toEqual({ sentAt: 6_000, bytes: 700 });
+    expect(found).toEqual({ sentAt: 6_000, lateMs: 0, bytes: 700 });
   });
 
   it('that is younger takes as much room as it needs', () => {
@@ -65,6 +65,6 @@ describe('the history of what was sent', () => {
     expect(history.find(0, found)).toBe(false);
     history.add(0, 70, 2);
     expect(history.find(0, found)).toBe(true);
-    expect(found).toEqual({ sentAt: 2, bytes: 70 });
+    expect(found).toEqual({ sentAt: 2, lateMs: 0, bytes: 70 });
   });
 });

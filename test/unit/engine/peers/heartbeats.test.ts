@@ -93,8 +93,8 @@ function receive(peer: Peer, roles: number, now: number, packet = ++counter, typ
 /** The peer answers our latest heartbeat. */
 function answer(peer: Peer, roles: number, now: number, token = peer.heartbeat.unanswered.latest): void {
   hear(peer, now);
-  const { reader } = frameReader([Frame.heartbeatReply, token, roles, 1]);
-  heartbeats.onReply(peer, reader, peer.current, ++counter, now);
+  const { reader, length } = frameReader([Frame.heartbeatReply, token, roles, 1]);
+  heartbeats.onReply(peer, reader, length, peer.current, ++counter, now);
 }
 
 function asFeed(peer: Peer, now: number): void {

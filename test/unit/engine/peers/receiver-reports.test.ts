@@ -74,15 +74,15 @@ describe('a report', () => {
       lab.peers.send(peer, Priority.bulk, pack([99]));
     }
     while (lab.peers.dequeue() !== undefined);
-    const { reader } = frameReader([Frame.report, peer.current.remoteIndex, 99, 100, 20_000, BUFFER]);
-    reports.onReport(peer, reader, 40);
+    const { reader, length } = frameReader([Frame.report, peer.current.remoteIndex, 99, 100, 20_000, BUFFER]);
+    reports.onReport(peer, reader, length, 40);
     expect(peer.flow.inFlight).toBe(0);
     expect(lab.peers.dequeue()).toBe(peer);
   });
 
   it('of anything but numbers is malformed', () => {
-    const { reader } = frameReader([Frame.report, 1, 2, 'three', 4, 5]);
-    reports.onReport(peer, reader, 0);
+    const { reader, length } = frameReader([Frame.report, 1, 2, 'three', 4, 5]);
+    reports.onReport(peer, reader, length, 0);
     expect(reader.failed).toBe(true);
   });
 });

@@ -29,6 +29,9 @@ class FakeEngine {
   /** The last reported timer lateness. */
   lateMs = NaN;
   readonly waits: number[] = [];
+  /** How long each datagram may have waited, and when late datagrams had left. */
+  readonly inputWaits: number[] = [];
+  readonly lateSends: number[] = [];
   received = 0;
   now = 0;
   /** Datagrams sent so far, at each buffer release. */
@@ -36,8 +39,13 @@ class FakeEngine {
   due = Infinity;
   onTimeout: (now: number) => void = () => (this.due = Infinity);
 
-  receive(): void {
+  receive(_now: number, _from: unknown, _datagram: unknown, waitedMs: number): void {
     this.received++;
+    this.inputWaits.push(waitedMs);
+  }
+
+  sentLate(leftAt: number): void {
+    this.lateSends.push(leftAt);
   }
 
   get waitingEvents(): number {
@@ -404,9 +412,14 @@ describe('a timer that is late, since the process stalled', () => {
     expect(times).toEqual([100]);
   });
 
-  it('does not wait when only slightly late', () => {
-    stoodStillFor(20, 1_000);
-    expect([engine.timeouts, heardBefore]).toEqual([[120], 0]);
+  it.each([20, 60, 99])('waits for the socket after a stall of only %i ms', lateMs => {
+    stoodStillFor(lateMs, 1_000);
+    expect([engine.timeouts, heardBefore]).toEqual([[100 + lateMs], 1_000]);
+  });
+
+  it('does not wait when timer slack explains its lateness', () => {
+    stoodStillFor(6, 1_000);
+    expect([engine.timeouts, heardBefore]).toEqual([[106], 0]);
   });
 });
 
