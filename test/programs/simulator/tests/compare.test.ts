@@ -1,32 +1,49 @@
 import { describe, expect, it } from 'vitest';
-import { compareRow, comparisonText, isWorse } from '../compare/comparison.js';
-import { typicalOf, worseColumns } from '../compare/figures.js';
+import { compareOnAllSeeds, compareRow, comparisonText, isWorse } from '../compare/comparison.js';
+import { typicalOf, worseColumns, worstOf } from '../compare/figures.js';
 import { readSavedFigures } from '../compare/saved-figures.js';
 import { SCENARIOS } from '../compare/scenarios/index.js';
 import { DIMENSIONS, PAIRS } from '../compare/scenarios/pairs.js';
+import { CPUS, KINDS, LINK_DIMENSIONS, PRESSURE } from '../compare/scenarios/pressure.js';
 import { ANY, Deliveries } from '../nodes/deliveries.js';
 
-const BEFORE = { lost: 8, lostSilently: 0, p50Ms: 8, p99Ms: 100, emitMs: 0, bytes: 1e6, datagrams: 400, warnings: 0 };
-const LIMITS = { ...BEFORE, p50Ms: 12, p99Ms: 130, emitMs: 1, bytes: 1_260_000, datagrams: 600 };
+const BEFORE = {
+  lost: 8,
+  lostSilently: 0,
+  p50Ms: 8,
+  p99Ms: 100,
+  emitMs: 0,
+  bytes: 1e6,
+  zoneBytes: 40_000,
+  datagrams: 400,
+  warnings: 0,
+};
+const LIMITS = { ...BEFORE, p50Ms: 12, p99Ms: 130, emitMs: 1, bytes: 1_260_000, zoneBytes: 60_000, datagrams: 600 };
 
 const sourceOf = changes => async (_name, seeds) => typicalOf(seeds.map(seed => ({ ...BEFORE, ...changes[seed] })));
 const compare = (...changes) => compareRow('row', sourceOf([]), sourceOf(changes), [0, 1, 2]);
 const listener = (times = {}) => ({ missedAt: -Infinity, stoppedAt: Infinity, ...times });
 
+const wordsOf = ({ name }) => name.split(' ');
+
+function missingPairs(dimensions, scenarios) {
+  const words = dimensions.map(Object.keys);
+  const rows = scenarios.map(wordsOf);
+  const pairs = words.flatMap((some, i) =>
+    some.flatMap(a =>
+      words
+        .slice(i + 1)
+        .flat()
+        .map(b => [a, b]),
+    ),
+  );
+  const missing = pairs.filter(pair => !rows.some(row => pair.every(word => row.includes(word))));
+  return missing.map(pair => pair.join(' '));
+}
+
 describe('the table of scenarios', () => {
   it('covers every pair of values that the API allows', () => {
-    const words = DIMENSIONS.map(Object.keys);
-    const rows = PAIRS.map(({ name }) => name.split(' '));
-    const pairs = words.flatMap((some, i) =>
-      some.flatMap(a =>
-        words
-          .slice(i + 1)
-          .flat()
-          .map(b => [a, b]),
-      ),
-    );
-    const missing = pairs.filter(pair => !rows.some(row => pair.every(word => row.includes(word))));
-    expect(missing.map(pair => pair.join(' '))).toEqual([
+    expect(missingPairs(DIMENSIONS, PAIRS)).toEqual([
       'cache 20kB',
       'cache 500kB',
       'cache one',
@@ -34,7 +51,19 @@ describe('the table of scenarios', () => {
       'cache slow',
       'request ids',
     ]);
-    expect(rows.flatMap(row => row.filter((word, i) => !words[i].includes(word)))).toEqual([]);
+    expect(PAIRS.flatMap(row => wordsOf(row).filter((word, i) => !(word in DIMENSIONS[i])))).toEqual([]);
+  });
+
+  it('covers every pair of values under pressure', () => {
+    expect(missingPairs([KINDS, ...LINK_DIMENSIONS], PRESSURE)).toEqual([]);
+    expect(missingPairs([KINDS, CPUS], PRESSURE)).toEqual([]);
+    const known = [KINDS, ...LINK_DIMENSIONS, CPUS].flatMap(Object.keys);
+    expect(new Set(PRESSURE.flatMap(wordsOf))).toEqual(new Set(['pressure', ...known]));
+  });
+
+  it('disturbs the rows with a shared CPU or room on their link', () => {
+    const disturbed = SCENARIOS.filter(({ undisturbedLoad }) => undisturbedLoad !== undefined);
+    expect(disturbed).toEqual(PRESSURE.filter(({ name }) => /40%|75%|shared-cpu/.test(name)));
   });
 
   it('has saved figures for each row', () => {
@@ -58,6 +87,31 @@ describe('the comparison', () => {
 
   it('rejects a row that loses more on one seed', async () => {
     expect(isWorse(await compare({ lost: 9 }))).toBe(true);
+  });
+
+  it('allows a quarter fewer deliveries', () => {
+    expect(worseColumns({ delivered: 100 }, { delivered: 75 })).toEqual([]);
+    expect(worseColumns({ delivered: 100 }, { delivered: 74 })).toEqual(['delivered']);
+  });
+
+  it('saves the fewest deliveries as the worst', () => {
+    expect(worstOf([{ delivered: 7 }, { delivered: 5 }, { delivered: 9 }])).toEqual({ delivered: 5 });
+  });
+
+  it('allows a load change of 15 %, whatever the earlier figure', () => {
+    expect(worseColumns({ loadChange: 0 }, { loadChange: 15 })).toEqual([]);
+    expect(worseColumns({ loadChange: 200 }, { loadChange: 16 })).toEqual(['loadChange']);
+  });
+
+  it('finds a lasting load change on a later seed when it runs all seeds', async () => {
+    const after = sourceOf([{ loadChange: 1 }, { loadChange: 1 }, { loadChange: 200 }]);
+    expect(isWorse(await compareRow('row', sourceOf([]), after, [0, 1, 2]))).toBe(false);
+    const row = await compareOnAllSeeds('row', sourceOf([]), after, [0, 1, 2]);
+    expect(comparisonText([row], 'old', 'new')).toContain('row: load change % - -> 200\n');
+  });
+
+  it('rejects a figure that is not a number', () => {
+    expect(worseColumns({ p99Ms: 1 }, { p99Ms: NaN, loadChange: NaN })).toEqual(['p99Ms', 'loadChange']);
   });
 });
 
