@@ -55,19 +55,19 @@ describe('SharedCpu', () => {
   });
 });
 
-describe('ThrottledCpu', () => {
-  /** How long a turn waits, for requests that are `intervalMs` apart. */
-  function waitsOf(intervalMs) {
-    const network = new VirtualNetwork();
-    const cpu = new ThrottledCpu(network, new SeededRandom(1));
-    const waits = new Map();
-    for (let at = 0; at < 1_000_000; at += intervalMs) {
-      cpu.requestTurn(0, () => waits.set(at, network.now() - at));
-      network.advance(intervalMs);
-    }
-    return waits;
+/** How long a turn waits, for requests that are `intervalMs` apart. */
+function waitsOf(intervalMs) {
+  const network = new VirtualNetwork();
+  const cpu = new ThrottledCpu(network, new SeededRandom(1));
+  const waits = new Map();
+  for (let at = 0; at < 1_000_000; at += intervalMs) {
+    cpu.requestTurn(0, () => waits.set(at, network.now() - at));
+    network.advance(intervalMs);
   }
+  return waits;
+}
 
+describe('ThrottledCpu', () => {
   it('lets a process run for a tenth of the time', () => {
     const waits = [...waitsOf(500).values()];
     expect(waits.filter(ms => ms === 0).length / waits.length).toBeCloseTo(0.1, 1);
