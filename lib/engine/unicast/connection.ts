@@ -275,8 +275,9 @@ export class Connection {
       return this.host.activate(this);
     }
     // The acks of a stream do the job of a broadcast's NACK.
-    if (incoming.recordDirect(data.number, peer.connectedAt)) this.context.counters.repairsRequested++;
-    if (incoming.scheduleAck(data, result === 'in_order', now)) this.host.activate(this);
+    const hasSkipped = incoming.recordDirect(data.number, peer.connectedAt);
+    if (hasSkipped) this.context.counters.repairsRequested++;
+    if (incoming.scheduleAck(data, result === 'in_order' && !hasSkipped, now)) this.host.activate(this);
     else this.wakeAt(incoming.ackAt);
   }
 
@@ -296,7 +297,8 @@ export class Connection {
     const roundTripMs = stream.measure(ack, isRelayed, now);
     if (roundTripMs !== undefined) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
-      this.host.budget.earn(stream.acked - acked);
+      if (this.lateAcks.isCongested(now)) this.host.budget.drain(now);
+      else this.host.budget.earn(stream.acked - acked);
       this.speculation.recordAck(isRelayed);
       this.path.acknowledged(now);
       this.restartTimers();
@@ -338,6 +340,7 @@ export class Connection {
 
   /** Whether the next message gets a prompt ack and tail loss probes. */
   private isUrgent(content: UnicastMessage['content'], now: number): boolean {
+    if (this.lateAcks.isCongested(now)) return false;
     if (content === 'urgentEvent') return true;
     const isLossy = this.lateAcks.hasRandomLoss(now);
     if (content !== 'event') return isLossy && this.isSparse;
@@ -387,6 +390,7 @@ export class Connection {
   /** A frame that only a relay has overtaken may still be on its way. */
   private readonly recordOvertaken = (number: number, now: number): void => {
     if (number < this.directNumber && number > this.skippedNumber) this.lateAcks.recordLoss(now);
+    if (this.lateAcks.isCongested(now)) this.outgoing?.slowDown(number);
   };
 
   /** Prepares for another message. */
@@ -566,6 +570,7 @@ export class Connection {
     this.overdueSince = silentSince;
     speculation.planAfterTimeout(this.lossProbes, now - silentSince, stream.acked < this.urgentUntil, now);
     if (isHeld && !speculation.isSearching) return;
+    if (this.lateAcks.isCongested(now)) stream.slowDown(stream.lastNumber);
     stream.probe();
     if (isHeld) this.sendAround(stream, now);
   }
@@ -582,7 +587,9 @@ export class Connection {
   /** The retransmission timeout, with exponential backoff. */
   private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
     if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.route.roundTripMs);
-    const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
+    const smoothedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
+    // A queue grows faster than the estimate, and each early retransmission would add to it.
+    const expectedMs = this.lateAcks.isCongested(now) ? 2 * Math.max(smoothedMs, this.route.delay.lastMs) : smoothedMs;
     // The ack's delay has run since the oldest frame.
     const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;
     return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs, now);

@@ -1,10 +1,7 @@
 /** A loss is remembered for this long, ms. */
 const LOSS_MEMORY_MS = 60_000;
 
-/** A loss and a queue belong together if they are seen within this many ms. */
-const TOGETHER_MS = 1_000;
-
-/** Congestion lasts this long after its last sign, ms. */
+/** A loss and a queue within this many ms of each other are congestion, which then lasts as long. */
 const CONGESTION_MS = 5_000;
 
 /** The allowance for a member's pauses is at most this long, and halves in the second time, ms. */
@@ -46,12 +43,12 @@ export class LateAcks {
   recordLoss(now: number): void {
     this.lostAt = now;
     this.pauseMs = 0;
-    if (now - this.queuedAt < TOGETHER_MS) this.congestedAt = now;
+    if (now - this.queuedAt < CONGESTION_MS) this.congestedAt = now;
   }
 
   recordQueue(now: number): void {
     this.queuedAt = now;
-    if (now - this.lostAt < TOGETHER_MS) this.congestedAt = now;
+    if (now - this.lostAt < CONGESTION_MS) this.congestedAt = now;
   }
 
   /** An overdue ack has come after this many ms. */

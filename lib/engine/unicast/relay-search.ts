@@ -15,7 +15,7 @@ const SHORTCUT_INTERVAL_MS = 600_000;
 /** The time between a search in which links dial the member, and the next one, which can use their sessions, ms. */
 export const DIAL_MS = 1_000;
 
-/** The links of a narrow search. A wide one lets only so many dial the member. */
+/** A search for a member that does not answer takes this many links. */
 const FEW_LINKS = 2;
 
 /**
@@ -48,9 +48,9 @@ export class RelaySearch {
     private readonly budget: SpeculationBudget,
   ) {}
 
-  /** A silence gets a search at each timeout until the links have had time to dial, and then one in each `DIAL_MS`. */
+  /** Searches back off as a silence grows, to one in each `DIAL_MS`. */
   isSilenceDue(silentMs: number, now: number): boolean {
-    return silentMs < 1.5 * DIAL_MS || now - this.silenceAt >= DIAL_MS;
+    return now - this.silenceAt >= Math.min(DIAL_MS, silentMs / 2);
   }
 
   /** A round trip that is new or has grown gets two searches: first the links dial the member, and then they compete. */
@@ -77,13 +77,13 @@ export class RelaySearch {
       case 'overdue':
         return this.copy(
           data,
-          this.rotate(links, FEW_LINKS * (occasion.count - 1)).slice(0, FEW_LINKS),
+          this.rotate(links, FEW_LINKS * (occasion.count - 2)).slice(0, FEW_LINKS),
           0,
           'urgent',
           now,
         );
       case 'silence':
-        return this.searchWidely(data, links, occasion.ms, now);
+        return this.seekWay(data, links, occasion.ms, now);
       case 'shortcut':
         return this.seekShortcut(data, links, occasion.ms, now);
     }
@@ -101,19 +101,14 @@ export class RelaySearch {
     }
   }
 
-  private searchWidely(data: UnicastData, candidates: Peer[], silentMs: number, now: number): void {
+  private seekWay(data: UnicastData, candidates: Peer[], silentMs: number, now: number): void {
+    this.silenceAt = now;
     // Each link leads two searches in a row: one to dial the member, and one to reach it.
-    const links = this.rotate(candidates, Math.floor(silentMs / (2 * DIAL_MS)));
-    const isRepeated = silentMs >= DIAL_MS;
-    const isFirstFree = isRepeated && now - this.silenceAt >= DIAL_MS;
-    if (isFirstFree) this.silenceAt = now;
-    for (const [index, link] of links.entries()) {
-      // An empty budget must not keep a cut path from its relay, so one copy in each interval counts as a retransmission.
-      const isFree = isFirstFree && index === 0;
-      const urgency = !isRepeated && index < FEW_LINKS ? 'urgent' : 'optional';
-      if (!isFree && !this.budget.pay(data.bytes.length, 1, urgency, now)) return;
-      this.relays.sendData(link, this.id, index < FEW_LINKS ? RelayFlag.dial : 0, data);
-    }
+    const links = this.rotate(candidates, Math.floor(silentMs / (2 * DIAL_MS))).slice(0, FEW_LINKS);
+    if (silentMs < DIAL_MS) return this.copy(data, links, RelayFlag.dial, 'urgent', now);
+    // An empty budget must not keep a cut path from its relay. One copy a second is less than the retransmissions.
+    for (const link of links.slice(0, 1)) this.relays.sendData(link, this.id, RelayFlag.dial, data);
+    this.copy(data, links.slice(1), RelayFlag.dial, 'optional', now);
   }
 
   private seekShortcut(data: UnicastData, links: Peer[], roundTripMs: number, now: number): void {

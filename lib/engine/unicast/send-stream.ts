@@ -2,6 +2,7 @@ import { NO_BYTES } from '../base/limits.js';
 import { RoundTripEstimator } from '../congestion/round-trip.js';
 import { MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
 import { HEADER_BYTES, writeHeader } from './message-framing.js';
+import { RecoveryWindow } from './recovery-window.js';
 
 /** Limits of the unacknowledged data, and so of what a receiver holds behind a gap. */
 export const UNICAST_WINDOW_BYTES = 1_048_576;
@@ -40,7 +41,9 @@ export class SendStream {
   /** Stream offset of the buffer's first byte. */
   private bufferOffset: number;
   private readonly chunks: Chunk[] = [];
-  private lostChunks = 0;
+  private readonly counts = { in_flight: 0, lost: 0, received: 0 };
+  private readonly window = new RecoveryWindow();
+  private isProbing = false;
   private ackedNumber = 0;
   /** The last ack says nothing about data from this offset on, because it had no room for more ranges. */
   private reportedUntil = Infinity;
@@ -77,10 +80,11 @@ export class SendStream {
   }
 
   get hasLost(): boolean {
-    return this.lostChunks > 0;
+    return this.counts.lost > 0;
   }
 
   get canSend(): boolean {
+    if (this.counts.in_flight >= this.window.frames && !this.isProbing) return false;
     if (this.hasLost) return true;
     return this.sent < this.sendLimit && this.chunks.length < UNICAST_WINDOW_CHUNKS;
   }
@@ -103,6 +107,7 @@ export class SendStream {
   /** The next transmission, lost data first. Requires `canSend`. The bytes are valid until the next `write`. */
   next(maxBytes: number, now: number, isPatient = false): UnicastData {
     const chunk = this.hasLost ? this.takeLost(maxBytes) : this.takeNew(maxBytes, now);
+    this.isProbing = false;
     chunk.number = ++this.lastNumber;
     chunk.sentAt = now;
     const isPrompt = chunk.start < this.promptUntil;
@@ -116,8 +121,8 @@ export class SendStream {
    * The round trip that an ack measures, if the member sent it without delay: for a prompt frame, after a gap, or
    * through a relay. Call before `onAck`.
    */
-  measure({ number, ranges }: UnicastAck, isRelayed: boolean, now: number): number | undefined {
-    const isImmediate = isRelayed || ranges.length > 0;
+  measure({ number, ranges, hasLost }: UnicastAck, isRelayed: boolean, now: number): number | undefined {
+    const isImmediate = isRelayed || hasLost || ranges.length > 0;
     if (number <= this.ackedNumber || (!isImmediate && this.acked >= this.promptUntil)) return undefined;
     const chunk = this.chunks.find(each => each.number === number);
     return chunk !== undefined && (isImmediate || chunk.isPrompt) ? now - chunk.sentAt : undefined;
@@ -139,9 +144,14 @@ export class SendStream {
       if (chunk.state === 'received' || (chunk.end > offset && chunk.start < ranges[range]!)) continue;
       if (chunk.number === number && !chunk.isPatient) this.sample(now - chunk.sentAt, linkMs);
       this.setState(chunk, 'received');
+      this.window.acknowledge();
       isProgress = true;
     }
-    while (chunks.length > 0 && chunks[0]!.end <= offset) this.acked = chunks.shift()!.end;
+    while (chunks.length > 0 && chunks[0]!.end <= offset) {
+      const chunk = chunks.shift()!;
+      this.counts[chunk.state]--;
+      this.acked = chunk.end;
+    }
     // The first chunk is missing, whatever an earlier ack said: a receiver may discard data behind a gap.
     if (chunks[0]?.state === 'received') this.setState(chunks[0], 'lost');
     this.ackedNumber = Math.max(this.ackedNumber, number);
@@ -165,9 +175,15 @@ export class SendStream {
     return next;
   }
 
-  /** Retransmits the oldest chunks. Their acks reveal what else is missing. */
+  /** Retransmits the oldest chunks, also past the window. Their acks reveal what else is missing. */
   probe(count = 1): void {
+    this.isProbing = this.chunks.length > 0;
     for (const chunk of this.chunks.slice(0, count)) if (chunk.state === 'in_flight') this.setState(chunk, 'lost');
+  }
+
+  /** That frame was lost to congestion. */
+  slowDown(lostNumber: number): void {
+    this.window.reduce(lostNumber, this.lastNumber, this.counts.in_flight + this.counts.lost);
   }
 
   /** Frees the buffer. Requires that nothing is queued. */
@@ -193,6 +209,7 @@ export class SendStream {
       state: 'in_flight',
     };
     this.chunks.push(chunk);
+    this.counts.in_flight++;
     return chunk;
   }
 
@@ -202,15 +219,22 @@ export class SendStream {
     // The path MTU may have dropped since the first transmission.
     if (chunk.end - chunk.start > maxBytes) {
       this.chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });
-      this.lostChunks++;
+      this.counts.lost++;
       chunk.end = chunk.start + maxBytes;
+    }
+    // Small neighbours share a retransmission.
+    for (let next = this.chunks[index + 1]; next?.state === 'lost' && next.end - chunk.start <= maxBytes; next = this.chunks[index + 1]) {
+      chunk.end = next.end;
+      this.chunks.splice(index + 1, 1);
+      this.counts.lost--;
     }
     this.setState(chunk, 'in_flight');
     return chunk;
   }
 
   private setState(chunk: Chunk, state: Chunk['state']): void {
-    this.lostChunks += Number(state === 'lost') - Number(chunk.state === 'lost');
+    this.counts[chunk.state]--;
+    this.counts[state]++;
     chunk.state = state;
   }
 

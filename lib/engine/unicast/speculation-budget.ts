@@ -28,6 +28,12 @@ export class SpeculationBudget {
     this.bytes = Math.min(BUDGET_BYTES, this.bytes + EARNED_SHARE * ackedBytes);
   }
 
+  /** A path is congested. Other paths may share its bottleneck, so only urgent copies remain. */
+  drain(now: number): void {
+    this.refill(now);
+    this.bytes = Math.min(this.bytes, RESERVE_BYTES);
+  }
+
   canPay(frameBytes: number, copies: number, urgency: Urgency, now: number): boolean {
     this.refill(now);
     return this.bytes - costOf(frameBytes, copies) >= (urgency === 'urgent' ? 0 : RESERVE_BYTES);

@@ -81,7 +81,8 @@ export class Speculation {
     if (silentMs < (lateAcks.isCongested(now) ? DIAL_MS : lateAcks.allowanceMs(now))) return;
     if (silentMs >= DIAL_MS) this.route.liftConfinement();
     if (silentMs < SILENCE_MS) {
-      if (isUrgent) this.plan({ name: 'overdue', count });
+      // One late ack is mostly a pause, or a single loss that the probe repairs.
+      if (isUrgent && count > 1) this.plan({ name: 'overdue', count });
     } else if (this.search.isSilenceDue(silentMs, now)) this.plan({ name: 'silence', ms: silentMs });
   }
 
@@ -112,14 +113,14 @@ export class Speculation {
   usesEarlyData(now: number): boolean {
     const { early, budget } = this.host;
     if (this.peers.get(this.id)?.isSessionCertain(now) || !early.canSend(this.id)) return false;
-    return this.route.roundTripMs > NEAR_MS && budget.canPay(MAX_FRAME_BYTES, 1, 'optional', now);
+    return this.route.roundTripMs > NEAR_MS && budget.canPay(MAX_FRAME_BYTES, 1, 'urgent', now);
   }
 
   /** Call for each frame. */
   sendCopies(data: UnicastData, now: number): void {
     const { route } = this;
     const { early, budget, relays } = this.host;
-    if (this.usesEarlyData(now) && budget.pay(data.bytes.length, 1, 'optional', now)) early.send(this.id, data, now);
+    if (this.usesEarlyData(now) && budget.pay(data.bytes.length, 1, 'urgent', now)) early.send(this.id, data, now);
     const occasion = this.planned ?? (this.isRaced(data, now) ? { name: 'loss' } : undefined);
     if (occasion === undefined) return;
     this.planned = undefined;

@@ -1,0 +1,26 @@
+/** The link's congestion controller lets about this many frames pass at once, whatever its rate. */
+const MAX_FRAMES = 16;
+
+/**
+ * Limits the frames in flight of a light stream after a loss to congestion, as in RFC 5681. Such a stream stays within
+ * the burst allowance of its link, so without this limit many of them would fill a shared link with retransmissions.
+ */
+export class RecoveryWindow {
+  /** Infinity while there is no limit. */
+  frames = Infinity;
+  /** Losses up to this frame belong to the last reduction. */
+  private reducedUntil = 0;
+
+  /** @param lastNumber the newest frame that has been sent. */
+  reduce(lostNumber: number, lastNumber: number, framesInFlight: number): void {
+    if (lostNumber <= this.reducedUntil || framesInFlight > MAX_FRAMES) return;
+    this.reducedUntil = lastNumber;
+    this.frames = Math.max(1, Math.min(this.frames, framesInFlight) / 2);
+  }
+
+  /** Grows by one frame in each round trip. */
+  acknowledge(): void {
+    this.frames += 1 / this.frames;
+    if (this.frames > MAX_FRAMES) this.frames = Infinity;
+  }
+}
