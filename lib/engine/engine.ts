@@ -163,6 +163,7 @@ export class GwyhEngine {
       | 'withdrawLane'
       | 'incompleteFrom'
       | 'isRelayed'
+      | 'isCongested'
     >
   > {
     return this.coordinator.unicast;

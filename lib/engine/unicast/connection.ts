@@ -123,7 +123,7 @@ export class Connection {
   readonly route: Route;
   readonly parser: MessageParser;
   readonly incoming: ReceiveStream;
-  private readonly lateAcks = new LateAcks();
+  readonly lateAcks = new LateAcks();
   private readonly speculation: Speculation;
   private outgoing: SendStream | undefined;
   /** Created when a message first has to wait. */

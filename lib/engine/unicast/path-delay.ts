@@ -28,9 +28,14 @@ export class PathDelay {
     return isSlower(this.lastMs - JITTER_MS, this.minimum.value);
   }
 
+  /** Whether the last sample was longer than usual, because of a new queue or a pause. */
+  get isRising(): boolean {
+    return this.increase !== undefined;
+  }
+
   /** Returns whether the next ack should be a sample, and if so records the request. */
   requestSample(now: number): boolean {
-    const intervalMs = this.increase === undefined ? MEASURE_MS : CONFIRM_MS;
+    const intervalMs = this.isRising ? CONFIRM_MS : MEASURE_MS;
     if (now - Math.max(this.sampledAt, this.requestedAt) < intervalMs) return false;
     this.requestedAt = now;
     return true;

@@ -68,17 +68,16 @@ export class Speculation {
   /** Call before a message of the application. */
   planShortcut(now: number): void {
     const { route } = this;
-    if (this.isSearching || route.isUnsettled || this.lateAcks.isCongested(now)) return;
+    if (this.isSearching || route.isUnsettled || this.isUnderPressure(now)) return;
     const ms = route.delay.usualMs;
     if (ms !== undefined && this.search.isShortcutDue(ms, now)) this.plan({ name: 'shortcut', ms });
   }
 
   /** An ack is overdue for the `count`th time. */
   planAfterTimeout(count: number, silentMs: number, isUrgent: boolean, now: number): void {
-    const { lateAcks } = this;
     this.testedIdleMs = 0;
-    // On a congested path, only a long silence says that another path could do better.
-    if (silentMs < (lateAcks.isCongested(now) ? DIAL_MS : lateAcks.allowanceMs(now))) return;
+    // Under pressure, only a long silence says that another path could do better.
+    if (silentMs < (this.isUnderPressure(now) ? DIAL_MS : this.lateAcks.allowanceMs(now))) return;
     if (silentMs >= DIAL_MS) this.route.liftConfinement();
     if (silentMs < SILENCE_MS) {
       // One late ack is mostly a pause, or a single loss that the probe repairs.
@@ -99,7 +98,7 @@ export class Speculation {
 
   /** Returns whether a frame of that size may be retransmitted before its timeout. */
   payLossProbe(bytes: number, now: number): boolean {
-    return !this.lateAcks.isCongested(now) && this.host.budget.pay(bytes, 1, 'urgent', now);
+    return !this.isUnderPressure(now) && this.host.budget.pay(bytes, 1, 'urgent', now);
   }
 
   /** Returns whether a relayed frame of that size should try the direct path too. */
@@ -129,8 +128,13 @@ export class Speculation {
     this.search.send(occasion, data, links, route.isConfined, now);
   }
 
+  /** Whether frames are waiting somewhere, in a queue or for the CPU. Copies would wait behind them. */
+  private isUnderPressure(now: number): boolean {
+    return this.lateAcks.isCongested(now) || this.route.delay.isRising;
+  }
+
   private isRaced({ isPrompt }: UnicastData, now: number): boolean {
-    if (!isPrompt || this.route.name !== 'direct') return false;
+    if (!isPrompt || this.route.name !== 'direct' || this.isUnderPressure(now)) return false;
     return this.lateAcks.hasRandomLoss(now, RACE_MS) && this.route.roundTripMs > NEAR_MS;
   }
 

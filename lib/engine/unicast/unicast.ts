@@ -98,6 +98,11 @@ export class Unicast implements ConnectionHost {
     return this.connections.get(id)?.route.name === 'bypassed';
   }
 
+  /** Whether the stream to the member has lately lost frames beside a queue. */
+  isCongested(id: NodeId, now: number): boolean {
+    return this.connections.get(id)?.lateAcks.isCongested(now) ?? false;
+  }
+
   incompleteFrom(id: NodeId): IncompleteUnicast[] {
     return this.connections.get(id)?.parser.incomplete ?? [];
   }

@@ -188,11 +188,14 @@ export class ListenerSender extends PacedListener {
   /** Call about once a second until it is settled. */
   review(now: number): void {
     const { member, backlog, path } = this;
-    const isAcknowledged = this.host.parts.engine.unicast.queuedFor(member.id) === 0;
+    const { unicast } = this.host.parts.engine;
+    const isAcknowledged = unicast.queuedFor(member.id) === 0;
     if (!member.isDown && !member.isVisitor && isAcknowledged) backlog.markArrived(this.inStream);
     const hasFailed =
       path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
-    if (hasFailed && (member.isDown || now - member.silentSince >= DETOUR_MS)) {
+    // Gossip would cross a full link many times over.
+    const isSilent = now - member.silentSince >= DETOUR_MS && !unicast.isCongested(member.id, now);
+    if (hasFailed && (member.isDown || isSilent)) {
       this.path = { state: 'probing', probedAt: -Infinity, wasCutOff: false };
     }
     if (this.path.state === 'probing') {
