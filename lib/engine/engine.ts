@@ -82,6 +82,7 @@ export class GwyhEngine {
   timeout(now: number, lateMs = now - this.deadline(), mayAnnounce: () => boolean = () => true): void {
     if (this.hasLeft) return;
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
+    this.context.overload.recordTimer(lateMs, now);
     // Only the time spent reading counts. A smaller window would not shorten the stall before it.
     this.context.overload.waited(now - this.deadline() - lateMs, now);
     this.now = now;

@@ -13,6 +13,10 @@ export const MIN_WINDOW_RATIO = 1 / 16;
 /** Doubling time of the window after an overload, ms. Faster recovery causes the next overload. */
 export const WINDOW_DOUBLING_MS = 500;
 
+/** A timer that is this late shows that the node waits for the CPU. That is remembered for the second time, ms. */
+export const STALL_MS = 10;
+const STALL_MEMORY_MS = 1_000;
+
 /**
  * Shrinks the receive window while the node is overloaded. Data then waits in the senders' bounded priority queues
  * instead of in the local socket, ahead of heartbeats.
@@ -23,6 +27,15 @@ export class Overload {
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;
+  private stalledAt = -Infinity;
+
+  recordTimer(lateMs: number, now: number): void {
+    if (lateMs >= STALL_MS) this.stalledAt = now;
+  }
+
+  hasStalled(now: number): boolean {
+    return now - this.stalledAt < STALL_MEMORY_MS;
+  }
 
   /** Records the processing delay of an input or timer. */
   waited(ms: number, now: number): void {

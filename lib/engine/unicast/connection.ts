@@ -172,7 +172,7 @@ export class Connection {
     });
     this.incoming = new ReceiveStream(this.parser);
     this.route = new Route(id, context, peers, host);
-    this.speculation = new Speculation(id, peers, host, this.route, this.lateAcks);
+    this.speculation = new Speculation(id, context, peers, host, this.route, this.lateAcks);
     this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
   }
 
@@ -195,9 +195,9 @@ export class Connection {
     const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
     // A relayed frame is always acknowledged at once.
     const isCalm = !this.lateAcks.hasRecentLoss(now) && this.route.name === 'direct';
-    const mayWait = isPatient === true && isLight && isCalm && content !== 'urgentEvent';
-    const stream = this.openStream(now, mayWait);
     const isUrgent = isLight && this.isUrgent(content, now);
+    const mayWait = isPatient === true && isLight && isCalm && !(isUrgent && content === 'urgentEvent');
+    const stream = this.openStream(now, mayWait);
     if (isRestricted) this.confine(stream, content === 'call');
     if (isEvent) this.eventAt = now;
     if (isEvent && this.queuedBytes + body.length <= BASE_FRAME_BYTES) this.speculation.planCold(now);
@@ -340,10 +340,10 @@ export class Connection {
 
   /** Whether the next message gets a prompt ack and tail loss probes. */
   private isUrgent(content: UnicastMessage['content'], now: number): boolean {
-    if (this.lateAcks.isCongested(now)) return false;
+    if (this.speculation.isUnderPressure(now)) return false;
     if (content === 'urgentEvent') return true;
     const isLossy = this.lateAcks.hasRandomLoss(now);
-    if (content !== 'event') return isLossy && this.isSparse;
+    if (content !== 'event') return isLossy && this.queuedBytes === 0 && now - this.busySince >= SPARSE_MS;
     const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS;
     return isLossy || now - this.eventAt > loneMs;
   }
@@ -587,9 +587,7 @@ export class Connection {
   /** The retransmission timeout, with exponential backoff. */
   private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
     if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.route.roundTripMs);
-    const smoothedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
-    // A queue grows faster than the estimate, and each early retransmission would add to it.
-    const expectedMs = this.lateAcks.isCongested(now) ? 2 * Math.max(smoothedMs, this.route.delay.lastMs) : smoothedMs;
+    const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
     // The ack's delay has run since the oldest frame.
     const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;
     return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs, now);

@@ -26,7 +26,7 @@ export class EarlyData {
   constructor(
     private readonly context: EngineContext,
     private readonly transmits: Transmits,
-    private readonly onFrame: (from: NodeId, frame: Uint8Array) => void,
+    private readonly onFrame: (from: NodeId, frame: Uint8Array, now: number) => void,
   ) {
     this.sessions = new SessionTable(context.options.random);
   }
@@ -67,7 +67,7 @@ export class EarlyData {
     else {
       session.retire(now);
       this.eraseAtExpiry(session);
-      this.onFrame(session.remoteId, frame);
+      this.onFrame(session.remoteId, frame, now);
     }
     return true;
   }

@@ -102,13 +102,18 @@ export class RelaySearch {
   }
 
   private seekWay(data: UnicastData, candidates: Peer[], silentMs: number, now: number): void {
+    const isFirst = this.silenceAt < now - silentMs;
     this.silenceAt = now;
     // Each link leads two searches in a row: one to dial the member, and one to reach it.
-    const links = this.rotate(candidates, Math.floor(silentMs / (2 * DIAL_MS))).slice(0, FEW_LINKS);
-    if (silentMs < DIAL_MS) return this.copy(data, links, RelayFlag.dial, 'urgent', now);
-    // An empty budget must not keep a cut path from its relay. One copy a second is less than the retransmissions.
-    for (const link of links.slice(0, 1)) this.relays.sendData(link, this.id, RelayFlag.dial, data);
-    this.copy(data, links.slice(1), RelayFlag.dial, 'optional', now);
+    const links = this.rotate(candidates, Math.floor(silentMs / (2 * DIAL_MS)));
+    for (const [index, link] of links.slice(0, FEW_LINKS).entries()) {
+      // An empty budget must not keep a cut path from its relay. One copy a second is less than the retransmissions.
+      const isFree = index === 0 && silentMs >= DIAL_MS;
+      if (isFree || this.budget.pay(data.bytes.length, 1, 'urgent', now))
+        this.relays.sendData(link, this.id, RelayFlag.dial, data);
+    }
+    // Behind a NAT, only a link that has a session already can reach the member.
+    if (isFirst) this.copy(data, links.slice(FEW_LINKS), 0, 'optional', now);
   }
 
   private seekShortcut(data: UnicastData, links: Peer[], roundTripMs: number, now: number): void {

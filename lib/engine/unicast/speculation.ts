@@ -1,5 +1,6 @@
 import { MAX_FRAME_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
+import type { EngineContext } from '../context/engine-context.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import type { UnicastData } from '../wire/unicast-frames.js';
 import type { EarlyData } from './early-data.js';
@@ -41,6 +42,7 @@ export class Speculation {
 
   constructor(
     private readonly id: NodeId,
+    private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly host: SpeculationHost,
     private readonly route: Route,
@@ -129,8 +131,8 @@ export class Speculation {
   }
 
   /** Whether frames are waiting somewhere, in a queue or for the CPU. Copies would wait behind them. */
-  private isUnderPressure(now: number): boolean {
-    return this.lateAcks.isCongested(now) || this.route.delay.isRising;
+  isUnderPressure(now: number): boolean {
+    return this.lateAcks.isCongested(now) || this.context.overload.hasStalled(now) || this.route.delay.isRising;
   }
 
   private isRaced({ isPrompt }: UnicastData, now: number): boolean {

@@ -51,7 +51,7 @@ export class Unicast implements ConnectionHost {
     readonly transmits: Transmits,
   ) {
     this.relays = new Relays(context, peers, members, (id, now) => this.dial(id, now));
-    this.early = new EarlyData(context, transmits, (from, frame) => this.onEarly(from, frame));
+    this.early = new EarlyData(context, transmits, (from, frame, now) => this.onEarly(from, frame, now));
   }
 
   /** Whether `flush` has nothing to do. */
@@ -61,11 +61,11 @@ export class Unicast implements ConnectionHost {
 
   /** Returns the message if it has to wait. The caller limits `queuedBytes`. */
   send(to: NodeId, message: UnicastMessage, now: number): QueuedMessage | undefined {
-    return this.connectionTo(to).send(message, now);
+    return this.connectionTo(to, now).send(message, now);
   }
 
   probe(to: NodeId, now: number): void {
-    this.connectionTo(to).probe(now);
+    this.connectionTo(to, now).probe(now);
   }
 
   /** Takes a message back if none of it was transmitted. Returns whether it did. */
@@ -110,7 +110,7 @@ export class Unicast implements ConnectionHost {
   /** Discards what is queued for a member. If it is live and has unicast, it is silent until it acknowledges a probe. */
   abandon(id: NodeId, now: number): void {
     const isLive = this.members.isLive(id);
-    const connection = isLive ? this.connectionTo(id) : this.connections.get(id);
+    const connection = isLive ? this.connectionTo(id, now) : this.connections.get(id);
     if (connection === undefined) return;
     connection.abandon();
     if (isLive && this.peers.get(id)?.supports(Capability.unicast) !== false) {
@@ -165,7 +165,7 @@ export class Unicast implements ConnectionHost {
   onData(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {
     peer.unicastAt = now;
     const data = readUnicastData(reader, length);
-    if (data !== undefined) this.connectionTo(from).receiveData(peer, data, now);
+    if (data !== undefined) this.connectionTo(from, now).receiveData(peer, data, now);
   }
 
   onAck(peer: Peer, reader: MessagePackReader, length: number, now: number, from = peer.id): void {
@@ -223,16 +223,16 @@ export class Unicast implements ConnectionHost {
     }
   }
 
-  private onEarly(from: NodeId, frame: Uint8Array): void {
+  private onEarly(from: NodeId, frame: Uint8Array, now: number): void {
     const { reader } = this;
     reader.reset(frame);
     const length = reader.array();
     const data = reader.uint() === Frame.unicastData ? readUnicastData(reader, length) : undefined;
     if (reader.failed) this.context.counters.drop('malformed');
-    else if (data !== undefined && this.members.isLive(from)) this.connectionTo(from).receiveEarly(data);
+    else if (data !== undefined && this.members.isLive(from)) this.connectionTo(from, now).receiveEarly(data);
   }
 
-  private connectionTo(id: NodeId): Connection {
+  private connectionTo(id: NodeId, now: number): Connection {
     let connection = this.connections.get(id);
     if (connection === undefined) {
       connection = new Connection(id, this.context, this.peers, this, this.bases);
@@ -240,7 +240,8 @@ export class Unicast implements ConnectionHost {
       const { strategy, zone } = this.context.options;
       if (usesBridges(strategy) || this.members.get(id)?.zone === zone) connection.route.confine();
       const peer = this.peers.get(id);
-      if (peer !== undefined) this.early.renew(peer);
+      // The member derives its early keys only if it still has the session.
+      if (peer?.isSessionCertain(now)) this.early.renew(peer);
     }
     return connection;
   }
