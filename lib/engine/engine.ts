@@ -82,14 +82,13 @@ export class GwyhEngine {
   timeout(now: number, lateMs = now - this.deadline(), mayAnnounce: () => boolean = () => true): void {
     if (this.hasLeft) return;
     this.coordinator.membership.woke(now, lateMs, mayAnnounce);
-    // Only the time spent reading counts. A smaller window would not shorten the stall before it.
-    this.context.overload.waited(now - this.deadline() - lateMs, now);
+    this.context.overload.woke(lateMs, now);
     this.now = now;
     this.coordinator.connectionSetup.timeout(now);
     this.context.timers.fireDue(now);
   }
 
-  /** Reports how long an input or event waited for the busy host. Long delays shrink the receive window. */
+  /** Reports how long the host worked while input or events waited. Long delays shrink the receive window. */
   waited(now: number, ms: number): void {
     this.context.overload.waited(ms, now);
   }

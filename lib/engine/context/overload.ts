@@ -23,8 +23,9 @@ export class Overload {
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;
+  private stalledAt = -Infinity;
 
-  /** Records the processing delay of an input or timer. */
+  /** Records the processing delay of an input. */
   waited(ms: number, now: number): void {
     if (ms < OVERLOAD_MS) return;
     // The window recovered only until the delay began.
@@ -37,9 +38,14 @@ export class Overload {
     this.ratio = Math.max(MIN_WINDOW_RATIO, this.ratio * Math.max(WINDOW_CUT, OVERLOAD_MS / ms));
   }
 
-  /** Whether the window is still recovering from an overload. */
+  /** Records a timer's lateness. It leaves the window alone, because less input would not shorten a stall. */
+  woke(lateMs: number, now: number): void {
+    if (lateMs >= OVERLOAD_MS) this.stalledAt = now;
+  }
+
+  /** Whether the node is still recovering from an overload or a stall. */
   isBehind(now: number): boolean {
-    return this.ratio < 1 && this.windowRatio(now) < 1;
+    return now - this.stalledAt < WINDOW_DOUBLING_MS || (this.ratio < 1 && this.windowRatio(now) < 1);
   }
 
   metrics(now: number): Record<string, number> {

@@ -74,6 +74,8 @@ export interface DatagramNetwork {
   resolveSrv?(name: string, signal: AbortSignal): Promise<{ name: string; port: number; priority: number }[]>;
   /** Monotonic milliseconds. */
   now(): number;
+  /** CPU time used so far, in milliseconds. Tells work from a wait for the CPU. Omitted in virtual time. */
+  cpuTime?(): number;
   /** Unix time in milliseconds. Used only for the clock skew limit and the initial incarnation. */
   wallClock(): number;
   /** Calls back once at monotonic time `at` or soon after. Returns a function that cancels. */

@@ -20,6 +20,9 @@ const lookupQueue = new LookupQueue(
   directLookup,
 );
 
+/** Older releases of Node.js measure only the whole process, which includes the compiler's threads. */
+const cpuUsage = (process as { threadCpuUsage?: typeof process.cpuUsage }).threadCpuUsage ?? process.cpuUsage;
+
 /** UDP sockets, names, clocks and randomness of the operating system. */
 export const udpNetwork: DatagramNetwork = {
   bind,
@@ -29,6 +32,10 @@ export const udpNetwork: DatagramNetwork = {
   },
   resolveSrv: srvLookup,
   now: () => performance.now(),
+  cpuTime() {
+    const { user, system } = cpuUsage();
+    return (user + system) / 1_000;
+  },
   wallClock,
   schedule(at, callback) {
     const now = performance.now();

@@ -4,6 +4,7 @@ import { withSlack } from '../network/timer-slack.js';
 import { DatagramSender } from './datagram-sender.js';
 import { InputWait, MIN_STALL_MS } from './input-wait.js';
 import { mayAnnounceAfterStall } from './stall.js';
+import { WorkTimer } from './work-timer.js';
 
 /** A full socket is looked at again after this long, ms. */
 const SOCKET_RETRY_MS = 1;
@@ -74,8 +75,9 @@ export class EnginePump {
   private isTurnDue = false;
   /** When the first input of this turn came. */
   private turnBegunAt = 0;
-  /** Start of the current busy period; Infinity when idle. */
-  private busySince = Infinity;
+  /** Time the current busy period, and the reading of the socket before a timeout. */
+  private readonly busyPeriod: WorkTimer;
+  private readonly catchUpPeriod: WorkTimer;
   /** Turns that a late timer may still wait, and datagrams of the turn before; 0 turns when none waits. */
   private catchUpTurns = 0;
   private arrivals = 0;
@@ -112,14 +114,16 @@ export class EnginePump {
    */
   constructor(
     private readonly engine: GwyhEngine,
-    private readonly network: Pick<DatagramNetwork, 'now' | 'schedule' | 'endOfTurn' | 'afterReactions'>,
+    private readonly network: Pick<DatagramNetwork, 'now' | 'cpuTime' | 'schedule' | 'endOfTurn' | 'afterReactions'>,
     socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload'>,
     private readonly onEvent: (event: EngineEvent) => void,
     private readonly onTurn: () => void = () => undefined,
     private readonly beforeSend: () => void = () => undefined,
   ) {
     this.sender = new DatagramSender(engine, socket);
-    this.inputWait = new InputWait(callback => network.endOfTurn(callback));
+    this.inputWait = new InputWait(engine.now, callback => network.endOfTurn(callback));
+    this.busyPeriod = new WorkTimer(() => network.cpuTime?.());
+    this.catchUpPeriod = new WorkTimer(() => network.cpuTime?.());
   }
 
   receive(from: Endpoint, datagram: Uint8Array): void {
@@ -129,7 +133,7 @@ export class EnginePump {
     this.inputWait.recordDelay(now - this.timerExpectedAt, now);
     const waitedMs = this.inputWait.recordRead(now);
     if (!this.isTurnDue) this.turnBegunAt = now;
-    if (this.busySince === Infinity) this.busySince = now;
+    if (!this.busyPeriod.isRunning) this.busyPeriod.start(now, this.inputWait.hasStalledRecently(now));
     const isBusy = now - this.turnBegunAt >= TURN_MS || this.engine.waitingEvents >= MAX_EVENTS;
     const isHeld = isBusy || this.backlog.length > 0;
     if (isHeld) this.hold(from, datagram, now - waitedMs);
@@ -327,7 +331,7 @@ export class EnginePump {
 
   /** Ends a dispatch. The handlers' promise callbacks count as busy time. */
   private endDispatch(events: number): void {
-    if (this.busySince === Infinity) return;
+    if (!this.busyPeriod.isRunning) return;
     const { network } = this;
     if (events === 1 && this.drainedAt - this.followedUpAt < FOLLOW_UP_MS) return this.rest();
     if (events === 0 || network.afterReactions === undefined) return this.restAfterNoting();
@@ -342,15 +346,15 @@ export class EnginePump {
 
   /** Ends the busy period unless work remains. */
   private rest(): void {
-    if (this.backlog.length === 0 && this.engine.waitingEvents === 0) this.busySince = Infinity;
+    if (this.backlog.length === 0 && this.engine.waitingEvents === 0) this.busyPeriod.stop();
   }
 
-  /** Reports the busy period, an upper bound of input delay, for overload detection. */
+  /** Reports the busy period: its work for overload detection, and its length as a possible stall. */
   private noteWait(): void {
-    if (this.isStopped || this.busySince === Infinity) return;
+    if (this.isStopped || !this.busyPeriod.isRunning) return;
     const now = this.network.now();
-    this.engine.waited(now, now - this.busySince);
-    this.inputWait.recordDelay(now - this.busySince, now);
+    this.engine.waited(now, this.busyPeriod.workMs(now));
+    this.inputWait.recordDelay(now - this.busyPeriod.startedAt, now);
   }
 
   private wakeAt(at: number): void {
@@ -371,6 +375,7 @@ export class EnginePump {
     this.timerAt = Infinity;
     this.timerExpectedAt = Infinity;
     if (!this.inputWait.hasStalledRecently(now)) return this.timeout();
+    this.catchUpPeriod.start(now, true);
     this.catchUpUntil = now + this.lateMs;
     this.catchUpTurns = CATCH_UP_TURNS;
     this.arrivals = 0;
@@ -382,12 +387,14 @@ export class EnginePump {
 
   private readonly catchUp = (): void => {
     if (this.isStopped) return;
+    const now = this.network.now();
     const isUnread = this.arrivals > 0 || this.backlog.length > 0;
-    if (isUnread && --this.catchUpTurns > 0 && this.network.now() < this.catchUpUntil) {
+    if (isUnread && --this.catchUpTurns > 0 && now < this.catchUpUntil) {
       this.arrivals = 0;
       return this.network.endOfTurn(this.catchUp);
     }
     this.catchUpTurns = 0;
+    this.engine.waited(now, this.catchUpPeriod.workMs(now));
     this.timeout();
   };
 

@@ -21,6 +21,14 @@ describe('a node that keeps up', () => {
   });
 });
 
+describe('a node whose timer is late', () => {
+  it('keeps its full window, but is behind for a while', () => {
+    overload.woke(10 * OVERLOAD_MS, 1_000);
+    expect([overload.windowRatio(1_000), overload.isBehind(1_000)]).toEqual([1, true]);
+    expect(overload.isBehind(1_000 + WINDOW_DOUBLING_MS)).toBe(false);
+  });
+});
+
 describe('an overloaded node', () => {
   it('cuts its window in proportion to the delay', () => {
     overload.waited(OVERLOAD_MS * 1.25, 1_000);

@@ -15,6 +15,7 @@ import {
   SMALL_BYTES,
   TURN_MS,
 } from '../../../../lib/runtime/pump/engine-pump.js';
+import { READS_PER_TURN, STALL_MEMORY_MS } from '../../../../lib/runtime/pump/input-wait.js';
 import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
 import { VirtualNetwork } from '../../../../lib/testing/virtual-network.js';
 
@@ -420,6 +421,127 @@ describe('a timer that is late, since the process stalled', () => {
   it('does not wait when timer slack explains its lateness', () => {
     stoodStillFor(6, 1_000);
     expect([engine.timeouts, heardBefore]).toEqual([[106], 0]);
+  });
+});
+
+function setTimer(at: number): void {
+  engine.due = at;
+  pump.drain();
+}
+
+describe('a process that stalls', () => {
+  let now: number;
+  let cpuMs: number;
+  let turns: (() => void)[];
+  let wake: () => void;
+
+  beforeEach(() => {
+    now = 0;
+    cpuMs = 0;
+    turns = [];
+    const clock = {
+      now: () => now,
+      cpuTime: () => cpuMs,
+      endOfTurn: (turn: () => void) => void turns.push(turn),
+      schedule: (_at: number, callback: () => void) => {
+        wake = callback;
+        return () => undefined;
+      },
+    };
+    pump = new EnginePump(engine as unknown as GwyhEngine, clock, socket, event => onEvent(event));
+  });
+
+  function endTurns(): void {
+    while (turns.length > 0) turns.shift()!();
+  }
+
+  /** Reads datagrams in one turn. Returns how long the last may have waited. */
+  function readAt(at: number, count = 1): number {
+    now = at;
+    for (let i = 0; i < count; i++) pump.receive(SOMEWHERE, new Uint8Array(1));
+    endTurns();
+    return engine.inputWaits.at(-1)!;
+  }
+
+  /** A timer fires 50 ms late, at 60 ms. */
+  function stall(): void {
+    setTimer(10);
+    now = 60;
+    wake();
+    endTurns();
+  }
+
+  it('reports no wait and schedules no extra turn before the first stall', () => {
+    setTimer(1_000);
+    now = 500;
+    pump.receive(SOMEWHERE, new Uint8Array(1));
+    expect([engine.inputWaits, turns.length]).toEqual([[0], 1]);
+  });
+
+  it('notices the stall from an overdue timer that has not fired yet', () => {
+    readAt(5);
+    setTimer(10);
+    expect(readAt(70)).toBe(65);
+  });
+
+  it('presumes that datagrams waited since the socket was last empty', () => {
+    stall();
+    expect([readAt(60), readAt(150, 3), readAt(152)]).toEqual([60, 90, 2]);
+  });
+
+  it('does not take the socket for empty after a full read', () => {
+    stall();
+    expect([readAt(100, READS_PER_TURN), readAt(101), readAt(102)]).toEqual([100, 101, 1]);
+  });
+
+  it('adds the time in the backlog', () => {
+    pump.receive(SOMEWHERE, new Uint8Array(1));
+    now = TURN_MS;
+    pump.receive(SOMEWHERE, new Uint8Array(1));
+    now += 3;
+    endTurns();
+    expect(engine.inputWaits).toEqual([0, 3]);
+  });
+
+  it('reports no wait once the stalls have ended', () => {
+    stall();
+    expect([readAt(STALL_MEMORY_MS), readAt(STALL_MEMORY_MS + 60)]).toEqual([STALL_MEMORY_MS, 0]);
+  });
+
+  it.each([
+    [1, 1, []],
+    [30, 0, []],
+    [30, 1, [30]],
+  ])('after a send of %i ms and %i datagrams reports late sends at %j', (ms, count, expected) => {
+    engine.transmits.push(...datagrams(count));
+    now = ms;
+    pump.drain();
+    expect(engine.lateSends).toEqual(expected);
+  });
+
+  it.each([
+    ['a wait for the CPU', 80, 10, 10],
+    ['computation', 80, 80, 80],
+    ['synchronous I/O', 500, 0, 50],
+  ])('counts only the work in a busy period with %s', (_what, elapsedMs, usedMs, workMs) => {
+    stall();
+    engine.events.push(READY);
+    onEvent = () => {
+      now += elapsedMs;
+      cpuMs += usedMs;
+    };
+    readAt(100);
+    expect(engine.waits.at(-1)).toBe(workMs);
+  });
+
+  it('counts the work before a late timeout, but not the stall', () => {
+    setTimer(10);
+    now = 1_000;
+    wake();
+    now += 40;
+    cpuMs += 30;
+    endTurns();
+    expect(engine.waits).toEqual([30]);
   });
 });
 
