@@ -32,6 +32,18 @@ describe('the frames of a datagram', () => {
     expect(drops(second, 'malformed')).toBe(0);
   });
 
+  it.each([
+    [Frame.report, [1, 2, 3, 4, 5]],
+    [Frame.heartbeatReply, [1, 0, 3]],
+  ])('of type %i may lack a waiting time, or have elements after it', (type, fixed) => {
+    const { cluster, first, second } = startPair();
+    [[], [500], [500, 'later', [1]]].forEach((optional, i) => {
+      sendRaw(first, second, Uint8Array.of(...pack([type, ...fixed, ...optional]), ...broadcast(first, i + 1)));
+    });
+    cluster.advance(10);
+    expect([second.arrivals.length, drops(second, 'malformed')]).toEqual([3, 0]);
+  });
+
   it('count up to the first that is malformed; the rest is dropped', () => {
     const { cluster, first, second } = startPair();
     sendRaw(first, second, Uint8Array.of(...broadcast(first, 1), 0xc1, ...broadcast(first, 2)));

@@ -95,6 +95,67 @@ it('a report is asked for often enough that a link goes on soon after a cut, how
   expect(longest).toBeLessThan(500);
 });
 
+describe('a delay of 60 ms', () => {
+  const NONE = { lateMs: 0, peerWaitMs: 0, ownWaitMs: 0, lost: 0 };
+
+  /** Runs a round without a queue, and then one whose datagrams, or whose report, take 60 ms longer. */
+  function delayedRound(direction: 'outbound' | 'return', { lateMs, peerWaitMs, ownWaitMs, lost }: typeof NONE): void {
+    sendAll(0);
+    report(counter, 40);
+    sendAll(40);
+    flow.path.sentLate(40, 40 + lateMs);
+    const arrivedAt = direction === 'outbound' ? 120 : 60;
+    const delayed = { counter: counter - 1, received: counter - lost, arrivedAt, window: WINDOW, waitedMs: peerWaitMs };
+    flow.onReport(SESSION, delayed, 1, 140, ownWaitMs);
+  }
+
+  it.each([
+    ['nothing explains it', {}, 60, 'drain'],
+    ['the peer stalled', { peerWaitMs: 60 }, 0, 'start'],
+    ['the sender stalled before the datagrams left', { lateMs: 60 }, 0, 'start'],
+    ['both stalled', { lateMs: 25, peerWaitMs: 35 }, 0, 'start'],
+    ['the peer stalled for a part of it', { peerWaitMs: 20 }, 40, 'drain'],
+    ['the sender stalled only before it read the report', { ownWaitMs: 60 }, 60, 'drain'],
+    ['the peer stalled, but datagrams were lost', { peerWaitMs: 60, lost: 2 }, 0, 'drain'],
+  ])('on the way out, when %s', (_when, waits, queueMs, mode) => {
+    delayedRound('outbound', { ...NONE, ...waits });
+    expect([flow.path.queueMs, flow.control.mode]).toEqual([queueMs, mode]);
+  });
+
+  it('before the report is read does not lengthen the round trip of the path', () => {
+    delayedRound('return', { ...NONE, ownWaitMs: 60 });
+    expect(flow.path.netRoundTrip.smoothedMs).toBe(40);
+    expect(flow.path.roundTripMs).toBeGreaterThan(40);
+  });
+
+  it.each([
+    [0, 100],
+    [60, 40],
+  ])('in a heartbeat that may have waited %i ms makes the shortest round trip %i ms', (waitedMs, shortestMs) => {
+    heartbeats.sample(100, 1_000, waitedMs);
+    flow.path.wasQuiet(0);
+    expect(flow.path.shortestRoundTripMs).toBe(shortestMs);
+  });
+});
+
+it.each([
+  ['a stall of the peer', 2_500, true],
+  ['the path', 0, false],
+])('a report timeout that %s caused is undone: %i ms, %s', (_cause, waitedMs, isUndone) => {
+  sendAll(0);
+  flow.shouldRequestReport(30);
+  const { rate } = flow;
+  for (let now = 100; now <= 2_500; now += 100) flow.readyAt(now);
+  expect(flow.rate).toBe(rate / 4);
+  flow.onReport(
+    SESSION,
+    { counter: counter - 1, received: counter, arrivedAt: 2_520, window: WINDOW, waitedMs },
+    1,
+    2_540,
+  );
+  expect([flow.rate >= rate, flow.control.mode === 'start']).toEqual([isUndone, isUndone]);
+});
+
 /** How many small ones go to the same host before a report is asked for. */
 function datagramsUntilAsked(isLast: boolean): number {
   const local = new Flow(false, heartbeats);

@@ -33,6 +33,11 @@ describe('a request for a report', () => {
     expect(framesTo(peer)).toEqual([[Frame.report, peer.current.index, 41, 40, 123_456, BUFFER]]);
   });
 
+  it('is answered with how long it may have waited, if it did', () => {
+    reports.onRequest(peer, peer.current, 0, 100, 12.5);
+    expect(framesTo(peer)[0].slice(4)).toEqual([100_000, BUFFER, 12_500]);
+  });
+
   it('is answered for the session in which it came', () => {
     const session = lab.session(peer.id);
     reports.onRequest(peer, session, 0, 0);
