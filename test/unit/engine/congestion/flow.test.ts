@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { costOf, Flow, INITIAL_WINDOW_BYTES, MIN_BURST_BYTES } from '../../../../lib/engine/congestion/flow.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 
@@ -123,8 +123,9 @@ describe('a delay of 60 ms', () => {
   });
 
   it('before the report is read does not lengthen the round trip of the path', () => {
+    const onRound = vi.spyOn(flow.control, 'onRound');
     delayedRound('return', { ...NONE, ownWaitMs: 60 });
-    expect(flow.path.netRoundTrip.smoothedMs).toBe(40);
+    expect(onRound.mock.lastCall![0].roundTripMs).toBe(40);
     expect(flow.path.roundTripMs).toBeGreaterThan(40);
   });
 
@@ -139,9 +140,9 @@ describe('a delay of 60 ms', () => {
 });
 
 it.each([
-  ['a stall of the peer', 2_500, true],
-  ['the path', 0, false],
-])('a report timeout that %s caused is undone: %i ms, %s', (_cause, waitedMs, isUndone) => {
+  ['is undone if a stall of the peer caused it', 2_500, true],
+  ['stands if the path caused it', 0, false],
+])('a report timeout %s', (_title, waitedMs, isUndone) => {
   sendAll(0);
   flow.shouldRequestReport(30);
   const { rate } = flow;
@@ -154,6 +155,23 @@ it.each([
     2_540,
   );
   expect([flow.rate >= rate, flow.control.mode === 'start']).toEqual([isUndone, isUndone]);
+});
+
+it.each([
+  [0, true],
+  [5, true],
+  [40, false],
+])('a round whose last request may have waited %i ms gives a rate sample: %s', (waitedMs, isRateSample) => {
+  const onRound = vi.spyOn(flow.control, 'onRound');
+  const counters: number[] = [];
+  for (let now = 0; now <= 130; now++) {
+    sendAll(now);
+    counters.push(counter - 1);
+    if (now % 41 > 0 || now === 0) continue;
+    const of = counters[now - 40];
+    flow.onReport(SESSION, { counter: of, received: of + 1, arrivedAt: now - 20, window: WINDOW, waitedMs }, 1, now);
+  }
+  expect(onRound.mock.lastCall![0].isRateSample).toBe(isRateSample);
 });
 
 /** How many small ones go to the same host before a report is asked for. */

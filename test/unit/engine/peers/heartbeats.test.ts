@@ -158,6 +158,20 @@ describe('a heartbeat', () => {
     expect(measured).toEqual([80]);
   });
 
+  it('also measures the round trip without the waits of both ends', () => {
+    const peer = lab.meet(1, { isSubscriber: true });
+    heartbeats.ping(peer, 0);
+    const { reader, length } = frameReader([Frame.heartbeatReply, peer.heartbeat.unanswered.latest, 0, 1, 50_000]);
+    heartbeats.onReply(peer, reader, length, peer.current, ++counter, 80, 20);
+    expect([peer.roundTrip.lastMs, peer.roundTrip.lastNetMs]).toEqual([80, 10]);
+  });
+
+  it('is answered with how long it may have waited', () => {
+    const peer = lab.meet(1);
+    heartbeats.onHeartbeat(peer, frameReader([Frame.heartbeat, 77, 0, 1]).reader, peer.current, ++counter, 80, 50);
+    expect(framesTo(peer).find(([type]) => type === Frame.heartbeatReply)![4]).toBe(50_000);
+  });
+
   it('is answered by the answer to any repetition of it, which measures the round trip of that one', () => {
     const peer = lab.meet(1, { isSubscriber: true });
     peer.roles.isFeed = true;
