@@ -13,10 +13,6 @@ export const MIN_WINDOW_RATIO = 1 / 16;
 /** Doubling time of the window after an overload, ms. Faster recovery causes the next overload. */
 export const WINDOW_DOUBLING_MS = 500;
 
-/** A timer that is this late shows that the node waits for the CPU. That is remembered for the second time, ms. */
-export const STALL_MS = 10;
-const STALL_MEMORY_MS = 1_000;
-
 /**
  * Shrinks the receive window while the node is overloaded. Data then waits in the senders' bounded priority queues
  * instead of in the local socket, ahead of heartbeats.
@@ -29,15 +25,7 @@ export class Overload {
   private cutAt = -Infinity;
   private stalledAt = -Infinity;
 
-  recordTimer(lateMs: number, now: number): void {
-    if (lateMs >= STALL_MS) this.stalledAt = now;
-  }
-
-  hasStalled(now: number): boolean {
-    return now - this.stalledAt < STALL_MEMORY_MS;
-  }
-
-  /** Records the processing delay of an input or timer. */
+  /** Records the processing delay of an input. */
   waited(ms: number, now: number): void {
     if (ms < OVERLOAD_MS) return;
     // The window recovered only until the delay began.
@@ -50,9 +38,14 @@ export class Overload {
     this.ratio = Math.max(MIN_WINDOW_RATIO, this.ratio * Math.max(WINDOW_CUT, OVERLOAD_MS / ms));
   }
 
-  /** Whether the window is still recovering from an overload. */
+  /** Records a timer's lateness. It leaves the window alone, because less input would not shorten a stall. */
+  woke(lateMs: number, now: number): void {
+    if (lateMs >= OVERLOAD_MS) this.stalledAt = now;
+  }
+
+  /** Whether the node is still recovering from an overload or a stall. */
   isBehind(now: number): boolean {
-    return this.ratio < 1 && this.windowRatio(now) < 1;
+    return now - this.stalledAt < WINDOW_DOUBLING_MS || (this.ratio < 1 && this.windowRatio(now) < 1);
   }
 
   metrics(now: number): Record<string, number> {

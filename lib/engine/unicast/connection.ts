@@ -67,6 +67,9 @@ const KEEP_BUFFERS_MS = 1_000;
 
 const DIAL_RETRY_MS = 250;
 
+/** A link counts as paced for this long after it has last held data back, ms. */
+const PACED_MS = 2_000;
+
 /** The stream data in a frame that fits any path. */
 const BASE_FRAME_BYTES = MAX_FRAME_BYTES - UNICAST_OVERHEAD - RELAY_OVERHEAD;
 
@@ -360,9 +363,9 @@ export class Connection {
     const { route } = this;
     const heartbeats = peer?.roundTrip;
     route.reportsCut = true;
-    if (heartbeats !== undefined && heartbeats.lastAt > route.directDelay.sampledAt) {
+    if (route.directDelay.usualMs === undefined && heartbeats?.smoothedMs !== undefined) {
       // The lower of the two, because the last heartbeat may have waited for a pause.
-      route.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs!), heartbeats.lastAt);
+      route.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs), heartbeats.lastAt);
     }
     this.speculation.planShortcut(now);
     return route.delay.requestSample(now);
@@ -390,8 +393,15 @@ export class Connection {
   /** A frame that only a relay has overtaken may still be on its way. */
   private readonly recordOvertaken = (number: number, now: number): void => {
     if (number < this.directNumber && number > this.skippedNumber) this.lateAcks.recordLoss(now);
-    if (this.lateAcks.isCongested(now)) this.outgoing?.slowDown(number);
+    this.slowDownIfCongested(number, now);
   };
+
+  private slowDownIfCongested(lostNumber: number, now: number): void {
+    if (!this.lateAcks.isCongested(now)) return;
+    // A stream that its link has had to pace is not light. The link's controller copes better with random loss.
+    const limitedAt = (this.route.relay ?? this.peers.get(this.id))?.flow.limitedAt ?? -Infinity;
+    if (now - limitedAt >= PACED_MS) this.outgoing?.slowDown(lostNumber);
+  }
 
   /** Prepares for another message. */
   private openStream(now: number, isPatient: boolean): SendStream {
@@ -570,7 +580,7 @@ export class Connection {
     this.overdueSince = silentSince;
     speculation.planAfterTimeout(this.lossProbes, now - silentSince, stream.acked < this.urgentUntil, now);
     if (isHeld && !speculation.isSearching) return;
-    if (this.lateAcks.isCongested(now)) stream.slowDown(stream.lastNumber);
+    this.slowDownIfCongested(stream.lastNumber, now);
     stream.probe();
     if (isHeld) this.sendAround(stream, now);
   }

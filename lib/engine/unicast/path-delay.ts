@@ -17,7 +17,7 @@ export class PathDelay {
   /** The round trip without queues and pauses. Undefined before the first sample. */
   usualMs: number | undefined;
   lastMs = 0;
-  sampledAt = -Infinity;
+  private sampledAt = -Infinity;
   private readonly minimum = new WindowedMinimum(NEARNESS_WINDOW_MS);
   /** Consecutive samples that agree on a longer round trip. */
   private increase: { readonly ms: number; samples: number; at: number } | undefined;

@@ -18,6 +18,9 @@ export const DIAL_MS = 1_000;
 /** A search for a member that does not answer takes this many links. */
 const FEW_LINKS = 2;
 
+/** A relayed copy is sent twice, and so paid for twice. */
+const RELAY_HOPS = 2;
+
 /**
  * Why a frame is also sent through other members:
  *
@@ -94,9 +97,11 @@ export class RelaySearch {
     const inZone = links.filter(link => link.isRemote && this.relays.isInZoneOf(link, this.id));
     const others = links.filter(link => !inZone.includes(link));
     for (const link of [...inZone, ...others].slice(0, FEW_LINKS)) {
-      // The link has about as many links as this node.
-      if (!this.budget.pay(data.bytes.length, 1 + links.length, 'optional', now)) return;
-      const confined = isConfined || inZone.includes(link) ? RelayFlag.confined : 0;
+      const isInZone = inZone.includes(link);
+      // The link is presumed to have as many links as this node, and as many in its own zone.
+      const fanOut = isInZone ? links.filter(each => !each.isRemote).length : links.length;
+      if (!this.budget.pay(data.bytes.length, 1 + fanOut, 'optional', now)) return;
+      const confined = isConfined || isInZone ? RelayFlag.confined : 0;
       this.relays.sendData(link, this.id, RelayFlag.spread | confined, data);
     }
   }
@@ -109,7 +114,7 @@ export class RelaySearch {
     for (const [index, link] of links.slice(0, FEW_LINKS).entries()) {
       // An empty budget must not keep a cut path from its relay. One copy a second is less than the retransmissions.
       const isFree = index === 0 && silentMs >= DIAL_MS;
-      if (isFree || this.budget.pay(data.bytes.length, 1, 'urgent', now))
+      if (isFree || this.budget.pay(data.bytes.length, RELAY_HOPS, 'urgent', now))
         this.relays.sendData(link, this.id, RelayFlag.dial, data);
     }
     // Behind a NAT, only a link that has a session already can reach the member.
@@ -120,7 +125,7 @@ export class RelaySearch {
     const shortcuts = findShortcuts(links, roundTripMs);
     this.shortcutAt = now;
     // A search that the budget refuses stays due.
-    if (!this.budget.canPay(data.bytes.length, Math.min(FEW_LINKS, shortcuts.length), 'optional', now)) {
+    if (!this.budget.canPay(data.bytes.length, RELAY_HOPS * Math.min(FEW_LINKS, shortcuts.length), 'optional', now)) {
       this.shortcutMs = 0;
       return;
     }
@@ -132,7 +137,7 @@ export class RelaySearch {
 
   private copy(data: UnicastData, links: Peer[], flags: number, urgency: Urgency, now: number): void {
     for (const link of links) {
-      if (this.budget.pay(data.bytes.length, 1, urgency, now)) this.relays.sendData(link, this.id, flags, data);
+      if (this.budget.pay(data.bytes.length, RELAY_HOPS, urgency, now)) this.relays.sendData(link, this.id, flags, data);
     }
   }
 
@@ -148,7 +153,7 @@ export class RelaySearch {
 function findShortcuts(links: Peer[], roundTripMs: number): Peer[] {
   const nearer = links.filter(link => isSlower(roundTripMs, link.roundTrip.minimumMs));
   if (nearer.length === links.length) return nearer;
-  // Other links are as far, so distance is the likely cause. It is the same for all links on this LAN, and one will do.
-  const local = nearer.filter(link => link.roundTrip.minimumMs <= NEAR_MS);
+  // Other links are as far, so distance is the likely cause. It is the same for all nearby links, and one will do.
+  const local = nearer.filter(link => link.roundTrip.minimumMs <= Math.max(NEAR_MS, roundTripMs / 4));
   return nearer.slice(Math.max(0, local.length - 1));
 }

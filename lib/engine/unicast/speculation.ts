@@ -132,7 +132,7 @@ export class Speculation {
 
   /** Whether frames are waiting somewhere, in a queue or for the CPU. Copies would wait behind them. */
   isUnderPressure(now: number): boolean {
-    return this.lateAcks.isCongested(now) || this.context.overload.hasStalled(now) || this.route.delay.isRising;
+    return this.lateAcks.isCongested(now) || this.context.overload.isBehind(now) || this.route.delay.isRising;
   }
 
   private isRaced({ isPrompt }: UnicastData, now: number): boolean {

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { costOf, Flow, INITIAL_WINDOW_BYTES, MIN_BURST_BYTES } from '../../../../lib/engine/congestion/flow.js';
 import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
 
@@ -93,6 +93,85 @@ it('a report is asked for often enough that a link goes on soon after a cut, how
   }
   expect(longest).toBeGreaterThan(100);
   expect(longest).toBeLessThan(500);
+});
+
+describe('a delay of 60 ms', () => {
+  const NONE = { lateMs: 0, peerWaitMs: 0, ownWaitMs: 0, lost: 0 };
+
+  /** Runs a round without a queue, and then one whose datagrams, or whose report, take 60 ms longer. */
+  function delayedRound(direction: 'outbound' | 'return', { lateMs, peerWaitMs, ownWaitMs, lost }: typeof NONE): void {
+    sendAll(0);
+    report(counter, 40);
+    sendAll(40);
+    flow.path.sentLate(40, 40 + lateMs);
+    const arrivedAt = direction === 'outbound' ? 120 : 60;
+    const delayed = { counter: counter - 1, received: counter - lost, arrivedAt, window: WINDOW, waitedMs: peerWaitMs };
+    flow.onReport(SESSION, delayed, 1, 140, ownWaitMs);
+  }
+
+  it.each([
+    ['nothing explains it', {}, 60, 'drain'],
+    ['the peer stalled', { peerWaitMs: 60 }, 0, 'start'],
+    ['the sender stalled before the datagrams left', { lateMs: 60 }, 0, 'start'],
+    ['both stalled', { lateMs: 25, peerWaitMs: 35 }, 0, 'start'],
+    ['the peer stalled for a part of it', { peerWaitMs: 20 }, 40, 'drain'],
+    ['the sender stalled only before it read the report', { ownWaitMs: 60 }, 60, 'drain'],
+    ['the peer stalled, but datagrams were lost', { peerWaitMs: 60, lost: 2 }, 0, 'drain'],
+  ])('on the way out, when %s', (_when, waits, queueMs, mode) => {
+    delayedRound('outbound', { ...NONE, ...waits });
+    expect([flow.path.queueMs, flow.control.mode]).toEqual([queueMs, mode]);
+  });
+
+  it('before the report is read does not lengthen the round trip of the path', () => {
+    const onRound = vi.spyOn(flow.control, 'onRound');
+    delayedRound('return', { ...NONE, ownWaitMs: 60 });
+    expect(onRound.mock.lastCall![0].roundTripMs).toBe(40);
+    expect(flow.path.roundTripMs).toBeGreaterThan(40);
+  });
+
+  it.each([
+    [0, 100],
+    [60, 40],
+  ])('in a heartbeat that may have waited %i ms makes the shortest round trip %i ms', (waitedMs, shortestMs) => {
+    heartbeats.sample(100, 1_000, waitedMs);
+    flow.path.wasQuiet(0);
+    expect(flow.path.shortestRoundTripMs).toBe(shortestMs);
+  });
+});
+
+it.each([
+  ['is undone if a stall of the peer caused it', 2_500, true],
+  ['stands if the path caused it', 0, false],
+])('a report timeout %s', (_title, waitedMs, isUndone) => {
+  sendAll(0);
+  flow.shouldRequestReport(30);
+  const { rate } = flow;
+  for (let now = 100; now <= 2_500; now += 100) flow.readyAt(now);
+  expect(flow.rate).toBe(rate / 4);
+  flow.onReport(
+    SESSION,
+    { counter: counter - 1, received: counter, arrivedAt: 2_520, window: WINDOW, waitedMs },
+    1,
+    2_540,
+  );
+  expect([flow.rate >= rate, flow.control.mode === 'start']).toEqual([isUndone, isUndone]);
+});
+
+it.each([
+  [0, true],
+  [5, true],
+  [40, false],
+])('a round whose last request may have waited %i ms gives a rate sample: %s', (waitedMs, isRateSample) => {
+  const onRound = vi.spyOn(flow.control, 'onRound');
+  const counters: number[] = [];
+  for (let now = 0; now <= 130; now++) {
+    sendAll(now);
+    counters.push(counter - 1);
+    if (now % 41 > 0 || now === 0) continue;
+    const of = counters[now - 40];
+    flow.onReport(SESSION, { counter: of, received: of + 1, arrivedAt: now - 20, window: WINDOW, waitedMs }, 1, now);
+  }
+  expect(onRound.mock.lastCall![0].isRateSample).toBe(isRateSample);
 });
 
 /** How many small ones go to the same host before a report is asked for. */
