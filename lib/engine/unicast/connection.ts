@@ -344,8 +344,10 @@ export class Connection {
   /** Whether the next message gets a prompt ack and tail loss probes. */
   private isUrgent(content: UnicastMessage['content'], now: number): boolean {
     if (this.speculation.isUnderPressure(now)) return false;
-    if (content === 'urgentEvent') return true;
     const isLossy = this.lateAcks.hasRandomLoss(now);
+    // Prompt acks double the packets, and are wasted while no copy could follow.
+    if (!isLossy && !this.host.budget.canPay(0, 1, 'optional', now)) return false;
+    if (content === 'urgentEvent') return true;
     if (content !== 'event') return isLossy && this.queuedBytes === 0 && now - this.busySince >= SPARSE_MS;
     const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS;
     return isLossy || now - this.eventAt > loneMs;

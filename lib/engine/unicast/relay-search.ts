@@ -8,8 +8,10 @@ import type { SpeculationBudget, Urgency } from './speculation-budget.js';
 /** Up to this round trip, a handshake or a retransmission is about as quick as a relay, ms. */
 export const NEAR_MS = 1.5;
 
-/** A quicker path is sought above this round trip, and again after the second time, ms. */
-const FAR_MS = 5;
+/** Above this round trip, a path is worth copies that only save time, ms. */
+export const FAR_MS = 10;
+
+/** The search for a quicker path is repeated at this interval, ms. */
 const SHORTCUT_INTERVAL_MS = 600_000;
 
 /** The time between a search in which links dial the member, and the next one, which can use their sessions, ms. */
@@ -137,7 +139,8 @@ export class RelaySearch {
 
   private copy(data: UnicastData, links: Peer[], flags: number, urgency: Urgency, now: number): void {
     for (const link of links) {
-      if (this.budget.pay(data.bytes.length, RELAY_HOPS, urgency, now)) this.relays.sendData(link, this.id, flags, data);
+      if (this.budget.pay(data.bytes.length, RELAY_HOPS, urgency, now))
+        this.relays.sendData(link, this.id, flags, data);
     }
   }
 

@@ -15,16 +15,22 @@ export const UNICAST_WINDOW_CHUNKS = 1_024;
  */
 const MAX_JUMP_MS = 250;
 
-/** A transmitted range of the stream. */
-interface Chunk {
-  readonly start: number;
-  end: number;
+/** One sending of a chunk. */
+interface Transmission {
   number: number;
   sentAt: number;
   /** Its ack may have been held back, and so says nothing about the round trip. */
   isPatient: boolean;
   isPrompt: boolean;
+}
+
+/** A transmitted range of the stream, with its last transmission. */
+interface Chunk extends Transmission {
+  readonly start: number;
+  end: number;
   state: 'in_flight' | 'lost' | 'received';
+  /** Kept after a retransmission. If that came too early, only the first ack shows that the round trip has grown. */
+  first: Transmission | undefined;
 }
 
 /** The bytes for one member until it acknowledges them. Detects loss by time, like RACK (RFC 8985). */
@@ -124,8 +130,12 @@ export class SendStream {
   measure({ number, ranges, hasLost }: UnicastAck, isRelayed: boolean, now: number): number | undefined {
     const isImmediate = isRelayed || hasLost || ranges.length > 0;
     if (number <= this.ackedNumber || (!isImmediate && this.acked >= this.promptUntil)) return undefined;
-    const chunk = this.chunks.find(each => each.number === number);
-    return chunk !== undefined && (isImmediate || chunk.isPrompt) ? now - chunk.sentAt : undefined;
+    for (const chunk of this.chunks) {
+      const transmission = transmissionOf(chunk, number);
+      if (transmission !== undefined)
+        return isImmediate || transmission.isPrompt ? now - transmission.sentAt : undefined;
+    }
+    return undefined;
   }
 
   /**
@@ -142,7 +152,8 @@ export class SendStream {
       if (chunk.end > reportedEnd) break;
       while (range < ranges.length && ranges[range + 1]! < chunk.end) range += 2;
       if (chunk.state === 'received' || (chunk.end > offset && chunk.start < ranges[range]!)) continue;
-      if (chunk.number === number && !chunk.isPatient) this.sample(now - chunk.sentAt, linkMs);
+      const transmission = transmissionOf(chunk, number);
+      if (transmission?.isPatient === false) this.sample(now - transmission.sentAt, linkMs);
       this.setState(chunk, 'received');
       this.window.acknowledge();
       isProgress = true;
@@ -207,6 +218,7 @@ export class SendStream {
       isPatient: false,
       isPrompt: false,
       state: 'in_flight',
+      first: undefined,
     };
     this.chunks.push(chunk);
     this.counts.in_flight++;
@@ -216,6 +228,8 @@ export class SendStream {
   private takeLost(maxBytes: number): Chunk {
     const index = this.chunks.findIndex(({ state }) => state === 'lost');
     const chunk = this.chunks[index]!;
+    const { number, sentAt, isPatient, isPrompt } = chunk;
+    chunk.first ??= { number, sentAt, isPatient, isPrompt };
     // The path MTU may have dropped since the first transmission.
     if (chunk.end - chunk.start > maxBytes) {
       this.chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });
@@ -223,7 +237,11 @@ export class SendStream {
       chunk.end = chunk.start + maxBytes;
     }
     // Small neighbours share a retransmission.
-    for (let next = this.chunks[index + 1]; next?.state === 'lost' && next.end - chunk.start <= maxBytes; next = this.chunks[index + 1]) {
+    for (
+      let next = this.chunks[index + 1];
+      next?.state === 'lost' && next.end - chunk.start <= maxBytes;
+      next = this.chunks[index + 1]
+    ) {
       chunk.end = next.end;
       this.chunks.splice(index + 1, 1);
       this.counts.lost--;
@@ -251,4 +269,9 @@ export class SendStream {
     this.buffer.set(buffer.subarray(this.acked - bufferOffset, this.end - bufferOffset));
     this.bufferOffset = this.acked;
   }
+}
+
+function transmissionOf(chunk: Chunk, number: number): Transmission | undefined {
+  if (chunk.number === number) return chunk;
+  return chunk.first?.number === number ? chunk.first : undefined;
 }

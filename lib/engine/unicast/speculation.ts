@@ -5,16 +5,13 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { UnicastData } from '../wire/unicast-frames.js';
 import type { EarlyData } from './early-data.js';
 import type { LateAcks } from './late-acks.js';
-import { DIAL_MS, NEAR_MS, type Occasion, RelaySearch } from './relay-search.js';
+import { DIAL_MS, FAR_MS, NEAR_MS, type Occasion, RelaySearch } from './relay-search.js';
 import type { Relays } from './relays.js';
 import type { Route } from './route.js';
 import type { SpeculationBudget } from './speculation-budget.js';
 
 /** After a random loss, prompt frames are raced for this long, ms. */
 const RACE_MS = 8_000;
-
-/** Up to this round trip, a cold event waits for the handshake unless it can go as early data, ms. */
-const COLD_MS = 10;
 
 /** Some NATs forget a flow after 20 s. */
 const IDLE_MS = 15_000;
@@ -58,7 +55,7 @@ export class Speculation {
   /** Call before an event that fits one frame. */
   planCold(now: number): void {
     const peer = this.peers.get(this.id);
-    if (peer?.isLink || this.route.relay !== undefined || this.route.roundTripMs <= COLD_MS) return;
+    if (peer?.isLink || this.route.relay !== undefined || this.route.roundTripMs <= FAR_MS) return;
     if (peer?.isSessionCertain(now)) {
       const idleMs = now - peer.lastReceivedAt;
       if (idleMs <= this.safeIdleMs || this.testedIdleMs > 0) return;
