@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 import { labNode, startLab } from '../../support/nodes/request-lab.js';
 
@@ -56,6 +57,7 @@ it.each([
 });
 
 it('requestAll() asks no more members once a result has aborted it', async () => {
+  disableRelays();
   const { cluster, network, caller, servers, send, cut } = await startLab(4);
   const [first] = caller.node.members();
   cut(servers.find(({ node }) => node.id === first.id));

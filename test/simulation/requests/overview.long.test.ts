@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { ClusterMonitor } from '../../../lib/dashboard/cluster-monitor.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
 import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
@@ -53,9 +54,12 @@ it.each([
   ['is killed', 'down', ({ victim }) => victim.kill()],
   ['is frozen', 'down', ({ victim }) => victim.freeze(60_000)],
   [
-    'is cut off from its caller',
+    'is cut off from its caller without a relay',
     'unreachable',
-    ({ network, victim, gateway }) => network.block(gateway.node.address, victim.node.address),
+    ({ network, victim, gateway }) => {
+      disableRelays();
+      network.block(gateway.node.address, victim.node.address);
+    },
   ],
   [
     'has a slow path',

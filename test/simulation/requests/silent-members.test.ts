@@ -9,6 +9,7 @@ const stateOf = (caller, { node }) => caller.node.members().find(({ id }) => id 
 
 describe('a silent member', () => {
   it('gets no more requests after a few round trips, and is probed instead', async () => {
+    disableRelays();
     const { network, servers, openLoop, cut } = await startLab(3);
     openLoop(100, 500);
     cut(servers[0]);
@@ -56,7 +57,8 @@ describe('a cut path', () => {
   it.each([
     ['with a session', 4, 5_000],
     ['without a session', 12, 12_000],
-  ])('is logged once, and requestAll() names the member (%s)', async (title, size, limitMs) => {
+  ])('is logged once, and requestAll() names the member if there is no relay (%s)', async (title, size, limitMs) => {
+    disableRelays();
     const { cluster, network, caller, servers, cut } = await startLab(size);
     if (title === 'without a session') network.advance(90_000);
     const linked = new Set(caller.node.links().map(({ id }) => id));
