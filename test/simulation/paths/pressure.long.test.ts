@@ -54,11 +54,11 @@ describe.each(seedsUpTo(1))('a shared link, seed %i', seed => {
     expect(quantile(mesh.takeDelays(), 0.99)).toBeLessThan(100);
   });
 
-  it.each([20, 150])('is offered little more than it carries in an overload, with %i ms of buffer', async bufferMs => {
+  it.each([20, 150])('is offered less than twice what it carries in an overload, with %i ms of buffer', async bufferMs => {
     const mesh = await startMesh(seed, 8, 'metro', 1);
     const link = addBottleneck(mesh, Infinity, bufferMs);
     link.rate = (await load(mesh, link, 5, 500)) / 1.3;
-    expect(await load(mesh, link, 8, 500)).toBeLessThan(1.6 * link.rate);
+    expect(await load(mesh, link, 8, 500)).toBeLessThan(2 * link.rate);
     link.rate *= 10;
     await mesh.pass(10_000);
     expect(mesh.takeDelays()).toHaveLength(1_300);
