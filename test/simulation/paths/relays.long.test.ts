@@ -164,7 +164,8 @@ it('early data survives a new key, but not the removal of its own', async () => 
     await mesh.stream(15, 1, 1_000);
     slowest.push(Math.round(Math.max(...mesh.takeDelays())));
   }
-  expect(slowest).toEqual([10, 20]);
+  // Without keys, the event takes up to two relays.
+  expect(slowest).toEqual([10, 30]);
 });
 
 it('only one neighbour joins the search for a quicker route to another region', async () => {
