@@ -48,7 +48,9 @@ export class LateAcks {
 
   recordQueue(now: number): void {
     this.queuedAt = now;
-    if (now - this.lostAt < CONGESTION_MS) this.congestedAt = now;
+    // Copies would overflow a queue that is still standing.
+    const memoryMs = this.isCongested(now) ? LOSS_MEMORY_MS : CONGESTION_MS;
+    if (now - this.lostAt < memoryMs) this.congestedAt = now;
   }
 
   /** An overdue ack has come after this many ms. */
