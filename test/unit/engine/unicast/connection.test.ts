@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest';
+import { UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast-frames.js';
+import { UnicastLab } from '../../../support/engine/unicast-lab.js';
+
+/** A connection with a clock, and one link that can relay. */
+function createConnection({ hasSession = true, canRelay = true, zone = 'here' } = {}) {
+  const lab = new UnicastLab();
+  const member = hasSession ? lab.connect({ canRelay }) : undefined;
+  const relay = lab.link(2, { zone });
+  const connection = lab.createConnection();
+  let now = 0;
+  const send = (size = 10, options = {}) => {
+    connection.send({ lane: 0, kind: 1, id: 0, body: new Uint8Array(size), isStable: true, ...options }, now);
+    connection.transmit(now);
+    return { direct: lab.takeDirect(), relayed: lab.takeRelayed() };
+  };
+  const ack = (peer, { number, end }, fields = {}) =>
+    connection.receiveAck(peer, { number, offset: end, ranges: [], ...fields }, now);
+  const wait = ms => {
+    const sent = { direct: [], relayed: [] };
+    const until = now + ms;
+    while (lab.context.timers.deadline() <= until) {
+      now = lab.context.timers.deadline();
+      lab.advanceTo(now);
+      connection.transmit(now);
+      sent.direct.push(...lab.takeDirect());
+      sent.relayed.push(...lab.takeRelayed());
+    }
+    now = until;
+    return sent;
+  };
+  /** Lets the relay bring the first ack of a frame. */
+  const bypass = () => {
+    const { direct } = send(10, { content: 'event' });
+    ack(relay, direct[0] ?? { number: 1, end: 22 });
+    return direct[0];
+  };
+  return { lab, member, relay, connection, send, ack, wait, bypass };
+}
+
+describe('a connection', () => {
+  it('sends each frame once while acks come in time', () => {
+    const { connection, member, send, ack, wait } = createConnection();
+    const { direct, relayed } = send();
+    ack(member, direct[0]);
+    expect([direct.length, relayed, connection.queuedBytes]).toEqual([1, [], 0]);
+    expect(wait(5_000)).toEqual({ direct: [], relayed: [] });
+  });
+
+  it('searches for a relay when the member is silent, and moves the stream to the one that answers', () => {
+    const { connection, relay, send, ack, wait } = createConnection();
+    send();
+    expect(wait(99).relayed).toEqual([]);
+    ack(relay, wait(200).relayed[0]);
+    expect([connection.route.relay, connection.queuedBytes]).toEqual([relay, 0]);
+  });
+
+  it('sends one frame in a burst on the direct path too while a relay carries the stream', () => {
+    const { send, bypass } = createConnection();
+    bypass();
+    const { direct, relayed } = send(3_000);
+    expect([direct.length, relayed.length]).toEqual([1, 3]);
+  });
+
+  it('keeps a restricted message out of a third zone during the first second of a silence', () => {
+    const { send, wait } = createConnection({ zone: 'third' });
+    send(10, { content: 'event', isRestricted: true });
+    expect(wait(999).relayed).toEqual([]);
+    expect(wait(500).relayed).not.toEqual([]);
+  });
+
+  it('leaves a relay in a third zone before it sends a restricted message', () => {
+    const { send, bypass } = createConnection({ zone: 'third' });
+    bypass();
+    const { direct, relayed } = send(10, { content: 'event', isRestricted: true });
+    expect([direct.length, relayed]).toEqual([1, []]);
+  });
+
+  it('sends neither prompt frames nor copies to a release without relays', () => {
+    const { send, wait } = createConnection({ canRelay: false });
+    expect(send(10, { content: 'urgentEvent' }).direct).toMatchObject([{ isPrompt: false }]);
+    expect(wait(3_000).relayed).toEqual([]);
+  });
+
+  it('retransmits, and sends no copies, when the budget is empty', () => {
+    const { lab, send, wait } = createConnection();
+    lab.budget.canPay = () => false;
+    send(10, { content: 'urgentEvent' });
+    const { direct, relayed } = wait(999);
+    expect(direct).not.toEqual([]);
+    expect(relayed).toEqual([]);
+  });
+
+  it('keeps a frame in the stream while there is neither a session nor a link', () => {
+    const { lab, relay, connection, send } = createConnection({ hasSession: false });
+    lab.peers.remove(relay);
+    send(10, { content: 'event' });
+    connection.resume(lab.connect());
+    connection.transmit(0);
+    expect(lab.takeDirect()).toMatchObject([{ number: 1 }]);
+  });
+
+  it('ignores an ack of an abandoned stream', () => {
+    const { connection, relay, send, ack } = createConnection();
+    const [old] = send().direct;
+    connection.abandon();
+    send();
+    ack(relay, old);
+    expect([connection.route.name, connection.queuedBytes]).toEqual(['direct', 21]);
+  });
+});
