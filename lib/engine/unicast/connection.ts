@@ -298,7 +298,8 @@ export class Connection {
     if (isRelayed) this.recordRelayedAck(peer, ack, now);
     else this.recordDirectAck(ack, now);
     const roundTripMs = stream.measure(ack, isRelayed, now);
-    if (roundTripMs !== undefined) this.recordRoundTrip(roundTripMs, now);
+    const isFormerRelay = isRelayed && this.route.name === 'direct';
+    if (roundTripMs !== undefined && !isFormerRelay) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       if (this.lateAcks.isCongested(now)) this.host.budget.drain(now);
       else this.host.budget.earn(stream.acked - acked);
@@ -447,6 +448,7 @@ export class Connection {
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
       const data = this.nextData(stream, maxRelayedBytes(relay), now);
       relays.sendData(relay, this.id, RelayFlag.dial, data);
+      this.route.recordRelayed(data.number);
       if (peer !== undefined && this.speculation.payDirectProbe(data.bytes.length, now))
         transmits.sendAlone(peer, this.encode(data), now);
       else this.skippedNumber = data.number;

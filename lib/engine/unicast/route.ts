@@ -63,6 +63,8 @@ export class Route {
   /** The newest frame that has been acknowledged, and when that first happened. */
   private ackedNumber = 0;
   private ackedAt = -Infinity;
+  /** The newest frame that a relay has carried in place of the direct path. */
+  private relayedNumber = 0;
   private readonly timer = new Timer(now => this.checkDirect(now));
 
   constructor(
@@ -129,6 +131,10 @@ export class Route {
     state.probedAt = now;
   }
 
+  recordRelayed(number: number): void {
+    this.relayedNumber = number;
+  }
+
   /** @param number the newest frame that has arrived on the direct path. */
   ackedDirectly(number: number, now: number): void {
     const { state } = this;
@@ -146,6 +152,8 @@ export class Route {
     if (!this.recordAck(number, now)) return;
     const { state } = this;
     if (state.name === 'direct') {
+      // The frame left before the stream returned, so the direct path had no chance to be first.
+      if (number <= this.relayedNumber) return;
       this.state = { name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity };
     } else if (state.relay !== relay) {
       this.state = { ...state, relay, delay: new PathDelay() };
@@ -164,6 +172,7 @@ export class Route {
   reset(): void {
     this.state = DIRECT;
     this.ackedNumber = 0;
+    this.relayedNumber = 0;
     this.context.timers.cancel(this.timer);
   }
 

@@ -109,3 +109,15 @@ describe('a connection', () => {
     expect([connection.route.name, connection.queuedBytes]).toEqual(['direct', 21]);
   });
 });
+
+it('stays on the direct path when the frames that took only the relay are acknowledged', () => {
+  const { connection, member, relay, send, ack, wait, bypass } = createConnection();
+  bypass();
+  const { direct, relayed } = send(3_000);
+  wait(2);
+  ack(member, direct[0], { hasLost: true });
+  wait(15);
+  ack(relay, relayed.at(-1));
+  expect([connection.route.name, connection.route.directDelay.lastMs]).toEqual(['direct', 2]);
+  expect(send(3_000).relayed).toEqual([]);
+});
