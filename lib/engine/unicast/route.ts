@@ -176,13 +176,15 @@ export class Route {
     this.context.timers.cancel(this.timer);
   }
 
-  /** The state, after giving up a relay that is gone or no longer allowed. */
+  /** The state, after giving up a relay that is gone, no longer allowed, or no longer known to be quicker. */
   private get current(): State {
     const { state } = this;
     if (state.name === 'direct') return state;
     const isGone = this.peers.get(state.relay.id) !== state.relay;
     const isForbidden = this.isConfined && !this.host.relays.isWithinZones(state.relay, this.id);
-    if (isGone || isForbidden) this.state = DIRECT;
+    // Without a session, no probe could ever show that the direct path has become the quicker one.
+    const isOutdated = state.name === 'relayed' && this.peers.get(this.id) === undefined;
+    if (isGone || isForbidden || isOutdated) this.state = DIRECT;
     return this.state;
   }
 

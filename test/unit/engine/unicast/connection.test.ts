@@ -121,3 +121,18 @@ it('stays on the direct path when the frames that took only the relay are acknow
   expect([connection.route.name, connection.route.directDelay.lastMs]).toEqual(['direct', 2]);
   expect(send(3_000).relayed).toEqual([]);
 });
+
+it('dials the member when the session has ended while a quicker relay carried the stream', () => {
+  const { lab, connection, member, relay, send, ack, wait, bypass } = createConnection();
+  const frame = bypass();
+  wait(30);
+  ack(member, frame);
+  expect(connection.route.name).toBe('relayed');
+  wait(60_000);
+  lab.peers.remove(member);
+  for (let i = 0; i < 10; i++) {
+    for (const each of send(10, { content: 'event' }).relayed) ack(relay, each);
+    wait(1_000);
+  }
+  expect(lab.dials).not.toEqual([]);
+});
