@@ -328,7 +328,8 @@ export class Connection {
       else this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
       this.speculation.cancelSearch();
       if (this.retryAt === Infinity) {
-        if (!peer?.isSessionCertain(now) && relay === undefined) this.host.dial(id, now);
+        const hasWorkingRelay = relay !== undefined && this.path.retries === 0;
+        if (!peer?.isSessionCertain(now) && !hasWorkingRelay) this.host.dial(id, now);
         this.retryAt = now + this.retryMs(outgoing, relay ?? peer, now);
       }
       if (this.lossProbeAt === Infinity && outgoing.acked < this.urgentUntil && this.lossProbes < LOSS_PROBES)

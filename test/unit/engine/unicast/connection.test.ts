@@ -136,3 +136,14 @@ it('dials the member when the session has ended while a quicker relay carried th
   }
   expect(lab.dials).not.toEqual([]);
 });
+
+it('dials the member when the only relay stops answering', () => {
+  const { lab, send, wait, bypass } = createConnection({ hasSession: false });
+  bypass();
+  wait(5_000);
+  lab.dials.length = 0;
+  send(10, { content: 'event' });
+  expect(lab.dials).toEqual([]);
+  wait(1_000);
+  expect(lab.dials).not.toEqual([]);
+});
