@@ -447,10 +447,12 @@ export class Connection {
     for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
       // Other streams share the lane, so a light one does not wait for it.
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
-      const data = this.nextData(stream, maxRelayedBytes(relay), now);
+      const mayProbe = peer !== undefined && this.route.isProbeDue(now);
+      const directBytes = mayProbe ? peer.datagramSize.frameBytes - UNICAST_OVERHEAD : Infinity;
+      const data = this.nextData(stream, Math.min(maxRelayedBytes(relay), directBytes), now);
       relays.sendData(relay, this.id, RelayFlag.dial, data);
       this.route.recordRelayed(data.number);
-      if (peer !== undefined && this.speculation.payDirectProbe(data.bytes.length, now))
+      if (mayProbe && this.speculation.payDirectProbe(data.bytes.length, now))
         transmits.sendAlone(peer, this.encode(data), now);
       else this.skippedNumber = data.number;
     }

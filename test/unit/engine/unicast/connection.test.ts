@@ -147,3 +147,12 @@ it('dials the member when the only relay stops answering', () => {
   wait(1_000);
   expect(lab.dials).not.toEqual([]);
 });
+
+it('probes a narrow direct path with a frame that fits it', () => {
+  const { member, send, bypass } = createConnection();
+  Object.defineProperty(member.datagramSize, 'frameBytes', { value: 500 });
+  bypass();
+  const { direct, relayed } = send(3_000);
+  expect(direct).toMatchObject([{ size: 500 - UNICAST_OVERHEAD }]);
+  expect(relayed[1].size).toBeGreaterThan(500);
+});
