@@ -10,12 +10,13 @@ function createEnd(current, isSupported = true) {
   const lab = new EngineLab();
   const [sent, received] = [[], []];
   const transmits = { sendSealed: (_to, datagram) => sent.push(datagram) };
-  const early = new EarlyData(lab.context, transmits, (_from, frame) => received.push(...frame));
+  const early = new EarlyData(lab.context, transmits, (_from, frame) => received.push(frame.at(-1)));
   const peer = { id: current.remoteId, current, address: { endpoint: endpointOf(1) }, supports: () => isSupported };
   early.renew(peer);
   const send = (byte, ms = 0) => {
     lab.advanceTo(CREATED_AT + ms);
-    early.send(peer.id, Uint8Array.of(byte), CREATED_AT + ms);
+    const data = { number: 1, base: 1, offset: 1, bytes: Uint8Array.of(byte) };
+    if (early.canSend(peer.id)) early.send(peer.id, data, CREATED_AT + ms);
     return sent.pop();
   };
   const receive = (datagram, ms = 0) => {
