@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { MessageParser, UNICAST_KEPT_BYTES } from '../../../../lib/engine/unicast/message-framing.js';
 import { ReceiveStream } from '../../../../lib/engine/unicast/receive-stream.js';
 import { SendStream, UNICAST_WINDOW_BYTES } from '../../../../lib/engine/unicast/send-stream.js';
@@ -102,4 +102,95 @@ it('forgets the round trip of a long queue that has drained', () => {
 
 it('keeps its timeout above the usual round trip after one fast sample', () => {
   expect(timeoutAfter([...Array(50).fill(440), 40])).toBeGreaterThan(440);
+});
+
+/** A stream with 100 chunks of 10 bytes, of which that many were sent at time 0. */
+function streamWith(inFlight, { promptUntil = 0, onLoss = undefined } = {}) {
+  const sender = new SendStream(0, onLoss);
+  sender.write(1, 0, new Uint8Array(989));
+  sender.promptBefore(promptUntil);
+  for (let i = 0; i < inFlight; i++) sender.next(10, 0);
+  return sender;
+}
+
+function sendAll(sender, now = 0) {
+  const offsets = [];
+  while (sender.canSend) offsets.push(sender.next(10, now).offset);
+  return offsets;
+}
+
+describe('after a loss to congestion, a stream', () => {
+  it('sends only when half of its frames are acknowledged', () => {
+    const sender = streamWith(8);
+    sender.slowDown(1);
+    sender.onAck({ number: 3, offset: 30, ranges: [] }, 1);
+    expect(sendAll(sender)).toEqual([]);
+    sender.onAck({ number: 4, offset: 40, ranges: [] }, 1);
+    expect(sendAll(sender)).toEqual([80]);
+  });
+
+  it('counts lost frames for the size of its window', () => {
+    const sender = streamWith(8);
+    sender.probe(8);
+    sender.slowDown(1);
+    expect(sendAll(sender)).toEqual([0, 10, 20, 30]);
+  });
+
+  it('sends one probe past its window', () => {
+    const sender = streamWith(8);
+    sender.slowDown(1);
+    sender.probe(2);
+    expect(sendAll(sender)).toEqual([0]);
+  });
+
+  it('delivers everything in order, whichever frames are lost', () => {
+    const property = fc.property(fc.array(fc.boolean(), { maxLength: 100, size: 'max' }), losses => {
+      const { receiver, received } = streams();
+      const sender = new SendStream(1, number => sender.slowDown(number));
+      for (let id = 0; id < 8; id++) sender.write(1, id, new Uint8Array(9));
+      let frames = 0;
+      for (let round = 0; round < 200 && sender.queuedBytes > 0; round++) {
+        while (sender.canSend) {
+          const data = sender.next(10 + (round % 3) * 10, round * 1_000);
+          if (!losses[frames++]) receiver.receive(data);
+        }
+        if (!sender.onAck(receiver.takeAck(), round * 1_000 + 1)) sender.probe();
+        sender.detectLoss(round * 1_000 + 999);
+      }
+      expect(received.map(([, id]) => id)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
+    });
+    fc.assert(property, { seed: 1, numRuns: 50 });
+  });
+});
+
+describe('an ack measures the round trip', () => {
+  const ACK = { number: 2, offset: 20, ranges: [] };
+
+  it.each([
+    ['of a prompt frame', 11, ACK, false, 7],
+    ['not of a frame that only follows a prompt one', 10, ACK, false, undefined],
+    ['not if it may have been delayed', 0, ACK, false, undefined],
+    ['through a relay', 0, ACK, true, 7],
+    ['after a reported loss', 0, { ...ACK, hasLost: true }, false, 7],
+    ['behind a gap', 0, { number: 2, offset: 0, ranges: [10, 20] }, false, 7],
+  ])('%s', (_, promptUntil, ack, isRelayed, ms) => {
+    expect(streamWith(2, { promptUntil }).measure(ack, isRelayed, 7)).toBe(ms);
+  });
+
+  it('only once for each frame', () => {
+    const sender = streamWith(2);
+    const ack = { number: 2, offset: 0, ranges: [10, 20] };
+    sender.onAck(ack, 7);
+    expect(sender.measure(ack, true, 9)).toBeUndefined();
+  });
+
+  it('from the first or the last transmission, whichever it names', () => {
+    const sender = streamWith(1);
+    for (const now of [10, 20]) {
+      sender.probe();
+      sender.next(10, now);
+    }
+    const measured = [1, 2, 3].map(number => sender.measure({ number, offset: 10, ranges: [] }, true, 50));
+    expect(measured).toEqual([50, undefined, 30]);
+  });
 });
