@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { CONFINE_KIND } from '../../../../lib/engine/unicast/message-framing.js';
+import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
 import { UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast-frames.js';
 import { UnicastLab } from '../../../support/engine/unicast-lab.js';
 
@@ -98,6 +100,43 @@ describe('a connection', () => {
     connection.resume(lab.connect());
     connection.transmit(0);
     expect(lab.takeDirect()).toMatchObject([{ number: 1 }]);
+  });
+
+  it('asks once in each stream that the replies to restricted calls stay in the zones', () => {
+    const { connection, send } = createConnection();
+    const sizeOf = content => send(10, { content, isRestricted: true }).direct[0].size;
+    expect([sizeOf('event'), sizeOf('call'), sizeOf('call')]).toEqual([21, 32, 21]);
+    connection.abandon();
+    expect(sizeOf('call')).toBe(32);
+  });
+
+  it('confines its stream when the member asks for that', () => {
+    const { connection, member } = createConnection();
+    const other = new SendStream(1);
+    other.write(CONFINE_KIND, 0, new Uint8Array(0));
+    connection.receiveData(member, other.next(50, 0), 0);
+    expect(connection.route.isConfined).toBe(true);
+  });
+
+  it.each([
+    ['earns a tenth of the acknowledged bytes', false, 300],
+    ['earns nothing during congestion', true, 200],
+  ])('%s', (_, isCongested, bytes) => {
+    const { lab, connection, member, send, ack } = createConnection();
+    lab.spendDownTo(200);
+    if (isCongested) connection.lateAcks.recordQueue(0);
+    ack(member, send(989).direct[0], { hasLost: true });
+    expect([200, 199].map(overhead => lab.budget.canPay(bytes - overhead, 1, 'urgent', 0))).toEqual([true, false]);
+  });
+
+  it('does not take the frames that skipped the direct path for a loss', () => {
+    const { connection, member, send, ack, bypass } = createConnection();
+    bypass();
+    ack(member, send(3_000).direct[0], { hasLost: true });
+    ack(member, send().direct[0], { hasLost: true });
+    expect(connection.lateAcks.hasRecentLoss(0)).toBe(false);
+    ack(member, send().direct[0], { hasLost: true });
+    expect(connection.lateAcks.hasRecentLoss(0)).toBe(true);
   });
 
   it('ignores an ack of an abandoned stream', () => {
