@@ -298,7 +298,8 @@ export class Connection {
     if (isRelayed) this.recordRelayedAck(peer, ack, now);
     else this.recordDirectAck(ack, now);
     const roundTripMs = stream.measure(ack, isRelayed, now);
-    if (roundTripMs !== undefined) this.recordRoundTrip(roundTripMs, now);
+    const isFormerRelay = isRelayed && this.route.name === 'direct';
+    if (roundTripMs !== undefined && !isFormerRelay) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       if (this.lateAcks.isCongested(now)) this.host.budget.drain(now);
       else this.host.budget.earn(stream.acked - acked);
@@ -327,7 +328,8 @@ export class Connection {
       else this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
       this.speculation.cancelSearch();
       if (this.retryAt === Infinity) {
-        if (!peer?.isSessionCertain(now) && relay === undefined) this.host.dial(id, now);
+        const hasWorkingRelay = relay !== undefined && this.path.retries === 0;
+        if (!peer?.isSessionCertain(now) && !hasWorkingRelay) this.host.dial(id, now);
         this.retryAt = now + this.retryMs(outgoing, relay ?? peer, now);
       }
       if (this.lossProbeAt === Infinity && outgoing.acked < this.urgentUntil && this.lossProbes < LOSS_PROBES)
@@ -445,9 +447,12 @@ export class Connection {
     for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
       // Other streams share the lane, so a light one does not wait for it.
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
-      const data = this.nextData(stream, maxRelayedBytes(relay), now);
+      const mayProbe = peer !== undefined && this.route.isProbeDue(now);
+      const directBytes = mayProbe ? peer.datagramSize.frameBytes - UNICAST_OVERHEAD : Infinity;
+      const data = this.nextData(stream, Math.min(maxRelayedBytes(relay), directBytes), now);
       relays.sendData(relay, this.id, RelayFlag.dial, data);
-      if (peer !== undefined && this.speculation.payDirectProbe(data.bytes.length, now))
+      this.route.recordRelayed(data.number);
+      if (mayProbe && this.speculation.payDirectProbe(data.bytes.length, now))
         transmits.sendAlone(peer, this.encode(data), now);
       else this.skippedNumber = data.number;
     }
