@@ -6,8 +6,8 @@ export const APPLICATION_LANE = '';
 /** Earlier states of a lane that are kept, to tell what this node listened to when an event was emitted. */
 const MAX_HISTORY = 32;
 
-/** Of the delivery protocol. Release 0.4.0 announces none, which counts as 0. */
-const REVISION = 1;
+/** Of the delivery protocol: 2 since release 0.6.0, and 1 in 0.5.0. Release 0.4.0 announces none, which counts as 0. */
+export const REVISION = 2;
 
 /** The event patterns that a listener handles. */
 export interface Patterns {
