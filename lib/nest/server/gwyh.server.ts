@@ -9,10 +9,11 @@ import { MAX_ATTEMPTS } from '../../runtime/directory/handling.js';
 import { createNode, nodeScope } from '../../runtime/node-scope.js';
 import { hasWildcards } from '../../runtime/messaging/wildcards.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';
-import type { GwyhContext } from '../context/gwyh.context.js';
+import { GwyhContext } from '../context/gwyh.context.js';
 import { followStatus, type GwyhEvents, type GwyhStatus, listenTo } from '../monitoring/gwyh.events.js';
 import type { GwyhServerMetricName } from '../monitoring/gwyh.metrics.js';
 import { describeHandlerError } from './errors/handler-errors.js';
+import { observeExceptionFilters } from '../internals/exception-filters.js';
 import { nestReportsHandlerErrors } from '../internals/logged-errors.js';
 import { RequestHandlers } from './requests/request-handlers.js';
 import { HandlerRegistration } from './handler-registration.js';
@@ -61,6 +62,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   constructor(node: GwyhNode, options?: WithStrings<GwyhServerOptions>);
   constructor(source: GwyhNode | GwyhTransportOptions = {}, given?: WithStrings<GwyhServerOptions>) {
     super();
+    observeExceptionFilters(context => context instanceof GwyhContext);
     const [node, options] = isNode(source, given) ? [source, given ?? {}] : createOwnNode(source);
     this.node = node;
     this.ownsNode = node !== source;

@@ -3,6 +3,7 @@ import { isObservable, lastValueFrom } from 'rxjs';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
+import { takeThrownError } from '../../internals/exception-filters.js';
 import type { HandlerQueue } from './handler-queue.js';
 import type { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 
@@ -46,18 +47,22 @@ export class EventRoute {
     else outcomes.returned(result);
   }
 
-  /** Resolves, when the handler has ended, to whether it succeeded. Allocates promises, and leaves the queue to the caller. */
-  async runToEnd(data: unknown, context: GwyhContext): Promise<boolean> {
+  /**
+   * Resolves, when the handler has ended, to whether it succeeded. Allocates promises, and leaves the queue to the caller.
+   *
+   * @param onFailure Gets the error as it was thrown, before any exception filter.
+   */
+  async runToEnd(data: unknown, context: GwyhContext, onFailure?: (thrown: unknown) => void): Promise<boolean> {
     const stopTimer = this.begin();
+    let how: 'handlerRejected' | 'streamFailed' = 'handlerRejected';
     try {
       const result: unknown = await this.handler(data, context);
-      if (!isObservable(result)) return true;
-      return await lastValueFrom(result, { defaultValue: undefined }).then(
-        () => true,
-        error => this.fail('streamFailed', error),
-      );
+      how = 'streamFailed';
+      if (isObservable(result)) await lastValueFrom(result, { defaultValue: undefined });
+      return true;
     } catch (error) {
-      return this.fail('handlerRejected', error);
+      onFailure?.(takeThrownError(context, error));
+      return this.fail(how, error);
     } finally {
       this.end(stopTimer);
     }

@@ -2,6 +2,7 @@ import { APP_FILTER, APP_GUARD, APP_INTERCEPTOR, APP_PIPE, NestFactory } from '@
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 import { EventPattern, MessagePattern, NestMicroservice } from '@nestjs/microservices';
+import { RpcExceptionsHandler } from '@nestjs/microservices/exceptions/rpc-exceptions-handler.js';
 import { lastValueFrom } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -119,6 +120,7 @@ describe('an unknown Nest', () => {
     [NestMicroservice, 'createServer', undefined],
     [NestMicroservice, 'registerListeners', undefined],
     [InstanceWrapper, 'getStaticTransientInstances', undefined],
+    [RpcExceptionsHandler, 'handle', undefined],
     [InterceptorsConsumer, 'intercept', undefined],
     [InterceptorsConsumer, 'intercept', async () => 'takes other arguments'],
   ])('fails the start (%#)', async ({ name, prototype }, method, replacement) => {

@@ -1,0 +1,96 @@
+import { Catch, Controller, Injectable, Scope, UseFilters, UseGuards, UseInterceptors } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { BaseRpcExceptionFilter, EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
+import { EMPTY, lastValueFrom, of, throwError } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { GwyhClientProxy, GwyhModule, GwyhServer } from '../../../../../lib/index.js';
+import { moduleOf, startCluster } from '../../applications.js';
+import { MemoryLogger } from '../../memory-logger.js';
+
+const THROWN = new RpcException('declined');
+const base = new BaseRpcExceptionFilter();
+const raise = error => {
+  throw error;
+};
+
+const FAILING_FILTERS = {
+  'returns throwError()': error => throwError(() => error.getError()),
+  rethrows: raise,
+  'throws another error': () => raise(new TypeError('The tracker is down.')),
+  'returns nothing': () => undefined,
+  'extends the base filter': (error, host) => base.catch(error, host),
+  'is written for HTTP': (_, host) => host.switchToHttp().getResponse().status(500),
+};
+const RECOVERING_FILTERS = { 'returns a value': () => of('fallback'), 'returns EMPTY': () => EMPTY };
+
+const SOURCES = {
+  throws: { run: () => raise(THROWN) },
+  rejects: { run: () => Promise.reject(THROWN) },
+  stream: { run: () => throwError(() => THROWN) },
+  guard: { run: () => 'unreached', guards: [{ canActivate: () => raise(THROWN) }] },
+  scoped: { run: () => raise(THROWN), scope: Scope.REQUEST },
+};
+
+/** Serves the event and the request `name` for each way to fail, with and without an interceptor. */
+async function start(catchError, extras = {}) {
+  @Catch()
+  @Injectable()
+  class Filter {
+    catch = catchError;
+  }
+  const cases = Object.entries(SOURCES).flatMap(([source, { run, guards = [], scope }]) =>
+    [[], [{ intercept: (_, next) => next.handle() }]].map(interceptors => {
+      const name = `${source}.${interceptors.length}`;
+      @Controller({ scope })
+      @UseFilters(Filter)
+      @UseGuards(...guards)
+      @UseInterceptors(...interceptors)
+      class Handlers {
+        @EventPattern(name, { queue: 'billing', ...extras })
+        handle() {
+          return run();
+        }
+
+        @EventPattern(`plain.${name}`)
+        listen() {
+          return run();
+        }
+
+        @MessagePattern(`ask.${name}`)
+        answer() {
+          return run();
+        }
+      }
+      return { name, Handlers };
+    }),
+  );
+  const imports = [GwyhModule.forRoot({ service: 'billing', requests: true, logger: new MemoryLogger() })];
+  const module = moduleOf({ imports, controllers: cases.map(({ Handlers }) => Handlers) });
+  const cluster = await startCluster(1, () => NestFactory.createApplicationContext(module, { logger: false }));
+  const client = cluster.apps[0].get(GwyhClientProxy).forService('billing', { confirm: true });
+  const names = cases.map(({ name }) => name);
+  const outcomesOf = send =>
+    Promise.all(names.map(name => lastValueFrom(send(name), { defaultValue: 'empty' }).catch(() => 'failed')));
+  return { client, names, outcomesOf, server: cluster.apps[0].get(GwyhServer) };
+}
+
+describe.each([
+  ['a filter', filter => filter],
+  ['an async filter', filter => async (error, host) => filter(await error, host)],
+])('%s', (_, wrap) => {
+  it.each(Object.entries(FAILING_FILTERS))('that %s leaves events and requests failed', async (_name, filter) => {
+    const { client, names, outcomesOf, server } = await start(wrap(filter));
+    const failed = names.map(() => 'failed');
+    expect(await outcomesOf(name => client.emit(name, {}))).toEqual(failed);
+    expect(await outcomesOf(name => client.emit(`plain.${name}`, {}))).toEqual(failed);
+    expect(await outcomesOf(name => client.send(`ask.${name}`, {}))).toEqual(failed);
+    expect(server.metrics().handlerErrors).toBe(2 * names.length);
+  });
+
+  it.each(Object.entries(RECOVERING_FILTERS))('that %s recovers from the error', async (_name, filter) => {
+    const { client, names, outcomesOf } = await start(wrap(filter));
+    const reply = await lastValueFrom(filter(), { defaultValue: 'empty' });
+    expect(await outcomesOf(name => client.emit(name, {}))).toEqual(names.map(() => undefined));
+    expect(await outcomesOf(name => client.send(`ask.${name}`, {}))).toEqual(names.map(() => reply));
+  });
+});
