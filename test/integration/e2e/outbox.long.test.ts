@@ -42,7 +42,7 @@ async function startPostgres() {
   return data;
 }
 
-/** Writes the guide's files to the folder, and returns its SQL. */
+/** Writes the guide's files to the folder, and returns its SQL blocks. */
 async function installRecipe(folder) {
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   await run('npm', ['install', '--no-audit', '--no-fund', 'pg@8'], { cwd: folder });
@@ -52,12 +52,12 @@ async function installRecipe(folder) {
     writeFileSync(join(folder, 'source.ts'), value.replace("'nestjs-gwyh'", "'../lib/index.js'"));
     transpile(join(folder, 'source.ts'), join(folder, `${fileNameOf(meta)}.js`));
   }
-  return blocks.find(({ lang }) => lang === 'sql').value;
+  return blocks.filter(({ lang }) => lang === 'sql').map(({ value }) => value);
 }
 
 it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes and a minute without workers", async () => {
   const folder = makeFolder(join(ROOT, 'dist/outbox-'));
-  const [host, schema] = await Promise.all([startPostgres(), installRecipe(folder)]);
+  const [host, [schema, revive]] = await Promise.all([startPostgres(), installRecipe(folder)]);
   const { Pool } = createRequire(join(folder, 'main.js'))('pg');
   const db = new Pool({ host, user: 'postgres' });
   onTestFinished(() => db.end());
@@ -110,4 +110,21 @@ it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes a
   expect(duplicates).toBeGreaterThan(0);
   expect(await count('orders WHERE id IN (SELECT order_id FROM payments)')).toBe(2_000);
   expect(await count('payments')).toBe(2_000);
+
+  // More rows than the relay keeps open, all before their last attempt.
+  await db.query(
+    `INSERT INTO outbox (pattern, data, attempts) SELECT 'order.lost', '{}', 19 FROM generate_series(1, 450)`,
+  );
+  await vi.waitUntil(() => count('outbox WHERE attempts = 20'), { timeout: 30_000 });
+  await orders.create(++lastId);
+  await vi.waitUntil(async () => (await count('payments')) === 2_001, { timeout: 30_000 });
+  expect(await count('outbox WHERE is_dead')).toBe(0);
+  const dead = `outbox WHERE is_dead AND last_error LIKE '%order.lost%'`;
+  await vi.waitUntil(async () => (await count(dead)) === 450, { timeout: 60_000, interval: 250 });
+  await db.query(`UPDATE outbox SET due_at = now(), pattern = 'order.created', data = '{"orderId": 0}'`);
+  await sleep(1_000);
+  expect(await count('outbox WHERE attempts = 20')).toBe(450);
+  await db.query(revive);
+  await drained();
+  expect(await count('payments')).toBe(2_451);
 });
