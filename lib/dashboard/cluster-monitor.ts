@@ -99,7 +99,7 @@ export class ClusterMonitor {
     const entries = [...this.entries.values()];
     const instances = entries.filter(({ member }) => !isVisitor(member));
     const names = namesOf(instances);
-    const { services, flows } = summarize(instances.map(entry => this.observationOf(entry)));
+    const { services, flows, deliveries } = summarize(instances.map(entry => this.observationOf(entry)));
     return {
       cluster: node.cluster,
       isConnected: node.isReady,
@@ -107,6 +107,7 @@ export class ClusterMonitor {
       probeOrigin: this.latestProbe?.probeOrigin,
       services: this.history.record(services, this.now()),
       flows,
+      deliveries,
     };
   }
 

@@ -1,6 +1,6 @@
-import type { Figures, FlowView, ServiceView } from '../overview/views.js';
+import type { DeliveryView, Figures, FlowView, ServiceView } from '../overview/views.js';
 
-export type { Figures, FlowView, Problem, ReplicaView } from '../overview/views.js';
+export type { DeliveryView, Figures, FlowView, Problem, ReplicaView } from '../overview/views.js';
 
 /** What the server sends to the page. */
 export interface Snapshot {
@@ -10,6 +10,7 @@ export interface Snapshot {
   readonly probeOrigin?: string;
   readonly services: readonly ChartedService[];
   readonly flows: readonly FlowView[];
+  readonly deliveries: readonly DeliveryView[];
 }
 
 export interface ChartedService extends ServiceView {

@@ -1,4 +1,10 @@
-import { type GwyhNode, LATENCY_BOUNDS_MS, type NodeStatistics, type PatternStatistics } from '../runtime/index.js';
+import {
+  type DeliveryStatistics,
+  type GwyhNode,
+  LATENCY_BOUNDS_MS,
+  type NodeStatistics,
+  type PatternStatistics,
+} from '../runtime/index.js';
 import type { Definition } from '../runtime/statistics/node-metrics.js';
 import { CACHE, CLIENT, NODE, SERVER } from './prometheus-names.js';
 
@@ -55,6 +61,41 @@ function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string
   );
 }
 
+const deliveryLabelsOf = ({ instance }: Reading, { pattern, queue, service }: DeliveryStatistics) => ({
+  gwyh_service: instance.service,
+  pattern,
+  ...(queue !== undefined && { queue }),
+  ...(service !== undefined && { to_service: service }),
+});
+
+/** Has a series for the events of one direction, even while their field is absent. */
+function perEvent(
+  direction: PatternStatistics['direction'],
+  field: 'stuck' | 'unhandled',
+  definition: Definition,
+): Family {
+  return family(definition, reading =>
+    reading.statistics.patterns
+      .filter(row => row.kind === 'event' && row.direction === direction)
+      .map(row => ({ value: row[field] ?? 0, labels: labelsOf(reading, row) })),
+  );
+}
+
+function perDelivery(definition: Definition, valueOf: (row: DeliveryStatistics) => number): Family {
+  return family(definition, reading =>
+    (reading.statistics.deliveries ?? []).map(row => ({ value: valueOf(row), labels: deliveryLabelsOf(reading, row) })),
+  );
+}
+
+function failuresOf(reading: Reading): Series[] {
+  return (reading.statistics.deliveries ?? []).flatMap(row =>
+    Object.entries(row.givenUp).map(([reason, value]) => ({
+      value,
+      labels: { ...deliveryLabelsOf(reading, row), reason },
+    })),
+  );
+}
+
 function histogramOf(reading: Reading, row: PatternStatistics): Series[] {
   if (row.latency === undefined) return [];
   const labels = labelsOf(reading, row);
@@ -88,7 +129,16 @@ export const FAMILIES: readonly Family[] = [
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
   perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
-  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler, or for a member.'),
+  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or unfinished events.'),
+  perEvent('handled', 'stuck', ['gwyh_pattern_stuck', 'Event handlers that run far longer than usual.']),
+  perEvent('sent', 'unhandled', ['gwyh_pattern_unhandled_total', 'Emitted events that no member handles.']),
+  perDelivery(['gwyh_delivery_waiting', 'Unfinished events for a queue group or service.'], row => row.waiting),
+  perDelivery(
+    ['gwyh_delivery_oldest_seconds', 'Age of the oldest unfinished event.', 'max'],
+    row => row.oldestMs / 1_000,
+  ),
+  perDelivery(['gwyh_delivery_retrying', 'Unfinished events that pause before a retry.'], row => row.retrying),
+  family(['gwyh_delivery_failures_total', 'Events that were given up for a queue group or service.'], failuresOf),
   {
     name: DURATION,
     type: 'histogram',

@@ -1,16 +1,13 @@
-import { matchesPattern, OTHER_PATTERNS, type PatternInfo } from '../runtime/index.js';
+import { OTHER_PATTERNS } from '../runtime/index.js';
 import { groupBy } from './group-by.js';
 import { handlersOf, type Observation } from './observation.js';
-import { FAILING, figuresOf, type Rates } from './rates.js';
+import { FAILING, figuresOf, type Rates, sum } from './rates.js';
+import { handles } from './recipients.js';
 import type { Figures, FlowView } from './views.js';
 
-export function handles({ pattern, wildcards }: PatternInfo, name: string): boolean {
-  return pattern === name || (wildcards === true && matchesPattern(pattern, name));
-}
-
 /**
- * Requests are counted by their callers, for each service that they went to. An emitter counts its events by pattern
- * only, so their flow leads to each service with a matching handler, and has the errors and latency of those handlers.
+ * Requests are counted by their callers, for each service that they went to. Events lead to the service that they were
+ * for, or else to each one with a matching handler, and have the errors and latency of those handlers.
  */
 export function findFlows(services: ReadonlyMap<string, readonly Observation[]>): FlowView[] {
   const parts = [...services].map(([name, replicas]) => {
@@ -20,6 +17,7 @@ export function findFlows(services: ReadonlyMap<string, readonly Observation[]>)
     return {
       name,
       isAlone: replicas.length === 1,
+      isMeasured: replicas.every(replica => replica.rates !== undefined),
       requests: groupBy(rates, row => row.to ?? ''),
       emitted: [...groupBy(events('sent'), row => row.pattern)],
       handled: groupBy(events('handled'), row => row.pattern),
@@ -35,14 +33,27 @@ export function findFlows(services: ReadonlyMap<string, readonly Observation[]>)
       };
       const requests = from.requests.get(to.name);
       if (requests !== undefined) add('request', requests, figuresOf(requests));
-      const emitted = from.emitted.filter(([name]) => to.handlers.some(handler => handles(handler, name)));
+      const emitted = from.emitted.filter(
+        ([name, rows]) =>
+          to.handlers.some(handler => handles(handler, name)) && rows.some(row => isSentTo(row, to.name)),
+      );
       const handlers = to.handlers.filter(handler => emitted.some(([name]) => handles(handler, name)));
       const outcome = figuresOf(handlers.flatMap(({ pattern }) => to.handled.get(pattern) ?? []));
       // An instance does not usually get its own events.
       if (emitted.length === 0 || (from === to && from.isAlone && outcome.perSecond === 0)) return flows;
       const sent = emitted.flatMap(([, rows]) => rows);
-      add('event', sent, { ...outcome, perSecond: figuresOf(sent).perSecond });
+      const offered = sum(
+        sent,
+        row => ((row.broadcasts ?? row.count) + (row.addressed?.get(to.name) ?? 0)) / row.seconds,
+      );
+      // Zones, a queue group that spans services, or a backlog may keep events from these handlers.
+      add('event', sent, { ...outcome, perSecond: to.isMeasured ? Math.min(offered, outcome.perSecond) : offered });
       return flows;
     }),
   );
+}
+
+/** Whether the member has ever emitted the pattern in a way that reaches the service. */
+function isSentTo({ hasBroadcast, addressed }: Rates, service: string): boolean {
+  return hasBroadcast || addressed?.has(service) === true;
 }

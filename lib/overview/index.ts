@@ -1,6 +1,6 @@
 /** Turns the members' statuses into services, for the command line and the dashboard. Not an entry point. */
-export { handles } from './flows.js';
+export { handles } from './recipients.js';
 export { handlersOf, hostOf, namesOf, type Observation, serviceOf } from './observation.js';
 export { type Rates, ratesBetween } from './rates.js';
 export { summarize } from './services.js';
-export type { Figures, Overview, PatternView, ServiceView } from './views.js';
+export type { DeliveryView, Figures, Overview, PatternView, ServiceView } from './views.js';

@@ -1,13 +1,31 @@
-import { LATENCY_BOUNDS_MS, type NodeStatus, type PatternStatistics } from '../runtime/index.js';
+import {
+  type DeliveryStatistics,
+  LATENCY_BOUNDS_MS,
+  type NodeStatus,
+  type PatternStatistics,
+} from '../runtime/index.js';
+import { groupBy } from './group-by.js';
 import type { Figures } from './views.js';
 
 /** The error ratio from which traffic counts as failing, as in the alerts. */
 export const FAILING = 0.05;
 
+/** Fewer messages or errors than this prove nothing. */
+export const MIN_EVIDENCE = 3;
+
+/** Only the names whose count is above zero. */
+type Counts = Readonly<Record<string, number>>;
+
 /** A pattern's statistics, with each total replaced by its growth within `seconds`. */
 export interface Rates extends PatternStatistics {
   readonly seconds: number;
   readonly isBacklogGrowing: boolean;
+  /** Whether the member may ever have emitted the pattern for every service with a handler. */
+  readonly hasBroadcast: boolean;
+  /** Of sent events: those that were given up, by reason. */
+  readonly givenUp?: Counts;
+  /** Of sent events: those for one service, by each service that the member has ever addressed. */
+  readonly addressed?: ReadonlyMap<string, number>;
 }
 
 /** Undefined if the member reports no statistics, or no time has passed. */
@@ -15,6 +33,9 @@ export function ratesBetween(first: NodeStatus, last: NodeStatus): Rates[] | und
   const seconds = (last.uptimeMs - first.uptimeMs) / 1_000;
   if (first.statistics === undefined || seconds <= 0) return undefined;
   const earlier = new Map(first.statistics.patterns.map(row => [keyOf(row), row]));
+  const [deliveriesBefore, deliveries] = [first, last].map(({ statistics }) =>
+    groupBy(statistics?.deliveries ?? [], row => row.pattern),
+  );
   return last.statistics?.patterns.map(row => {
     const known = earlier.get(keyOf(row));
     // A handler that was replaced starts from zero.
@@ -25,12 +46,39 @@ export function ratesBetween(first: NodeStatus, last: NodeStatus): Rates[] | und
       isBacklogGrowing: before !== undefined && before.backlog > 0 && row.backlog > before.backlog,
       count: row.count - (before?.count ?? 0),
       errors: row.errors - (before?.errors ?? 0),
+      hasBroadcast: row.broadcasts !== 0,
+      broadcasts: row.broadcasts && row.broadcasts - (before?.broadcasts ?? 0),
+      unhandled: row.unhandled && row.unhandled - (before?.unhandled ?? 0),
+      ...(row.broadcasts !== undefined && growthOf(deliveriesBefore.get(row.pattern), deliveries.get(row.pattern))),
       latency: row.latency && {
         buckets: row.latency.buckets.map((count, i) => count - (before?.latency?.buckets[i] ?? 0)),
         sumMs: row.latency.sumMs - (before?.latency?.sumMs ?? 0),
       },
     };
   });
+}
+
+function growthOf(
+  before: readonly DeliveryStatistics[] = [],
+  after: readonly DeliveryStatistics[] = [],
+): Pick<Rates, 'givenUp' | 'addressed'> {
+  const earlier = addCounts(before.map(row => row.givenUp));
+  const reasons = Object.entries(addCounts(after.map(row => row.givenUp)));
+  const addressed = new Map<string, number>();
+  for (const { service, addressed: count } of after) if (count > 0) addressed.set(service!, count);
+  for (const { service, addressed: count } of before)
+    if (count > 0) addressed.set(service!, addressed.get(service!)! - count);
+  return {
+    givenUp: addCounts(reasons.map(([reason, count]) => ({ [reason]: count - (earlier[reason] ?? 0) }))),
+    addressed,
+  };
+}
+
+export function addCounts(parts: readonly Counts[]): Counts {
+  const totals = new Map<string, number>();
+  for (const [name, count] of parts.flatMap(part => Object.entries(part)))
+    if (count > 0) totals.set(name, (totals.get(name) ?? 0) + count);
+  return Object.fromEntries(totals);
 }
 
 function keyOf({ kind, direction, pattern, queue, to }: PatternStatistics): string {

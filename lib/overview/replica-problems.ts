@@ -1,7 +1,7 @@
 import type { AvoidedMember } from '../runtime/index.js';
 import { groupBy } from './group-by.js';
 import { type Observation, serviceOf } from './observation.js';
-import { FAILING, figuresOf, percentileOf, type Rates } from './rates.js';
+import { FAILING, figuresOf, MIN_EVIDENCE, percentileOf, type Rates } from './rates.js';
 import type { Problem } from './views.js';
 
 /** A replica stands out if it is this many times worse than the typical one. */
@@ -9,9 +9,6 @@ const OUTLIER_RATIO = 4;
 
 /** Added to the typical latency, ms, so that differences of a few milliseconds do not count. */
 const SLACK_MS = 10;
-
-/** Fewer messages or errors than this prove nothing. */
-const MIN_EVIDENCE = 3;
 
 /**
  * Why callers avoid a member, by its id. A caller that is busy itself takes members for slow, so that reason needs most of

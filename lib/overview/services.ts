@@ -1,10 +1,15 @@
 import type { AvoidedMember } from '../runtime/index.js';
+import { describeDeliveries } from './deliveries.js';
+import { findEventProblems } from './event-problems.js';
 import { findFlows } from './flows.js';
 import { groupBy } from './group-by.js';
 import { handlersOf, namesOf, type Observation, serviceOf } from './observation.js';
 import { FAILING, figuresOf, type Rates } from './rates.js';
 import { findAvoided, findReplicaProblems } from './replica-problems.js';
 import type { Figures, Overview, PatternView, Problem, ReplicaView, ServiceView } from './views.js';
+
+/** Of a service, besides those of its replicas. */
+const MAX_PROBLEMS = 6;
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 
@@ -20,10 +25,17 @@ export function summarize(members: readonly Observation[]): Overview {
     members.flatMap(({ rates }) => rates ?? []),
     row => row.to ?? '',
   );
+  const deliveries = describeDeliveries(groups);
+  const running = [...groups].filter(([, replicas]) => replicas.some(({ member }) => member.state !== 'down'));
+  const ratesByService = new Map(running.map(([name, replicas]) => [name, replicas.flatMap(each => each.rates ?? [])]));
   const services = [...groups].map(([name, replicas]): ServiceView => {
     const views = describeReplicas(replicas, names, avoided);
     const rates = replicas.some(each => each.rates) ? replicas.flatMap(each => each.rates ?? []) : undefined;
-    const problems = [...trafficProblems(rates ?? [], incoming.get(name) ?? []), ...countProblems(views)];
+    const ofTraffic = [
+      ...findEventProblems(name, ratesByService, deliveries),
+      ...trafficProblems(rates ?? [], incoming.get(name) ?? []),
+    ];
+    const problems = [...pickWorst(ofTraffic), ...countProblems(views)];
     return {
       name,
       replicas: views,
@@ -34,7 +46,7 @@ export function summarize(members: readonly Observation[]): Overview {
     };
   });
   services.sort((a, b) => rankOf(a.problems[0]) - rankOf(b.problems[0]) || compare(a.name, b.name));
-  return { services, flows: findFlows(groups) };
+  return { services, flows: findFlows(groups), deliveries };
 }
 
 function describeReplicas(
@@ -76,10 +88,15 @@ function totalsOf(rates: readonly Rates[] | undefined): { handled?: Figures; sen
 /** @param incoming the requests to the service as their callers count them, which includes timeouts. */
 function trafficProblems(own: readonly Rates[], incoming: readonly Rates[]): Problem[] {
   const errorRatio = Math.max(figuresOf(incoming).errorRatio, totalsOf(own).handled!.errorRatio);
-  const unsent = own.filter(({ direction, to, errors }) => direction === 'sent' && to === undefined && errors > 0);
-  const texts = unsent.map(({ kind, pattern }) => `${kind === 'event' ? 'loses' : 'no member for'} ${pattern}`);
+  const unsent = own.filter(row => row.kind === 'request' && row.direction === 'sent' && row.to === undefined);
+  const texts = unsent.filter(({ errors }) => errors > 0).map(({ pattern }) => `no member for ${pattern}`);
   if (errorRatio > FAILING) texts.unshift(`${Math.round(100 * errorRatio)} % errors`);
-  return [...new Set(texts)].slice(0, 3).map(text => ({ level: 'fail', text }));
+  return texts.map(text => ({ level: 'fail', text }));
+}
+
+function pickWorst(problems: readonly Problem[]): Problem[] {
+  const distinct = [...new Map(problems.map(problem => [problem.text, problem])).values()];
+  return distinct.sort((a, b) => rankOf(a) - rankOf(b)).slice(0, MAX_PROBLEMS);
 }
 
 function countProblems(replicas: readonly ReplicaView[]): Problem[] {

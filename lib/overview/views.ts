@@ -58,8 +58,25 @@ export interface FlowView {
   readonly isFailing: boolean;
 }
 
+/** The events of one pattern that a service emits for one queue group or service, or for nobody. */
+export interface DeliveryView {
+  readonly from: string;
+  readonly pattern: string;
+  readonly service?: string;
+  readonly queue?: string;
+  /** The running services that have a handler for them. */
+  readonly handledBy: readonly string[];
+  readonly waiting: number;
+  readonly oldestMs: number;
+  readonly retrying: number;
+  /** By reason. Like `unhandled`, since the start of the emitting replicas. */
+  readonly givenUp: Readonly<Record<string, number>>;
+  readonly unhandled: number;
+}
+
 export interface Overview {
   /** Those with problems first. */
   readonly services: readonly ServiceView[];
   readonly flows: readonly FlowView[];
+  readonly deliveries: readonly DeliveryView[];
 }

@@ -284,7 +284,7 @@ export class GwyhNode {
     try {
       const event = (this.parts.overriddenEvent = { routedAs, isTaken: false });
       const sending = this.broadcast(payload, options);
-      if (event.isTaken) this.meters.emitted(pattern).count++;
+      if (event.isTaken) this.meters.emitted(pattern).countBroadcast();
       if (!event.isTaken || routedAs === undefined) return sending;
       const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
       return afterBoth(

@@ -66,7 +66,13 @@ export type {
 } from './messaging/request-types.js';
 export { matchesPattern } from './messaging/wildcards.js';
 export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './statistics/statistics-types.js';
-export type { AvoidedMember, NodeStatistics, PatternInfo, PatternStatistics } from './statistics/statistics-types.js';
+export type {
+  AvoidedMember,
+  DeliveryStatistics,
+  NodeStatistics,
+  PatternInfo,
+  PatternStatistics,
+} from './statistics/statistics-types.js';
 export { GwyhInspector } from './gwyh-inspector.js';
 export { UNKNOWN_SERVICE } from './base/reserved-names.js';
 export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status/status-types.js';

@@ -20,12 +20,37 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} could not send events.'
       - alert: GwyhEventsUnhandled
-        expr: increase(gwyh_events_unhandled_total[10m]) > 0
+        # Instances up to release 0.5.0 do not tell the pattern.
+        expr: |
+          increase(gwyh_pattern_unhandled_total[10m]) > 0
+          or on (job, instance, gwyh_cluster) increase(gwyh_events_unhandled_total[10m]) > 0
         # Longer than the range, so that one restart of a listener does not fire it.
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} emits events that no instance handles.'
+          summary: '{{ $labels.instance }} emits {{ or $labels.pattern "events" }}, which no instance handles.'
+      - alert: GwyhEventsGivenUp
+        # A series begins with its first loss, which increase() does not see.
+        expr: |
+          sum by (gwyh_cluster, gwyh_service, pattern, queue, to_service, reason) (
+            (gwyh_delivery_failures_total unless last_over_time(gwyh_delivery_failures_total[1h] offset 10m))
+            or increase(gwyh_delivery_failures_total[10m])
+          ) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.gwyh_service }} gave up {{ $labels.pattern }} for {{ or $labels.queue $labels.to_service }}: {{ $labels.reason }}.'
+      - alert: GwyhBacklogAgeing
+        expr: max by (gwyh_cluster, pattern, queue, to_service) (gwyh_delivery_oldest_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.pattern }} waits over a minute for {{ or $labels.queue $labels.to_service }}.'
+      - alert: GwyhHandlerStuck
+        expr: sum by (gwyh_cluster, gwyh_service, pattern, queue) (gwyh_pattern_stuck) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Handlers of {{ $labels.pattern }} in {{ $labels.gwyh_service }} do not finish.'
       - alert: GwyhHandlersFailing
         expr: rate(gwyh_handler_errors_total[5m]) > 0.01 * rate(gwyh_events_handled_total[5m])
         for: 5m

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import {
+  type DeliveryView,
   type Figures,
   type Observation,
   type Overview,
@@ -68,6 +69,10 @@ function printOverview(overview: Overview): void {
     ['SERVICE', 'PATTERN', 'QUEUE', 'PER S', 'ERRORS', 'MEAN', 'P99', 'OPEN', 'BACKLOG'],
     overview.services.flatMap(({ name, patterns }) => patterns.map(pattern => [name, ...formatPattern(pattern)])),
   );
+  printSection(
+    ['EMITTER', 'EVENT', 'TO SERVICE', 'QUEUE', 'WAITING', 'OLDEST', 'RETRYING', 'UNHANDLED', 'GIVEN UP'],
+    overview.deliveries.map(formatDelivery),
+  );
 }
 
 function printSection(head: readonly string[], rows: readonly (readonly string[])[]): void {
@@ -85,6 +90,13 @@ function formatPattern({ kind, direction, pattern, queue = '-', figures }: Patte
     ...formatOutcome(figures),
     ...gauges,
   ];
+}
+
+function formatDelivery(delivery: DeliveryView): string[] {
+  const { from, pattern, service = '-', queue = '-', waiting, oldestMs, retrying, unhandled, givenUp } = delivery;
+  const oldest = waiting > 0 ? `${formatNumber(oldestMs / 1_000)}s` : '-';
+  const reasons = Object.entries(givenUp).map(([reason, count]) => `${count} ${reason}`);
+  return [from, pattern, service, queue, waiting, oldest, retrying, unhandled, reasons.join(', ') || 0].map(String);
 }
 
 function formatRate(figures: Figures | undefined): string {

@@ -8,7 +8,7 @@ const REFRESH_MS = 500;
 const TIMEOUT_MS = 10_000;
 
 const views = { services: new ServicesView(draw), network: new NetworkView(draw) };
-let snapshot: Snapshot = { cluster: '', isConnected: false, members: [], services: [], flows: [] };
+let snapshot: Snapshot = { cluster: '', isConnected: false, members: [], services: [], flows: [], deliveries: [] };
 
 function draw(): void {
   const view = location.hash === '#network' ? 'network' : 'services';

@@ -1,4 +1,4 @@
-import type { ChartedService, Problem, Snapshot } from '../snapshot.js';
+import type { ChartedService, DeliveryView, Problem, Snapshot } from '../snapshot.js';
 import { drawChart } from './chart.js';
 import { byId, fillFrom, onRowSelected, setChildren, setText, syncChildren } from './elements.js';
 import { formatMs, formatNumber, formatRatio, shorten } from './format.js';
@@ -26,11 +26,13 @@ export class ServicesView {
     byId('boxes').addEventListener('click', ({ target }) => select((target as Element).closest('button')?.dataset.key));
   }
 
-  draw({ services, flows }: Snapshot): void {
+  draw({ services, flows, deliveries }: Snapshot): void {
     const selected = services.find(({ name }) => name === this.chosen) ?? services.at(0);
     drawGraph(services, flows, selected?.name);
     drawList(services, selected);
     setText(byId('service-name'), selected?.name ?? 'No services');
+    drawProblems(selected?.problems ?? []);
+    drawDeliveries(deliveries, selected?.name ?? '');
     drawCharts(selected);
     drawReplicas(selected);
     drawPatterns(selected);
@@ -46,6 +48,26 @@ function drawList(services: readonly ChartedService[], selected: ChartedService 
     drawRow(row, [...cells, formatRatio(services[i][side]?.errorRatio)], problems[0]);
     row.tabIndex = services[i] === selected ? 0 : -1;
     row.setAttribute('aria-current', String(services[i] === selected));
+  });
+}
+
+/** In full, because the list and the boxes cut them off. */
+function drawProblems(problems: readonly Problem[]): void {
+  const texts = problems.map(({ text }) => text);
+  setChildren(byId('service-problems'), 'li', texts).forEach((item, i) => (item.dataset.level = problems[i].level));
+}
+
+/** The events that the service emits or handles. */
+function drawDeliveries(all: readonly DeliveryView[], name: string): void {
+  const deliveries = all.filter(({ from, service, handledBy }) => [from, service, ...handledBy].includes(name));
+  byId('delivery-table').hidden = deliveries.length === 0;
+  syncChildren(byId('deliveries'), 'tr', Object.keys(deliveries)).forEach((row, i) => {
+    const { from, pattern, service, queue, waiting, oldestMs, retrying, givenUp, unhandled } = deliveries[i];
+    const to = [service, queue && `queue ${queue}`].filter(Boolean).join(', ') || 'nobody';
+    const losses = Object.entries(givenUp).map(([reason, count]) => `${formatNumber(count)} given up (${reason})`);
+    if (unhandled > 0) losses.push(`${formatNumber(unhandled)} unhandled`);
+    const gauges = [formatNumber(waiting), formatMs(waiting > 0 ? oldestMs : undefined), formatNumber(retrying)];
+    setChildren(row, 'td', [`${pattern}\n${from} → ${to}`, ...gauges, losses.join('\n') || '0']);
   });
 }
 

@@ -57,7 +57,7 @@ export class Emitter {
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern, now);
       this.deliverToSelf(payload, zones, sequence);
     } else this.deliverToSelf(payload, zones, this.sendDirectly(route, payload, groupPattern, now));
-    if (pattern !== undefined) parts.meters.emitted(pattern).count++;
+    if (pattern !== undefined) parts.meters.emitted(pattern).countBroadcast();
     if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
       this.countUnwanted(groupPattern, routedAs, zones);
     wait = afterBoth(wait, this.checkListeners(route, isGossiped, payload.length, now));

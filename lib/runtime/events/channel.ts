@@ -80,7 +80,7 @@ export class Channels {
     const pattern = name === PROBE_CHANNEL ? undefined : `channel:${name}`;
     return {
       broadcast: payload => {
-        if (pattern !== undefined) this.meters.emitted(pattern).count++;
+        if (pattern !== undefined) this.meters.emitted(pattern).countBroadcast();
         return this.broadcast(payload, zones);
       },
       onBroadcast: listener =>

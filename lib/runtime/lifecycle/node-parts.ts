@@ -59,7 +59,7 @@ export class NodeParts {
     this.listeners = new NodeListeners(logger);
     this.missed = new MissedNotifier(network, this.labels, info => this.listeners.missed.emit(info));
     this.undelivered = new UndeliveredWarnings(logger);
-    this.unhandled = new UnhandledEvents(network, logger);
+    this.unhandled = new UnhandledEvents(network, logger, this.meters);
     this.backpressure = new BackpressureWarnings(network, logger);
     this.queue = new BroadcastQueue(
       host.send,

@@ -9,6 +9,10 @@ const MAX_STRIDE = 127;
 /** Limits the events that go untimed after a short burst. */
 const STRIDE_GROWTH = 12;
 
+/** An event handler is stuck once it has run for this many ms, and for so many times the mean of its pattern. */
+const STUCK_MS = 10_000;
+const STUCK_RATIO = 10;
+
 export type MeterLabels = Pick<PatternStatistics, 'kind' | 'direction' | 'pattern' | 'queue' | 'wildcards' | 'to'>;
 
 export interface Clock {
@@ -21,6 +25,10 @@ export class Meter {
   errors = 0;
   open = 0;
   backlog = 0;
+  broadcasts = 0;
+  unhandled = 0;
+  /** The timed handlers that still run, oldest first. */
+  private runs: Set<{ readonly startedAt: number }> | undefined;
   private buckets: number[] | undefined;
   private sumMs = 0;
   private untimed = 0;
@@ -38,6 +46,18 @@ export class Meter {
     this.observe(this.clock.now() - startedAt, 1);
   }
 
+  /** Counts an event that was emitted for everyone who handles it. */
+  countBroadcast(): void {
+    this.count++;
+    this.broadcasts++;
+  }
+
+  /** As {@link sample}, but always times the event, so that a single stuck handler shows. */
+  time(): () => void {
+    this.untimed++;
+    return this.startSample();
+  }
+
   /** Returns a function to call when the event's handler has ended, if this event is to be timed. Most are not. */
   sample(): (() => void) | undefined {
     return ++this.untimed < this.stride ? undefined : this.startSample();
@@ -46,8 +66,30 @@ export class Meter {
   read(): PatternStatistics {
     // The end of a burst must not leave a slow trickle untimed.
     this.stride = 1;
-    const { labels, count, errors, open, backlog, buckets, sumMs } = this;
-    return { ...labels, count, errors, open, backlog, ...(buckets && { latency: { buckets: [...buckets], sumMs } }) };
+    const { labels, count, errors, open, backlog, buckets, sumMs, broadcasts, unhandled } = this;
+    const stuck = this.countStuck();
+    return {
+      ...labels,
+      count,
+      errors,
+      open,
+      backlog,
+      ...(buckets && { latency: { buckets: [...buckets], sumMs } }),
+      ...(stuck > 0 && { stuck }),
+      ...(labels.kind === 'event' && labels.direction === 'sent' && { broadcasts }),
+      ...(unhandled > 0 && { unhandled }),
+    };
+  }
+
+  countStuck(): number {
+    const timed = this.buckets?.reduce((total, count) => total + count) ?? 1;
+    const startedBy = this.clock.now() - Math.max(STUCK_MS, (STUCK_RATIO * this.sumMs) / timed);
+    let stuck = 0;
+    for (const { startedAt } of this.runs ?? []) {
+      if (startedAt > startedBy) break;
+      stuck++;
+    }
+    return stuck;
   }
 
   /** The sample also stands for the untimed events before it. */
@@ -59,7 +101,13 @@ export class Meter {
     );
     this.sampledAt = now;
     this.untimed = 0;
-    return () => this.observe(this.clock.now() - now, weight);
+    const run = { startedAt: now };
+    const runs = (this.runs ??= new Set());
+    runs.add(run);
+    return () => {
+      runs.delete(run);
+      this.observe(this.clock.now() - now, weight);
+    };
   }
 
   private observe(ms: number, weight: number): void {

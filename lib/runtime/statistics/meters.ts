@@ -1,3 +1,4 @@
+import { type Backlog, DeliveryTable } from './delivery-table.js';
 import { type Clock, Meter, type MeterLabels } from './meter.js';
 import { OTHER_PATTERNS, type PatternInfo, type PatternStatistics } from './statistics-types.js';
 
@@ -69,6 +70,7 @@ function bytesOf(labels: MeterLabels): number {
 export class Meters {
   /** Listeners that get events whatever their pattern. */
   readonly catchAlls = new Set<object>();
+  readonly deliveries = new DeliveryTable();
   private readonly handled: MeterTable;
   private readonly events: MeterTable;
   private readonly requests: MeterTable;
@@ -117,9 +119,12 @@ export class Meters {
     return meter;
   }
 
-  read(): PatternStatistics[] {
+  /** @param backlogs the node's unfinished events, which become the backlog of their patterns. */
+  read(backlogs: readonly Backlog[] = []): PatternStatistics[] {
+    for (const meter of this.events.all) meter.backlog = 0;
+    for (const { pattern, waiting } of backlogs) this.emitted(pattern).backlog += waiting;
     const sent = [...this.events.all, ...this.requests.all].filter(
-      ({ count, open, backlog }) => count + open + backlog > 0,
+      ({ count, errors, open, backlog }) => count + errors + open + backlog > 0,
     );
     return [...this.handled.all, ...sent].map(meter => meter.read());
   }

@@ -40,14 +40,44 @@ export interface PatternStatistics extends PatternInfo {
   readonly to?: string;
   /** Events, and requests that have had their first reply or have ended. */
   readonly count: number;
-  /** Handlers that failed, events that were refused or lost by a queue group, and requests that failed or timed out. */
+  /** Handlers that failed, events that were refused or given up, and requests that failed or timed out. */
   readonly errors: number;
   /** Running handlers, or sent requests that have not ended. */
   readonly open: number;
-  /** Messages that wait for a handler, or sent requests that wait for a member. */
+  /** Messages that wait for a handler, sent requests that wait for a member, or sent events that are unfinished. */
   readonly backlog: number;
   /** Time until a request's first reply, or the end of an event handler. Absent until one has been measured. */
   readonly latency?: { readonly buckets: readonly number[]; readonly sumMs: number };
+  /** Event handlers that have run for 10 s, and for ten times their mean. Absent if there are none. */
+  readonly stuck?: number;
+  /** The sent events that were for every service with a handler, and not for one. Absent before release 0.6.0. */
+  readonly broadcasts?: number;
+  /** Those of them that no member handles. Absent if there were none. */
+  readonly unhandled?: number;
+}
+
+/**
+ * What becomes of a node's events of one pattern for one queue group or service.
+ *
+ * @publicApi
+ */
+export interface DeliveryStatistics {
+  /** The pattern that was emitted. */
+  readonly pattern: string;
+  /** Absent for events that wait for their service, and for handlers outside queue groups. */
+  readonly queue?: string;
+  /** Set for the events of a client for one service. */
+  readonly service?: string;
+  /** Events that were emitted for the service. Only the entry without a `queue` counts them. */
+  readonly addressed: number;
+  /** Unfinished events, whether they are queued, run or pause before a retry. */
+  readonly waiting: number;
+  /** Milliseconds since the oldest of them was emitted, or 0. */
+  readonly oldestMs: number;
+  /** Those of them that pause before a retry. */
+  readonly retrying: number;
+  /** Events that were given up since the node's start, by `GwyhUndeliveredReason`. */
+  readonly givenUp: Readonly<Record<string, number>>;
 }
 
 /**
@@ -74,6 +104,8 @@ export interface AvoidedMember {
 export interface NodeStatistics {
   /** Every handler, also an idle one, and every pattern that was sent. */
   readonly patterns: readonly PatternStatistics[];
+  /** Has an entry once its events have been seen waiting, or were given up. Absent before release 0.6.0. */
+  readonly deliveries?: readonly DeliveryStatistics[];
   /** Whether the node may handle events of any pattern, through `onBroadcast()` or a deserializer. */
   readonly takesAnyEvent: boolean;
   /** At most 32. */

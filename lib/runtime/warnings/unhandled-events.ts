@@ -1,6 +1,7 @@
 import { describeValue } from '../base/errors.js';
 import { LogThrottle } from '../logging/log-throttle.js';
 import type { GwyhLogger } from '../logging/logger.js';
+import type { Meters } from '../statistics/meters.js';
 
 const MAX_REMEMBERED_PATTERNS = 1_000;
 const MAX_COMPARED_LENGTH = 200;
@@ -23,6 +24,7 @@ export class UnhandledEvents {
   constructor(
     clock: { now(): number },
     private readonly logger: GwyhLogger,
+    private readonly meters: Meters,
   ) {
     this.throttle = new LogThrottle(clock, INTERVAL_MS, MAX_LINES);
   }
@@ -30,6 +32,7 @@ export class UnhandledEvents {
   /** @param isRequest tells whether a member serves the pattern as a request. */
   add(pattern: string, isRequest: () => boolean): void {
     this.count++;
+    this.meters.emitted(pattern).unhandled++;
     const shape = pattern.slice(0, MAX_COMPARED_LENGTH).replace(ID, '*');
     if (this.logged.has(shape) || !this.admitLine(shape)) return;
     if (this.logged.size >= MAX_REMEMBERED_PATTERNS) this.logged.delete(this.logged.values().next().value!);

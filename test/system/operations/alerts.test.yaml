@@ -46,3 +46,43 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="GwyhEventsUnhandled",instance="a"}', value: 1 }
+  # Instance "a" tells the pattern, and is not reported a second time without it.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_events_unhandled_total{instance="a"}', values: '0+1x20' }
+      - { series: 'gwyh_pattern_unhandled_total{instance="a",pattern="typo"}', values: '0+1x20' }
+      - { series: 'gwyh_pattern_unhandled_total{instance="a",pattern="fine"}', values: '0+0x20' }
+    alert_rule_test:
+      - alertname: GwyhEventsUnhandled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, pattern: typo }
+            exp_annotations: { summary: 'a emits typo, which no instance handles.' }
+  # "burst" loses events once, "steady" keeps losing, and "old" lost some long before a gap in the scrapes.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_delivery_failures_total{pattern="burst"}', values: '_x35 400+0x30' }
+      - { series: 'gwyh_delivery_failures_total{pattern="steady"}', values: '1+1x65' }
+      - { series: 'gwyh_delivery_failures_total{pattern="old"}', values: '7+0x15 _x20 7+0x30' }
+    promql_expr_test:
+      - expr: count by (pattern) (ALERTS{alertname="GwyhEventsGivenUp",alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{pattern="burst"}', value: 1 }
+          - { labels: '{pattern="steady"}', value: 1 }
+      - expr: count by (pattern) (ALERTS)
+        eval_time: 60m
+        exp_samples: [{ labels: '{pattern="steady"}', value: 1 }]
+  # One backlog keeps ageing behind stuck handlers. The other drains, and its long job ends.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_delivery_oldest_seconds{pattern="stuck"}', values: '0+60x20' }
+      - { series: 'gwyh_pattern_stuck{pattern="stuck"}', values: '0 5+0x19' }
+      - { series: 'gwyh_delivery_oldest_seconds{pattern="burst"}', values: '0+60x4 0+0x15' }
+      - { series: 'gwyh_pattern_stuck{pattern="burst"}', values: '0 1+0x3 0+0x15' }
+    promql_expr_test:
+      - expr: count by (alertname, pattern) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GwyhBacklogAgeing",pattern="stuck"}', value: 1 }
+          - { labels: '{alertname="GwyhHandlerStuck",pattern="stuck"}', value: 1 }

@@ -63,9 +63,11 @@ const commands = {
       span.end();
     }),
   services: () => node.members().map(({ service }) => service),
-  /** Gets the other member avoided, since only this one can serve the request. */
+  /** Gets the other member avoided, since only this one can serve the request, and has an event given up. */
   provoke: async () => {
     for (let i = 0; i < 100; i++) await lastValueFrom(client.send('serve "me"', node.id)).catch(() => undefined);
+    const absent = client.forService('absent', { confirm: true, timeoutMs: 100 });
+    await lastValueFrom(absent.emit('tick', 0)).catch(() => undefined);
   },
   spans: () =>
     exporter

@@ -59,12 +59,12 @@ it('promtool accepts the metrics, which include all that the alerts use', async 
   const metrics = await instance('metrics');
   writeFileSync(file('metrics'), metrics);
   expect(await run('promtool check metrics < metrics 2>&1')).toBe('');
-  for (const name of readFileSync(file('alerts.yaml'), 'utf8').match(/gwyh_(?!cluster)\w+/g))
+  for (const name of readFileSync(file('alerts.yaml'), 'utf8').match(/gwyh_(?!cluster|service)\w+/g))
     expect(metrics).toContain(`\n${name}{`);
 });
 
 it('promtool accepts the alerts, and each fires when it should', async () => {
-  expect(await run('promtool check rules alerts.yaml')).toContain('9 rules found');
+  expect(await run('promtool check rules alerts.yaml')).toContain('12 rules found');
   expect(await run(`promtool test rules '${import.meta.dirname}/alerts.test.yaml'`)).toContain('SUCCESS');
 });
 

@@ -1,6 +1,7 @@
 import type { MessageHandler } from '@nestjs/microservices';
 import { isObservable, lastValueFrom } from 'rxjs';
 import { isPromise } from '../../../runtime/base/is-promise.js';
+import type { Meter } from '../../../runtime/statistics/meter.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
 import { takeThrownError } from '../../internals/exception-filters.js';
@@ -35,7 +36,7 @@ export class EventRoute {
   /** Calls the handler synchronously, and occupies a slot of the queue until it has finished. */
   run(data: unknown, context: GwyhContext): void {
     this.queue.begin();
-    const stopTimer = this.begin();
+    const stopTimer = this.begin().sample();
     const outcomes = stopTimer === undefined ? this.outcomes : this.outcomesWith(stopTimer);
     let result: unknown;
     try {
@@ -53,7 +54,7 @@ export class EventRoute {
    * @param onFailure Gets the error as it was thrown, before any exception filter.
    */
   async runToEnd(data: unknown, context: GwyhContext, onFailure?: (thrown: unknown) => void): Promise<boolean> {
-    const stopTimer = this.begin();
+    const stopTimer = this.begin().time();
     let how: 'handlerRejected' | 'streamFailed' = 'handlerRejected';
     try {
       const result: unknown = await this.handler(data, context);
@@ -68,12 +69,12 @@ export class EventRoute {
     }
   }
 
-  private begin(): (() => void) | undefined {
+  private begin(): Meter {
     const { meter, isFirst } = this.listing;
     this.host.inFlight.begin();
     if (isFirst) meter.count++;
     meter.open++;
-    return meter.sample();
+    return meter;
   }
 
   private end(stopTimer: (() => void) | undefined): void {
