@@ -68,7 +68,7 @@ export class UndeliveredHooks {
 
   private describe(loss: Loss): GwyhUndeliveredEvent {
     const { pattern, sequence, service, group, member, reason, mayHaveRun, confirm = false, count = 1 } = loss;
-    const eventId = sequence === undefined ? undefined : groupEventId(this.node.id, sequence);
+    const eventId = sequence === undefined ? undefined : groupEventId(loss.origin ?? this.node.id, sequence);
     return { pattern, ...decode(loss), eventId, service, group, member, reason, mayHaveRun, confirm, count };
   }
 }

@@ -4,6 +4,7 @@ import { type GwyhMetrics, type GwyhNode, GwyhOptionsError, type WithStrings } f
 import { readOptions } from '../../runtime/config/option-reader.js';
 import { SERVER_OPTIONS } from '../../runtime/config/option-table.js';
 import { parseQueue } from '../../runtime/config/queue.js';
+import { MAX_CONCURRENCY } from '../../runtime/config/option-table.js';
 import { integer } from '../../runtime/config/scalars.js';
 import { MAX_ATTEMPTS } from '../../runtime/directory/handling.js';
 import { createNode, nodeScope } from '../../runtime/node-scope.js';
@@ -134,6 +135,10 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     const isWildcard = typeof pattern === 'string' && hasWildcards(pattern);
     if (isWildcard && !this.wildcards && (isEventHandler || this.servesRequests)) this.literalPatterns.add(wanted);
     if (!isEventHandler) {
+      if (extras.concurrency !== undefined)
+        this.logger.warn(
+          `The handler of ${JSON.stringify(wanted)} has no limit: "concurrency" applies only to events.`,
+        );
       if (this.servesRequests) super.addHandler(pattern, handler, false, extras);
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
     }
@@ -141,9 +146,10 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     const attempts = group === false ? 1 : integer(1, MAX_ATTEMPTS)(extras.attempts ?? 1, 'attempts');
     if (group === false && extras.attempts !== undefined)
       this.logger.warn(`The handler of ${JSON.stringify(wanted)} runs each event once: "attempts" needs a "queue".`);
+    const concurrency = this.parseConcurrency(extras.concurrency, wanted);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
-    this.events.add(wanted, isWildcard && this.wildcards, group, handler, extras, attempts);
+    this.events.add(wanted, isWildcard && this.wildcards, group, handler, extras, attempts, concurrency);
   }
 
   /**
@@ -216,6 +222,18 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   /** The {@link GwyhNode}. */
   unwrap<T = GwyhNode>(): T {
     return this.node as T;
+  }
+
+  /** Only warns of an invalid value, because applications may have used this extra for their own purposes. */
+  private parseConcurrency(value: unknown, pattern: string): number | undefined {
+    try {
+      return value === undefined ? undefined : integer(1, MAX_CONCURRENCY)(value, 'concurrency');
+    } catch (error) {
+      this.logger.warn(
+        `The handler of ${JSON.stringify(pattern)} has no limit of its own. ${(error as Error).message}`,
+      );
+      return undefined;
+    }
   }
 
   private replaceHandlers(addHandlers: () => void): void {

@@ -5,6 +5,8 @@ import { parseQueue } from './queue.js';
 import { boolean, BYTES, delay, integer, MILLISECONDS, oneOf } from './scalars.js';
 import { NO_TAGS, parseTags } from './tags.js';
 
+export const MAX_CONCURRENCY = 1_000_000_000;
+
 // To add a scalar option, add an entry to NODE_OPTIONS or MODULE_OPTIONS. The entry provides parsing, the GWYH_*
 // variable and the field in the settings. Then document it in the public options interface and in
 // docs/reference/options.md.
@@ -43,7 +45,7 @@ export const SERVER_OPTIONS = {
   gracePeriodMs: { parse: delay, default: 10_000 },
   wildcards: { parse: boolean, default: false },
   queue: { parse: parseQueue, default: false as const },
-  concurrency: { parse: integer(1, 1_000_000_000), default: undefined },
+  concurrency: { parse: integer(1, MAX_CONCURRENCY), default: undefined },
   maxHandlerBacklogBytes: { parse: integer(65_536, 2 ** 32, BYTES), default: 64 * 2 ** 20 },
 };
 

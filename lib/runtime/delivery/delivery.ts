@@ -12,7 +12,7 @@ import { Emitter } from './emitter.js';
 import { GossipSender } from './gossip/gossip-sender.js';
 import { GroupEmitter } from './groups/group-emitter.js';
 import { GroupReceiver } from './groups/group-receiver.js';
-import { GroupSender } from './groups/group-sender.js';
+import { ANSWER_KINDS, GroupSender } from './groups/group-sender.js';
 import { type LossListener, LostEvents } from './groups/lost-events.js';
 import { ServiceEmitter } from './groups/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
@@ -35,7 +35,7 @@ export class Delivery {
   readonly groupReceiver: GroupReceiver;
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
-  private readonly groupSender: GroupSender;
+  readonly groupSender: GroupSender;
   private readonly lost: LostEvents;
   private readonly pacer: Pacer;
   private readonly notices: Notices;
@@ -64,7 +64,7 @@ export class Delivery {
     messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
       this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
     );
-    messenger.on([Kind.groupDone, Kind.groupRefused, Kind.groupDropped, Kind.groupUnknown], message => {
+    messenger.on(ANSWER_KINDS, message => {
       this.groupSender.receive(message);
       if (message.kind === Kind.groupRefused) this.services.wake();
     });
@@ -79,7 +79,7 @@ export class Delivery {
 
   get metrics(): Record<string, number> {
     const { groupSender, groupReceiver, lost } = this;
-    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.backoffs.size };
+    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.pauses.size };
     return { ...groupSender.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
   }
 
@@ -92,7 +92,7 @@ export class Delivery {
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
     const events = this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.pending;
-    return events + this.groupReceiver.unackedEmitters + Number(this.groups.fetchMissingGroups(now));
+    return events + this.groupReceiver.unackedOwners + Number(this.groups.fetchMissingGroups(now));
   }
 
   /** Call before a request to the member, so that it does not overtake earlier events. */

@@ -1,8 +1,10 @@
 import { GwyhOptionsError } from '../base/errors.js';
 import type { IncomingRequest, MemberIdentity, RequestHandler, ServeOptions } from '../messaging/request-types.js';
-import { type GroupMessage, NO_GROUP } from '../messaging/group-messages.js';
+import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../messaging/group-messages.js';
+import { matchesPattern } from '../messaging/wildcards.js';
+import type { WaitingLine } from '../messaging/waiting-line.js';
 import { GROUP_NAMESPACE } from '../base/reserved-names.js';
-import type { AttemptRule } from './handling.js';
+import type { AttemptRule, Backoff } from './handling.js';
 import { LaneInterest, type Patterns } from './interest.js';
 
 export interface GroupPattern {
@@ -10,19 +12,25 @@ export interface GroupPattern {
   readonly pattern: string;
   readonly wildcards: boolean;
   readonly attempts: number;
+  readonly backoff?: Backoff | undefined;
 }
 
-/** An event that this node was chosen for. It is open until one of its methods has ended it. */
+/** An event that this node was chosen for. It is open until one of its methods has ended it, or its owner takes it back. */
 export interface IncomingGroupEvent {
+  /** The emitter. */
   readonly from: MemberIdentity;
-  /** Its handlers start. Returns false, and ends the event, if the emitter has withdrawn it. */
+  /** The listener's message. After `wait()`, its payload is a copy that keeps no larger buffer in memory. */
+  readonly message: GroupMessage;
+  /** It has to wait for a free handler. @param remove called if the owner takes it back. */
+  wait(line: WaitingLine, remove: () => void): void;
+  /** Its handlers start. Returns false if it has ended. */
   begin(): boolean;
-  /** Tells the emitter that the handlers have ended. */
-  end(hasFailed: boolean): void;
-  /** Tells the emitter that no handler has run, and none will. */
+  /** Tells the owner that the handlers have ended. */
+  end(failure?: HandlerFailure): void;
+  /** Tells the owner that no handler has run, and none will. */
   drop(): void;
-  /** Has the emitter choose another member. Returns false, and leaves the event open, if the emitter is gone. */
-  handBack(): boolean;
+  /** Has another member chosen for it. Requires that it has not begun. */
+  handBack(): void;
 }
 
 /** Returns false to refuse the event. Must not throw. */
@@ -34,6 +42,7 @@ export class OwnGroups {
   onChange: (() => void) | undefined;
   onPlainChange: (() => void) | undefined;
   attempts: readonly AttemptRule[] = [];
+  private patterns: readonly GroupPattern[] = [];
   private readonly listeners = new Map<string, GroupListener>();
   /** One for each server with handlers outside groups. */
   private readonly plainListeners = new Map<GroupListener, LaneInterest>();
@@ -53,6 +62,15 @@ export class OwnGroups {
   get plain(): Patterns | undefined {
     const all = [...this.plainListeners.values()].map(({ patterns }) => patterns!);
     return all[0] && { names: all.flatMap(each => each.names), wildcards: all.flatMap(each => each.wildcards) };
+  }
+
+  /** The patterns through which this node's group takes an event. */
+  findPatterns({ group, pattern: name }: GroupMessage): string[] {
+    return this.patterns
+      .filter(
+        each => each.group === group && (each.wildcards ? matchesPattern(each.pattern, name) : each.pattern === name),
+      )
+      .map(({ pattern }) => pattern);
   }
 
   listenerOf({ group, pattern }: GroupMessage): GroupListener | undefined {
@@ -79,15 +97,20 @@ export class OwnGroups {
     }
     const removers: (() => void)[] = [];
     const retried = new Set(patterns.filter(({ attempts }) => attempts > 1).map(({ group }) => group));
+    const joined = new Set(patterns);
+    this.patterns = [...this.patterns, ...patterns];
     const leave = (): void => {
       this.attempts = this.attempts.filter(([group]) => !retried.has(group));
+      this.patterns = this.patterns.filter(each => !joined.has(each));
       for (const remove of removers) remove();
       for (const { group } of patterns) this.listeners.delete(group);
       this.onChange?.();
     };
     try {
-      for (const { group, pattern, wildcards, attempts } of patterns) {
-        const rule: AttemptRule = [group, pattern, wildcards, attempts];
+      for (const { group, pattern, wildcards, attempts, backoff } of patterns) {
+        const rule: AttemptRule = backoff
+          ? [group, pattern, wildcards, attempts, backoff.initialMs, backoff.maxMs]
+          : [group, pattern, wildcards, attempts];
         const ruleBytes = retried.has(group) ? Buffer.byteLength(JSON.stringify(rule)) + 1 : 0;
         if (retried.has(group)) this.attempts = [...this.attempts, rule];
         removers.push(
@@ -107,12 +130,23 @@ export class OwnGroups {
 /** The event ends when all listeners have ended it, and fails unless all have run it. */
 function combine(listeners: readonly GroupListener[]): GroupListener {
   return (message, event) => {
-    const failures: boolean[] = [];
-    const end = (hasFailed: boolean): void => {
-      if (failures.push(hasFailed) === listeners.length) event.end(failures.includes(true));
+    const failures: (HandlerFailure | undefined)[] = [];
+    const end = (failure?: HandlerFailure): void => {
+      if (failures.push(failure) === listeners.length) event.end(failures.find(Boolean));
     };
-    const part = { ...event, end, drop: () => end(true) };
-    for (const listener of listeners) if (!listener(message, part)) end(true);
+    const drop = (): void => end({ name: 'Error', message: 'One of the servers on the node has dropped the event.' });
+    const part: IncomingGroupEvent = {
+      from: event.from,
+      get message() {
+        return event.message;
+      },
+      wait: (line, remove) => event.wait(line, remove),
+      begin: () => event.begin(),
+      end,
+      drop,
+      handBack: drop,
+    };
+    for (const listener of listeners) if (!listener(message, part)) drop();
     return true;
   };
 }

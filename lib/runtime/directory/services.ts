@@ -142,6 +142,7 @@ export class Services {
     return {
       ...(needsPlain && { plain: this.fits([interest, plain]) ? plain : { names: [], wildcards: ['>'] } }),
       ...(attempts.length > 0 && { attempts }),
+      ...(!isEmpty && { adopts: true }),
       ...(this.isDraining && !isEmpty && { draining: true }),
     };
   }

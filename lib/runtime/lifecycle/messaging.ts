@@ -161,10 +161,13 @@ export class Messaging {
     const { closeTimeoutMs } = this.host.settings;
     const limit = scheduler.now() + MAX_TIMEOUTS * closeTimeoutMs;
     events.beginHandover();
+    // A short script may not know its groups yet.
+    await this.waitWhile(() => events.groups.fetchMissingGroups(scheduler.now()), scheduler.now() + closeTimeoutMs);
     for (let pending = Infinity; events.pending > 0 && events.pending < pending;) {
       pending = events.pending;
       await this.waitWhile(() => events.pending >= pending, Math.min(limit, scheduler.now() + closeTimeoutMs));
     }
+    events.groups.stop();
     events.giveUpEvents();
   }
 

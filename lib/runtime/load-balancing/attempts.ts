@@ -20,7 +20,7 @@ export interface Attempt<Call> {
 }
 
 /** Whether the member can have received the whole call. */
-export function isWritten({ queued }: Attempt<unknown>): boolean {
+export function isWritten({ queued }: Pick<Attempt<unknown>, 'queued'>): boolean {
   return queued === undefined || queued.state === 'written';
 }
 
@@ -47,9 +47,13 @@ export abstract class Attempts<Call> {
     }
   }
 
+  takeId(): number {
+    return ++this.lastId;
+  }
+
   begin(call: Call, target: Target, now: number): Attempt<Call> {
     const { member } = target;
-    const id = ++this.lastId;
+    const id = this.takeId();
     const queued = this.write(call, member.id, id);
     const depth = target.balancer === undefined ? 0 : target.candidate.begin(now);
     const attempt = { call, id, member, sentAt: now, queued, depth, target };

@@ -1,3 +1,4 @@
+import { hashOf } from './affinity.js';
 import type { MemberHealth } from './reachability.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 
@@ -31,6 +32,8 @@ export type Outcome = 'replied' | 'failed' | 'unanswered' | 'withdrawn';
 export class Candidate {
   /** Requests for the name that await their first reply. */
   open = 0;
+  /** Ranks the member for each key. */
+  readonly seed: number;
   /** Geometric moving average, which a rare slow request moves little. Includes the slack; 0 until it is measured. */
   private latencyMs = 0;
   private measuredAt = 0;
@@ -48,7 +51,9 @@ export class Candidate {
     readonly member: MemberIdentity,
     readonly health: MemberHealth,
     readonly isLocal: boolean,
-  ) {}
+  ) {
+    this.seed = hashOf(member.id);
+  }
 
   /** The latency as it was last measured. Infinity if the member has not replied, or mostly with errors. */
   get measuredMs(): number {

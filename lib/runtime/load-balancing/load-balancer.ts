@@ -8,7 +8,7 @@ import type { MemberIdentity } from '../messaging/request-types.js';
 const TOLERANCE = 2;
 
 /** A member that always fails is tried again whenever its failure rate has decayed to a half. */
-const AVOIDED_FAILURES = 0.4;
+export const AVOIDED_FAILURES = 0.4;
 
 /** Members that one choice compares. */
 const SAMPLE_SIZE = 8;
@@ -43,10 +43,14 @@ export class Balancer {
   private remoteMs = INITIAL_LATENCY_MS;
   private capacity = INITIAL_CAPACITY;
 
-  /** @param rotation differs between nodes, so that they do not all start with the same member. */
+  /**
+   * @param rotation differs between nodes, so that they do not all start with the same member.
+   * @param known the measurements, which all balancers of one name share.
+   */
   constructor(
     private readonly zone: string,
     rotation: number,
+    private readonly known = new WeakMap<MemberHealth, Candidate>(),
   ) {
     this.local = { candidates: [], next: rotation };
     this.remote = { candidates: [], next: rotation };
@@ -58,10 +62,12 @@ export class Balancer {
 
   /** Keeps the measurements of the members that stay. */
   setMembers(members: readonly MemberIdentity[], healthOf: (id: NodeId) => MemberHealth): void {
-    const known = new Map(this.candidates.map(candidate => [candidate.health, candidate]));
     const candidates = members.map(({ id, zone }) => {
       const health = healthOf(id);
-      return known.get(health) ?? new Candidate(Object.freeze({ id, zone }), health, zone === this.zone);
+      const candidate =
+        this.known.get(health) ?? new Candidate(Object.freeze({ id, zone }), health, zone === this.zone);
+      this.known.set(health, candidate);
+      return candidate;
     });
     this.local.candidates = candidates.filter(({ isLocal }) => isLocal);
     this.remote.candidates = candidates.filter(({ isLocal }) => !isLocal);

@@ -1,5 +1,6 @@
 import { type GwyhEngine, isLive, type NodeId, put } from '../../engine/index.js';
 import type { AvoidedMember } from '../statistics/statistics-types.js';
+import { findAffine } from './affinity.js';
 import { Balancer } from './load-balancer.js';
 import type { Candidate } from './candidate.js';
 import type { Directory } from '../directory/directory.js';
@@ -7,7 +8,7 @@ import type { Catalog } from '../directory/profile.js';
 import { type JoinProgress, PROPAGATION_MS } from '../directory/join-progress.js';
 import { STARTING_NAME, STATUS_NAMESPACE } from '../base/reserved-names.js';
 import { type ServiceName, serviceName } from '../messaging/messages.js';
-import type { Reachability } from './reachability.js';
+import type { MemberHealth, Reachability } from './reachability.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 
 /** Members that a request without a target asks for their profile at a time. Each may cost a handshake. */
@@ -62,6 +63,8 @@ type NoTarget = 'none' | 'absent' | 'unreachable' | 'unjoined';
 /** Finds the members that may get a request. */
 export class Router {
   private readonly routes = new Map<string, Route>();
+  /** By name. Queries that differ in their options learn from each other. */
+  private readonly measurements = new Map<string, WeakMap<MemberHealth, Candidate>>();
   private version = 0;
   private rotation: number;
 
@@ -105,6 +108,32 @@ export class Router {
     return others.length > 0 ? 'unreachable' : 'none';
   }
 
+  /** Chooses the member that every node chooses for this key, whatever its load and zone, and even if it is silent. */
+  chooseByKey(
+    query: RouteQuery,
+    key: string,
+    excluded: readonly NodeId[] | undefined,
+    now: number,
+  ): Target | Delay | NoTarget {
+    const { balancer, starting } = this.routeOf(query);
+    const reachable = balancer.candidates.filter(
+      ({ member, health }) => health.path !== 'cut' && health.path !== 'lost' && !excluded?.includes(member.id),
+    );
+    const initialised = starting.length > 0 ? reachable.filter(({ member }) => !starting.includes(member.id)) : [];
+    const candidate = findAffine(initialised.length > 0 ? initialised : reachable, key);
+    if (candidate === undefined || query.member !== undefined) return this.choose(query, excluded, now);
+    // The member list may still lack the key's member.
+    if (now - query.startedAt < PROPAGATION_MS && this.join.isJoining(now)) return 'unknown';
+    return { member: candidate.member, balancer, candidate };
+  }
+
+  /** That member as a target, if it matches. */
+  targetOf(query: RouteQuery, id: NodeId): Target | undefined {
+    const { balancer } = this.routeOf(query);
+    const candidate = balancer.candidates.find(({ member }) => member.id === id);
+    return candidate && { member: candidate.member, balancer, candidate };
+  }
+
   /** The live members that match, whether or not they answer. */
   candidatesOf(query: RouteQuery): readonly Candidate[] {
     return this.routeOf(query).balancer.candidates;
@@ -143,9 +172,7 @@ export class Router {
   private routeOf(query: RouteQuery): Route {
     const { routes, self } = this;
     const key = query.routeKey;
-    const route =
-      routes.get(key) ??
-      put(routes, key, { balancer: new Balancer(self.zone, this.rotation++), version: -1, starting: [] }, MAX_ROUTES);
+    const route = routes.get(key) ?? put(routes, key, this.createRoute(query), MAX_ROUTES);
     if (route.version !== this.version) {
       route.version = this.version;
       const members = [self, ...this.engine.members].filter(member => this.matches(query, member));
@@ -153,6 +180,11 @@ export class Router {
       route.starting = members.map(({ id }) => id).filter(id => this.directory.profileOf(id).catalog.serves(STARTING));
     }
     return route;
+  }
+
+  private createRoute({ service: { key } }: RouteQuery): Route {
+    const known = this.measurements.get(key) ?? put(this.measurements, key, new WeakMap(), MAX_ROUTES);
+    return { balancer: new Balancer(this.self.zone, this.rotation++, known), version: -1, starting: [] };
   }
 
   private hasLingering(query: RouteQuery, excluded: readonly NodeId[] | undefined): boolean {

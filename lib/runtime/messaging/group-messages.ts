@@ -1,4 +1,7 @@
+import type { NodeId } from '../../engine/index.js';
+import { parseJson } from '../base/parse-json.js';
 import { NO_BYTES, type ServiceName } from './messages.js';
+import type { MemberIdentity } from './request-types.js';
 import { GROUP_NAMESPACE } from '../base/reserved-names.js';
 
 /** All messages from an emitter to a member share one lane, so that events of any size stay in order. */
@@ -7,8 +10,14 @@ export const EVENT_LANE = Number.MAX_SAFE_INTEGER;
 /** The same for the other direction. */
 export const ANSWER_LANE = -EVENT_LANE;
 
-/** The body of `groupDone` if a handler has failed. */
+/** The start of `groupDone` if a handler has failed. */
 export const FAILED: Uint8Array = Uint8Array.of(1);
+
+/** The body of `groupRegister` from a node that sends headers and hands events over. Empty up to release 0.5.0. */
+export const HANDS_OVER: Uint8Array = Uint8Array.of(1);
+
+/** A failure's name and message are cut to so many characters. */
+const MAX_ERROR_LENGTH = 1_024;
 
 /** In place of a group's name, addresses a member's handlers outside groups. */
 export const NO_GROUP = '';
@@ -16,10 +25,35 @@ export const NO_GROUP = '';
 /** Precedes a later attempt's number. No group's name contains it, so earlier releases refuse the event. */
 const ATTEMPT_MARK = '\x01';
 
-const AGE_BYTES = 6;
+const NUMBER_BYTES = 6;
+const HEADER_LENGTH_BYTES = 2;
 
-/** The emitter's sequence number (6 bytes) and the key's length (4). */
-const HEADER_BYTES = 10;
+/** The emitter's sequence number (6 bytes) and the name's length (4). */
+const FIXED_BYTES = 10;
+
+/** What a handler has thrown. */
+export interface HandlerError {
+  readonly name: string;
+  readonly message: string;
+}
+
+export interface HandlerFailure extends HandlerError {
+  /** Whether no further attempt should be made. */
+  readonly isFinal?: boolean;
+}
+
+/** What a node must know to take an event over. Most events need none of it. */
+export interface GroupHeader {
+  /** The emitter, if it is not the sender. */
+  readonly origin?: MemberIdentity | undefined;
+  readonly zones?: readonly string[] | undefined;
+  readonly service?: string | undefined;
+  readonly key?: string | undefined;
+  /** In an offer: the rest of a pause, and what the earlier attempts have left. */
+  readonly pauseMs?: number | undefined;
+  readonly mayHaveRun?: boolean | undefined;
+  readonly error?: HandlerError | undefined;
+}
 
 export interface GroupMessage {
   readonly sequence: number;
@@ -28,6 +62,7 @@ export interface GroupMessage {
   readonly attempt: number;
   readonly pattern: string;
   readonly payload: Uint8Array;
+  readonly header?: GroupHeader | undefined;
 }
 
 /** The name that a member must advertise to get an event. Unlike that of a request, it can have any length. */
@@ -36,44 +71,99 @@ export function groupService(group: string, pattern: string): ServiceName {
   return { namespace, name: pattern, key: `${namespace}\0${pattern}`, prefix: NO_BYTES };
 }
 
-export function encodeGroupMessage({ sequence, group, attempt, pattern, payload }: GroupMessage): Uint8Array {
-  const key = `${attempt > 1 ? group + ATTEMPT_MARK + attempt : group}\0${pattern}`;
-  const keyBytes = Buffer.byteLength(key);
-  const body = Buffer.allocUnsafe(HEADER_BYTES + keyBytes + payload.length);
-  body.writeUIntBE(sequence, 0, 6);
-  body.writeUInt32BE(keyBytes, 6);
-  body.write(key, HEADER_BYTES);
-  body.set(payload, HEADER_BYTES + keyBytes);
+/** With a header, the body of `groupEventWithHeader` and `groupOffer`. Otherwise that of `groupEvent`. */
+export function encodeGroupMessage({ sequence, group, attempt, pattern, payload, header }: GroupMessage): Uint8Array {
+  const json = header && JSON.stringify(header);
+  const start = json === undefined ? 0 : HEADER_LENGTH_BYTES + Buffer.byteLength(json);
+  const name = `${attempt > 1 ? group + ATTEMPT_MARK + attempt : group}\0${pattern}`;
+  const nameBytes = Buffer.byteLength(name);
+  const body = Buffer.allocUnsafe(start + FIXED_BYTES + nameBytes + payload.length);
+  if (json !== undefined) {
+    body.writeUInt16BE(start - HEADER_LENGTH_BYTES);
+    body.write(json, HEADER_LENGTH_BYTES);
+  }
+  body.writeUIntBE(sequence, start, NUMBER_BYTES);
+  body.writeUInt32BE(nameBytes, start + NUMBER_BYTES);
+  body.write(name, start + FIXED_BYTES);
+  body.set(payload, start + FIXED_BYTES + nameBytes);
   return body;
 }
 
-/** The body of `groupRegistered`: for how many ms the member has been in its groups. */
-export function encodeAge(ms: number): Uint8Array {
-  const body = Buffer.allocUnsafe(AGE_BYTES);
-  body.writeUIntBE(Math.ceil(ms), 0, AGE_BYTES);
-  return body;
-}
-
-/** Undefined for a member of release 0.3.0. */
-export function decodeAge(body = NO_BYTES): number | undefined {
-  return body.length < AGE_BYTES ? undefined : Buffer.from(body).readUIntBE(0, AGE_BYTES);
-}
-
-/** Undefined if malformed. The payload is a view of the body. */
-export function decodeGroupMessage(body: Uint8Array): GroupMessage | undefined {
-  if (body.length < HEADER_BYTES) return undefined;
+/** The body of `groupEvent`. Undefined if malformed. The payload is a view of the body. */
+export function decodeGroupMessage(body: Uint8Array, header?: GroupHeader): GroupMessage | undefined {
+  if (body.length < FIXED_BYTES) return undefined;
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
-  const end = HEADER_BYTES + bytes.readUInt32BE(6);
+  const end = FIXED_BYTES + bytes.readUInt32BE(NUMBER_BYTES);
   if (end > bytes.length) return undefined;
-  const key = bytes.toString('utf8', HEADER_BYTES, end);
-  const split = key.indexOf('\0');
+  const name = bytes.toString('utf8', FIXED_BYTES, end);
+  const split = name.indexOf('\0');
   if (split < 0) return undefined;
-  const sequence = bytes.readUIntBE(0, 6);
-  const mark = key.lastIndexOf(ATTEMPT_MARK, split);
-  const attempt = mark < 0 ? 1 : Number(key.slice(mark + 1, split));
+  const sequence = bytes.readUIntBE(0, NUMBER_BYTES);
+  const mark = name.lastIndexOf(ATTEMPT_MARK, split);
+  const attempt = mark < 0 ? 1 : Number(name.slice(mark + 1, split));
   if (!Number.isInteger(attempt)) return undefined;
-  const group = key.slice(0, mark < 0 ? split : mark);
-  return { sequence, group, attempt, pattern: key.slice(split + 1), payload: body.subarray(end) };
+  const group = name.slice(0, mark < 0 ? split : mark);
+  return { sequence, group, attempt, pattern: name.slice(split + 1), payload: body.subarray(end), header };
+}
+
+/** The same for a body with a header. */
+export function decodeWithHeader(body: Uint8Array): GroupMessage | undefined {
+  if (body.length < HEADER_LENGTH_BYTES) return undefined;
+  const rest = withoutHeader(body);
+  const json = Buffer.from(body.buffer, body.byteOffset, body.length - rest.length).toString(
+    'utf8',
+    HEADER_LENGTH_BYTES,
+  );
+  const header = parseJson(json);
+  return isHeader(header) ? decodeGroupMessage(rest, header) : undefined;
+}
+
+export function withoutHeader(body: Uint8Array): Uint8Array {
+  return body.subarray(HEADER_LENGTH_BYTES + 256 * body[0]! + body[1]!);
+}
+
+/** The body of `groupDone`. Earlier releases only see that it is not empty. */
+export function encodeFailure({ name = '', message = '', isFinal }: HandlerFailure): Uint8Array {
+  const failure = { name: name.slice(0, MAX_ERROR_LENGTH), message: message.slice(0, MAX_ERROR_LENGTH), isFinal };
+  return Buffer.concat([FAILED, Buffer.from(JSON.stringify(failure))]);
+}
+
+/** Undefined if the member has not described the failure. */
+export function decodeFailure(body = NO_BYTES): HandlerFailure | undefined {
+  const failure = parseJson(Buffer.from(body).toString('utf8', FAILED.length));
+  return isError(failure) ? failure : undefined;
+}
+
+/** The body of `groupRegistered`, `groupWaiting` and `groupHandOver`. Rounds up. */
+export function encodeNumber(value: number): Uint8Array {
+  const body = Buffer.allocUnsafe(NUMBER_BYTES);
+  body.writeUIntBE(Math.ceil(value), 0, NUMBER_BYTES);
+  return body;
+}
+
+/** Undefined for an empty body. */
+export function decodeNumber(body = NO_BYTES): number | undefined {
+  return body.length < NUMBER_BYTES ? undefined : Buffer.from(body).readUIntBE(0, NUMBER_BYTES);
+}
+
+/** For how many ms a member has been in its groups. A member of release 0.3.0 does not tell. */
+export { decodeNumber as decodeAge, encodeNumber as encodeAge };
+
+function isHeader(value: unknown): value is GroupHeader {
+  if (typeof value !== 'object' || value === null) return false;
+  const { origin, zones = [], service = '', key = '', pauseMs = 0, error } = value as Record<string, unknown>;
+  const { id, zone } = (origin ?? { id: '', zone: '' }) as { id: NodeId; zone: string };
+  const texts = Array.isArray(zones) ? [id, zone, service, key, ...(zones as unknown[])] : [undefined];
+  return (
+    texts.every(each => typeof each === 'string') &&
+    typeof pauseMs === 'number' &&
+    (error === undefined || isError(error))
+  );
+}
+
+function isError(value: unknown): value is HandlerError {
+  const { name, message } = (value ?? {}) as Partial<HandlerError>;
+  return typeof name === 'string' && typeof message === 'string';
 }
 
 /** A pattern of a group that has no member in a zone. */

@@ -35,10 +35,19 @@ export const Kind = {
   groupWithdraw: 44,
   eventsSkipped: 45,
   eventsSkippedAck: 46,
+  groupEventWithHeader: 47,
   events: 48,
   eventProgress: 49,
   eventPositions: 50,
   eventsRelayed: 51,
+  groupWaiting: 52,
+  groupStarted: 53,
+  groupRoom: 54,
+  groupRecall: 55,
+  groupOffer: 56,
+  groupHandOver: 57,
+  groupAdopted: 58,
+  groupDeclined: 59,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

@@ -9,7 +9,15 @@ import type { MemberIdentity } from './request-types.js';
 const LOCAL_OVERHEAD_BYTES = 128;
 
 /** The kinds that carry the application's data. */
-const CALL_KINDS = new Set<number>([Kind.request, Kind.oneWay, Kind.reply, Kind.lastReply, Kind.groupEvent]);
+const CALL_KINDS = new Set<number>([
+  Kind.request,
+  Kind.oneWay,
+  Kind.reply,
+  Kind.lastReply,
+  Kind.groupEvent,
+  Kind.groupEventWithHeader,
+  Kind.groupOffer,
+]);
 
 /**
  * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
@@ -104,18 +112,19 @@ export class Messenger {
       if (kind === Kind.reply) this.localLanes.set(lane, this.queuedInLane(to, lane) + bytes);
       return undefined;
     }
+    const isGroupEvent = kind === Kind.groupEvent || kind === Kind.groupEventWithHeader;
     const queued = this.engine.send(this.pump.timeOfMessage(), to, {
       lane,
       kind,
       id,
       body,
-      isStable: kind === Kind.request || kind === Kind.groupEvent,
+      isStable: kind === Kind.request || isGroupEvent,
       isPatient: kind === Kind.groupDone || kind === Kind.eventProgress,
       content: CALL_KINDS.has(kind) ? 'call' : undefined,
       isRestricted,
       behind: kind === Kind.request ? EVENT_LANE : undefined,
     });
-    if (kind === Kind.groupEvent) this.pump.drainPromptly(body.length);
+    if (isGroupEvent) this.pump.drainPromptly(body.length);
     else this.pump.drainAfterReactions();
     return queued;
   }

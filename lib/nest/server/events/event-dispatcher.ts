@@ -119,6 +119,7 @@ export class EventDispatcher implements EventRouteHost {
     handler: MessageHandler,
     method: object,
     attempts: number,
+    concurrency?: number,
   ): void {
     const queue =
       this.router.first(pattern)?.queue ??
@@ -127,10 +128,11 @@ export class EventDispatcher implements EventRouteHost {
     const listing = this.internals.meters.addHandler({ kind: 'event', ...info });
     this.listings.push(listing);
     queue.meter ??= listing.meter;
+    if (concurrency !== undefined && group === false) queue.limitTo(concurrency);
     const route = new EventRoute(pattern, handler, this, queue, listing);
     this.router.add(pattern, wildcards, route, method);
     if (group === false) this.plainRouter.add(pattern, wildcards, route, method);
-    else this.groups.add({ group, pattern, wildcards, attempts }, route, method);
+    else this.groups.add({ group, pattern, wildcards, attempts }, route, method, concurrency);
   }
 
   routesOf(pattern: string): EventRoute[] | undefined {

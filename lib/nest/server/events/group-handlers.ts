@@ -22,7 +22,7 @@ interface GroupEventHost extends HandlerHost {
 
 /**
  * Runs the event handlers that belong to queue groups. Unlike a broadcast, an event that does not fit the backlog is not
- * dropped: its emitter keeps it, or chooses another member.
+ * dropped: its owner keeps it, or chooses another member.
  */
 export class GroupHandlers {
   /** Separate from that of plain events, which a full group would otherwise displace. */
@@ -49,11 +49,13 @@ export class GroupHandlers {
     return this.leave !== undefined;
   }
 
-  add(wanted: GroupPattern, route: EventRoute, method: object): void {
+  /** @param concurrency the handler's own. */
+  add(wanted: GroupPattern, route: EventRoute, method: object, concurrency: number | undefined): void {
     const { group, pattern, wildcards } = wanted;
     const router = this.routers.get(group) ?? new EventRouter();
     this.routers.set(group, router);
     router.add(pattern, wildcards, route, method);
+    if (concurrency !== undefined) this.queueOf(router.first(pattern)!, group).limitTo(concurrency);
     const key = `${group}\0${pattern}`;
     const { attempts } = this.patterns.get(key) ?? wanted;
     if (attempts !== wanted.attempts) {
@@ -97,13 +99,11 @@ export class GroupHandlers {
     running: InFlight,
   ): boolean {
     if (!queue.isBusy) {
-      this.start(queue, routes, message, event, running);
+      this.start(queue, routes, event, running);
       return true;
     }
-    // A copy, because the payload may be a view of a much larger buffer.
-    const copy = { ...message, payload: new Uint8Array(message.payload) };
-    const start = (): void => this.start(queue, routes, copy, event, running);
-    return backlog.offer(queue, event, copy.payload.length + copy.pattern.length, () => runInCleanContext(start));
+    const start = (): void => this.start(queue, routes, event, running);
+    return backlog.offer(queue, event, message.payload.length + message.pattern.length, () => runInCleanContext(start));
   }
 
   private async finish(timeoutMs: number): Promise<void> {
@@ -124,12 +124,11 @@ export class GroupHandlers {
     this.isDrained = true;
     const unfinished = running.size - Number(isArriving);
     backlog.handBack();
-    const dropped = backlog.waiting.size;
     backlog.clear();
     if (unfinished === 0) return;
     this.host.logger.warn(
-      `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms, and ${dropped} ` +
-        'events that waited for them are dropped. Closing anyway; raise "gracePeriodMs" to wait longer.',
+      `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms. ` +
+        'Closing anyway; raise "gracePeriodMs" to wait longer.',
     );
   }
 
@@ -153,19 +152,13 @@ export class GroupHandlers {
   }
 
   /** Requires a clean async context, such as the one in which the node calls its listener. */
-  private start(
-    queue: HandlerQueue,
-    routes: EventRoute[],
-    message: GroupMessage,
-    event: IncomingGroupEvent,
-    running: InFlight,
-  ): void {
+  private start(queue: HandlerQueue, routes: EventRoute[], event: IncomingGroupEvent, running: InFlight): void {
     if (!event.begin()) return;
     queue.begin();
     running.begin();
-    void this.run(routes, message, event).then(outcome => {
+    void this.run(routes, event.message, event).then(outcome => {
       if (outcome === 'dropped') event.drop();
-      else event.end(outcome === 'failed');
+      else event.end(outcome === 'failed' ? { name: 'Error', message: 'A handler has failed.' } : undefined);
       queue.end();
       running.end();
     });

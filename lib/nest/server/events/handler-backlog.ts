@@ -63,24 +63,23 @@ export class HandlerBacklog {
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
   }
 
-  /** The same for an event of a queue group, whose emitter keeps it if there is no room. Returns whether there is. */
+  /** The same for an event of a queue group, whose owner keeps it if there is no room. Returns whether there is. */
   offer(queue: HandlerQueue, group: IncomingGroupEvent, payloadBytes: number, run: () => void): boolean {
     const now = this.node.clock.now();
     const bytes = payloadBytes + ENTRY_BYTES;
     if (!hasRoom(this.maxBytes, this.bytes, queue.bytes, bytes)) return false;
-    this.push(queue, { origin: group.from, bytes, since: now, run, group }, now);
+    const event: WaitingEvent = { origin: group.from, bytes, since: now, run, group };
+    this.push(queue, event, now);
+    group.wait(queue.line, () => {
+      this.release(queue, event);
+      queue.remove(event);
+    });
     return true;
   }
 
-  /** Returns the waiting events of queue groups to the emitters that can still choose another member. */
+  /** Returns the waiting events of queue groups to their owners. */
   handBack(): void {
-    for (const queue of this.active) {
-      for (let left = queue.length; left > 0; left--) {
-        const event = queue.shift();
-        if (event.group?.handBack()) this.release(queue, event);
-        else queue.push(event, event.since);
-      }
-    }
+    for (const queue of this.active) for (const { group } of queue.list()) group?.handBack();
   }
 
   /** Drops all waiting events and logs the final counts. */
@@ -111,7 +110,7 @@ export class HandlerBacklog {
   private start(queue: HandlerQueue, event: WaitingEvent): void {
     this.release(queue, event);
     this.startingSince = event.since;
-    event.run();
+    event.run!();
     this.startingSince = undefined;
   }
 

@@ -1,6 +1,7 @@
 import { Fifo } from '../../../engine/index.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import { WaitingLine } from '../../../runtime/messaging/waiting-line.js';
 import type { BroadcastMeta } from '../../../runtime/index.js';
 import type { Meter } from '../../../runtime/statistics/meter.js';
 
@@ -24,18 +25,24 @@ export interface WaitingEvent {
   readonly bytes: number;
   /** Arrival time on the node's clock, ms. */
   readonly since: number;
-  readonly run: () => void;
+  /** Undefined once the event was removed from the middle of its queue. */
+  run: (() => void) | undefined;
   /** Set for an event of a queue group. */
-  readonly group?: IncomingGroupEvent;
+  group?: IncomingGroupEvent | undefined;
 }
 
 /** Limits how many events of one pattern are handled at a time, and starts the others in order of arrival. */
 export class HandlerQueue {
   bytes = 0;
+  /** The number of waiting events. */
+  length = 0;
+  readonly line = new WaitingLine();
   /** Shows the waiting events in the statistics of their pattern. */
   meter: Meter | undefined;
+  /** May hold removed events, but not as its first. */
   private readonly waiting = new Fifo<WaitingEvent>();
   private limit: number;
+  private hasOwnLimit = false;
   private running = 0;
   private isDraining = false;
   private finished = 0;
@@ -50,14 +57,10 @@ export class HandlerQueue {
   constructor(
     readonly name: string,
     private readonly start: (event: WaitingEvent) => void,
-    private readonly concurrency: number | undefined,
+    private concurrency: number | undefined,
     private readonly maxWaitMs = MAX_WAIT_MS,
   ) {
     this.limit = concurrency ?? DEFAULT_CONCURRENCY;
-  }
-
-  get length(): number {
-    return this.waiting.length;
   }
 
   /** Whether a new event has to wait. */
@@ -85,11 +88,18 @@ export class HandlerQueue {
 
   readonly end = (): void => {
     this.running--;
-    if (this.waiting.length === 0) return;
+    if (this.length === 0) return this.reportRoom();
     this.finished++;
     this.hasProgressed = true;
     this.drain();
   };
+
+  /** Sets a handler's own limit. Handlers that share the queue run together, so the lowest one counts. */
+  limitTo(concurrency: number): void {
+    this.limit = this.hasOwnLimit ? Math.min(this.limit, concurrency) : concurrency;
+    this.concurrency = this.limit;
+    this.hasOwnLimit = true;
+  }
 
   /** Removes the limit. */
   release(): void {
@@ -100,6 +110,7 @@ export class HandlerQueue {
   push(event: WaitingEvent, now: number): void {
     if (this.length === 0) this.progressAt = now;
     this.waiting.push(event);
+    this.length++;
     this.bytes += event.bytes;
     if (this.meter !== undefined) this.meter.backlog++;
     this.unreportedSince = Math.min(this.unreportedSince, event.since);
@@ -107,9 +118,19 @@ export class HandlerQueue {
 
   shift(): WaitingEvent {
     const event = this.waiting.shift()!;
-    this.bytes -= event.bytes;
-    if (this.meter !== undefined) this.meter.backlog--;
+    this.uncount(event);
     return event;
+  }
+
+  /** Frees the event's payload at once, and its place when its turn comes. */
+  remove(event: WaitingEvent): void {
+    event.run = undefined;
+    event.group = undefined;
+    this.uncount(event);
+  }
+
+  list(): WaitingEvent[] {
+    return this.waiting.toArray().filter(({ run }) => run !== undefined);
   }
 
   /** Updates the progress estimate. Called periodically while events wait. */
@@ -141,5 +162,18 @@ export class HandlerQueue {
     } finally {
       this.isDraining = false;
     }
+    this.reportRoom();
+  }
+
+  private reportRoom(): void {
+    if (this.length === 0 && !this.isBusy) this.line.reportRoom();
+  }
+
+  private uncount({ bytes }: WaitingEvent): void {
+    const { waiting } = this;
+    this.length--;
+    this.bytes -= bytes;
+    if (this.meter !== undefined) this.meter.backlog--;
+    while (waiting.length > 0 && waiting.peek()!.run === undefined) waiting.shift();
   }
 }

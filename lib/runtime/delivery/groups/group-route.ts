@@ -1,15 +1,12 @@
 import { type NodeId, put } from '../../../engine/index.js';
-import type { Attempt } from '../../load-balancing/attempts.js';
-import type { Loss } from './lost-events.js';
 import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
-import { encodeGroupMessage, type GroupMessage, groupService } from '../../messaging/group-messages.js';
+import { groupService } from '../../messaging/group-messages.js';
 import { describeValue } from '../../base/errors.js';
 import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Destination } from './known-groups.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { STUCK_MS } from '../pacing/pacer.js';
-import type { GroupReceiver } from './group-receiver.js';
 
 /** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
 const WINDOW_EVENTS = 1_024;
@@ -18,51 +15,10 @@ const WINDOW_BYTES = 4_194_304;
 /** After a refusal, the number of events that a member gets at a time grows by this much with each finished one. */
 const LIMIT_GAIN = 1 / 8;
 
-/** Estimated memory of an unfinished event besides its body. */
-export const EVENT_OVERHEAD_BYTES = 512;
-
-/** An emitted event, of which each destination gets a copy. */
-export interface GroupEvent extends Pick<GroupMessage, 'sequence' | 'payload'> {
-  readonly owner?: EventOwner;
-}
-
-/** An event on its way to a group. */
-export class OutgoingEvent {
+/** What a route needs to know of its events. */
+interface RoutedEvent {
   readonly sequence: number;
-  readonly owner: EventOwner | undefined;
-  body: Uint8Array;
-  /** Set while a member has it. */
-  sent: Attempt<OutgoingEvent> | undefined;
-  /** The attempts that may have run, and the member of the last one. */
-  runs = 0;
-  ranAt: NodeId | undefined;
-
-  /** @param since when it began to wait for a member. */
-  constructor(
-    public route: GroupRoute,
-    readonly pattern: string,
-    { sequence, payload, owner }: GroupEvent,
-    public since: number,
-  ) {
-    this.sequence = sequence;
-    this.owner = owner;
-    this.body = encodeGroupMessage({ sequence, group: route.group, attempt: 1, pattern, payload });
-  }
-
-  get bytes(): number {
-    return this.body.length + EVENT_OVERHEAD_BYTES;
-  }
-}
-
-export type Failure = Pick<Loss, 'reason'> & Partial<Loss>;
-
-/** Follows the copies of an event for one service. */
-export interface EventOwner {
-  readonly confirm: boolean;
-  /** The unfinished ones. */
-  readonly copies: Set<OutgoingEvent>;
-  /** A copy has run, or was given up. */
-  settle(failure?: Failure): void;
+  readonly body: Uint8Array;
 }
 
 /** A route's unfinished events at one member. */
@@ -74,14 +30,14 @@ interface Load {
 }
 
 /** The unfinished events of one destination. Times are monotonic ms. */
-export class GroupRoute extends Consumer implements Account {
+export class GroupRoute<Event extends RoutedEvent> extends Consumer implements Account {
   bytes = 0;
   readonly group: string;
-  /** Routes with the same value send their events in one order. */
-  readonly order: string;
   readonly query: RouteQuery & { startedAt: number };
   /** Events that were sent and have not ended. */
   open = 0;
+  /** Events that wait for an earlier one of their key. */
+  blocked = 0;
   /** When an event last ended, or the first one after a pause was emitted. */
   progressAt = 0;
   /** Whether a member has refused events of late. */
@@ -90,7 +46,7 @@ export class GroupRoute extends Consumer implements Account {
   member: NodeId | undefined;
   private awaited = '';
   /** The events that have no member, from index `head` on. */
-  private queue: OutgoingEvent[] = [];
+  private queue: Event[] = [];
   private head = 0;
   private isSorted = true;
   private readonly loads = new Map<NodeId, Load>();
@@ -99,16 +55,16 @@ export class GroupRoute extends Consumer implements Account {
     readonly destination: Destination,
     private readonly parts: MessagingParts,
     private readonly budget: MemoryBudget,
-    private readonly receiver: GroupReceiver,
+    private readonly receiver: { countRunning(group: string): number },
   ) {
     super();
-    const { group, pattern, application, member } = destination;
+    const { group, pattern, member } = destination;
     this.group = group;
-    this.order = application === undefined ? group : `\0${application}`;
     this.query = { ...destination, service: groupService(group, pattern), startedAt: 0, mustAdvertise: !member };
   }
 
-  get waiting(): number {
+  /** The number of events that have no member. */
+  get queued(): number {
     return this.queue.length - this.head;
   }
 
@@ -118,13 +74,18 @@ export class GroupRoute extends Consumer implements Account {
     return [...this.loads].filter(([, { events, limit }]) => events >= limit).map(([id]) => id);
   }
 
-  enqueue(event: OutgoingEvent): void {
-    if (this.waiting > 0 && event.sequence < this.queue.at(-1)!.sequence) this.isSorted = false;
+  /** The queued events, in no particular order. */
+  list(): Event[] {
+    return this.queue.slice(this.head);
+  }
+
+  enqueue(event: Event): void {
+    if (this.queued > 0 && event.sequence < this.queue.at(-1)!.sequence) this.isSorted = false;
     this.queue.push(event);
   }
 
-  /** The waiting event that was emitted first. */
-  peek(): OutgoingEvent | undefined {
+  /** The queued event that was emitted first. */
+  peek(): Event | undefined {
     if (!this.isSorted) {
       this.compact();
       this.queue.sort((a, b) => a.sequence - b.sequence);
@@ -133,25 +94,26 @@ export class GroupRoute extends Consumer implements Account {
     return this.queue[this.head];
   }
 
-  shift(): OutgoingEvent {
+  shift(): Event {
     const event = this.peek()!;
-    if (++this.head >= this.waiting) this.compact();
+    this.head++;
+    if (this.head >= this.queued) this.compact();
     return event;
   }
 
-  remove(event: OutgoingEvent): void {
+  remove(event: Event): void {
     if (event === this.peek()) this.shift();
     else this.queue.splice(this.queue.indexOf(event, this.head), 1);
   }
 
-  sent(event: OutgoingEvent, to: NodeId): void {
+  sent(event: Event, to: NodeId): void {
     const load = this.loads.get(to) ?? put(this.loads, to, { events: 0, bytes: 0, limit: Infinity });
     load.events++;
     load.bytes += event.body.length;
     this.open++;
   }
 
-  ended(event: OutgoingEvent, at: NodeId, isRefused: boolean): void {
+  ended(event: Event, at: NodeId, isRefused: boolean): void {
     const load = this.loads.get(at)!;
     load.events--;
     load.bytes -= event.body.length;
@@ -165,7 +127,7 @@ export class GroupRoute extends Consumer implements Account {
   review(): void {
     for (const [id, load] of this.loads) {
       if (load.events > 0) continue;
-      if (this.waiting > 0) load.limit = Math.max(1, load.limit);
+      if (this.queued > 0) load.limit = Math.max(1, load.limit);
       else this.loads.delete(id);
     }
     this.hasLimits &&= [...this.loads.values()].some(({ limit }) => limit < Infinity);
@@ -182,8 +144,8 @@ export class GroupRoute extends Consumer implements Account {
 
   /** If memory is short, the window is one event. */
   isBehind(): boolean {
-    const load = this.waiting > 0 ? { events: this.waiting, bytes: this.bytes } : this.loads.get(this.member!);
-    if (load === undefined || load.events === 0) return false;
+    const load = this.queued > 0 ? { events: this.queued, bytes: this.bytes } : this.loads.get(this.member!);
+    if (load === undefined || load.events === 0) return this.blocked > 0 && this.isMemoryShort;
     return load.events >= WINDOW_EVENTS || load.bytes >= WINDOW_BYTES || this.isMemoryShort;
   }
 

@@ -1,6 +1,7 @@
-import { Timer } from '../../../engine/index.js';
+import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
+import type { HandlerError } from '../../messaging/group-messages.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 const LOG_INTERVAL_MS = 10_000;
@@ -30,6 +31,12 @@ export interface Loss extends GwyhDeliveryFailure {
   readonly confirm?: boolean;
   /** Discarded events have only a count. */
   readonly sequence?: number;
+  /** The emitter, if this node has taken the event over. */
+  readonly origin?: NodeId | undefined;
+  readonly key?: string | undefined;
+  /** The attempts that may have run, and what the last failed one has thrown. */
+  readonly attempts?: number;
+  readonly error?: HandlerError | undefined;
   readonly payload?: Uint8Array;
   readonly count?: number;
   /** Replaces the usual text of the reason. */

@@ -1,7 +1,7 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
-import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
+import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import type { Target } from '../../load-balancing/router.js';
-import { EVENT_LANE } from '../../messaging/group-messages.js';
+import { EVENT_LANE, HANDS_OVER } from '../../messaging/group-messages.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 /** Events wait this long for the chosen member's answer, ms. Then they go to the others until it comes. */
@@ -50,8 +50,12 @@ export class Registrations {
 
   /** Adds the members whose answer is overdue to the list. */
   addOverdue(excluded: NodeId[] | undefined, now: number): NodeId[] | undefined {
-    for (const [id, since] of this.pending) if (now - since >= ANSWER_MS) (excluded ??= []).push(id);
-    return excluded;
+    if (this.pending.size === 0) return excluded;
+    return [...(excluded ?? []), ...[...this.pending.keys()].filter(id => this.isOverdue(id, now))];
+  }
+
+  isOverdue(id: NodeId, now: number): boolean {
+    return now - (this.pending.get(id) ?? now) >= ANSWER_MS;
   }
 
   confirm(id: NodeId): void {
@@ -72,6 +76,6 @@ export class Registrations {
 
   /** The answer repeats the message's id, which therefore tells when it was asked for. */
   private ask(id: NodeId): void {
-    this.parts.messenger.send(id, Kind.groupRegister, Math.floor(this.parts.scheduler.now()), NO_BYTES, EVENT_LANE);
+    this.parts.messenger.send(id, Kind.groupRegister, Math.floor(this.parts.scheduler.now()), HANDS_OVER, EVENT_LANE);
   }
 }

@@ -1,10 +1,9 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import type { Account } from '../../messaging/memory-budget.js';
-import { decodeGroupMessage } from '../../messaging/group-messages.js';
 import { GwyhDeliveryError } from './delivery-error.js';
 import { type GroupEmitter, SURVEY_POLL_MS } from './group-emitter.js';
-import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure } from './group-route.js';
+import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure } from './outgoing-event.js';
 import type { GroupSender } from './group-sender.js';
 import type { Destination } from './known-groups.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
@@ -160,9 +159,9 @@ export class ServiceEmitter {
   private settleStranded(): void {
     const isStranded = ({ application, member, pattern }: Destination): boolean =>
       !this.services.get(application!)!.members.hasPlainHandler(member!, pattern);
-    for (const { owner, body, route } of this.sender.takeStranded(isStranded)) {
+    for (const { owner, message, route } of this.sender.takeStranded(isStranded)) {
       const event = owner as ServiceEvent;
-      const { payload } = decodeGroupMessage(body)!;
+      const { payload } = message;
       const member = route.query.member!;
       const isDown = !this.parts.messenger.isLive(member) && this.parts.engine.member(member)?.state !== 'left';
       if (event.open === 1 && !event.hasRun && event.losses.length === 0) {

@@ -373,6 +373,15 @@ describe('around a silent path', () => {
     ]);
   });
 
+  it('gossip carries nothing while the path is congested', () => {
+    listener.hasQueue = true;
+    lab.pass(4_000);
+    expect(detoured()).toEqual([]);
+    listener.hasQueue = false;
+    lab.pass(1_000);
+    expect(detoured()).toEqual([1, 'poll']);
+  });
+
   it('gossip carries the rest while the listener answers', async () => {
     lab.pass(1_500);
     detoured();

@@ -25,10 +25,10 @@ describe('an event', () => {
     emitter.send('groupCheck', 1);
     expect([events.length, events[0].begin(), events[0].begin(), emitter.inbox]).toEqual([1, true, true, []]);
     expect([undefined, 'g', 'h'].map(group => receiver.countRunning(group))).toEqual([1, 1, 0]);
-    events[0].end(hasFailed);
+    events[0].end(hasFailed ? { name: 'Error', message: 'No.' } : undefined);
     emitter.send('groupCheck', 1);
-    expect([emitter.inbox[0].body.length, answers(), receiver.countRunning()]).toEqual([
-      Number(hasFailed),
+    expect([emitter.inbox[0].body.length > 0, answers(), receiver.countRunning()]).toEqual([
+      hasFailed,
       ['groupDone', 'groupUnknown'],
       0,
     ]);
@@ -65,28 +65,28 @@ describe('an event', () => {
   it('can be handed back, also to this node', () => {
     send(1);
     send(1, {}, lab.self);
-    expect([events.map(each => each.handBack()), answers()]).toEqual([[true, true], ['groupRefused']]);
+    for (const each of events) each.handBack();
+    expect([answers(), answers(lab.self)]).toEqual([['groupRefused'], ['groupRefused']]);
   });
 
   it.each([
     ['has released it', ['groupDone'], () => emitter.send('groupRelease', 1)],
-    ['is suspected', ['groupDone'], () => emitter.become('suspect')],
+    ['is suspected', [], () => emitter.become('suspect')],
     ['is gone', [], () => emitter.discardStream()],
-  ])('runs here if its emitter %s', (_, expected, act) => {
+  ])('is handed back to this node if its emitter %s', (_, expected, act) => {
     send(1);
     act();
-    expect([events[0].handBack(), events[0].begin()]).toEqual([false, true]);
-    events[0].end(false);
-    expect(answers()).toEqual(expected);
+    events[0].handBack();
+    expect([answers(), answers(lab.self), lab.delivery.pending]).toEqual([expected, ['groupRefused'], 1]);
   });
 
   it('is still known to an emitter that returns', () => {
     send(1);
     send(2);
     emitter.discardStream();
-    events[0].end(false);
+    events[0].end();
     emitter.send('groupCheck', 2);
-    events[1].end(false);
+    events[1].end();
     expect(answers()).toEqual(['groupDone']);
   });
 });
@@ -101,13 +101,13 @@ describe('a drain', () => {
     expect(lab.delivery.groupReceiver.isDraining).toBe(true);
     send(1);
     for (const each of [emitter, lab.self]) each.send('groupLeavingAck');
-    events[0].end(false);
+    events[0].end();
     expect([answers(), answers(gone), lab.delivery.groupReceiver.isDraining]).toEqual([
       ['groupRegistered', 'groupLeaving'],
       [],
       true,
     ]);
-    events[1].end(false);
+    events[1].end();
     expect(lab.delivery.groupReceiver.isDraining).toBe(false);
   });
 
@@ -123,7 +123,7 @@ it.each([
   ['is gone', () => [send(2), emitter.discardStream()]],
 ])('a closing node waits for its answers until the emitter %s', (_, act) => {
   send(1);
-  events[0].end(false);
+  events[0].end();
   expect(lab.delivery.countUnconfirmed(lab.time)).toBe(1);
   act();
   expect(lab.delivery.countUnconfirmed(lab.time)).toBe(0);
@@ -131,11 +131,11 @@ it.each([
 
 it('an emitter that is gone is remembered only while its events run', () => {
   send(1);
-  events[0].end(false);
+  events[0].end();
   emitter.discardStream();
   send(2);
   emitter.discardStream();
-  events[1].end(false);
+  events[1].end();
   send(3);
   send(4);
   expect(new Set(events.map(({ from }) => from)).size).toBe(3);

@@ -250,7 +250,7 @@ export class Lab extends Clock {
       requestTimeoutMs: 30_000,
       repairCache: { maxBytes: cacheBytes, maxAgeMs: 30_000 },
       logger: { log, warn: log },
-      network: { wallClock: () => this.time, endOfTurn: queueMicrotask },
+      network: { wallClock: () => this.time, endOfTurn: queueMicrotask, random: bytes => bytes.set([0, 0, 0, 128]) },
       ...options,
     };
     this.engine = createEngine(this);
@@ -392,6 +392,7 @@ function createEngine(lab) {
       lab.get(to).record({ ...message, prefix, body: Buffer.concat([prefix, body]) }),
     unicast: {
       withdraw: () => true,
+      isCongested: id => lab.get(id).hasQueue === true,
       queuedFor: id => (lab.get(id).isAcknowledged ? 0 : 1),
       busySince: id => (lab.get(id).isAcknowledged ? Infinity : 0),
       incompleteFrom: id => lab.get(id).incomplete ?? [],
@@ -433,10 +434,11 @@ function createMessaging(lab) {
       hasMemberList: () => lab.hasMemberList,
       knowsAllMembers: () => !lab.isJoining,
     },
-    reachability: { pathOf: id => lab.get(id).path, markDraining() {} },
+    reachability: { pathOf: id => lab.get(id).path, markDraining() {}, isDraining: () => false },
     router: {
       candidatesOf,
       invalidate() {},
+      targetOf: () => undefined,
       choose(query, excluded) {
         const candidates = candidatesOf(query);
         const found = candidates.find(

@@ -69,7 +69,8 @@ it.each([
 
 it('times out on a member that does not answer', async () => {
   const { network, nodes, settle, inspector } = await startCluster(3);
-  network.block(nodes[0].address, nodes[1].address);
+  // Any other member would relay the request.
+  for (const other of [nodes[0], nodes[2]]) network.block(other.address, nodes[1].address);
   await expect(settle(inspector.status(nodes[1].id))).rejects.toThrow(GwyhTimeoutError);
 });
 

@@ -1,0 +1,84 @@
+import type { OutgoingEvent } from './outgoing-event.js';
+
+/** The events of one key that follow its current one. From index `head` on, in the order of their emits. */
+interface Followers {
+  events: OutgoingEvent[];
+  head: number;
+}
+
+/** Lets one event of each emitter, group and key proceed at a time. Holds nothing for a key without unfinished events. */
+export class KeyOrder {
+  private readonly keys = new Map<string, Followers>();
+
+  /** Returns whether the event may proceed. Otherwise it is now `blocked`. */
+  add(event: OutgoingEvent): boolean {
+    if (event.key === undefined || this.addIfFirst(event)) return true;
+    event.orderId = idOf(event);
+    const followers = this.keys.get(event.orderId)!;
+    const { events, head } = followers;
+    let index = events.length;
+    // A group that was learned late gets earlier events too.
+    while (index > head && events[index - 1]!.sequence > event.sequence) index--;
+    events.splice(index, 0, event);
+    event.state = 'blocked';
+    event.route.blocked++;
+    return false;
+  }
+
+  /** Gives an event a place only if its key has no other. Returns whether it did. */
+  addIfFirst(event: OutgoingEvent): boolean {
+    if (event.key === undefined) return false;
+    const id = idOf(event);
+    if (this.keys.has(id)) return false;
+    event.orderId = id;
+    this.keys.set(id, { events: [], head: 0 });
+    return true;
+  }
+
+  /** Call before the event ends. Returns the event that may proceed in its place, if any. */
+  remove(event: OutgoingEvent): OutgoingEvent | undefined {
+    const id = event.orderId;
+    if (id === undefined) return undefined;
+    // It keeps its place in the list, and is skipped in its turn.
+    if (event.state === 'blocked') return void event.route.blocked--;
+    const followers = this.keys.get(id)!;
+    const next = takeNext(followers);
+    if (next === undefined) return void this.keys.delete(id);
+    next.route.blocked--;
+    return next;
+  }
+
+  /** Requires an event that is not `blocked`. May be true for followers that have ended. */
+  hasFollowers({ orderId }: OutgoingEvent): boolean {
+    return orderId !== undefined && this.keys.get(orderId)!.events.length > 0;
+  }
+
+  /** The events that wait for this one, which is not `blocked`. */
+  followersOf({ orderId }: OutgoingEvent): OutgoingEvent[] {
+    return orderId === undefined ? [] : blockedIn(this.keys.get(orderId)!);
+  }
+
+  *blocked(): Iterable<OutgoingEvent> {
+    for (const followers of this.keys.values()) yield* blockedIn(followers);
+  }
+}
+
+function idOf({ header, route }: OutgoingEvent): string {
+  return `${header!.origin?.id ?? ''}\0${route.query.member ?? ''}\0${route.group}\0${header!.key}`;
+}
+
+function blockedIn({ events, head }: Followers): OutgoingEvent[] {
+  return events.slice(head).filter(({ state }) => state === 'blocked');
+}
+
+function takeNext(followers: Followers): OutgoingEvent | undefined {
+  const { events } = followers;
+  while (events[followers.head]?.state === 'ended') followers.head++;
+  const next = events[followers.head];
+  followers.head++;
+  if (2 * followers.head >= events.length) {
+    followers.events = events.slice(followers.head);
+    followers.head = 0;
+  }
+  return next;
+}

@@ -1,0 +1,62 @@
+import { put } from '../../../engine/index.js';
+import { countAttempts } from '../../directory/handling.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { GroupMessage } from '../../messaging/group-messages.js';
+import type { MemoryBudget } from '../../messaging/memory-budget.js';
+import { GroupRoute } from './group-route.js';
+import type { Destination } from './known-groups.js';
+import type { Route } from './outgoing-event.js';
+
+/** Idle routes are kept for their next event until there are this many. */
+const MAX_ROUTES = 256;
+
+const RETRY = 'retry ';
+
+/** The routes of this node's unfinished events. */
+export class RouteTable {
+  private readonly routes = new Map<string, Route>();
+  /** Grows with the busy routes, so that the sweeps take constant time for each route. */
+  private sweepAt = MAX_ROUTES;
+
+  constructor(
+    private readonly parts: MessagingParts,
+    private readonly budget: MemoryBudget,
+    private readonly receiver: { countRunning(group: string): number },
+  ) {}
+
+  all(): Iterable<Route> {
+    return this.routes.values();
+  }
+
+  of(destination: Destination): Route {
+    const { routes } = this;
+    const route = routes.get(destination.routeKey);
+    if (route !== undefined) return route;
+    if (routes.size >= this.sweepAt) {
+      for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
+      this.sweepAt = Math.max(MAX_ROUTES, 2 * routes.size);
+    }
+    return put(routes, destination.routeKey, new GroupRoute(destination, this.parts, this.budget, this.receiver));
+  }
+
+  /**
+   * Repeated events have a route of their own, so that they hold up no new one. During a deployment, the handlers of some
+   * members may not be safe to repeat.
+   */
+  forRetries(route: Route): Route {
+    const to = route.destination;
+    if (to.routeKey.startsWith(RETRY)) return route;
+    const accepts: Destination['accepts'] = catalog =>
+      to.accepts?.(catalog) !== false && countAttempts(catalog.handling, to.group, to.pattern) > 1;
+    return this.of({ ...to, routeKey: RETRY + to.routeKey, accepts });
+  }
+
+  /** A member of an earlier release would take this node for the emitter, and so give the event another's id. */
+  forAdopted(message: GroupMessage): Route {
+    const { group, pattern, header: { zones, service } = {} } = message;
+    const patterns = this.parts.services.groups.findPatterns(message);
+    const routeKey = JSON.stringify(['adopted', group, patterns.length > 0 ? patterns : pattern, zones, service]);
+    const accepts: Destination['accepts'] = ({ handling }) => handling.adopts === true;
+    return this.of({ routeKey, group, pattern, zones, application: service, accepts });
+  }
+}
