@@ -1,8 +1,8 @@
-import type { Metric, Registry } from 'prom-client';
+import { Counter, Gauge, type Metric, type Registry } from 'prom-client';
 import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
-import { DROPS_NAME, FAMILIES, type Family, type Reading } from './prometheus-families.js';
+import { DROPS_NAME, FAMILIES, type Family, type Reading, type Series } from './prometheus-families.js';
 
 /**
  * The objects whose metrics `registerGwyhMetrics()` exports. Only `node` is required.
@@ -34,7 +34,7 @@ export class Collector {
   private snapshots: Snapshot[] | undefined;
 
   constructor(private readonly registry: MetricRegistry) {
-    for (const family of FAMILIES) this.defineFamily(family);
+    for (const family of FAMILIES) registry.registerMetric(this.createMetric(family));
   }
 
   /** False after the registry was cleared. */
@@ -58,21 +58,41 @@ export class Collector {
     };
   }
 
-  /** Not an instance of prom-client's classes, because its Histogram cannot take buckets that are counted elsewhere. */
-  private defineFamily({ seriesOf, ...description }: Family): void {
-    const metric = {
-      ...description,
-      reset: () => undefined,
-      get: async () => ({
-        ...description,
-        // An OpenMetrics registry removes `_total` from it.
-        name: metric.name,
-        values: this.read().flatMap(snapshot =>
-          seriesOf(snapshot).map(series => ({ ...series, labels: { [LABEL]: snapshot.name, ...series.labels } })),
-        ),
-      }),
-    };
-    this.registry.registerMetric(metric as unknown as Metric);
+  private createMetric(family: Family): Metric {
+    const { name, help, aggregator } = family;
+    const options = { name, help, aggregator, labelNames: [LABEL, ...family.labelNames], registers: [] };
+    const readSeries = () => this.readSeries(family);
+    switch (family.type) {
+      case 'gauge':
+        return new Gauge({
+          ...options,
+          collect() {
+            this.reset();
+            for (const { labels, value } of readSeries()) this.set(labels, value);
+          },
+        });
+      case 'counter':
+        return new Counter({
+          ...options,
+          collect() {
+            // A counter has no set().
+            this.reset();
+            for (const { labels, value } of readSeries()) this.inc(labels, value);
+          },
+        });
+      case 'histogram': {
+        // prom-client's Histogram cannot take buckets that are counted elsewhere.
+        const description = { name, help, aggregator, type: family.type };
+        const get = async () => ({ ...description, values: readSeries() });
+        return { ...description, get, reset: () => undefined } as unknown as Metric;
+      }
+    }
+  }
+
+  private readSeries(family: Family): (Series & Required<Pick<Series, 'labels'>>)[] {
+    return this.read().flatMap(snapshot =>
+      family.seriesOf(snapshot).map(series => ({ ...series, labels: { [LABEL]: snapshot.name, ...series.labels } })),
+    );
   }
 
   /** A scrape collects all metrics synchronously, so they share one reading. */

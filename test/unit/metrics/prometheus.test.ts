@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { AggregatorRegistry, Registry } from 'prom-client';
+import { AggregatorRegistry, Counter, Gauge, Registry } from 'prom-client';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
@@ -50,6 +50,36 @@ it('reports current values, read once per scrape', async () => {
     );
     expect(read).toHaveBeenCalledTimes(count);
   }
+});
+
+it("registers prom-client's own counters and gauges", async () => {
+  registerGwyhMetrics({ node }, { registry });
+  const others = registry.getMetricsAsArray().filter(({ name }) => {
+    return !(registry.getSingleMetric(name) instanceof (name.endsWith('_total') ? Counter : Gauge));
+  });
+  expect(others.map(({ name }) => name)).toEqual(['gwyh_pattern_duration_seconds']);
+  const members = registry.getSingleMetric('gwyh_members');
+  expect(members.labelNames).toEqual(['gwyh_cluster']);
+  registry.resetMetrics();
+  expect((await members.get()).values).toEqual([{ labels: { gwyh_cluster: 'default' }, value: 1 }]);
+});
+
+it('accepts the labels of queue groups, services and avoided members', async () => {
+  const row = { kind: 'event', direction: 'sent', pattern: 'a', count: 3, errors: 0, open: 0, backlog: 0 };
+  const statistics = node.statistics();
+  node.statistics = () => ({
+    ...statistics,
+    patterns: [row, { ...row, queue: 'q' }, { ...row, to: 'billing' }],
+    avoided: [{ id: 'abcdef0123', service: 'billing', host: 'h', reason: 'slow' }],
+  });
+  registerGwyhMetrics({ node }, { registry });
+  const text = await registry.metrics();
+  expect(text.match(/(?<=^gwyh_pattern_messages_total.*pattern="a").*/gm)).toEqual([
+    '} 3',
+    ',queue="q"} 3',
+    ',to_service="billing"} 3',
+  ]);
+  expect(text).toContain('member="abcdef01",member_service="billing",member_host="h",reason="slow"} 1');
 });
 
 it('reports each pattern with escaped labels and a cumulative histogram, also across workers', async () => {
