@@ -36,6 +36,7 @@ export const DROPS_NAME = 'gwyh_drops_total';
 const DROP_PREFIX = 'drop.';
 const DURATION = 'gwyh_pattern_duration_seconds';
 const PATTERN_LABELS = ['gwyh_service', 'kind', 'direction', 'pattern', 'queue', 'to_service'];
+const DELIVERY_LABELS = ['gwyh_service', 'pattern', 'queue', 'to_service'];
 
 /** Not `service`, which Prometheus setups commonly use for the Kubernetes service. */
 const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }: PatternStatistics) => ({
@@ -78,7 +79,7 @@ function perEvent(
   field: 'stuck' | 'unhandled',
   definition: Definition,
 ): Family {
-  return family(definition, reading =>
+  return family(definition, PATTERN_LABELS, reading =>
     reading.statistics.patterns
       .filter(row => row.kind === 'event' && row.direction === direction)
       .map(row => ({ value: row[field] ?? 0, labels: labelsOf(reading, row) })),
@@ -86,7 +87,7 @@ function perEvent(
 }
 
 function perDelivery(definition: Definition, valueOf: (row: DeliveryStatistics) => number): Family {
-  return family(definition, reading =>
+  return family(definition, DELIVERY_LABELS, reading =>
     (reading.statistics.deliveries ?? []).map(row => ({ value: valueOf(row), labels: deliveryLabelsOf(reading, row) })),
   );
 }
@@ -137,16 +138,17 @@ export const FAMILIES: readonly Family[] = [
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
   perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
-  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or unfinished events.'),
+  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or for a retry.'),
   perEvent('handled', 'stuck', ['gwyh_pattern_stuck', 'Event handlers that run far longer than usual.']),
   perEvent('sent', 'unhandled', ['gwyh_pattern_unhandled_total', 'Emitted events that no member handles.']),
-  perDelivery(['gwyh_delivery_waiting', 'Unfinished events for a queue group or service.'], row => row.waiting),
-  perDelivery(
-    ['gwyh_delivery_oldest_seconds', 'Age of the oldest unfinished event.', 'max'],
-    row => row.oldestMs / 1_000,
+  perDelivery(['gwyh_delivery_waiting', 'Events that wait for a queue group or service.'], row => row.waiting),
+  perDelivery(['gwyh_delivery_oldest_seconds', 'Age of the oldest waiting event.', 'max'], row => row.oldestMs / 1_000),
+  perDelivery(['gwyh_delivery_retrying', 'Events that pause before a retry.'], row => row.retrying),
+  family(
+    ['gwyh_delivery_failures_total', 'Events that were given up for a queue group or service.'],
+    [...DELIVERY_LABELS, 'reason'],
+    failuresOf,
   ),
-  perDelivery(['gwyh_delivery_retrying', 'Unfinished events that pause before a retry.'], row => row.retrying),
-  family(['gwyh_delivery_failures_total', 'Events that were given up for a queue group or service.'], failuresOf),
   {
     name: DURATION,
     type: 'histogram',

@@ -39,7 +39,7 @@ function rowsOf({ status }: Observation): Row[] {
   const { deliveries = [], patterns = [] } = status?.statistics ?? {};
   const idle = { addressed: 0, waiting: 0, oldestMs: 0, retrying: 0, givenUp: {} };
   return [
-    ...deliveries.filter(({ waiting, givenUp }) => waiting > 0 || Object.keys(givenUp).length > 0),
+    ...deliveries.filter(({ waiting, retrying, givenUp }) => waiting + retrying > 0 || Object.keys(givenUp).length > 0),
     ...patterns.flatMap(({ pattern, unhandled }) => (unhandled ? [{ ...idle, pattern, unhandled }] : [])),
   ];
 }

@@ -25,7 +25,7 @@ export function findEventProblems(name: string, rates: ServiceRates, deliveries:
   const overloaded = deliveries.filter(each => each.handledBy.includes(name) && isOverloaded(each, rates));
   return [
     ...patternsOf('handled').flatMap(([pattern, rows]) => findHandlerProblems(pattern, rows)),
-    ...overloaded.map(({ pattern }): Problem => ({ level: 'warn', text: `too few workers for ${pattern}` })),
+    ...overloaded.map(({ pattern }) => tooFewWorkers(pattern)),
     ...emitted.flatMap(delivery => findWaitingProblem(delivery, rates) ?? []),
     ...patternsOf('sent').flatMap(([pattern, rows]) => findEmitterProblems(pattern, rows)),
   ];
@@ -33,10 +33,17 @@ export function findEventProblems(name: string, rates: ServiceRates, deliveries:
 
 function findHandlerProblems(pattern: string, rows: readonly Rates[]): Problem[] {
   const problems: Problem[] = [];
+  const { perSecond, backlog, errorRatio } = figuresOf(rows);
   if (rows.some(row => row.stuck)) problems.push({ level: 'fail', text: `stuck handler for ${pattern}` });
-  if (sum(rows, row => row.errors) >= MIN_EVIDENCE && figuresOf(rows).errorRatio > FAILING)
+  // No emitter follows the events of handlers outside groups, so their wait is estimated.
+  else if (perSecond > 0 && (1_000 * backlog) / perSecond >= AGEING_MS) problems.push(tooFewWorkers(pattern));
+  if (sum(rows, row => row.errors) >= MIN_EVIDENCE && errorRatio > FAILING)
     problems.push({ level: 'fail', text: `failing handler for ${pattern}` });
   return problems;
+}
+
+function tooFewWorkers(pattern: string): Problem {
+  return { level: 'warn', text: `too few workers for ${pattern}` };
 }
 
 function findEmitterProblems(pattern: string, rows: readonly Rates[]): Problem[] {
@@ -49,12 +56,10 @@ function findEmitterProblems(pattern: string, rows: readonly Rates[]): Problem[]
 }
 
 function findWaitingProblem(delivery: DeliveryView, rates: ServiceRates): Problem | undefined {
-  const { pattern, service, handledBy, oldestMs, retrying } = delivery;
+  const { pattern, handledBy, oldestMs, retrying } = delivery;
   if (handledBy.length === 0 && oldestMs >= ABSENT_MS) return { level: 'fail', text: describeAbsence(delivery, rates) };
-  if (oldestMs < AGEING_MS) return undefined;
-  if (retrying > 0) return { level: 'warn', text: `retries ${pattern}` };
-  if (countQueued(delivery, rates) <= 0) return undefined;
-  return { level: 'warn', text: `backlog of ${pattern}${service === undefined ? '' : ` for ${service}`}` };
+  if (isAgeing(delivery)) return { level: 'warn', text: `backlog of ${pattern}` };
+  return retrying >= MIN_EVIDENCE ? { level: 'warn', text: `retries ${pattern}` } : undefined;
 }
 
 function describeAbsence({ pattern, service, queue }: DeliveryView, rates: ServiceRates): string {
@@ -65,15 +70,12 @@ function describeAbsence({ pattern, service, queue }: DeliveryView, rates: Servi
 /** Whether the handlers work, and events still wait long for their turn. */
 function isOverloaded(delivery: DeliveryView, rates: ServiceRates): boolean {
   const handlers = handlersOf(delivery, rates);
-  const running = sum(handlers, row => row.open);
-  const isWorking = running > 0 && !handlers.some(row => row.stuck);
-  // A retry makes an event old without a queue, so a short queue then proves nothing.
-  return isWorking && delivery.oldestMs >= AGEING_MS && countQueued(delivery, rates) > delivery.retrying;
+  return isAgeing(delivery) && handlers.some(row => row.open > 0) && !handlers.some(row => row.stuck);
 }
 
-/** The events that neither run nor pause before a retry. */
-function countQueued(delivery: DeliveryView, rates: ServiceRates): number {
-  return delivery.waiting - delivery.retrying - sum(handlersOf(delivery, rates), row => row.open);
+/** A retried event is old as soon as its pause ends, so a few of those prove nothing. */
+function isAgeing({ waiting, oldestMs, retrying }: DeliveryView): boolean {
+  return oldestMs >= AGEING_MS && waiting > retrying;
 }
 
 function handlersOf(delivery: DeliveryView, rates: ServiceRates): Rates[] {

@@ -498,7 +498,10 @@ export class GwyhNode {
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
   statistics(): NodeStatistics {
     const avoided = this.running?.messaging.client.parts.router.avoided(this.clock.now()) ?? [];
-    return { patterns: this.meters.read(), takesAnyEvent: this.meters.catchAlls.size > 0, avoided };
+    const { meters } = this;
+    const waiting = this.running?.messaging.events.listWaiting(this.clock.now()) ?? [];
+    const deliveries = meters.deliveries.read(waiting);
+    return { patterns: meters.read(waiting), deliveries, takesAnyEvent: meters.catchAlls.size > 0, avoided };
   }
 
   /**

@@ -1,5 +1,6 @@
 import { BaseRpcContext } from '@nestjs/microservices';
 import type { BroadcastMeta, NodeId } from '../../runtime/index.js';
+import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 
 /**
@@ -12,10 +13,6 @@ export type GwyhContextArgs = [pattern: string, meta: BroadcastMeta, metadata: E
 /** Of an event for a queue group or a service, which have a sequence of their own. */
 export interface AttemptMeta extends BroadcastMeta {
   readonly attempt?: number;
-}
-
-export function groupEventId(origin: NodeId, sequence: number): string {
-  return `${origin}:g${sequence}`;
 }
 
 /** Placeholder for the arguments of the base class, which are never read. */

@@ -18,6 +18,10 @@ export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailur
   readonly headers: EventMetadata;
   /** What handlers get from `getEventId()`. Undefined for the reason `discarded`. */
   readonly eventId: string | undefined;
+  /** The attempts that were made, including one that was cut short. Always set. */
+  readonly attempts?: number;
+  /** What the last failed attempt threw, before any exception filter. Members up to release 0.5.0 do not tell. */
+  readonly error?: { readonly name: string; readonly message: string } | undefined;
   /** Set if the event was for one service. */
   readonly service: string | undefined;
   /** Whether the client has `confirm`, so that its `emit()` fails too. */

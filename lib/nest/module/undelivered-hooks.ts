@@ -2,10 +2,10 @@ import type { ModulesContainer } from '@nestjs/core';
 import type { Loss } from '../../runtime/delivery/groups/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
+import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import { setLossListener, settleEvents } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
-import { groupEventId } from '../context/gwyh.context.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
@@ -69,7 +69,8 @@ export class UndeliveredHooks {
   private describe(loss: Loss): GwyhUndeliveredEvent {
     const { pattern, sequence, service, group, member, reason, mayHaveRun, confirm = false, count = 1 } = loss;
     const eventId = sequence === undefined ? undefined : groupEventId(loss.origin ?? this.node.id, sequence);
-    return { pattern, ...decode(loss), eventId, service, group, member, reason, mayHaveRun, confirm, count };
+    const outcome = { reason, mayHaveRun, attempts: loss.attempts ?? 0, error: loss.error };
+    return { pattern, ...decode(loss), eventId, service, group, member, ...outcome, confirm, count };
   }
 }
 

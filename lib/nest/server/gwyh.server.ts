@@ -6,7 +6,6 @@ import { SERVER_OPTIONS } from '../../runtime/config/option-table.js';
 import { parseQueue } from '../../runtime/config/queue.js';
 import { MAX_CONCURRENCY } from '../../runtime/config/option-table.js';
 import { integer } from '../../runtime/config/scalars.js';
-import { MAX_ATTEMPTS } from '../../runtime/directory/handling.js';
 import { createNode, nodeScope } from '../../runtime/node-scope.js';
 import { hasWildcards } from '../../runtime/messaging/wildcards.js';
 import { GWYH_LOG_CONTEXT, GWYH_TRANSPORT } from '../options/gwyh.constants.js';
@@ -21,6 +20,7 @@ import { HandlerRegistration } from './handler-registration.js';
 import { type GwyhTransportOptions, isNode, resolveStandalone } from '../options/standalone.js';
 import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
+import { parseRetries } from './events/retries.js';
 
 /**
  * Runs `@EventPattern()` handlers for events from other nodes. `GwyhModule` provides and starts it; in an explicit
@@ -145,13 +145,11 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
     }
     const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
-    const attempts = group === false ? 1 : integer(1, MAX_ATTEMPTS)(extras.attempts ?? 1, 'attempts');
-    if (group === false && extras.attempts !== undefined)
-      this.logger.warn(`The handler of ${JSON.stringify(wanted)} runs each event once: "attempts" needs a "queue".`);
+    const retries = parseRetries(extras, wanted, group !== false, this.logger);
     const concurrency = this.parseConcurrency(extras.concurrency, wanted);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
-    this.events.add(wanted, isWildcard && this.wildcards, group, handler, extras, attempts, concurrency);
+    this.events.add(wanted, isWildcard && this.wildcards, group, handler, extras, retries, concurrency);
   }
 
   /**

@@ -23,6 +23,7 @@ import { DirectSender } from './direct/direct-sender.js';
 import { FailedEmitters } from './receiving/failed-emitters.js';
 import type { Arrival } from './receiving/inbox.js';
 import { Notices } from './messages/notices.js';
+import type { WaitingDelivery } from '../statistics/delivery-table.js';
 
 const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRelayed];
 
@@ -86,6 +87,11 @@ export class Delivery {
   /** The number of this node's unfinished events for groups and services. */
   get pending(): number {
     return this.groupSender.size + this.services.waiting;
+  }
+
+  /** Walks the unfinished events, so do not call it for each event. */
+  listWaiting(now: number): WaitingDelivery[] {
+    return [...this.groupSender.listWaiting(now), ...this.services.listWaiting(now)];
   }
 
   /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */

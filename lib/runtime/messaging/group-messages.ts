@@ -1,4 +1,5 @@
 import type { NodeId } from '../../engine/index.js';
+import { describeValue } from '../base/errors.js';
 import { parseJson } from '../base/parse-json.js';
 import { NO_BYTES, type ServiceName } from './messages.js';
 import type { MemberIdentity } from './request-types.js';
@@ -63,6 +64,15 @@ export interface GroupMessage {
   readonly pattern: string;
   readonly payload: Uint8Array;
   readonly header?: GroupHeader | undefined;
+}
+
+export function groupEventId(origin: NodeId, sequence: number): string {
+  return `${origin}:g${sequence}`;
+}
+
+/** For a log line or an error's message. */
+export function describeError({ name, message }: HandlerError): string {
+  return describeValue(`${name}: ${message}`);
 }
 
 /** The name that a member must advertise to get an event. Unlike that of a request, it can have any length. */

@@ -1,3 +1,4 @@
+import { put } from '../../engine/index.js';
 import { type DeliveryStatistics, OTHER_PATTERNS } from './statistics-types.js';
 
 const MAX_ENTRIES = 400;
@@ -8,6 +9,8 @@ const MAX_OTHERS = 64;
 /** Of the labels, as JSON. Keeps a status below the 1 MiB that an inspector accepts. */
 const MAX_LABEL_BYTES = 65_536;
 
+const IDLE = { waiting: 0, oldestMs: 0, retrying: 0 };
+
 /** The events of one pattern for one queue group, one service, or one group of a service. */
 export interface Recipient {
   readonly pattern: string;
@@ -15,8 +18,11 @@ export interface Recipient {
   readonly service?: string | undefined;
 }
 
-/** Unfinished events for one recipient. */
-export interface Backlog extends Recipient, Pick<DeliveryStatistics, 'waiting' | 'oldestMs' | 'retrying'> {}
+/** An event that is unfinished, and not running. */
+export interface WaitingDelivery extends Recipient {
+  /** Since this node got it. Undefined while it pauses before a retry. */
+  readonly waitedMs: number | undefined;
+}
 
 interface Entry extends Pick<DeliveryStatistics, 'pattern' | 'queue' | 'service'> {
   addressed: number;
@@ -38,21 +44,25 @@ export class DeliveryTable {
     givenUp[reason] = (givenUp[reason] ?? 0) + count;
   }
 
-  read(backlogs: readonly Backlog[]): DeliveryStatistics[] {
-    const gauges = new Map<Entry, Pick<Backlog, 'waiting' | 'oldestMs' | 'retrying'>>();
-    for (const backlog of backlogs) {
-      const entry = this.entryOf(backlog);
-      const { waiting = 0, oldestMs = 0, retrying = 0 } = gauges.get(entry) ?? {};
-      gauges.set(entry, {
-        waiting: waiting + backlog.waiting,
-        oldestMs: Math.max(oldestMs, backlog.oldestMs),
-        retrying: retrying + backlog.retrying,
-      });
+  read(events: readonly WaitingDelivery[]): DeliveryStatistics[] {
+    const gauges = new Map<Entry, typeof IDLE>();
+    let previous: Recipient | undefined;
+    let gauge = { ...IDLE };
+    for (const event of events) {
+      // A backlog comes in long runs for one recipient, which need only one look-up.
+      if (event.pattern !== previous?.pattern || event.group !== previous.group || event.service !== previous.service) {
+        const entry = this.entryOf(event);
+        gauge = gauges.get(entry) ?? put(gauges, entry, { ...IDLE });
+      }
+      previous = event;
+      if (event.waitedMs === undefined) gauge.retrying++;
+      else gauge.waiting++;
+      gauge.oldestMs = Math.max(gauge.oldestMs, event.waitedMs ?? 0);
     }
     return [...this.entries.values()].map(entry => ({
       ...entry,
       givenUp: { ...entry.givenUp },
-      ...(gauges.get(entry) ?? { waiting: 0, oldestMs: 0, retrying: 0 }),
+      ...(gauges.get(entry) ?? IDLE),
     }));
   }
 

@@ -81,9 +81,14 @@ export class Meter {
     };
   }
 
-  countStuck(): number {
+  /** How long an event handler may run until it counts as stuck, ms. */
+  get stuckAfterMs(): number {
     const timed = this.buckets?.reduce((total, count) => total + count) ?? 1;
-    const startedBy = this.clock.now() - Math.max(STUCK_MS, (STUCK_RATIO * this.sumMs) / timed);
+    return Math.max(STUCK_MS, (STUCK_RATIO * this.sumMs) / timed);
+  }
+
+  private countStuck(): number {
+    const startedBy = this.clock.now() - this.stuckAfterMs;
     let stuck = 0;
     for (const { startedAt } of this.runs ?? []) {
       if (startedAt > startedBy) break;

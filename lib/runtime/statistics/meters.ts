@@ -1,4 +1,4 @@
-import { type Backlog, DeliveryTable } from './delivery-table.js';
+import { DeliveryTable, type WaitingDelivery } from './delivery-table.js';
 import { type Clock, Meter, type MeterLabels } from './meter.js';
 import { OTHER_PATTERNS, type PatternInfo, type PatternStatistics } from './statistics-types.js';
 
@@ -119,10 +119,10 @@ export class Meters {
     return meter;
   }
 
-  /** @param backlogs the node's unfinished events, which become the backlog of their patterns. */
-  read(backlogs: readonly Backlog[] = []): PatternStatistics[] {
+  /** @param waiting the node's events that become the backlog of their patterns. */
+  read(waiting: readonly WaitingDelivery[] = []): PatternStatistics[] {
     for (const meter of this.events.all) meter.backlog = 0;
-    for (const { pattern, waiting } of backlogs) this.emitted(pattern).backlog += waiting;
+    for (const { pattern } of waiting) this.emitted(pattern).backlog++;
     const sent = [...this.events.all, ...this.requests.all].filter(
       ({ count, errors, open, backlog }) => count + errors + open + backlog > 0,
     );

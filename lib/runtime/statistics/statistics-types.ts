@@ -44,7 +44,7 @@ export interface PatternStatistics extends PatternInfo {
   readonly errors: number;
   /** Running handlers, or sent requests that have not ended. */
   readonly open: number;
-  /** Messages that wait for a handler, sent requests that wait for a member, or sent events that are unfinished. */
+  /** Messages that wait for a handler, sent requests that wait for a member, or sent events that wait or pause. */
   readonly backlog: number;
   /** Time until a request's first reply, or the end of an event handler. Absent until one has been measured. */
   readonly latency?: { readonly buckets: readonly number[]; readonly sumMs: number };
@@ -70,11 +70,11 @@ export interface DeliveryStatistics {
   readonly service?: string;
   /** Events that were emitted for the service. Only the entry without a `queue` counts them. */
   readonly addressed: number;
-  /** Unfinished events, whether they are queued, run or pause before a retry. */
+  /** Events that wait for a member, or for their turn at a member of a queue group. */
   readonly waiting: number;
   /** Milliseconds since the oldest of them was emitted, or 0. */
   readonly oldestMs: number;
-  /** Those of them that pause before a retry. */
+  /** Events that pause before a retry. */
   readonly retrying: number;
   /** Events that were given up since the node's start, by `GwyhUndeliveredReason`. */
   readonly givenUp: Readonly<Record<string, number>>;

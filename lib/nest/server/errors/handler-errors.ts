@@ -1,4 +1,7 @@
 import { inspect } from 'node:util';
+import { HttpException } from '@nestjs/common';
+import { RpcException } from '@nestjs/microservices';
+import type { HandlerError } from '../../../runtime/messaging/group-messages.js';
 import { isError } from '../../codec/event-types.js';
 
 /** Maximum logged length of error details, which often contain the whole rejected event. */
@@ -8,6 +11,27 @@ export function describeHandlerError(error: unknown): string {
   if (isError(error)) return error.stack ?? error.message;
   const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
   return describeDetail(hasMessage && typeof error.message === 'string' ? error.message : error);
+}
+
+/** The name and message of whatever was thrown, without a stack. Never throws. */
+export function summarizeError(error: unknown): HandlerError {
+  try {
+    if (!isError(error)) return { name: 'Error', message: describeHandlerError(error) };
+    // Many subclasses, such as RpcException, leave their name unset.
+    const name = error.name === 'Error' ? error.constructor.name : error.name;
+    return { name: String(name || 'Error'), message: messageOf(error) };
+  } catch {
+    return { name: 'Error', message: 'The error cannot be read.' };
+  }
+}
+
+/** Nest's exceptions keep their details, such as the complaints of a `ValidationPipe`, out of their message. */
+function messageOf(error: Error): string {
+  let detail: unknown = error.message;
+  if (error instanceof HttpException) detail = error.getResponse();
+  else if (error instanceof RpcException) detail = error.getError();
+  const message = (detail as { message?: unknown } | undefined)?.message ?? detail;
+  return describeDetail(Array.isArray(message) ? message.map(describeDetail).join('; ') : message);
 }
 
 /** Returns a string as it is and inspects any other value on one line. Truncates both. */

@@ -23,6 +23,7 @@ import { describeHandlerError } from '../errors/handler-errors.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { GroupHandlers } from './group-handlers.js';
+import type { Retries } from './retries.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
 import { internalsOf, listenAsService, type NodeInternals } from '../../../runtime/node-internals.js';
 
@@ -118,7 +119,7 @@ export class EventDispatcher implements EventRouteHost {
     group: string | false,
     handler: MessageHandler,
     method: object,
-    attempts: number,
+    retries: Retries,
     concurrency?: number,
   ): void {
     const queue =
@@ -132,7 +133,7 @@ export class EventDispatcher implements EventRouteHost {
     const route = new EventRoute(pattern, handler, this, queue, listing);
     this.router.add(pattern, wildcards, route, method);
     if (group === false) this.plainRouter.add(pattern, wildcards, route, method);
-    else this.groups.add({ group, pattern, wildcards, attempts }, route, method, concurrency);
+    else this.groups.add({ group, pattern, wildcards, ...retries }, route, method, concurrency);
   }
 
   routesOf(pattern: string): EventRoute[] | undefined {

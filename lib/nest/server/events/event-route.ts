@@ -49,21 +49,20 @@ export class EventRoute {
   }
 
   /**
-   * Resolves, when the handler has ended, to whether it succeeded. Allocates promises, and leaves the queue to the caller.
-   *
-   * @param onFailure Gets the error as it was thrown, before any exception filter.
+   * Resolves, when the handler has ended, to any error as it was thrown, before the exception filters. Allocates promises,
+   * and leaves the queue to the caller.
    */
-  async runToEnd(data: unknown, context: GwyhContext, onFailure?: (thrown: unknown) => void): Promise<boolean> {
+  async runToEnd(data: unknown, context: GwyhContext): Promise<{ error: unknown } | undefined> {
     const stopTimer = this.begin().time();
     let how: 'handlerRejected' | 'streamFailed' = 'handlerRejected';
     try {
       const result: unknown = await this.handler(data, context);
       how = 'streamFailed';
       if (isObservable(result)) await lastValueFrom(result, { defaultValue: undefined });
-      return true;
+      return undefined;
     } catch (error) {
-      onFailure?.(takeThrownError(context, error));
-      return this.fail(how, error);
+      this.fail(how, error);
+      return { error: takeThrownError(context, error) };
     } finally {
       this.end(stopTimer);
     }
@@ -83,10 +82,9 @@ export class EventRoute {
     this.host.inFlight.end();
   }
 
-  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): false {
+  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): void {
     this.listing.meter.errors++;
     this.host[how](this.pattern, error);
-    return false;
   }
 
   private outcomesWith(stopTimer: (() => void) | undefined): Record<'returned' | 'rejected', (value: unknown) => void> {

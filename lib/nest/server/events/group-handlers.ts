@@ -1,12 +1,14 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
-import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
+import type { GroupMessage, HandlerFailure } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
+import { reportFailedAttempt, type Thrown } from './failed-attempt.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import type { HandlerQueue } from './handler-queue.js';
+import { longerBackoff, type Retries } from './retries.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
@@ -33,6 +35,7 @@ export class GroupHandlers {
   private readonly patterns = new Map<string, GroupPattern>();
   /** By the first route of the pattern. */
   private readonly queues = new Map<EventRoute, HandlerQueue>();
+  private readonly retries = new Map<EventRoute, Retries>();
   private leave: (() => void) | undefined;
   private draining: Promise<void> | undefined;
   private isHandingBack = false;
@@ -50,21 +53,28 @@ export class GroupHandlers {
   }
 
   /** @param concurrency the handler's own. */
-  add(wanted: GroupPattern, route: EventRoute, method: object, concurrency: number | undefined): void {
+  add(wanted: GroupPattern & Retries, route: EventRoute, method: object, concurrency: number | undefined): void {
     const { group, pattern, wildcards } = wanted;
     const router = this.routers.get(group) ?? new EventRouter();
     this.routers.set(group, router);
     router.add(pattern, wildcards, route, method);
     if (concurrency !== undefined) this.queueOf(router.first(pattern)!, group).limitTo(concurrency);
     const key = `${group}\0${pattern}`;
-    const { attempts } = this.patterns.get(key) ?? wanted;
+    this.retries.set(route, wanted);
+    const { attempts, backoff } = this.patterns.get(key) ?? wanted;
     if (attempts !== wanted.attempts) {
       this.host.logger.warn(
         `The handlers of ${describeValue(pattern)} in queue group ${describeValue(group)} differ in "attempts", ` +
           'and the lowest counts. Give each a group of its own.',
       );
     }
-    this.patterns.set(key, { ...wanted, attempts: Math.min(attempts, wanted.attempts) });
+    this.patterns.set(key, {
+      group,
+      pattern,
+      wildcards,
+      attempts: Math.min(attempts, wanted.attempts),
+      backoff: longerBackoff(backoff, wanted.backoff),
+    });
   }
 
   clear(): void {
@@ -72,6 +82,7 @@ export class GroupHandlers {
     this.leave = undefined;
     this.routers.clear();
     this.patterns.clear();
+    this.retries.clear();
   }
 
   /** Joins the groups. Throws a GwyhOptionsError if the node refuses a pattern. */
@@ -158,7 +169,7 @@ export class GroupHandlers {
     running.begin();
     void this.run(routes, event.message, event).then(outcome => {
       if (outcome === 'dropped') event.drop();
-      else event.end(outcome === 'failed' ? { name: 'Error', message: 'A handler has failed.' } : undefined);
+      else event.end(outcome === 'done' ? undefined : outcome);
       queue.end();
       running.end();
     });
@@ -170,9 +181,9 @@ export class GroupHandlers {
    */
   private async run(
     routes: EventRoute[],
-    { pattern, payload, sequence, attempt }: GroupMessage,
+    { group, pattern, payload, sequence, attempt }: GroupMessage,
     { from }: IncomingGroupEvent,
-  ): Promise<'done' | 'failed' | 'dropped'> {
+  ): Promise<'done' | 'dropped' | HandlerFailure> {
     const { host } = this;
     const meta = { origin: from, sequence, hops: from.id === this.node.id ? 0 : 1, receivedFrom: from.id, attempt };
     let data: unknown;
@@ -188,15 +199,19 @@ export class GroupHandlers {
       return 'dropped';
     }
     host.counters.eventsHandled++;
-    let results: boolean[] = [];
+    const thrown: Thrown[] = [];
+    const runRoute = async (route: EventRoute): Promise<void> => {
+      const failure = await route.runToEnd(data, context);
+      if (failure !== undefined) thrown.push({ ...failure, retryIf: this.retries.get(route)?.retryIf });
+    };
     try {
-      await host.withHooks(context, async () => {
-        results = await Promise.all(routes.map(route => route.runToEnd(data, context)));
-      });
+      await host.withHooks(context, async () => void (await Promise.all(routes.map(runRoute))));
     } catch (error) {
       host.hookFailed(pattern, error);
-      return 'failed';
+      thrown.push({ error });
     }
-    return results.includes(false) ? 'failed' : 'done';
+    if (thrown.length === 0) return 'done';
+    const attempts = Math.min(...routes.map(route => this.retries.get(route)?.attempts ?? 1));
+    return reportFailedAttempt({ context, group, attempts, thrown }, host.logger);
   }
 }

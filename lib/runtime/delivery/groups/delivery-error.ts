@@ -32,6 +32,12 @@ export interface GwyhDeliveryFailure {
  */
 export class GwyhDeliveryError extends GwyhError {
   override readonly name = 'GwyhDeliveryError';
+  /** What handlers get from `getEventId()`, and what their member logs. */
+  readonly eventId?: string | undefined;
+  /** The attempts that were made, including one that was cut short. Of several failures, the highest number. */
+  readonly attempts?: number | undefined;
+  /** What the last failed attempt threw, before any exception filter. Members up to release 0.5.0 do not tell. */
+  readonly error?: { readonly name: string; readonly message: string } | undefined;
 
   constructor(
     /** The event's pattern. */
@@ -43,9 +49,14 @@ export class GwyhDeliveryError extends GwyhError {
     /** If false, no handler has run the event, and none will. */
     readonly mayHaveRun: boolean,
     problem: string,
+    { eventId, attempts, error }: Pick<GwyhDeliveryError, 'eventId' | 'attempts' | 'error'> = {},
   ) {
+    const id = eventId === undefined ? '' : ` The event has the id ${eventId}.`;
     super(
-      `Service ${describeValue(service)} has not confirmed event ${describeValue(pattern)}, which ${mayHaveRun ? 'may have run' : 'did not run'}: ${problem}`,
+      `Service ${describeValue(service)} has not confirmed event ${describeValue(pattern)}, which ${mayHaveRun ? 'may have run' : 'did not run'}: ${problem}${id}`,
     );
+    this.eventId = eventId;
+    this.attempts = attempts;
+    this.error = error;
   }
 }

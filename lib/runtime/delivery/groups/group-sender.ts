@@ -14,6 +14,7 @@ import {
 } from '../../messaging/group-messages.js';
 import { MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { Topic } from '../log/topic.js';
 import { afterBoth, type Pacer } from '../pacing/pacer.js';
 import type { GwyhUndeliveredReason } from './delivery-error.js';
@@ -46,19 +47,6 @@ export const ANSWER_KINDS = [
   Kind.groupAdopted,
   Kind.groupDeclined,
 ];
-
-/** The events of one route that this node answers for, and that are not running. */
-export interface GroupBacklog {
-  readonly group: string;
-  readonly pattern: string;
-  readonly service: string | undefined;
-  /** Those that wait for their first attempt or their next, except in a pause. */
-  waiting: number;
-  /** Since this node got the oldest of them. */
-  oldestMs: number;
-  /** Those that pause before another attempt. */
-  retrying: number;
-}
 
 /**
  * Owns events: sends each to one member of its group, and follows it until it has run, is given up, or has a new owner.
@@ -262,22 +250,11 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     }
   }
 
-  /** Walks the unfinished events, so do not call it for each event. */
-  backlogs(now: number): GroupBacklog[] {
-    const backlogs = new Map<Route, GroupBacklog>();
+  /** One for each event that this node answers for, and that is not running. */
+  listWaiting(now: number): WaitingDelivery[] {
     const queued = [...this.dispatcher.routes()].flatMap(route => route.list());
     const held = [...this.all()].map(({ call }) => call).filter(({ state }) => state !== 'sent');
-    for (const { route, state, admittedAt } of [...queued, ...held, ...this.keys.blocked(), ...this.pauses.all()]) {
-      const { group, pattern, application: service } = route.destination;
-      const backlog = backlogs.get(route) ?? { group, pattern, service, waiting: 0, oldestMs: 0, retrying: 0 };
-      backlogs.set(route, backlog);
-      if (state === 'paused') backlog.retrying++;
-      else {
-        backlog.waiting++;
-        backlog.oldestMs = Math.max(backlog.oldestMs, now - admittedAt);
-      }
-    }
-    return [...backlogs.values()];
+    return [...queued, ...held, ...this.keys.blocked(), ...this.pauses.all()].map(event => event.toWaiting(now));
   }
 
   // Closing

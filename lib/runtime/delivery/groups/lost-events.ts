@@ -1,7 +1,7 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
-import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
-import type { HandlerError } from '../../messaging/group-messages.js';
+import type { GwyhDeliveryError, GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
+import { describeError, groupEventId, type HandlerError } from '../../messaging/group-messages.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 const LOG_INTERVAL_MS = 10_000;
@@ -47,8 +47,27 @@ export interface LossListener {
   onLoss(loss: Loss): void;
 }
 
-export function explainLoss({ reason, explanation }: Loss): string {
-  return explanation ?? REASONS[reason];
+export function explainLoss({ reason, explanation, attempts = 0, error }: Loss): string {
+  const text = explanation ?? REASONS[reason];
+  if (error === undefined && attempts <= 1) return text;
+  const made = attempts === 1 ? '1 attempt' : `${attempts} attempts`;
+  const cause = error === undefined ? "See the members' logs." : `The last error was ${describeError(error)}.`;
+  if (reason === 'failed') return `a handler failed, after ${made}. ${cause}`;
+  // Slow handlers are not the cause, so the usual remedy would mislead.
+  if (reason === 'timeout') return `"timeoutMs" ended after ${made} without success. ${cause}`;
+  return `${text} That was after ${made}. ${cause}`;
+}
+
+/** What a `GwyhDeliveryError` tells of an event's losses, besides their list. */
+export function detailLosses(
+  origin: NodeId,
+  losses: readonly Loss[],
+): Pick<GwyhDeliveryError, 'eventId' | 'attempts' | 'error'> {
+  return {
+    eventId: groupEventId(origin, losses[0]!.sequence!),
+    attempts: Math.max(...losses.map(loss => loss.attempts ?? 0)),
+    error: losses.findLast(loss => loss.error !== undefined)?.error,
+  };
 }
 
 /** Reports and counts this node's events that may not have run in a group or service, and logs them at most every 10 s. */
@@ -63,11 +82,13 @@ export class LostEvents {
   add(loss: Loss): void {
     const { service, group, pattern, reason, count = 1 } = loss;
     this.parts.onLoss(loss);
+    this.parts.meters.deliveries.countGivenUp(loss, reason, count);
+    // The client counts the emits that fail.
+    if (!loss.confirm) this.parts.meters.emitted(pattern).errors += count;
     // The member has logged the handler's error.
     if (reason === 'failed') return void this.counters.groupEventsFailed++;
     if (loss.confirm) return;
     this.counters.groupEventsLost += count;
-    this.parts.meters.emitted(pattern).errors += count;
     const key = `${reason} ${group}\0${service}`;
     const entry = this.unlogged.get(key);
     if (entry !== undefined) entry.count += count;

@@ -8,6 +8,7 @@ import {
   type HandlerError,
   withoutHeader,
 } from '../../messaging/group-messages.js';
+import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { GroupRoute } from './group-route.js';
 import type { Loss } from './lost-events.js';
 
@@ -106,5 +107,12 @@ export class OutgoingEvent {
   /** As for the next attempt. The payload is a view of the body. */
   get message(): GroupMessage {
     return { ...decodeGroupMessage(this.plainBody, this.header)!, attempt: this.runs + 1 };
+  }
+
+  /** Requires that it is not running. An event that pauses because its member is full counts as waiting. */
+  toWaiting(now: number): WaitingDelivery {
+    const { group, application: service } = this.route.destination;
+    const isRetrying = this.state === 'paused' && this.runs > 0;
+    return { pattern: this.pattern, group, service, waitedMs: isRetrying ? undefined : now - this.admittedAt };
   }
 }

@@ -1,12 +1,13 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import type { Account } from '../../messaging/memory-budget.js';
+import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import { GwyhDeliveryError } from './delivery-error.js';
 import { type GroupEmitter, SURVEY_POLL_MS } from './group-emitter.js';
 import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure } from './outgoing-event.js';
 import type { GroupSender } from './group-sender.js';
 import type { Destination } from './known-groups.js';
-import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
+import { detailLosses, explainLoss, type Loss, type LostEvents } from './lost-events.js';
 import { type Recipients, ServiceMembers } from './service-members.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { DownReplicas } from './down-replicas.js';
@@ -42,6 +43,7 @@ interface ServiceEvent extends EventOwner {
   readonly pattern: string;
   readonly zones: readonly string[] | undefined;
   readonly sequence: number;
+  readonly emittedAt: number;
   readonly timeoutMs: number;
   readonly timer: Timer;
   /** The recipients whose outcome is not known yet. */
@@ -75,6 +77,13 @@ export class ServiceEmitter {
     return [...this.services.values()].reduce((sum, { waiting }) => sum + waiting.size, 0);
   }
 
+  /** One for each event that waits for its service. */
+  listWaiting(now: number): WaitingDelivery[] {
+    return [...this.services.values()].flatMap(({ name: service, waiting }) =>
+      [...waiting.keys()].map(({ pattern, emittedAt }) => ({ pattern, service, waitedMs: now - emittedAt })),
+    );
+  }
+
   /** Copies the payload. Returns a promise for the outcome of a confirmed event, or if the emitter should wait. */
   emit(
     target: ServiceTarget,
@@ -91,6 +100,7 @@ export class ServiceEmitter {
       zones: zones?.slice(),
       confirm,
       timeoutMs,
+      emittedAt: now,
       sequence: this.groups.takeSequence(),
       timer: new Timer(() => this.giveUp(event, 'timeout')),
       copies: new Set(),
@@ -101,6 +111,7 @@ export class ServiceEmitter {
       settle: failure => this.settle(event, failure),
     };
     service.unfinished++;
+    this.parts.meters.deliveries.countAddressed(pattern, service.name);
     const outcome = confirm ? new Promise<void>((resolve, reject) => (event.caller = { resolve, reject })) : undefined;
     if (confirm) this.parts.scheduler.at(event.timer, now + timeoutMs);
     else this.parts.meters.emitted(pattern).count++;
@@ -251,7 +262,10 @@ export class ServiceEmitter {
     });
     const failures = losses.map(({ group, member, reason, mayHaveRun }) => ({ group, member, reason, mayHaveRun }));
     const mayHaveRun = hasRun || losses.some(loss => loss.mayHaveRun);
-    caller.reject(new GwyhDeliveryError(pattern, service.name, failures, mayHaveRun, problems.join(' Also, ')));
+    const details = detailLosses(this.parts.messenger.self.id, losses);
+    caller.reject(
+      new GwyhDeliveryError(pattern, service.name, failures, mayHaveRun, problems.join(' Also, '), details),
+    );
   }
 }
 

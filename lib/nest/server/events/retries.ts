@@ -1,0 +1,74 @@
+import { describeValue, GwyhOptionsError } from '../../../runtime/base/errors.js';
+import { delay, integer } from '../../../runtime/config/scalars.js';
+import { type Backoff, DEFAULT_BACKOFF, MAX_ATTEMPTS } from '../../../runtime/directory/handling.js';
+import type { GwyhLogger } from '../../../runtime/index.js';
+
+/** How a handler of a queue group is repeated after a failure. */
+export interface Retries {
+  readonly attempts: number;
+  readonly backoff?: Backoff | undefined;
+  /** Gets the error as it was thrown. May be async. */
+  readonly retryIf?: ((error: unknown) => unknown) | undefined;
+}
+
+export const RUN_ONCE: Retries = { attempts: 1 };
+
+const NAMES = ['attempts', 'backoff', 'retryIf'];
+
+/**
+ * Reads a handler's extras. Throws a GwyhOptionsError for invalid `attempts`. Only warns of the others, because
+ * applications may have used their names for their own purposes.
+ */
+export function parseRetries(
+  extras: Record<string, unknown>,
+  pattern: string,
+  isInGroup: boolean,
+  logger: Pick<GwyhLogger, 'warn'>,
+): Retries {
+  const subject = `The handler of ${describeValue(pattern)}`;
+  const given = NAMES.find(name => extras[name] !== undefined);
+  if (given === undefined) return RUN_ONCE;
+  if (!isInGroup || extras.attempts === undefined) {
+    logger.warn(`${subject} runs each event once: "${given}" needs ${isInGroup ? '"attempts"' : 'a "queue"'}.`);
+    return RUN_ONCE;
+  }
+  const read = <Value>(name: string, parse: (value: unknown) => Value): Value | undefined => {
+    try {
+      return extras[name] === undefined ? undefined : parse(extras[name]);
+    } catch (error) {
+      logger.warn(`${subject} ignores its "${name}". ${(error as Error).message}`);
+      return undefined;
+    }
+  };
+  return {
+    attempts: integer(1, MAX_ATTEMPTS)(extras.attempts ?? 1, 'attempts'),
+    backoff: read('backoff', parseBackoff),
+    retryIf: read('retryIf', parsePredicate),
+  };
+}
+
+/** Handlers of one pattern run together, so the longest pauses count. */
+export function longerBackoff(a: Backoff | undefined, b: Backoff | undefined): Backoff | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return { initialMs: Math.max(a.initialMs, b.initialMs), maxMs: Math.max(a.maxMs, b.maxMs) };
+}
+
+function parseBackoff(value: unknown): Backoff {
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
+  if (!isObject || Object.keys(value).some(key => !Object.hasOwn(DEFAULT_BACKOFF, key))) {
+    throw new GwyhOptionsError('backoff', value, 'use an object with "initialMs", "maxMs" or both.');
+  }
+  const read = (key: keyof Backoff): number | undefined => {
+    const ms = (value as Partial<Backoff>)[key];
+    return ms === undefined ? undefined : delay(ms, `backoff.${key}`);
+  };
+  const initialMs = read('initialMs') ?? Math.min(DEFAULT_BACKOFF.initialMs, read('maxMs') ?? Infinity);
+  const maxMs = read('maxMs') ?? Math.max(DEFAULT_BACKOFF.maxMs, initialMs);
+  if (maxMs < initialMs) throw new GwyhOptionsError('backoff.maxMs', maxMs, `use at least "initialMs", ${initialMs}.`);
+  return { initialMs, maxMs };
+}
+
+function parsePredicate(value: unknown): Retries['retryIf'] {
+  if (typeof value === 'function') return value as Retries['retryIf'];
+  throw new GwyhOptionsError('retryIf', value, 'use a function that gets the error, and returns whether to retry.');
+}
