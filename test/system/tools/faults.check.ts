@@ -1,0 +1,136 @@
+// @module-tag release
+// Causes one fault at a time in a real cluster, and looks for it wherever an operator would. Needs promtool.
+import { spawnSync } from 'node:child_process';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { beforeAll, expect, inject, it, vi } from 'vitest';
+import { DIST, errors, page, screenshots, site } from './browser.js';
+
+/** The alerts wait for minutes, so Prometheus sees each second of the test as a minute. */
+const TIME_LAPSE = 60;
+const SCRAPES = 22;
+
+beforeAll(() => {
+  const link = join(inject('app'), 'node_modules/prom-client');
+  symlinkSync(join(DIST, '../node_modules/prom-client'), link);
+  return () => rmSync(link);
+});
+
+async function startCluster(fault) {
+  const start = async (service, env) => {
+    const program = site.run([process.execPath, 'billing.mjs', service, fault], env);
+    return Object.assign(program, JSON.parse(await program.prints(/^\{"id".*\n/m)));
+  };
+  const seed = await start('billing');
+  const env = { GWYH_PEERS: seed.address };
+  return { env, instances: [seed, ...(await Promise.all([start('billing', env), start('shop', env)]))] };
+}
+
+/** Scrapes each instance once a second, and returns promtool's input series. */
+async function record(instances) {
+  for (let i = 0; i < SCRAPES; i++) {
+    for (const { child } of instances) child.stdin.write('\n');
+    await delay(60_000 / TIME_LAPSE);
+  }
+  await vi.waitUntil(() => instances.every(({ values }) => values.length > SCRAPES), 30_000);
+  const samples = new Map();
+  for (const { address, values } of instances) {
+    values.slice(1).forEach((text, scrape) => {
+      for (const [, name, labels, value] of text.matchAll(/^(\w+)\{(.*)\} (\S+)$/gm)) {
+        const series = `${name}{job="app",instance="${address}",${labels}}`;
+        if (!samples.has(series)) samples.set(series, Array(SCRAPES).fill('_'));
+        samples.get(series)[scrape] = name.endsWith('_oldest_seconds') ? value * TIME_LAPSE : value;
+      }
+    });
+  }
+  return [...samples].map(([series, values]) => ({ series, values: values.join(' ') }));
+}
+
+/** @param alerts each one that has fired, as its name and any pattern. */
+function expectAlerts(series, alerts) {
+  const fired = `max_over_time(ALERTS{alertstate="firing"}[${SCRAPES}m])`;
+  const samples = alerts.map(([name, pattern]) => ({
+    labels: `{alertname="${name}"${pattern ? `,pattern="${pattern}"` : ''}}`,
+    value: 1,
+  }));
+  const check = {
+    expr: `group by (alertname, pattern) (${fired})`,
+    eval_time: `${SCRAPES - 1}m`,
+    exp_samples: samples,
+  };
+  const file = join(inject('app'), 'alerts.test.json');
+  const tests = [{ interval: '1m', input_series: series, promql_expr_test: [check] }];
+  writeFileSync(file, JSON.stringify({ rule_files: [join(DIST, '../docs/operations/deployment/alerts.yaml')], tests }));
+  const { error, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
+  expect(error ?? stdout + stderr).toEqual(expect.stringContaining('SUCCESS'));
+}
+
+const AGEING = ['GwyhBacklogAgeing', 'invoice.due'];
+const GIVEN_UP = ['GwyhEventsGivenUp', 'invoice.due'];
+
+it.each([
+  {
+    fault: 'throwing',
+    service: 'billing',
+    problem: 'failing handler for invoice.due',
+    row: /invoice\.due .* \d+ failed$/m,
+    alerts: [GIVEN_UP, ['GwyhHandlersFailing']],
+  },
+  {
+    fault: 'hung',
+    service: 'billing',
+    problem: 'stuck handler for invoice.due',
+    row: /^shop +invoice\.due +- +billing +\d{3,} +\d\ds /m,
+    alerts: [AGEING, ['GwyhHandlerStuck', 'invoice.due']],
+  },
+  {
+    fault: 'absent',
+    service: 'shop',
+    problem: 'absent service ledger for invoice.due',
+    row: /^shop +invoice\.due +ledger .* \d+ noMember$/m,
+    alerts: [AGEING, GIVEN_UP],
+  },
+  {
+    fault: 'misspelt',
+    service: 'shop',
+    problem: 'no handler for invoice.deu',
+    row: /^shop +invoice\.deu +- +- +0 +- +0 +\d{3,} +0$/m,
+    alerts: [['GwyhEventsUnhandled', 'invoice.deu']],
+  },
+  {
+    fault: 'overloaded',
+    service: 'billing',
+    problem: 'too few workers for invoice.due',
+    row: /^shop +invoice\.due +- +billing +\d{3,} +\d\ds /m,
+    alerts: [AGEING],
+  },
+  { fault: 'none', service: 'billing', row: /handles invoice\.due/, alerts: [] },
+])(
+  'shows the fault "$fault" in services, the dashboard and the alerts',
+  async ({ fault, service, problem, row, alerts }) => {
+    const { env, instances } = await startCluster(fault);
+    await page.goto(await site.cli(['dashboard', '--port', '0', '--timeout', '60s'], env).prints(/http:\S+/));
+    expectAlerts(await record(instances), alerts);
+
+    const [plain, json] = await Promise.all(
+      [[], ['--json']].map(flags => site.cli(['services', '--timeout', '30s', ...flags], env).ended),
+    );
+    expect(plain.stdout).toMatch(row);
+    const { services } = json.values[0];
+    await page.click(`#boxes [data-key=${service}]`);
+    await screenshots(`fault-${fault}`);
+    const shown = () => page.locator('#service-problems li').allTextContents();
+    if (problem === undefined) {
+      expect(services).toMatchObject([{ problems: [] }, { problems: [] }]);
+      expect(await page.locator('#boxes [data-level=ok]').count()).toBe(2);
+      expect(await shown()).toEqual([]);
+    } else {
+      expect(plain.stdout).toMatch(new RegExp(`^${service} .*${problem}`, 'm'));
+      expect(services.find(({ name }) => name === service).problems[0].text).toBe(problem);
+      await expect.poll(shown).toContain(problem);
+      expect(await page.textContent('#deliveries')).toContain(problem.split(' ').at(-1));
+    }
+    expect(errors).toEqual([]);
+  },
+);
