@@ -79,13 +79,13 @@ export class Delivery {
 
   get metrics(): Record<string, number> {
     const { groupSender, groupReceiver, lost } = this;
-    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.pauses.size };
-    return { ...groupSender.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
+    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.events.pauses.size };
+    return { ...groupSender.events.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
   }
 
   /** The number of this node's unfinished events for groups and services. */
   get pending(): number {
-    return this.groupSender.size + this.services.waiting;
+    return this.groupSender.events.size + this.services.waiting;
   }
 
   /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */

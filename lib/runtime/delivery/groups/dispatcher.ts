@@ -109,6 +109,8 @@ export class Dispatcher {
 
   private dequeue(route: Route): OutgoingEvent {
     const event = route.shift();
+    // No longer `queued`. Its next state follows at once.
+    event.state = 'sent';
     this.forgetIfEmpty(route);
     return event;
   }

@@ -1,4 +1,4 @@
-import { type NodeId, type QueuedMessage, Timer, type UnicastEvent } from '../../../engine/index.js';
+import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.js';
 import { type Backoff, backoffOf, countAttempts, type Handling } from '../../directory/handling.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
@@ -7,27 +7,23 @@ import type { Target } from '../../load-balancing/router.js';
 import {
   decodeFailure,
   decodeNumber,
-  encodeGroupMessage,
   EVENT_LANE,
   type GroupMessage,
   type HandlerFailure,
 } from '../../messaging/group-messages.js';
-import { MemoryBudget } from '../../messaging/memory-budget.js';
-import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { MemoryBudget } from '../../messaging/memory-budget.js';
+import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Topic } from '../log/topic.js';
 import { afterBoth, type Pacer } from '../pacing/pacer.js';
-import type { GwyhUndeliveredReason } from './delivery-error.js';
-import { Dispatcher, type DispatcherHost, REVIEW_MS } from './dispatcher.js';
+import { Closing } from './closing.js';
+import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from './group-receiver.js';
-import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
-import { KeyOrder } from './key-order.js';
 import type { Destination } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
-import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type Route } from './outgoing-event.js';
-import { Pauses } from './pauses.js';
+import type { GroupEvent, OutgoingEvent, Route } from './outgoing-event.js';
+import { type GroupBacklog, OwnedEvents } from './owned-events.js';
 import { Rebalancer } from './rebalancer.js';
 import { Registrations } from './registrations.js';
-import { RouteTable } from './route-table.js';
 
 /** An event may have ended a process before its start was reported, so it is sent again at no cost only this often. */
 const MAX_FREE_RETURNS = 5;
@@ -47,60 +43,34 @@ export const ANSWER_KINDS = [
   Kind.groupDeclined,
 ];
 
-/** The events of one route that this node answers for, and that are not running. */
-export interface GroupBacklog {
-  readonly group: string;
-  readonly pattern: string;
-  readonly service: string | undefined;
-  /** Those that wait for their first attempt or their next, except in a pause. */
-  waiting: number;
-  /** Since this node got the oldest of them. */
-  oldestMs: number;
-  /** Those that pause before another attempt. */
-  retrying: number;
-}
-
 /**
  * Owns events: sends each to one member of its group, and follows it until it has run, is given up, or has a new owner.
  * An event goes to a second member only if the first cannot have run it, or its handlers allow further attempts.
  * `EventState` lists the steps.
  */
-export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, DispatcherHost, HandOverHost {
-  readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0, groupEventsRetried: 0 };
+export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, DispatcherHost {
   readonly registrations: Registrations;
-  readonly budget: MemoryBudget;
-  readonly pauses: Pauses;
-  /** Number of unfinished events. */
-  size = 0;
+  readonly events: OwnedEvents;
   isClosing = false;
-  private readonly routes: RouteTable;
-  private readonly keys = new KeyOrder();
-  private readonly dispatcher: Dispatcher;
   private readonly rebalancer: Rebalancer;
-  private readonly handOvers: HandOvers;
+  private readonly closing: Closing;
   /** The attempts that were written off with their member. A success of one of them still ends its event. */
   private readonly writtenOff = new Map<number, Attempt<OutgoingEvent>>();
   private readonly writtenOffIds = new Map<OutgoingEvent, number[]>();
-  /** The attempts whose members were asked to become their owners, or have no further say. */
-  private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The event that is being adopted. This node has it already. */
   private adopted: OutgoingEvent | undefined;
-  private readonly closingTimer = new Timer(now => this.reviewClosing(now));
 
   constructor(
     parts: MessagingParts,
     private readonly pacer: Pacer,
-    private readonly lost: LostEvents,
+    lost: LostEvents,
     receiver: GroupReceiver,
   ) {
     super(parts);
-    this.budget = new MemoryBudget(parts.messenger.maxBytes);
     this.registrations = new Registrations(parts);
-    this.routes = new RouteTable(parts, this.budget, receiver);
-    this.dispatcher = new Dispatcher(parts, this);
+    this.events = new OwnedEvents(parts, lost, receiver, this);
     this.rebalancer = new Rebalancer(parts, this.registrations);
-    this.handOvers = new HandOvers(parts, this);
-    this.pauses = new Pauses(parts, event => this.requeue(event));
+    this.closing = new Closing(parts, this.events, this, this.rebalancer);
     receiver.adopter = this;
     parts.messenger.on([Kind.groupLeaving], ({ from }) => {
       parts.reachability.markDraining(from);
@@ -108,6 +78,10 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
       parts.messenger.send(from, Kind.groupLeavingAck, 0, NO_BYTES, EVENT_LANE);
       this.rebalancer.membersChanged();
     });
+  }
+
+  get budget(): MemoryBudget {
+    return this.events.budget;
   }
 
   /** Copies the payload. Returns a promise if the emitter should wait before its next event, but never without a topic. */
@@ -119,10 +93,10 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   ): Promise<void> | undefined {
     let wait: Promise<void> | undefined;
     for (const destination of to) {
-      const event = this.admit(destination, emitted, now);
+      const event = this.events.admit(destination, emitted, now);
       if (event === undefined) continue;
       const { route } = event;
-      if (this.keys.add(event)) route.member = this.dispatcher.add(event, now);
+      if (this.events.keys.add(event)) route.member = this.events.dispatcher.add(event, now);
       wait = afterBoth(wait, topic && this.pacer.check(topic, [route], 0, now));
     }
     return wait;
@@ -133,10 +107,10 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
    * @param isOvertaken whether the group may already have later events of the pattern.
    */
   sendLate(destination: Destination, emitted: GroupEvent, isOvertaken: boolean, now: number): void {
-    const event = this.admit(destination, emitted, now);
+    const event = this.events.admit(destination, emitted, now);
     if (event === undefined) return;
-    if (isOvertaken) this.counters.groupEventsRerouted++;
-    if (this.keys.add(event)) this.dispatcher.requeue(event);
+    if (isOvertaken) this.events.counters.groupEventsRerouted++;
+    if (this.events.keys.add(event)) this.events.dispatcher.requeue(event);
   }
 
   /** Takes the `ANSWER_KINDS`. */
@@ -146,7 +120,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     const attempt = this.get(id);
     if (attempt?.member.id !== from) {
       const late = this.writtenOff.get(id);
-      if (late === undefined) this.handOvers.receive(message);
+      if (late === undefined) this.closing.handOvers.receive(message);
       else if (isSuccess && late.member.id === from) this.succeedLate(late.call);
       return;
     }
@@ -164,13 +138,13 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
         return this.receiveRefused(attempt);
       case Kind.groupDropped:
         this.end(attempt, 'failed');
-        return this.lose(event, 'dropped', from);
+        return this.events.lose(event, 'dropped', from);
       case Kind.groupAdopted:
         // The member took this node for gone. A caller cannot learn the outcome from it.
         this.end(attempt, 'withdrawn');
-        if (!event.owner?.confirm) return this.succeed(event);
+        if (!event.owner?.confirm) return this.events.succeed(event);
         event.mayHaveRun = true;
-        return this.lose(event, 'memberLost', from);
+        return this.events.lose(event, 'memberLost', from);
       case Kind.groupUnknown:
         this.end(attempt, 'failed');
         return this.fail(attempt, 'memberLost');
@@ -179,34 +153,31 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
 
   /** Events need not wait for the registration at a member that is trusted with a request. */
   precede(to: NodeId): void {
-    if (this.dispatcher.isEmpty || this.registrations.has(to)) return;
+    if (this.events.dispatcher.isEmpty || this.registrations.has(to)) return;
     this.registrations.confirm(to);
-    this.dispatcher.flushAll(this.parts.scheduler.now());
+    this.events.dispatcher.flushAll(this.parts.scheduler.now());
   }
 
   /** Must be called when a member may have become available. */
   wake(): void {
-    this.dispatcher.wake();
+    this.events.dispatcher.wake();
     this.rebalancer.membersChanged();
   }
 
   /** Moves the events that the member cannot have seen. Not for a brief silence, since moved events lose their order. */
   withdrawFrom(member: NodeId): void {
-    for (const handOver of this.handOvers.all()) if (handOver.member === member) this.handOvers.withdraw(handOver);
+    this.closing.withdrawFrom(member);
     for (const attempt of this.to(member)) this.move(attempt);
   }
 
   /** Events with attempts left do not wait to see whether the member returns. */
   memberDown(member: NodeId): void {
     this.withdrawFrom(member);
-    for (const handOver of this.handOvers.all()) {
-      const mayRepeat = handOver.events.every(event => this.countAttempts(event, member) > 1);
-      if (handOver.member === member && mayRepeat) this.takeBack(handOver);
-    }
+    this.closing.memberDown(member);
     for (const [attempt, isFree] of this.assess(member)) {
       const event = attempt.call;
       const hasNext = isFree || event.runs + 1 < this.countAttempts(event, member);
-      if (!hasNext || this.handOvers.of(event) !== undefined) continue;
+      if (!hasNext || this.closing.handOvers.of(event) !== undefined) continue;
       this.revoke(attempt);
       this.writtenOff.set(attempt.id, attempt);
       this.writtenOffIds.set(event, [...(this.writtenOffIds.get(event) ?? []), attempt.id]);
@@ -218,27 +189,20 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   /** The stream to the member was discarded. */
   abandoned(member: NodeId): void {
     this.registrations.remove(member);
-    for (const handOver of this.handOvers.all()) {
-      if (handOver.member !== member) continue;
-      if (isWritten(handOver)) this.loseHandOver(handOver, 'memberLost');
-      else {
-        this.handOvers.end(handOver);
-        this.declined(handOver);
-      }
-    }
+    this.closing.abandoned(member);
     for (const [attempt, isFree] of this.assess(member)) {
       this.end(attempt, 'unanswered');
-      if (!isWritten(attempt)) this.reroute(attempt.call);
+      if (!isWritten(attempt)) this.events.reroute(attempt.call);
       else if (isFree) this.resend(attempt.call);
       else this.fail(attempt, 'memberLost');
     }
-    this.rebalancer.abandoned(member, this.routes.all());
+    this.rebalancer.abandoned(member, this.events.routes.all());
   }
 
   /** Gives an event up wherever it is. */
   giveUp(event: OutgoingEvent, reason: 'timeout' | 'closed'): void {
     const { attempt, route, state } = event;
-    if (attempt === undefined) this.detach(event);
+    if (attempt === undefined) this.events.detach(event);
     else if (!this.withdraw(attempt, 'unanswered')) {
       if (reason === 'timeout') this.revoke(attempt);
       else this.end(attempt, 'unanswered');
@@ -247,16 +211,16 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     }
     const isVacant =
       state === 'queued' && reason === 'timeout' && this.parts.router.candidatesOf(route.query).length === 0;
-    this.lose(event, isVacant ? 'noMember' : reason, attempt?.member.id);
+    this.events.lose(event, isVacant ? 'noMember' : reason, attempt?.member.id);
   }
 
   /** Ends, without a report, the queued events for single members that no longer take them. */
   *takeStranded(isStranded: (destination: Destination) => boolean): Iterable<OutgoingEvent> {
-    for (const route of this.dispatcher.routes()) {
+    for (const route of this.events.dispatcher.routes()) {
       if (route.query.member === undefined || !isStranded(route.destination)) continue;
       for (let event = route.peek(); event !== undefined; event = route.peek()) {
-        this.detach(event);
-        this.finish(event);
+        this.events.detach(event);
+        this.events.finish(event);
         yield event;
       }
     }
@@ -264,53 +228,24 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
 
   /** Walks the unfinished events, so do not call it for each event. */
   backlogs(now: number): GroupBacklog[] {
-    const backlogs = new Map<Route, GroupBacklog>();
-    const queued = [...this.dispatcher.routes()].flatMap(route => route.list());
     const held = [...this.all()].map(({ call }) => call).filter(({ state }) => state !== 'sent');
-    for (const { route, state, admittedAt } of [...queued, ...held, ...this.keys.blocked(), ...this.pauses.all()]) {
-      const { group, pattern, application: service } = route.destination;
-      const backlog = backlogs.get(route) ?? { group, pattern, service, waiting: 0, oldestMs: 0, retrying: 0 };
-      backlogs.set(route, backlog);
-      if (state === 'paused') backlog.retrying++;
-      else {
-        backlog.waiting++;
-        backlog.oldestMs = Math.max(backlog.oldestMs, now - admittedAt);
-      }
-    }
-    return [...backlogs.values()];
+    return this.events.backlogs(held, now);
   }
-
-  // Closing
 
   /** From now on, members are asked to become the owners of this node's events, unless a caller awaits the outcome. */
   beginHandover(): void {
     if (this.isClosing) return;
     this.isClosing = true;
-    this.reviewClosing(this.parts.scheduler.now());
+    this.closing.review(this.parts.scheduler.now());
   }
 
   /** Gives up the unfinished events. */
   stop(): void {
-    for (const handOver of this.handOvers.all()) {
-      if (!this.handOvers.withdraw(handOver)) this.loseHandOver(handOver, 'closed');
-    }
+    this.closing.stop();
     // Each event of a key lets the next one into the queue.
     for (const { call } of this.all()) this.giveUp(call, 'closed');
-    for (const event of this.pauses.all()) this.giveUp(event, 'closed');
-    for (const route of this.dispatcher.routes()) while (route.queued > 0) this.giveUp(route.peek()!, 'closed');
-  }
-
-  handedOver({ events }: HandOver): void {
-    // The followers go first, or each would be let into the queue.
-    for (const event of events.toReversed()) {
-      if (event.attempt !== undefined) this.end(event.attempt, 'withdrawn');
-      this.succeed(event);
-    }
-  }
-
-  declined({ events: [first] }: HandOver): void {
-    if (first.state === 'offered') this.pauses.add(first, first.since);
-    else if (first.attempt !== undefined) this.released.delete(first.attempt);
+    for (const event of this.events.pauses.all()) this.giveUp(event, 'closed');
+    for (const route of this.events.dispatcher.routes()) while (route.queued > 0) this.giveUp(route.peek()!, 'closed');
   }
 
   // Adopter
@@ -318,10 +253,10 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   adoptHeld(message: GroupMessage): number {
     const { router, messenger, scheduler } = this.parts;
     const now = scheduler.now();
-    const event = this.createAdopted(message, now);
+    const event = this.events.adopt(message, now);
     const target = router.targetOf(event.route.query, messenger.self.id) ?? { member: messenger.self };
     // Only a repeated event can find another of its key here, and it cannot be held back any more.
-    this.keys.addIfFirst(event);
+    this.events.keys.addIfFirst(event);
     this.adopted = event;
     const { id } = this.begin(event, target, now);
     this.adopted = undefined;
@@ -329,20 +264,19 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   }
 
   hasRoomFor(messages: readonly GroupMessage[]): boolean {
-    const bytes = messages.reduce((sum, { payload }) => sum + payload.length + EVENT_OVERHEAD_BYTES, 0);
-    return messages.length === 0 || this.budget.admits(this.routes.forAdopted(messages[0]!), bytes);
+    return this.events.hasRoomFor(messages);
   }
 
   adoptOffered(message: GroupMessage): void {
     const now = this.parts.scheduler.now();
     const { pauseMs = 0, mayHaveRun = false, error, ...header } = message.header!;
-    const event = this.createAdopted({ ...message, header }, now);
+    const event = this.events.adopt({ ...message, header }, now);
     event.mayHaveRun ||= mayHaveRun;
     event.error = error;
-    if (event.mayHaveRun) this.moveToRetries(event);
-    if (!this.keys.add(event)) return;
-    if (pauseMs > 0) this.pauses.add(event, now + pauseMs);
-    else this.dispatcher.requeue(event);
+    if (event.mayHaveRun) this.events.markRepeated(event);
+    if (!this.events.keys.add(event)) return;
+    if (pauseMs > 0) this.events.pauses.add(event, now + pauseMs);
+    else this.events.dispatcher.requeue(event);
   }
 
   // DispatcherHost
@@ -350,12 +284,18 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   dispatch(event: OutgoingEvent, target: Target, now: number): void {
     if (!this.isClosing) return void this.begin(event, target, now);
     // If the event ran first, the hand-over of its followers would come too late.
-    if (this.keys.hasFollowers(event) && this.offer(event, now, () => undefined)) return;
-    this.release(this.begin(event, target, now), now);
+    if (this.events.keys.hasFollowers(event) && this.closing.offer(event, now)) return;
+    this.closing.release(this.begin(event, target, now), now);
   }
 
   expire(event: OutgoingEvent): void {
-    this.lose(event, event.route.query.member === undefined ? 'noMember' : 'memberLost');
+    this.events.lose(event, event.route.query.member === undefined ? 'noMember' : 'memberLost');
+  }
+
+  ended(event: OutgoingEvent): void {
+    if (this.writtenOff.size === 0) return;
+    for (const id of this.writtenOffIds.get(event) ?? []) this.writtenOff.delete(id);
+    this.writtenOffIds.delete(event);
   }
 
   // Attempts
@@ -376,8 +316,8 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     event.attempt = undefined;
     event.route.ended(event, attempt.member.id, isFull);
     // A member declines to adopt an event that it has ended.
-    const handOver = this.handOvers.of(event);
-    if (handOver !== undefined) this.handOvers.end(handOver);
+    const handOver = this.closing.handOvers.of(event);
+    if (handOver !== undefined) this.closing.handOvers.end(handOver);
   }
 
   protected write(event: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
@@ -394,37 +334,6 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
   }
 
-  private admit(
-    to: Destination,
-    { sequence, payload, owner, key }: GroupEvent,
-    now: number,
-  ): OutgoingEvent | undefined {
-    const { group, pattern, zones, application: service } = to;
-    const route = this.routes.of(to);
-    const header = (zones ?? service ?? key) === undefined ? undefined : { zones, service, key };
-    const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, owner, now);
-    this.counters.groupEventsSent++;
-    if (!this.budget.admits(route, event.bytes)) return void this.report(event, 'full');
-    this.charge(event, now);
-    owner?.copies.add(event);
-    return event;
-  }
-
-  private createAdopted(message: GroupMessage, now: number): OutgoingEvent {
-    const event = new OutgoingEvent(this.routes.forAdopted(message), message, undefined, now);
-    this.charge(event, now);
-    return event;
-  }
-
-  private charge({ route, bytes }: OutgoingEvent, now: number): void {
-    if (route.bytes === 0) {
-      route.progressAt = now;
-      route.allowed = 0;
-    }
-    this.budget.charge(route, bytes);
-    this.size++;
-  }
-
   private receiveDone(
     attempt: Attempt<OutgoingEvent>,
     isSuccess: boolean,
@@ -433,11 +342,11 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   ): void {
     const { route } = attempt.call;
     this.end(attempt, isSuccess ? 'replied' : 'failed');
-    if (isSuccess) this.succeed(attempt.call);
+    if (isSuccess) this.events.succeed(attempt.call);
     else this.fail(attempt, 'failed', decodeFailure(body));
     route.progressAt = now;
     route.member = attempt.member.id;
-    if (route.queued > 0) this.dispatcher.wake(route);
+    if (route.queued > 0) this.events.dispatcher.wake(route);
     this.pacer.update(route, now);
   }
 
@@ -446,13 +355,14 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     const event = attempt.call;
     if (event.state === 'recalled') {
       this.end(attempt, 'withdrawn');
-      return this.reroute(event);
+      return this.events.reroute(event);
     }
     this.end(attempt, 'failed', true);
-    this.dispatcher.limit(event.route);
-    if (event.key === undefined || this.parts.reachability.isDraining(attempt.member.id)) return this.reroute(event);
+    this.events.dispatcher.limit(event.route);
+    if (event.key === undefined || this.parts.reachability.isDraining(attempt.member.id))
+      return this.events.reroute(event);
     event.refusals++;
-    this.pauses.backOff(event, FULL_BACKOFF, event.refusals);
+    this.events.pauses.backOff(event, FULL_BACKOFF, event.refusals);
   }
 
   /**
@@ -470,78 +380,14 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     });
   }
 
-  private reviewClosing(now: number): void {
-    const { reachability, scheduler } = this.parts;
-    // A closing node cannot wait until a member is declared down.
-    const isStuck = (member: NodeId, sentAt: number): boolean =>
-      reachability.pathOf(member) !== 'responsive' && now - sentAt >= KEEP_ALIVE_MS;
-    for (const each of this.handOvers.all()) if (isStuck(each.member, each.sentAt)) this.handOvers.withdraw(each);
-    for (const attempt of this.all()) {
-      if (!isStuck(attempt.member.id, attempt.sentAt) || !this.move(attempt)) this.release(attempt, now);
-    }
-    for (const event of this.pauses.all()) this.offer(event, now, () => this.pauses.remove(event));
-    for (const route of this.dispatcher.routes()) {
-      // The members are full, but can keep more events as their owners.
-      const events = route.hasLimits ? route.list().sort((a, b) => a.sequence - b.sequence) : [];
-      for (const event of events) this.offer(event, now, () => this.dispatcher.remove(event));
-    }
-    scheduler.after(this.closingTimer, REVIEW_MS);
-  }
-
-  /** Leaves an event to the member that has it, if that is possible. */
-  private release(attempt: Attempt<OutgoingEvent>, now: number): void {
-    const { call: event, member } = attempt;
-    if (this.released.has(attempt) || event.owner?.confirm) return;
-    const isOwn = member.id === this.parts.messenger.self.id;
-    const isPinned = event.route.query.member !== undefined;
-    if (isOwn && !isPinned && event.state !== 'sent') {
-      if (event.state === 'waiting') this.rebalancer.recall(event, undefined, now);
-    } else if (!isOwn && !isPinned && this.handlingOf(member.id).adopts) {
-      if (this.offer(event, now, () => undefined)) this.released.add(attempt);
-    } else if (this.countAttempts(event, member.id) === 1 && !this.keys.hasFollowers(event)) {
-      // Such a member runs the event, but would make no further attempt.
-      this.released.add(attempt);
-      this.tell(attempt, Kind.groupRelease);
-    }
-  }
-
-  /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
-  private offer(event: OutgoingEvent, now: number, detach: () => void): boolean {
-    const member = event.route.query.member === undefined ? this.handOvers.findAdopter(event, now) : undefined;
-    if (member === undefined) return false;
-    const events = [event, ...this.keys.followersOf(event)] as const;
-    if (events.some(({ owner }) => owner?.confirm)) return false;
-    detach();
-    if (event.attempt === undefined) event.state = 'offered';
-    this.handOvers.begin(events, member, now);
-    return true;
-  }
-
-  /** The member may have adopted the events, which are safe to repeat. */
-  private takeBack(handOver: HandOver): void {
-    this.handOvers.end(handOver);
-    for (const event of handOver.events) event.mayHaveRun = true;
-    this.declined(handOver);
-  }
-
-  private loseHandOver(handOver: HandOver, reason: 'memberLost' | 'closed'): void {
-    this.handOvers.end(handOver);
-    for (const event of handOver.events) event.mayHaveRun = true;
-    for (const event of handOver.events) {
-      if (event.attempt !== undefined) this.end(event.attempt, 'unanswered');
-      else this.detach(event);
-      this.lose(event, reason, handOver.member);
-    }
-  }
-
-  private tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
+  tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
     this.parts.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
   }
 
   /** Returns whether the member cannot have seen the event. */
-  private move(attempt: Attempt<OutgoingEvent>): boolean {
+  move(attempt: Attempt<OutgoingEvent>): boolean {
     const isWithdrawn = this.withdraw(attempt, 'unanswered');
-    if (isWithdrawn) this.reroute(attempt.call);
+    if (isWithdrawn) this.events.reroute(attempt.call);
     return isWithdrawn;
   }
 
@@ -551,35 +397,18 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     this.tell(attempt, Kind.groupWithdraw);
   }
 
-  /** Takes an event that no member has from where it waits. */
-  private detach(event: OutgoingEvent): void {
-    if (event.state === 'queued') this.dispatcher.remove(event);
-    else if (event.state === 'paused') this.pauses.remove(event);
-  }
-
-  private reroute(event: OutgoingEvent): void {
-    this.counters.groupEventsRerouted++;
-    this.requeue(event);
-  }
-
-  private requeue(event: OutgoingEvent): void {
-    event.since = this.parts.scheduler.now();
-    this.dispatcher.requeue(event);
-  }
-
   /** The event had not started when its member was last heard. */
   private resend(event: OutgoingEvent): void {
     event.returns++;
-    event.mayHaveRun = true;
-    this.moveToRetries(event);
-    this.reroute(event);
+    this.events.markRepeated(event);
+    this.events.reroute(event);
   }
 
   private handlingOf(member: NodeId): Handling {
     return this.parts.directory.profileOf(member).catalog.handling;
   }
 
-  private countAttempts({ route, pattern }: OutgoingEvent, member: NodeId): number {
+  countAttempts({ route, pattern }: OutgoingEvent, member: NodeId): number {
     return countAttempts(this.handlingOf(member), route.group, pattern);
   }
 
@@ -593,72 +422,23 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     event.mayHaveRun = true;
     event.runs++;
     if (failure !== undefined) event.error = { name: failure.name, message: failure.message };
-    if (failure?.isFinal || event.runs >= this.countAttempts(event, member.id)) return this.lose(event, reason);
-    this.counters.groupEventsRetried++;
-    this.moveToRetries(event);
-    this.pauses.backOff(event, backoffOf(this.handlingOf(member.id), event.route.group, event.pattern), event.runs);
-  }
-
-  private moveToRetries(event: OutgoingEvent): void {
-    this.budget.charge(event.route, -event.bytes);
-    event.route = this.routes.forRetries(event.route);
-    event.body = encodeGroupMessage(event.message);
-    this.budget.charge(event.route, event.bytes);
+    if (failure?.isFinal || event.runs >= this.countAttempts(event, member.id)) return this.events.lose(event, reason);
+    this.events.counters.groupEventsRetried++;
+    this.events.markRepeated(event);
+    this.events.pauses.backOff(
+      event,
+      backoffOf(this.handlingOf(member.id), event.route.group, event.pattern),
+      event.runs,
+    );
   }
 
   /** An attempt that was written off has succeeded, so the next one is not needed. */
   private succeedLate(event: OutgoingEvent): void {
     const { attempt } = event;
     // A member may have adopted the event by now.
-    if (this.handOvers.of(event) !== undefined) return;
-    if (attempt === undefined) this.detach(event);
+    if (this.closing.handOvers.of(event) !== undefined) return;
+    if (attempt === undefined) this.events.detach(event);
     else if (!this.withdraw(attempt)) this.revoke(attempt);
-    this.succeed(event);
-  }
-
-  private succeed(event: OutgoingEvent): void {
-    this.finish(event);
-    event.owner?.settle();
-  }
-
-  private lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
-    // The followers of an event that has found no member have waited for one as well.
-    this.finish(event, reason === 'noMember');
-    this.report(event, reason, member);
-  }
-
-  private report(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
-    const { route, sequence, pattern, header, runs, ranAt, mayHaveRun, error, owner } = event;
-    const loss = {
-      pattern,
-      sequence,
-      payload: event.message.payload,
-      origin: header?.origin?.id,
-      service: header?.service,
-      key: header?.key,
-      group: route.group || undefined,
-      member: member ?? ranAt ?? route.query.member,
-      reason,
-      mayHaveRun,
-      attempts: runs,
-      error,
-    };
-    if (owner === undefined) this.lost.add(loss);
-    else owner.settle(loss);
-  }
-
-  private finish(event: OutgoingEvent, hasNoMember = false): void {
-    const next = this.keys.remove(event);
-    event.state = 'ended';
-    event.owner?.copies.delete(event);
-    this.size--;
-    this.budget.charge(event.route, -event.bytes);
-    if (this.writtenOff.size > 0) {
-      for (const id of this.writtenOffIds.get(event) ?? []) this.writtenOff.delete(id);
-      this.writtenOffIds.delete(event);
-    }
-    if (next === undefined) return;
-    if (hasNoMember) this.dispatcher.requeue(next);
-    else this.requeue(next);
+    this.events.succeed(event);
   }
 }

@@ -1,0 +1,171 @@
+import type { NodeId } from '../../../engine/index.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import { encodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
+import { MemoryBudget } from '../../messaging/memory-budget.js';
+import type { GwyhUndeliveredReason } from './delivery-error.js';
+import { Dispatcher, type DispatcherHost } from './dispatcher.js';
+import { KeyOrder } from './key-order.js';
+import type { Destination } from './known-groups.js';
+import type { LostEvents } from './lost-events.js';
+import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type Route } from './outgoing-event.js';
+import { Pauses } from './pauses.js';
+import { RouteTable } from './route-table.js';
+
+/** The events of one route that this node answers for, and that are not running. */
+export interface GroupBacklog {
+  readonly group: string;
+  readonly pattern: string;
+  readonly service: string | undefined;
+  /** Those that wait for their first attempt or their next, except in a pause. */
+  waiting: number;
+  /** Since this node got the oldest of them. */
+  oldestMs: number;
+  /** Those that pause before another attempt. */
+  retrying: number;
+}
+
+/** Accounts for this node's unfinished events from their admission to their end, and holds those that no member has. */
+export class OwnedEvents {
+  readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0, groupEventsRetried: 0 };
+  readonly budget: MemoryBudget;
+  readonly routes: RouteTable;
+  /** These three hold the events that are `blocked`, `queued` and `paused`. */
+  readonly keys = new KeyOrder();
+  readonly dispatcher: Dispatcher;
+  readonly pauses: Pauses;
+  size = 0;
+
+  /** @param host is also told of each event that ends. */
+  constructor(
+    private readonly parts: MessagingParts,
+    private readonly lost: LostEvents,
+    receiver: { countRunning(group: string): number },
+    private readonly host: DispatcherHost & { ended(event: OutgoingEvent): void },
+  ) {
+    this.budget = new MemoryBudget(parts.messenger.maxBytes);
+    this.routes = new RouteTable(parts, this.budget, receiver);
+    this.dispatcher = new Dispatcher(parts, host);
+    this.pauses = new Pauses(parts, event => this.requeue(event));
+  }
+
+  /** Takes an event of this node. Returns undefined, and reports it, if there is no room. */
+  admit(to: Destination, { sequence, payload, owner, key }: GroupEvent, now: number): OutgoingEvent | undefined {
+    const { group, pattern, zones, application: service } = to;
+    const route = this.routes.of(to);
+    const header = (zones ?? service ?? key) === undefined ? undefined : { zones, service, key };
+    const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, owner, now);
+    this.counters.groupEventsSent++;
+    if (!this.budget.admits(route, event.bytes)) return void this.report(event, 'full');
+    this.charge(event, now);
+    owner?.copies.add(event);
+    return event;
+  }
+
+  /** Takes another node's event, whatever the budget says. */
+  adopt(message: GroupMessage, now: number): OutgoingEvent {
+    const event = new OutgoingEvent(this.routes.forAdopted(message), message, undefined, now);
+    this.charge(event, now);
+    return event;
+  }
+
+  hasRoomFor(messages: readonly GroupMessage[]): boolean {
+    const bytes = messages.reduce((sum, { payload }) => sum + payload.length + EVENT_OVERHEAD_BYTES, 0);
+    return messages.length === 0 || this.budget.admits(this.routes.forAdopted(messages[0]!), bytes);
+  }
+
+  /** Has another member chosen for an event that has not run. */
+  reroute(event: OutgoingEvent): void {
+    this.counters.groupEventsRerouted++;
+    this.requeue(event);
+  }
+
+  /** Takes an event that no member has from where it waits. */
+  detach(event: OutgoingEvent): void {
+    if (event.state === 'queued') this.dispatcher.remove(event);
+    else if (event.state === 'paused') this.pauses.remove(event);
+  }
+
+  /** From now on, the event goes only to members whose handlers are safe to repeat. */
+  markRepeated(event: OutgoingEvent): void {
+    this.budget.charge(event.route, -event.bytes);
+    event.mayHaveRun = true;
+    event.route = this.routes.forRetries(event.route);
+    event.body = encodeGroupMessage(event.message);
+    this.budget.charge(event.route, event.bytes);
+  }
+
+  /** The event has run, or has a new owner. */
+  succeed(event: OutgoingEvent): void {
+    this.finish(event);
+    event.owner?.settle();
+  }
+
+  lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
+    this.finish(event, reason === 'noMember');
+    this.report(event, reason, member);
+  }
+
+  /** Ends the event without a report. @param hasNoMember whether the next one of its key has waited in vain too. */
+  finish(event: OutgoingEvent, hasNoMember = false): void {
+    const next = this.keys.remove(event);
+    event.state = 'ended';
+    event.owner?.copies.delete(event);
+    this.size--;
+    this.budget.charge(event.route, -event.bytes);
+    this.host.ended(event);
+    if (next === undefined) return;
+    if (hasNoMember) this.dispatcher.requeue(next);
+    else this.requeue(next);
+  }
+
+  /** @param held the events that wait at members. */
+  backlogs(held: OutgoingEvent[], now: number): GroupBacklog[] {
+    const backlogs = new Map<Route, GroupBacklog>();
+    const queued = [...this.dispatcher.routes()].flatMap(route => route.list());
+    for (const { route, state, admittedAt } of [...queued, ...held, ...this.keys.blocked(), ...this.pauses.all()]) {
+      const { group, pattern, application: service } = route.destination;
+      const backlog = backlogs.get(route) ?? { group, pattern, service, waiting: 0, oldestMs: 0, retrying: 0 };
+      backlogs.set(route, backlog);
+      if (state === 'paused') backlog.retrying++;
+      else {
+        backlog.waiting++;
+        backlog.oldestMs = Math.max(backlog.oldestMs, now - admittedAt);
+      }
+    }
+    return [...backlogs.values()];
+  }
+
+  private charge({ route, bytes }: OutgoingEvent, now: number): void {
+    if (route.bytes === 0) {
+      route.progressAt = now;
+      route.allowed = 0;
+    }
+    this.budget.charge(route, bytes);
+    this.size++;
+  }
+
+  private requeue(event: OutgoingEvent): void {
+    event.since = this.parts.scheduler.now();
+    this.dispatcher.requeue(event);
+  }
+
+  private report(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
+    const { route, sequence, pattern, header, runs, ranAt, mayHaveRun, error, owner } = event;
+    const loss = {
+      pattern,
+      sequence,
+      payload: event.message.payload,
+      origin: header?.origin?.id,
+      service: header?.service,
+      key: header?.key,
+      group: route.group || undefined,
+      member: member ?? ranAt ?? route.query.member,
+      reason,
+      mayHaveRun,
+      attempts: runs,
+      error,
+    };
+    if (owner === undefined) this.lost.add(loss);
+    else owner.settle(loss);
+  }
+}
