@@ -51,6 +51,7 @@ function withMessage(added: Command): Command {
     .argument('<pattern>', 'a string, or a JSON object', parsePattern)
     .argument('[json]', 'the payload', parseJson)
     .option('--zones <names>', 'only members in these zones, separated by commas')
+    .option('--key <text>', 'the ordering key, such as the id of an entity')
     .option('--header <name=value>', 'a header (repeatable)', collectPair);
 }
 

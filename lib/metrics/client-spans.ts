@@ -5,17 +5,15 @@ import { type GwyhClientProxy, GwyhRecord, type GwyhSendAllOptions, type GwyhSen
 import { MessagingSpan } from './messaging-span.js';
 
 export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
-  const start = (kind: SpanKind, pattern: unknown, service: string | undefined): MessagingSpan =>
-    new MessagingSpan(
-      tracer,
-      kind,
-      String(client['normalizePattern'](pattern as string)),
-      context.active(),
-      service === undefined ? undefined : { 'messaging.gwyh.service': service },
-    );
+  const start = (kind: SpanKind, pattern: unknown, data: unknown, service: string | undefined): MessagingSpan =>
+    new MessagingSpan(tracer, kind, String(client['normalizePattern'](pattern as string)), context.active(), {
+      ...(service !== undefined && { 'messaging.gwyh.service': service }),
+      ...(data instanceof GwyhRecord &&
+        data.orderingKey !== undefined && { 'messaging.gwyh.key': String(data.orderingKey) }),
+    });
 
   client.interceptEmit((pattern, data, next, service) => {
-    const span = start(SpanKind.PRODUCER, pattern, service);
+    const span = start(SpanKind.PRODUCER, pattern, data, service);
     try {
       const sending = next(withContext(data, span));
       sending.then(span.end, span.fail);
@@ -29,21 +27,22 @@ export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
   // Each subscription is a request of its own.
   const request = <Value>(
     pattern: unknown,
+    data: unknown,
     options: GwyhSendOptions | undefined,
     call: (span: MessagingSpan) => Observable<Value>,
   ): Observable<Value> =>
     defer(() => {
-      const span = start(SpanKind.CLIENT, pattern, options?.service);
+      const span = start(SpanKind.CLIENT, pattern, data, options?.service);
       return span.follow(call(span));
     });
 
   const send = client.send.bind(client);
   client.send = <Value>(pattern: unknown, data?: unknown, options?: GwyhSendOptions) =>
-    request(pattern, options, span => send<Value>(pattern, withContext(data, span), options));
+    request(pattern, data, options, span => send<Value>(pattern, withContext(data, span), options));
 
   const sendAll = client.sendAll.bind(client);
   client.sendAll = <Value>(pattern: unknown, data?: unknown, options?: GwyhSendAllOptions) =>
-    request(pattern, options, span =>
+    request(pattern, data, options, span =>
       sendAll<Value>(pattern, withContext(data, span), options).pipe(
         tap(result => {
           if ('error' in result) span.setError(result.error);
@@ -57,6 +56,6 @@ function withContext(data: unknown, span: MessagingSpan): unknown {
   propagation.inject(span.context, headers);
   if (Object.keys(headers).length === 0) return data;
   return data instanceof GwyhRecord
-    ? new GwyhRecord(data.data, { ...data.headers, ...headers }, data.zones)
+    ? new GwyhRecord(data.data, { ...data.headers, ...headers }, data.zones, data.orderingKey)
     : new GwyhRecord(data, headers);
 }

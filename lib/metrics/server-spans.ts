@@ -47,6 +47,7 @@ function startSpan(tracer: Tracer, pattern: string, received: GwyhContext): Mess
     ...(pattern !== received.getPattern() && { 'messaging.destination.template': pattern }),
     ...(!isRequest && { 'messaging.message.id': `${origin}:${received.getSequence()}` }),
     ...(received.getAttempt() > 1 && { 'messaging.gwyh.attempt': received.getAttempt() }),
+    ...(received.getKey() !== undefined && { 'messaging.gwyh.key': received.getKey() }),
     'messaging.gwyh.origin': origin,
     'messaging.gwyh.hops': received.getHops(),
   });

@@ -9,6 +9,7 @@ import { ASKING, BRIEF, join, visit } from '../visit.js';
 interface MessageFlags extends GlobalFlags {
   readonly service?: string;
   readonly zones?: string;
+  readonly key?: string;
   readonly header?: Record<string, string>;
 }
 
@@ -115,10 +116,11 @@ export function send(pattern: unknown, data: unknown, flags: SendFlags): Promise
   });
 }
 
-function toRecord(data: unknown, { zones, header }: MessageFlags): GwyhRecord {
+function toRecord(data: unknown, { zones, header, key }: MessageFlags): GwyhRecord {
   const builder = new GwyhRecordBuilder(data);
   if (zones !== undefined) builder.setZones(zones);
   if (header !== undefined) builder.setHeaders(header);
+  if (key !== undefined) builder.setKey(key);
   return builder.build();
 }
 

@@ -13,7 +13,8 @@ import { GwyhRecord } from './gwyh.record.js';
 import { ThrottledWarning } from '../monitoring/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
-import { mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
+import { withKey } from '../codec/key-header.js';
+import { keyOf, mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
 
 interface EmitOptions extends BroadcastOptions {
   readonly target?: ServiceTarget;
@@ -57,24 +58,30 @@ export class EventSender {
     const plainData: unknown = record === undefined ? data : record.data;
     const metadata = mergeMetadata(hookMetadata, record?.headers);
     const zones = record?.zones;
+    const key = keyOf(record);
     const options = target !== undefined ? { zones, target } : zones === undefined ? undefined : { zones };
     const { serializer } = this.encoder;
     if (serializer !== undefined) {
-      return this.serialize(serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, options);
+      return this.serialize(serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, key, options);
     }
     const route = this.encoder.routeOf(pattern, 'emit');
-    return this.transmit(route, this.encoder.encode(route, plainData, metadata), options);
+    return this.transmit(route, this.encoder.encode(route, plainData, withKey(metadata, key)), options);
   }
 
   /** Separate from `send`, where the closure would allocate a context for every event. */
-  private serialize(serializer: ProducerSerializer, plain: Packet, options: EmitOptions | undefined): Promise<void> {
+  private serialize(
+    serializer: ProducerSerializer,
+    plain: Packet,
+    key: string | undefined,
+    options: EmitOptions | undefined,
+  ): Promise<void> {
     // As for requests, a serializer does not affect routing to queue groups.
     const route = String(this.encoder.normalizePattern(plain.pattern));
     const serialized = serializer.serialize(plain) as Packet | Promise<Packet>;
     const transmit = ({ pattern, data, metadata }: Packet) =>
       this.transmit(
         route,
-        this.encoder.encode(pattern, data, metadata),
+        this.encoder.encode(pattern, data, withKey(metadata, key)),
         options,
         this.encoder.routeOf(pattern, 'emit'),
       );

@@ -2,7 +2,7 @@ import { parseZones } from '../../runtime/config/zones.js';
 import type { EventMetadata } from '../codec/event-codec.js';
 
 /**
- * The payload of an event or request, with headers or target zones. Handlers read the headers from their context.
+ * The payload of an event or request, with headers, target zones or a key. Handlers read the headers from their context.
  *
  * @publicApi
  */
@@ -11,16 +11,18 @@ export class GwyhRecord<TData = unknown> {
    * @param data the payload
    * @param headers string headers, returned by `GwyhContext.getHeaders()`
    * @param zones 1 to 8 zones whose nodes handle the event. Default: all zones.
+   * @param orderingKey see {@link GwyhRecordBuilder.setKey}
    */
   constructor(
     public readonly data: TData,
     public readonly headers?: EventMetadata,
     public readonly zones?: readonly string[],
+    public readonly orderingKey?: string | number,
   ) {}
 }
 
 /**
- * Adds headers and zones to the data of one event or request.
+ * Adds headers, zones and a key to the data of one event or request.
  *
  * ```ts
  * client.emit('price.changed', new GwyhRecordBuilder(price).setHeaders({ tenant: 'a' }).setZones(['eu-west-1']).build());
@@ -31,6 +33,7 @@ export class GwyhRecord<TData = unknown> {
 export class GwyhRecordBuilder<TData = unknown> {
   private headers?: EventMetadata;
   private zones?: readonly string[];
+  private orderingKey?: string | number;
 
   /** @param data The event or request. It can also be set later. */
   constructor(private data?: TData) {}
@@ -53,8 +56,20 @@ export class GwyhRecordBuilder<TData = unknown> {
     return this;
   }
 
+  /**
+   * Sets the key, such as an entity's id. The events of one instance with the same key run one at a time, in order.
+   * Events for a queue group, and requests, go to the same member for the same key. See docs/guides/ordering.md.
+   *
+   * `emit()` and `send()` fail with a GwyhOptionsError unless the key is a number, or a string of 1 to 127 bytes.
+   */
+  setKey(key: string | number): this {
+    // A missing id must fail the call, and not pass for an event without a key.
+    this.orderingKey = key === undefined ? (null as never) : key;
+    return this;
+  }
+
   /** Returns the record, to pass as the data of `emit()` or `send()`. */
   build(): GwyhRecord<TData | undefined> {
-    return new GwyhRecord(this.data, this.headers, this.zones);
+    return new GwyhRecord(this.data, this.headers, this.zones, this.orderingKey);
   }
 }

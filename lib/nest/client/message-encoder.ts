@@ -4,6 +4,8 @@ import type { PayloadEncoder } from '../codec/payload-encoder.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import type { ClientConnection } from './client-connection.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
+import { parseKey } from '../../runtime/messaging/event-key.js';
+import { withKey } from '../codec/key-header.js';
 import { GwyhRecord } from './gwyh.record.js';
 import type { EncodedRequest, GwyhSendOptions } from './request-calls.js';
 import { isErrorReply, NAMESPACE } from '../codec/request-codec.js';
@@ -50,32 +52,39 @@ export class MessageEncoder {
     const record = packet.data instanceof GwyhRecord ? packet.data : undefined;
     const data: unknown = record === undefined ? packet.data : record.data;
     const metadata = mergeMetadata(packet.metadata, record?.headers);
+    const key = keyOf(record);
     const options = {
       ...packet.options,
+      key,
       namespace: NAMESPACE,
       zones: packet.options?.zones ?? record?.zones,
       isFailure: isErrorReply,
       overheadBytes: CALL_OVERHEAD_BYTES,
     };
     if (this.connection.isConnected && this.serializer === undefined) {
-      return { node, name, options, payload: this.encode(name, data, metadata, 'send') };
+      return { node, name, options, payload: this.encode(name, data, withKey(metadata, key), 'send') };
     }
     const plain = { pattern: packet.pattern, data, ...(metadata && { metadata }) };
-    return this.serializeAndConnect(plain).then(payload => ({ node, name, options, payload }));
+    return this.serializeAndConnect(plain, key).then(payload => ({ node, name, options, payload }));
   }
 
-  private async serializeAndConnect(plain: Packet): Promise<Uint8Array> {
+  private async serializeAndConnect(plain: Packet, key: string | undefined): Promise<Uint8Array> {
     this.connection.preparing.begin();
     try {
       const serialized = (this.serializer?.serialize(plain) ?? plain) as Packet | Promise<Packet>;
       const { pattern, data, metadata } = isPromise(serialized) ? await serialized : serialized;
-      const payload = this.encode(pattern, data, metadata, 'send').slice();
+      const payload = this.encode(pattern, data, withKey(metadata, key), 'send').slice();
       if (!this.connection.isConnected) await this.connection.connect();
       return payload;
     } finally {
       this.connection.preparing.end();
     }
   }
+}
+
+/** Throws a GwyhOptionsError for an invalid key. */
+export function keyOf(record: GwyhRecord | undefined): string | undefined {
+  return record?.orderingKey === undefined ? undefined : parseKey(record.orderingKey);
 }
 
 export function mergeMetadata(

@@ -1,6 +1,8 @@
 import { BaseRpcContext } from '@nestjs/microservices';
 import type { BroadcastMeta, NodeId } from '../../runtime/index.js';
 import type { EventMetadata } from '../codec/event-codec.js';
+import { KEY_HEADER } from '../../runtime/messaging/event-key.js';
+import { withoutKey } from '../codec/key-header.js';
 
 /**
  * What `GwyhContext.getArgs()` returns.
@@ -40,7 +42,7 @@ export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
   }
 
   override getArgs(): GwyhContextArgs {
-    return [this.pattern, this.meta, this.metadata];
+    return [this.pattern, this.meta, withoutKey(this.metadata)];
   }
 
   override getArgByIndex(index: number): GwyhContextArgs[number] | undefined {
@@ -83,13 +85,18 @@ export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
     return attempt === undefined ? `${origin.id}:${sequence}` : groupEventId(origin.id, sequence);
   }
 
+  /** The key from `GwyhRecordBuilder.setKey()`, a number as its text. Undefined if there is none. */
+  getKey(): string | undefined {
+    return this.metadata[KEY_HEADER];
+  }
+
   /** Headers of the {@link GwyhRecord} and metadata of the dispatch hook; an empty object when there are none. */
   getHeaders(): EventMetadata {
-    return this.metadata;
+    return withoutKey(this.metadata);
   }
 
   /** The same as {@link getHeaders}, under the name that Nest's own contexts use. */
   getMetadata(): EventMetadata {
-    return this.metadata;
+    return withoutKey(this.metadata);
   }
 }

@@ -18,6 +18,8 @@ export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailur
   readonly headers: EventMetadata;
   /** What handlers get from `getEventId()`. Undefined for the reason `discarded`. */
   readonly eventId: string | undefined;
+  /** From `GwyhRecordBuilder.setKey()`, a number as its text. */
+  readonly key?: string | undefined;
   /** Set if the event was for one service. */
   readonly service: string | undefined;
   /** Whether the client has `confirm`, so that its `emit()` fails too. */

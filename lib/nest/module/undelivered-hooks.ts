@@ -5,6 +5,8 @@ import { InFlight } from '../../runtime/lifecycle/in-flight.js';
 import { setLossListener, settleEvents } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
+import { withoutKey } from '../codec/key-header.js';
+import { KEY_HEADER } from '../../runtime/messaging/event-key.js';
 import { groupEventId } from '../context/gwyh.context.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
@@ -73,10 +75,11 @@ export class UndeliveredHooks {
   }
 }
 
-function decode({ payload }: Loss): Pick<GwyhUndeliveredEvent, 'data' | 'headers'> {
+function decode({ payload }: Loss): Pick<GwyhUndeliveredEvent, 'data' | 'headers' | 'key'> {
   try {
     const event = payload && decodeEvent(payload);
-    return { data: event?.data, headers: event?.metadata ?? {} };
+    const metadata = event?.metadata ?? {};
+    return { data: event?.data, headers: withoutKey(metadata), key: metadata[KEY_HEADER] };
   } catch {
     // An override of broadcast() may have changed the bytes.
     return { data: payload, headers: {} };

@@ -48,7 +48,6 @@ export interface GroupHeader {
   readonly origin?: MemberIdentity | undefined;
   readonly zones?: readonly string[] | undefined;
   readonly service?: string | undefined;
-  readonly key?: string | undefined;
   /** In an offer: the rest of a pause, and what the earlier attempts have left. */
   readonly pauseMs?: number | undefined;
   readonly mayHaveRun?: boolean | undefined;
@@ -151,9 +150,9 @@ export { decodeNumber as decodeAge, encodeNumber as encodeAge };
 
 function isHeader(value: unknown): value is GroupHeader {
   if (typeof value !== 'object' || value === null) return false;
-  const { origin, zones = [], service = '', key = '', pauseMs = 0, error } = value as Record<string, unknown>;
+  const { origin, zones = [], service = '', pauseMs = 0, error } = value as Record<string, unknown>;
   const { id, zone } = (origin ?? { id: '', zone: '' }) as { id: NodeId; zone: string };
-  const texts = Array.isArray(zones) ? [id, zone, service, key, ...(zones as unknown[])] : [undefined];
+  const texts = Array.isArray(zones) ? [id, zone, service, ...(zones as unknown[])] : [undefined];
   return (
     texts.every(each => typeof each === 'string') &&
     typeof pauseMs === 'number' &&

@@ -18,6 +18,8 @@ export interface CallOptions extends RequestOptions {
   readonly isFailure?: (reply: Uint8Array) => boolean;
   /** Memory that the layer holds for an open request. */
   readonly overheadBytes?: number;
+  /** Requests with the same key go to the same member while it answers. */
+  readonly key?: string | undefined;
 }
 
 /** The validated arguments of a request. */
@@ -29,6 +31,7 @@ export interface Query extends RouteQuery {
   readonly isIdempotent: boolean;
   readonly isFailure: CallOptions['isFailure'];
   readonly overheadBytes: number;
+  readonly key: string | undefined;
   readonly account: Account;
 }
 
@@ -72,6 +75,7 @@ export class QueryParser {
       isIdempotent: idempotent,
       isFailure: options.isFailure,
       overheadBytes: options.overheadBytes ?? 0,
+      key: options.key,
       account: service,
       routeKey: isPlain ? service.key : JSON.stringify([service.key, advertised, zones, tags, application]),
     };

@@ -1,4 +1,5 @@
 import type { NodeId, PathState, UnicastEvent } from '../../engine/index.js';
+import type { Router } from '../load-balancing/router.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
 import { RequestAttempts } from './attempts.js';
 import { isWritten } from '../load-balancing/attempts.js';
@@ -186,7 +187,7 @@ export class RequestClient implements CallHost {
   /** Sends the call, fails it, or puts it on the wait list. Returns when to try again in the last case. */
   route(call: Call, now: number): number | undefined {
     const { query } = call;
-    const choice = this.parts.router.choose(query, call.excluded, now);
+    const choice = this.choose(call, now);
     const knownAt = query.startedAt + PROPAGATION_MS;
     if (choice === 'unknown') return this.wait(call, now < knownAt ? knownAt : now + PROPAGATION_MS, now);
     if (choice === 'joining' || choice === 'silent' || choice === 'down') return this.wait(call, Infinity, now);
@@ -217,6 +218,20 @@ export class RequestClient implements CallHost {
     const problem = `no reply within ${query.timeoutMs} ms. If the handler needs longer, raise "timeoutMs".`;
     const member = attempt?.member.id ?? query.member;
     this.cancel(call, new GwyhTimeoutError(query.service.name, member, problem, member && labels.labelOf(member)));
+  }
+
+  /** A caller is waiting, so a key does not hold a request to a silent member. */
+  private choose({ query, excluded }: Call, now: number): ReturnType<Router['choose']> {
+    const { router } = this.parts;
+    if (query.key === undefined || query.member !== undefined) return router.choose(query, excluded, now);
+    const silent = router.candidatesOf(query).filter(({ health }) => health.path !== 'responsive');
+    const choice = router.chooseByKey(
+      query,
+      query.key,
+      [...(excluded ?? []), ...silent.map(({ member }) => member.id)],
+      now,
+    );
+    return typeof choice === 'object' || silent.length === 0 ? choice : router.choose(query, excluded, now);
   }
 
   private wait(call: Call, retryAt: number, now: number): number {

@@ -1,4 +1,6 @@
 import type { MessageHandler } from '@nestjs/microservices';
+import { KEY_HEADER } from '../../../runtime/messaging/event-key.js';
+import { withKey } from '../../codec/key-header.js';
 import { isObservable, type Observable } from 'rxjs';
 import type { GwyhNode, IncomingRequest } from '../../../runtime/index.js';
 import type { ServedRequest } from '../../../runtime/requests/served-request.js';
@@ -147,7 +149,11 @@ export class RequestHandlers {
       (request as ServedRequest).retain(HANDLER_OVERHEAD_BYTES + decodedBytes(request.payload));
       const { data, metadata = sent.metadata }: GossipEvent =
         host.deserializer === undefined ? sent : await host.deserializer.deserialize(sent, { channel: request.name });
-      const context = new GwyhRequestContext(request, request.from.id === this.node.id ? 0 : 1, metadata ?? {});
+      const context = new GwyhRequestContext(
+        request,
+        request.from.id === this.node.id ? 0 : 1,
+        withKey(metadata, sent.metadata?.[KEY_HEADER]) ?? {},
+      );
       await host.withHooks(context, () => this.respond(handler, data, context, request));
     } catch (error) {
       this.fail(request, error);

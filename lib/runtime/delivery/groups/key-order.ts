@@ -63,8 +63,8 @@ export class KeyOrder {
   }
 }
 
-function idOf({ header, route }: OutgoingEvent): string {
-  return `${header!.origin?.id ?? ''}\0${route.query.member ?? ''}\0${route.group}\0${header!.key}`;
+function idOf({ header, route, key }: OutgoingEvent): string {
+  return `${header?.origin?.id ?? ''}\0${route.query.member ?? ''}\0${route.group}\0${key}`;
 }
 
 function blockedIn({ events, head }: Followers): OutgoingEvent[] {

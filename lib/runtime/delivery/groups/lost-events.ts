@@ -33,7 +33,6 @@ export interface Loss extends GwyhDeliveryFailure {
   readonly sequence?: number;
   /** The emitter, if this node has taken the event over. */
   readonly origin?: NodeId | undefined;
-  readonly key?: string | undefined;
   /** The attempts that may have run, and what the last failed one has thrown. */
   readonly attempts?: number;
   readonly error?: HandlerError | undefined;

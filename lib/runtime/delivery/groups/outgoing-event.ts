@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { Attempt } from '../../load-balancing/attempts.js';
+import { readKey } from '../../messaging/event-key.js';
 import {
   decodeGroupMessage,
   encodeGroupMessage,
@@ -33,8 +34,6 @@ export type EventState = 'blocked' | 'queued' | 'sent' | 'waiting' | 'recalled' 
 /** An emitted event, of which each destination gets a copy. */
 export interface GroupEvent extends Pick<GroupMessage, 'sequence' | 'payload'> {
   readonly owner?: EventOwner | undefined;
-  /** The events of one emitter with the same key run one at a time, in order, in each group. */
-  readonly key?: string | undefined;
 }
 
 export type Failure = Pick<Loss, 'reason'> & Partial<Loss>;
@@ -56,6 +55,8 @@ export class OutgoingEvent {
   readonly sequence: number;
   readonly pattern: string;
   readonly header: GroupHeader | undefined;
+  /** The events of one emitter with the same key run one at a time, in order, in each group. */
+  readonly key: string | undefined;
   body: Uint8Array;
   /** Since when it has waited in its present state. In `paused` and `offered`, when its pause ends. */
   since: number;
@@ -84,14 +85,11 @@ export class OutgoingEvent {
     this.sequence = message.sequence;
     this.pattern = message.pattern;
     this.header = message.header;
+    this.key = readKey(message.payload);
     this.body = encodeGroupMessage(message);
     this.since = admittedAt;
     this.runs = message.attempt - 1;
     this.mayHaveRun = this.runs > 0;
-  }
-
-  get key(): string | undefined {
-    return this.header?.key;
   }
 
   get bytes(): number {

@@ -49,10 +49,10 @@ export class OwnedEvents {
   }
 
   /** Takes an event of this node. Returns undefined, and reports it, if there is no room. */
-  admit(to: Destination, { sequence, payload, owner, key }: GroupEvent, now: number): OutgoingEvent | undefined {
+  admit(to: Destination, { sequence, payload, owner }: GroupEvent, now: number): OutgoingEvent | undefined {
     const { group, pattern, zones, application: service } = to;
     const route = this.routes.of(to);
-    const header = (zones ?? service ?? key) === undefined ? undefined : { zones, service, key };
+    const header = (zones ?? service) === undefined ? undefined : { zones, service };
     const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, owner, now);
     this.counters.groupEventsSent++;
     if (!this.budget.admits(route, event.bytes)) return void this.report(event, 'full');
@@ -157,7 +157,6 @@ export class OwnedEvents {
       payload: event.message.payload,
       origin: header?.origin?.id,
       service: header?.service,
-      key: header?.key,
       group: route.group || undefined,
       member: member ?? ranAt ?? route.query.member,
       reason,

@@ -1,0 +1,15 @@
+import { KEY_HEADER } from '../../runtime/messaging/event-key.js';
+import type { EventMetadata } from './event-codec.js';
+
+/** Makes the key the last header. */
+export function withKey(metadata: EventMetadata | undefined, key: string | undefined): EventMetadata | undefined {
+  if (key === undefined) return metadata;
+  return metadata === undefined ? { [KEY_HEADER]: key } : { ...withoutKey(metadata), [KEY_HEADER]: key };
+}
+
+/** The application's own headers. If it passed the key on with them, its next event would get that key. */
+export function withoutKey(metadata: EventMetadata): EventMetadata {
+  if (metadata[KEY_HEADER] === undefined) return metadata;
+  const { [KEY_HEADER]: _key, ...others } = metadata;
+  return others;
+}

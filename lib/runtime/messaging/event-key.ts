@@ -1,0 +1,48 @@
+import { GwyhOptionsError } from '../base/errors.js';
+
+/** A key travels as an event's last header, so that earlier releases deliver it and every carrier keeps it. */
+export const KEY_HEADER = 'gwyh-key';
+
+/** Up to this size, the key's MessagePack head is no valid UTF-8. So no other header's text can pass for a key. */
+export const MAX_KEY_BYTES = 127;
+
+const FIXSTR = 0xa0;
+const MAX_FIXSTR_BYTES = 31;
+const STR_8 = 0xd9;
+const FIXARRAY = 0x90;
+const ARRAY_16 = 0xdc;
+
+/** An event with headers has this many elements. */
+const ELEMENTS = 3;
+
+const NAME = Buffer.concat([Uint8Array.of(FIXSTR + KEY_HEADER.length), Buffer.from(KEY_HEADER)]);
+
+/** A number stands for its text. Throws a GwyhOptionsError. */
+export function parseKey(value: unknown): string {
+  const text = Number.isFinite(value) || typeof value === 'bigint' ? String(value) : value;
+  const isText = typeof text === 'string' && text !== '' && !/\p{Cs}/u.test(text);
+  if (isText && Buffer.byteLength(text) <= MAX_KEY_BYTES) return text;
+  const fix = `use a number, or a string of 1 to ${MAX_KEY_BYTES} bytes. Hash a longer one.`;
+  throw new GwyhOptionsError('key', value, fix);
+}
+
+/** Reads the key from the end of an encoded event, without decoding its data. */
+export function readKey(bytes: Uint8Array, start = 0, end = bytes.length): string | undefined {
+  const elements = bytes[start] === ARRAY_16 ? bytes[start + 2]! : bytes[start]! - FIXARRAY;
+  if (elements !== ELEMENTS) return undefined;
+  for (let length = 1; length <= MAX_KEY_BYTES && end - length - NAME.length > start; length++) {
+    const textAt = end - length;
+    const isShort = length <= MAX_FIXSTR_BYTES;
+    const hasHead = isShort
+      ? bytes[textAt - 1] === FIXSTR + length
+      : bytes[textAt - 1] === length && bytes[textAt - 2] === STR_8;
+    if (hasHead && endsWithName(bytes, textAt - (isShort ? 1 : 2)))
+      return Buffer.from(bytes.buffer, bytes.byteOffset + textAt, length).toString();
+  }
+  return undefined;
+}
+
+function endsWithName(bytes: Uint8Array, end: number): boolean {
+  for (let i = 0; i < NAME.length; i++) if (bytes[end - NAME.length + i] !== NAME[i]) return false;
+  return true;
+}
