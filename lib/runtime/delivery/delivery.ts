@@ -20,6 +20,9 @@ import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages
 import type { DeliveryParts } from './messages/delivery-parts.js';
 import { DirectReceiver } from './receiving/direct-receiver.js';
 import { DirectSender } from './direct/direct-sender.js';
+import { ReplicaOutcomes } from './direct/replica-outcomes.js';
+import { ServiceSender } from './direct/service-sender.js';
+import { ServiceReceiver } from './receiving/service-receiver.js';
 import { FailedEmitters } from './receiving/failed-emitters.js';
 import type { Arrival } from './receiving/inbox.js';
 import { Notices } from './messages/notices.js';
@@ -36,6 +39,8 @@ export class Delivery {
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
   private readonly groupSender: GroupSender;
+  private readonly serviceReceiver: ServiceReceiver;
+  private readonly outcomes: ReplicaOutcomes;
   private readonly lost: LostEvents;
   private readonly pacer: Pacer;
   private readonly notices: Notices;
@@ -49,7 +54,8 @@ export class Delivery {
       this.dispatch(carrier.origin.id, kind, id, body, carrier, true),
     );
     const isHandling = (): boolean =>
-      this.groupReceiver.countRunning() > 0 || parts.handlerLoad(sender.self)?.utilization === 1;
+      this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
+      parts.handlerLoad(sender.self)?.utilization === 1;
     const pacer = (this.pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling));
     const sender = (this.sender = new DirectSender(parts, this.notices, pacer));
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
@@ -57,9 +63,14 @@ export class Delivery {
     this.groupReceiver = new GroupReceiver(parts);
     this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver);
     this.groups = new GroupEmitter(parts, sender, this.groupSender, this.lost);
-    this.services = new ServiceEmitter(parts, this.groups, this.groupSender, this.lost);
+    this.serviceReceiver = new ServiceReceiver(parts, (from): number =>
+      from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
+    );
+    this.outcomes = new ReplicaOutcomes(parts, pacer, this.groupSender.budget, this.serviceReceiver);
+    const replicas = new ServiceSender(parts, sender, pacer, this.outcomes, this.serviceReceiver);
+    this.services = new ServiceEmitter(parts, this.groups, this.groupSender, replicas, this.lost);
     this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups);
-    this.receiver = new DirectReceiver(parts, this.notices);
+    this.receiver = new DirectReceiver(parts, this.notices, this.serviceReceiver);
     this.failedEmitters = new FailedEmitters(parts, this.receiver);
     messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
       this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
@@ -80,19 +91,23 @@ export class Delivery {
   get metrics(): Record<string, number> {
     const { groupSender, groupReceiver, lost } = this;
     const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.backoffs.size };
-    return { ...groupSender.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
+    const metrics = { ...groupSender.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
+    metrics.groupEventsSent += this.outcomes.total;
+    metrics.groupEventsReceived += this.serviceReceiver.received;
+    return metrics;
   }
 
   /** The number of this node's unfinished events for groups and services. */
   get pending(): number {
-    return this.groupSender.size + this.services.waiting;
+    return this.groupSender.size + this.services.pending;
   }
 
   /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
     const events = this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.pending;
-    return events + this.groupReceiver.unackedEmitters + Number(this.groups.fetchMissingGroups(now));
+    const answers = this.groupReceiver.unackedEmitters + this.serviceReceiver.unackedEmitters;
+    return events + answers + Number(this.groups.fetchMissingGroups(now));
   }
 
   /** Call before a request to the member, so that it does not overtake earlier events. */
@@ -108,6 +123,8 @@ export class Delivery {
 
   /** Takes no more events for groups and services, and has members confirm this node's own. */
   beginHandover(): void {
+    this.serviceReceiver.close();
+    this.outcomes.beginHandover();
     this.groupReceiver.close();
     this.groupSender.beginHandover();
   }
@@ -167,6 +184,8 @@ export class Delivery {
     if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.tell(id);
     this.groupReceiver.abandoned(id);
     this.groupSender.abandoned(id);
+    this.serviceReceiver.abandoned(id);
+    this.outcomes.abandoned(id);
     this.services.wake();
     this.groups.learnAge(id);
   }

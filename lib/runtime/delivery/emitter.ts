@@ -1,4 +1,5 @@
 import { BroadcastEvent } from '../../engine/index.js';
+import { GwyhQueueFullError } from '../base/errors.js';
 import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { channelOf, zoneOfChannel } from '../events/channel.js';
@@ -15,9 +16,6 @@ const PROBE_LANE = zoneOfChannel(PROBE_CHANNEL);
 
 /** Of small events that are emitted at one time, backpressure is judged for the first, and then for every so many. */
 const CHECKED_EVENTS = 16;
-
-/** A direct event leaves one sequence free for so many bytes of the queued gossip before it. */
-const RESERVED_BYTES = 256;
 
 /** Undefined for all zones. */
 type Zones = readonly string[] | undefined;
@@ -94,10 +92,11 @@ export class Emitter {
     const { direct } = this;
     const { engine, pump, queue } = this.parts;
     const { lane, listeners } = audience;
-    direct.makeRoom(audience, payload.length, now);
-    if (lane.followsGossip) lane.offset += Math.ceil(queue.memoryOf(lane.name) / RESERVED_BYTES);
-    const sequence = engine.lastSequence + ++lane.offset;
-    engine.now = now;
+    if (!direct.makeRoom(audience, payload.length, now)) {
+      queue.refused++;
+      throw new GwyhQueueFullError();
+    }
+    const sequence = direct.takeSequence(lane, now);
     engine.context.counters.broadcastsSent++;
     direct.batcher.add(audience, topic, payload, sequence, groupPattern, now);
     // With nothing to send, the node stays quiet for the copy that a queue group gets next.

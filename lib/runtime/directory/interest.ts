@@ -9,6 +9,9 @@ const MAX_HISTORY = 32;
 /** Of the delivery protocol: 2 since release 0.6.0, and 1 in 0.5.0. Release 0.4.0 announces none, which counts as 0. */
 export const REVISION = 2;
 
+/** From this revision on, a replica takes the events for its service from the emitter's log. */
+export const SERVICE_LOG_REVISION = 2;
+
 /** The event patterns that a listener handles. */
 export interface Patterns {
   readonly names: readonly string[];

@@ -15,6 +15,8 @@ export interface GroupPattern {
 /** An event that this node was chosen for. It is open until one of its methods has ended it. */
 export interface IncomingGroupEvent {
   readonly from: MemberIdentity;
+  /** Set for an event from the emitter's log, which shares the limits of broadcasts. The emitter does not send it again. */
+  readonly isLogged?: boolean;
   /** Its handlers start. Returns false, and ends the event, if the emitter has withdrawn it. */
   begin(): boolean;
   /** Tells the emitter that the handlers have ended. */
@@ -55,7 +57,7 @@ export class OwnGroups {
     return all[0] && { names: all.flatMap(each => each.names), wildcards: all.flatMap(each => each.wildcards) };
   }
 
-  listenerOf({ group, pattern }: GroupMessage): GroupListener | undefined {
+  listenerOf({ group, pattern }: Pick<GroupMessage, 'group' | 'pattern'>): GroupListener | undefined {
     if (group !== NO_GROUP) return this.listeners.get(group);
     const found: GroupListener[] = [];
     for (const [listener, interest] of this.plainListeners) if (interest.matches(pattern)) found.push(listener);

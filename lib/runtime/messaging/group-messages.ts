@@ -76,15 +76,19 @@ export function decodeGroupMessage(body: Uint8Array): GroupMessage | undefined {
   return { sequence, group, attempt, pattern: key.slice(split + 1), payload: body.subarray(end) };
 }
 
-/** A pattern of a group that has no member in a zone. */
-export type Vacancy = readonly [serviceKey: string, isPattern: boolean, zone: string, vacantMs: number];
+/** A pattern of a group that has no member in a zone, or none of one service. */
+export type Vacancy = readonly [key: string, isPattern: boolean, zone: string, vacantMs: number, service?: string];
 
 /** The body of `groupsVacant`. Empty if malformed. */
 export function decodeVacancies(body = NO_BYTES): Vacancy[] {
   try {
     return (JSON.parse(Buffer.from(body).toString()) as Vacancy[]).filter(
-      ([key, isPattern, zone, ms]) =>
-        key.startsWith(GROUP_NAMESPACE) && typeof isPattern === 'boolean' && typeof zone === 'string' && ms >= 0,
+      ([key, isPattern, zone, ms, service = '']) =>
+        typeof service === 'string' &&
+        key.startsWith(GROUP_NAMESPACE) &&
+        typeof isPattern === 'boolean' &&
+        typeof zone === 'string' &&
+        ms >= 0,
     );
   } catch {
     return [];

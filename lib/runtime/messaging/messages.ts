@@ -39,6 +39,10 @@ export const Kind = {
   eventProgress: 49,
   eventPositions: 50,
   eventsRelayed: 51,
+  eventOutcome: 60,
+  eventWithdraw: 61,
+  eventCheck: 62,
+  eventStatus: 63,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

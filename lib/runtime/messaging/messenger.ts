@@ -110,7 +110,7 @@ export class Messenger {
       id,
       body,
       isStable: kind === Kind.request || kind === Kind.groupEvent,
-      isPatient: kind === Kind.groupDone || kind === Kind.eventProgress,
+      isPatient: kind === Kind.groupDone || kind === Kind.eventOutcome || kind === Kind.eventProgress,
       content: CALL_KINDS.has(kind) ? 'call' : undefined,
       isRestricted,
       behind: kind === Kind.request ? EVENT_LANE : undefined,

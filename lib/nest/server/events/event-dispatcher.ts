@@ -2,7 +2,9 @@ import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestj
 import { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
-import type { GroupListener } from '../../../runtime/directory/own-groups.js';
+import { runInCleanContext } from '../../../runtime/base/async-context.js';
+import type { GroupListener, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import {
   type EventMetadata,
@@ -206,10 +208,28 @@ export class EventDispatcher implements EventRouteHost {
   /** Shares the queue of the pattern's broadcasts, so that `concurrency` holds for both together. */
   private readonly receiveForService: GroupListener = (message, event) => {
     const routes = this.plainRouter.find(message.pattern);
-    return (
-      routes !== undefined && this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks)
-    );
+    if (routes === undefined) return false;
+    if (!event.isLogged) return this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks);
+    // Each of these queues may hold an earlier broadcast.
+    this.passForService([this.startupQueue, this.deserializerQueue, routes[0]!.queue], routes, message, event);
+    return true;
   };
+
+  /** Has an event for this node's service wait in each of the queues that is busy, and then starts its handlers. */
+  private passForService(
+    queues: readonly HandlerQueue[],
+    routes: EventRoute[],
+    message: GroupMessage,
+    event: IncomingGroupEvent,
+  ): void {
+    const index = queues.findIndex(queue => queue.isBusy);
+    if (index < 0) return this.groups.start(routes[0]!.queue, routes, message, event, this.inHooks);
+    // A copy, because the payload may be a view of a much larger buffer.
+    const copy = { ...message, payload: new Uint8Array(message.payload) };
+    const pass = (): void => this.passForService(queues.slice(index + 1), routes, copy, event);
+    const bytes = copy.payload.length + copy.pattern.length;
+    this.backlog.add(queues[index]!, { origin: event.from }, bytes, () => runInCleanContext(pass), event.drop);
+  }
 
   /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
   private hold(queue: HandlerQueue, { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent): void {

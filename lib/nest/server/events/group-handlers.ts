@@ -153,7 +153,7 @@ export class GroupHandlers {
   }
 
   /** Requires a clean async context, such as the one in which the node calls its listener. */
-  private start(
+  start(
     queue: HandlerQueue,
     routes: EventRoute[],
     message: GroupMessage,

@@ -55,9 +55,15 @@ export class HandlerBacklog {
   }
 
   /** Calls `run` when the queue has capacity, unless the event is dropped first. */
-  add(queue: HandlerQueue, { origin }: BroadcastMeta, payloadBytes: number, run: () => void): void {
+  add(
+    queue: HandlerQueue,
+    { origin }: Pick<BroadcastMeta, 'origin'>,
+    payloadBytes: number,
+    run: () => void,
+    onDrop?: () => void,
+  ): void {
     const now = this.node.clock.now();
-    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run };
+    const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop };
     this.push(queue, event, now);
     if (this.shares.add(queue, event, this.bytes, now)) this.node.handlersBehind(origin.id);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
@@ -144,6 +150,7 @@ export class HandlerBacklog {
     const event = queue.shift();
     this.release(queue, event);
     this.dropped++;
+    event.onDrop?.();
     if (event.group !== undefined) event.group.drop();
     else this.node.reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
   }

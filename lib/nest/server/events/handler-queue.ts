@@ -25,6 +25,7 @@ export interface WaitingEvent {
   /** Arrival time on the node's clock, ms. */
   readonly since: number;
   readonly run: () => void;
+  readonly onDrop?: (() => void) | undefined;
   /** Set for an event of a queue group. */
   readonly group?: IncomingGroupEvent;
 }

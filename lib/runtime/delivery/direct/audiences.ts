@@ -1,11 +1,12 @@
 import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../../engine/index.js';
 import { LookupCache } from '../../base/lookup-cache.js';
-import type { Interest, LaneInterest } from '../../directory/interest.js';
+import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
+import { APPLICATION_LANE, type Interest, LaneInterest } from '../../directory/interest.js';
 import { isVisitor } from '../../members/visitor.js';
 import { markOf } from '../messages/direct-messages.js';
 import type { Lane } from '../log/lane.js';
 import { ListenerSender, type ListenerHost, type Recipient } from './listener-sender.js';
-import { Topic } from '../log/topic.js';
+import { loggedServiceOf, type ServiceAddress, Topic } from '../log/topic.js';
 
 /** An audience up to the first size is reached directly, and up to the second if it is at most half of the cluster. */
 const SMALL_AUDIENCE = 16;
@@ -73,6 +74,8 @@ export class Audiences {
   private readonly routes = new LookupCache<string, Route>();
   /** By lane, zones, and which of the `interests` match. Replicas share their interest. */
   private readonly audiences = new Map<string, Audience>();
+  /** By service, so that patterns with ids do not walk all members. */
+  private readonly replicas = new LookupCache<string, readonly Member[]>();
   private interests: Interest[] | undefined;
 
   constructor(private readonly host: AudiencesHost) {}
@@ -87,6 +90,17 @@ export class Audiences {
     if (known !== undefined) return known;
     const topic = new Topic(lane, pattern, zones?.slice());
     const route = { topic, audience: this.audienceOf(topic) };
+    return topic.pattern === pattern ? this.routes.offer(key, route) : route;
+  }
+
+  /** The route of an event for one service. Members whose interest is not known yet catch up on it. */
+  findService({ service, pattern, zones }: ServiceAddress, now: number): Route {
+    if (this.down.size > 0) this.forgetDown(now);
+    const key = ` ${JSON.stringify([pattern, zones, service])}`;
+    const known = this.routes.get(key);
+    if (known !== undefined) return known;
+    const topic = new Topic(APPLICATION_LANE, pattern, zones, service);
+    const route = { topic, audience: this.matchService(topic) };
     return topic.pattern === pattern ? this.routes.offer(key, route) : route;
   }
 
@@ -141,9 +155,11 @@ export class Audiences {
   profileChanged(id: NodeId, now: number): void {
     const member = this.members.get(id);
     if (member === undefined || member.isDown) return;
-    const { tags, catalog } = this.host.parts.directory.profileOf(id);
+    const { directory } = this.host.parts;
+    const { tags, catalog } = directory.profileOf(id);
     const { interest } = catalog;
     member.isVisitor = isVisitor({ zone: member.zone, tags });
+    member.service = loggedServiceOf(id, directory);
     if (interest !== member.interest) this.updateInterest(member, interest, now);
   }
 
@@ -163,7 +179,7 @@ export class Audiences {
   private add(id: NodeId, zone: string, now: number): Member {
     const warmAt = this.host.log.lanes.size > 0 ? now + WARM_UP_MS : 0;
     const state = { warmAt, isVisitor: false, isDown: false, silentSince: Infinity, downSince: 0, interest: undefined };
-    const member: Member = { id, zone, ...state, listeners: new Map() };
+    const member: Member = { id, zone, service: undefined, ...state, listeners: new Map() };
     this.members.set(id, member);
     // A newcomer catches up once it is ready. Until then, however long that takes, it costs the others nothing.
     if (!this.hasMatched || !announcesInterest(id)) this.unknown.add(member);
@@ -185,7 +201,7 @@ export class Audiences {
       }
       if (existing !== undefined) existing.interest = wanted;
       const knownEpoch = before?.lanes.get(lane.name)?.epoch ?? -1;
-      if (wanted.epoch === knownEpoch || (!existing && lane.positions.for(wanted, member.zone).length === 0)) continue;
+      if (wanted.epoch === knownEpoch || (!existing && lane.positions.for(wanted, member).length === 0)) continue;
       const listener = this.listenerOf(member.id, lane.name)!;
       listener.greet(knownEpoch, now);
       this.host.activate(listener);
@@ -213,6 +229,7 @@ export class Audiences {
   private invalidate(): void {
     this.routes.clear();
     this.audiences.clear();
+    this.replicas.clear();
     this.interests = undefined;
   }
 
@@ -236,12 +253,31 @@ export class Audiences {
     return { lane, listeners: [], gossipFromBytes: 0, bystanders, isWanted: true, checkedAt: 0, unchecked: 0 };
   }
 
+  private matchService(topic: Topic): Audience {
+    const service = topic.service!;
+    const replicas =
+      this.replicas.get(service) ?? this.replicas.offer(service, [...this.members.values()].filter(each => each.service === service));
+    const members = replicas.filter(each => topic.isFor(each.interest?.lanes.get(topic.lane), each));
+    const handlers = members.filter(each => this.mayHandle(each, topic));
+    const listeners = handlers.map(({ id }) => this.listenerOf(id, topic.lane)!);
+    return { ...this.gossiped(topic, new Set()), listeners, gossipFromBytes: Infinity };
+  }
+
+  /** A member that listens to everything names its plain handlers separately, unless it is still starting. */
+  private mayHandle({ id, interest, isVisitor: isTool }: Member, { lane, pattern }: Topic): boolean {
+    if (interest?.lanes.get(lane)?.patterns !== undefined) return true;
+    const { catalog } = this.host.parts.directory.profileOf(id);
+    const { plain } = catalog.handling;
+    if (plain !== undefined) return new LaneInterest(0, plain).matches(pattern);
+    return !isTool && catalog.keysIn(GROUP_NAMESPACE).length === 0;
+  }
+
   private match(topic: Topic): Audience {
     const inLane = this.interests!.flatMap(({ lanes }) => lanes.get(topic.lane) ?? []);
     const gossip = this.gossiped(topic, new Set(inLane.filter(each => !each.matches(topic.pattern))));
     if (this.unknown.size > 0) return gossip;
     this.hasMatched = true;
-    const wants = ({ interest, zone }: Member): boolean => topic.isFor(interest?.lanes.get(topic.lane), zone);
+    const wants = (member: Member): boolean => topic.isFor(member.interest?.lanes.get(topic.lane), member);
     // A tool that watches must not change the way that events take.
     const all = [...this.members.values()].filter(member => !member.isVisitor);
     const wanting = all.filter(wants);

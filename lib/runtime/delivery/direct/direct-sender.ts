@@ -6,7 +6,6 @@ import {
   RESPONSIVE_MS,
   Timer,
 } from '../../../engine/index.js';
-import { GwyhQueueFullError } from '../../base/errors.js';
 import { hasRoom } from '../../base/memory-share.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
@@ -17,6 +16,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type Batch, forEachTopic } from '../log/batch.js';
 import { Batcher } from '../log/batcher.js';
 import { EventLog } from '../log/event-log.js';
+import type { Lane } from '../log/lane.js';
 import { gossipFarewell } from './farewell.js';
 import { DETOUR_MS, type ListenerSender } from './listener-sender.js';
 import type { Notices } from '../messages/notices.js';
@@ -28,6 +28,9 @@ const NOTICED_MS = 2_000;
 
 /** A request waits for events that were gossiped within this many ms before it. */
 const RECENT_MS = 1_000;
+
+/** A direct event leaves one sequence free for so many bytes of the queued gossip before it. */
+const RESERVED_BYTES = 256;
 
 /** Sends this node's events straight to their listeners. See docs/internals/protocol/direct-events.md. */
 export class DirectSender {
@@ -72,6 +75,14 @@ export class DirectSender {
 
   flush(): void {
     this.batcher.flush();
+  }
+
+  /** Numbers the lane's next direct event. */
+  takeSequence(lane: Lane, now: number): number {
+    const { engine, queue } = this.parts;
+    if (lane.followsGossip) lane.offset += Math.ceil(queue.memoryOf(lane.name) / RESERVED_BYTES);
+    engine.now = now;
+    return engine.lastSequence + ++lane.offset;
   }
 
   /** Sends the events that have waited for queued gossip. */
@@ -204,11 +215,11 @@ export class DirectSender {
       this.activate(listener);
     }
     this.isFlushing = false;
-    if (this.isAlone) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
+    if (this.isAlone && batch.entry === undefined) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
-  /** Drops half of the largest backlog if emits no longer follow its listener. Otherwise throws: the emitter is too fast. */
-  makeRoom({ listeners }: Audience, payloadBytes: number, now: number): void {
+  /** Drops half of the largest backlog if emits no longer follow its listener. Returns false if the emitter is too fast. */
+  makeRoom({ listeners }: Audience, payloadBytes: number, now: number): boolean {
     const bytes = payloadBytes + ENTRY_BYTES;
     const limit = this.parts.settings.maxSendQueueBytes;
     while (this.log.waitingMemory + bytes > limit) {
@@ -217,14 +228,13 @@ export class DirectSender {
       );
       if (unpaced.length === 0) {
         const held = Math.max(0, ...listeners.map(({ backlog }) => backlog.waitingMemory));
-        if (held === 0 || hasRoom(limit, this.log.waitingMemory, held, bytes)) return;
-        this.parts.queue.refused++;
-        throw new GwyhQueueFullError();
+        return held === 0 || hasRoom(limit, this.log.waitingMemory, held, bytes);
       }
       const largest = unpaced.reduce((a, b) => (b.backlog.waitingMemory > a.backlog.waitingMemory ? b : a));
       const kept = largest.backlog.waitingMemory / 2;
       this.drop(largest, () => largest.backlog.waitingMemory > kept, now);
     }
+    return true;
   }
 
   private drop(listener: ListenerSender, test: (batch: Batch) => boolean, now: number): void {

@@ -1,6 +1,6 @@
 import { Kind } from '../../messaging/messages.js';
 import { encodeEvents, encodePositions, Flag } from '../messages/direct-messages.js';
-import { type Batch, forEachTopic, splitBatch } from '../log/batch.js';
+import { type Batch, contentOf, forEachTopic, splitBatch } from '../log/batch.js';
 import type { Lane } from '../log/lane.js';
 import type { ListenerHost } from './listener-sender.js';
 import { type Position, Positions } from '../log/topic.js';
@@ -42,6 +42,7 @@ export function gossipFarewell(host: ListenerHost, lane: Lane, settled: readonly
   announce(batches.slice(0, first), lane.expired.all);
   for (const batch of batches.slice(first).flatMap(each => (each.topics === undefined ? each : splitBatch(each)))) {
     const header = { flags: Flag.farewell, epoch: 0, previous: 0, after: batch.after.last(), ageMs: now - batch.at };
-    notices.send(undefined, Kind.events, batch.last, encodeEvents({ ...batch, ...header }));
+    const { count, payloads } = contentOf(batch, batch.entry?.sendToAll());
+    notices.send(undefined, Kind.events, batch.last, encodeEvents({ ...batch, ...header, count, payloads }));
   }
 }

@@ -3,7 +3,7 @@ import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
 import { encodeEventsHeader, encodePositions, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
-import { type Batch, LENGTH_BYTES } from '../log/batch.js';
+import { type Batch, contentOf, isTooLong } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
 import type { GossipOrder } from '../log/gossip-order.js';
 import type { Lane } from '../log/lane.js';
@@ -11,7 +11,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { Notices } from '../messages/notices.js';
 import { MEMORY_SHARE } from '../pacing/consumer.js';
 import { INITIAL_BYTES, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
-import type { Topic } from '../log/topic.js';
+import type { Place, Topic } from '../log/topic.js';
 
 /** In flight to one listener: its high-water mark, but at most these events. */
 const WINDOW_EVENTS = 16_384;
@@ -36,9 +36,9 @@ const LATE_MS = 9_000;
 const LATE_INTERVAL_MS = 4_000;
 
 /** A member, as the target of this node's events. */
-export interface Recipient {
+export interface Recipient extends Place {
   readonly id: NodeId;
-  readonly zone: string;
+  service: string | undefined;
   /** Undefined until its profile has arrived, and for a member of an earlier release. */
   interest: Interest | undefined;
   /** Whether it is a tool, such as the command line. */
@@ -243,7 +243,7 @@ export class ListenerSender extends PacedListener {
       const last = backlog.next === undefined ? lane.last : backlog.previous;
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
     }
-    const positions = lane.positions.for(this.interest, this.member.zone);
+    const positions = lane.positions.for(this.interest, this.member);
     const { engine, messenger } = this.host.parts;
     const after = Math.min(this.lastWanted(lane.gossiped), engine.lastSequence);
     const message = { origin: messenger.self.id, lane: lane.name, positions };
@@ -272,10 +272,10 @@ export class ListenerSender extends PacedListener {
     return hasSent;
   }
 
-  /** False while the next batch follows a gossiped event that the listener wants, and that is still queued. */
+  /** False while the next batch is only reserved, or follows a queued gossiped event that the listener wants. */
   private get hasNext(): boolean {
     const { next } = this.backlog;
-    return next !== undefined && this.lastWanted(next.after) < Infinity;
+    return next !== undefined && next.entry?.state !== 'reserved' && this.lastWanted(next.after) < Infinity;
   }
 
   /** A listener whose handler backlog is short of memory gets nothing, unless this node is closing. */
@@ -298,7 +298,9 @@ export class ListenerSender extends PacedListener {
   private sendNext(flags: number, now: number): void {
     const { backlog, member } = this;
     const { previous, isAtStart } = backlog;
-    const { topic, last, count, payloads, at, after } = backlog.next!;
+    const batch = backlog.next!;
+    const { topic, last, at, after, entry } = batch;
+    const { count, payloads } = contentOf(batch, entry?.sendTo(member.id));
     backlog.advance();
     this.isPolled = false;
     if (this.path.state === 'direct') this.inStream = last;
@@ -310,7 +312,7 @@ export class ListenerSender extends PacedListener {
       now - this.request.at >= REPORT_MS;
     if (isAsking) this.recordRequest(now);
     // A longer event is alone in its batch.
-    const isTooLarge = count === 1 && payloads.length - LENGTH_BYTES > (member.interest?.maxBytes ?? Infinity);
+    const isTooLarge = count === 1 && isTooLong(topic, payloads, member.interest?.maxBytes ?? Infinity);
     const wanted = this.lastWanted(after);
     const passes = Math.min(QUEUED, after.last(member.zone));
     flags |= this.flagsAtCursor | (isAtStart ? Flag.first : 0) | (isAsking ? Flag.report : 0);
@@ -377,18 +379,20 @@ export class ListenerSender extends PacedListener {
     const { backlog, lane, interest, member } = this;
     this.greeting = undefined;
     this.inStream = 0;
-    for (const { sequence, at } of lane.expired.for(interest, member.zone)) {
+    for (const { sequence, at } of lane.expired.for(interest, member)) {
       // The backlog may still hold what the log has dropped.
       const isHeld = !lane.expired.isMerged && backlog.has(sequence);
       if (at < since || sequence <= backlog.base || isHeld) continue;
       backlog.removeWhile(({ last, count }) => last - count < sequence, 'dropped');
       backlog.base = Math.max(backlog.base, sequence);
     }
-    const isOwed = ({ topic, topics, last, at, after, broadcastSequence }: Batch): boolean =>
+    const isOwed = ({ topic, topics, last, at, after, broadcastSequence, entry }: Batch): boolean =>
       last > backlog.base &&
       topic.lane === lane.name &&
-      ((at >= since && broadcastSequence >= baseline) || after.last(member.zone) >= gossiped) &&
-      (topics ?? [topic]).some(each => each.isFor(interest, member.zone));
+      ((at >= since && broadcastSequence >= baseline) ||
+        after.last(member.zone) >= gossiped ||
+        entry?.isOwedTo(member.id) === true) &&
+      (topics ?? [topic]).some(each => each.isFor(interest, member));
     backlog.merge(this.host.log.filter(isOwed));
   }
 }

@@ -1,31 +1,32 @@
 import type { NodeId } from '../../../engine/index.js';
 import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
+import { loggedServiceOf } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 
 /** Crashed replicas never return, so the oldest are forgotten. */
 const MAX_REPLICAS = 1_024;
 
-/** Events for one service skip a replica that is reported down. If it returns, it is told so, and raises `missed`. */
+/**
+ * A replica of release 0.5.0 cannot catch up on the events for its service, which skip it while it is reported down. If it
+ * returns, it is told so, and raises `missed`.
+ */
 export class DownReplicas {
   private readonly replicas = new Map<NodeId, { zone: string; isSkipped: boolean }>();
 
   constructor(private readonly parts: DeliveryParts) {
-    const { messenger, missed } = parts;
-    messenger.on([Kind.eventsSkipped], ({ from }) => {
-      missed.add({ reason: 'lost', origin: messenger.identify(from), count: undefined }, null);
-      messenger.send(from, Kind.eventsSkippedAck, 0);
-    });
+    const { messenger } = parts;
     messenger.on([Kind.eventsSkippedAck], ({ from }) => messenger.isLive(from) && this.replicas.delete(from));
   }
 
   /** Repeats the notice until it is answered, since the stream to a returning member may still be discarded. */
   memberChanged(id: NodeId): void {
     const { replicas } = this;
-    const { engine, messenger } = this.parts;
+    const { engine, messenger, directory } = this.parts;
     const member = engine.member(id);
     const isSkipped = replicas.get(id)?.isSkipped === true;
-    if (member?.state === 'down') replicas.set(id, { zone: member.zone, isSkipped });
+    if (member?.state === 'down' && loggedServiceOf(id, directory) === undefined)
+      replicas.set(id, { zone: member.zone, isSkipped });
     else if (isSkipped && messenger.isLive(id)) messenger.send(id, Kind.eventsSkipped, 0);
     else if (member !== undefined) replicas.delete(id);
     if (replicas.size > MAX_REPLICAS) replicas.delete(replicas.keys().next().value!);

@@ -54,7 +54,7 @@ interface AskedMember {
  * See docs/internals/protocol/queue-groups.md.
  */
 export class GroupEmitter {
-  private readonly known = new KnownGroups();
+  readonly known = new KnownGroups();
   /** The members that were told of the vacant groups, and of how many. */
   private readonly told = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
@@ -93,7 +93,7 @@ export class GroupEmitter {
     return this.sender.send(destinations, { sequence, payload }, topic, scheduler.now());
   }
 
-  /** Numbers an event that stays out of the log. */
+  /** Numbers an event for one service. */
   takeSequence(): number {
     if (!this.hasEmitted) this.parts.scheduler.after(this.surveyTimer, 0);
     return ++this.direct.log.groupSequence;
@@ -124,6 +124,8 @@ export class GroupEmitter {
     const { catalog } = messenger.isLive(id) ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
     if (catalog === EMPTY_PROFILE.catalog) this.told.delete(id);
+    const service = directory.nameOf(id)?.service;
+    if (service !== undefined) this.known.update(id, zone, catalog, now, service);
     if (this.asked.has(id)) return;
     if (member !== undefined && this.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
       const since = member.changedAt - CATCH_UP_MS;

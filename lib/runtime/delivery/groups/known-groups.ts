@@ -6,8 +6,8 @@ import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
 
-/** Subscriptions without a member that are remembered. */
-const MAX_VACANT = 4_096;
+/** Subscriptions without a member that are remembered. Most come in pairs, with and without a service. */
+const MAX_VACANT = 8_192;
 
 /** The lookup of a longer pattern is not cached. */
 const MAX_CACHED_LENGTH = 256;
@@ -17,12 +17,13 @@ export const FORGET_MS = 600_000;
 
 const NONE: readonly never[] = [];
 
-/** A pattern that a group handles in a zone. */
+/** A pattern that a group handles in a zone: with any of its members, or with those of one service. */
 export interface Subscription {
   readonly key: string;
   readonly group: string;
   readonly pattern: string;
   readonly zone: string;
+  readonly service: string | undefined;
   readonly matches: (pattern: string) => boolean;
   members: number;
   /** The group has the matching events from this time on. -Infinity if it has all, Infinity until it has caught up. */
@@ -45,10 +46,17 @@ export interface Gap {
   readonly until: number;
 }
 
+interface Membership {
+  readonly catalog: Catalog;
+  readonly subscriptions: Subscription[];
+}
+
 /** The queue groups in the members' catalogs, and those that have lost their last member. */
 export class KnownGroups {
   private readonly subscriptions = new Map<string, Subscription>();
-  private readonly byMember = new Map<NodeId, { catalog: Catalog; subscriptions: Subscription[] }>();
+  private readonly byMember = new Map<NodeId, Membership>();
+  /** The same for the subscriptions of each member's service. */
+  private readonly byReplica = new Map<NodeId, Membership>();
   /** Since when each has had no member, oldest first. */
   private vacant = new Map<Subscription, number>();
   private readonly cached = new LookupCache<string, readonly Destination[]>();
@@ -67,40 +75,49 @@ export class KnownGroups {
     return this.byMember.get(id)?.subscriptions ?? NONE;
   }
 
-  /** Records a member's catalog, which is empty if it has departed. Returns false if it was recorded before. */
-  update(id: NodeId, zone: string, catalog: Catalog, now: number): boolean {
-    const before = this.byMember.get(id);
+  /**
+   * Records a member's catalog, which is empty if it has departed. Returns false if it was recorded before.
+   * @param service the member's, to record the catalog for the events of that service instead of all others.
+   */
+  update(id: NodeId, zone: string, catalog: Catalog, now: number, service?: string): boolean {
+    const members = service === undefined ? this.byMember : this.byReplica;
+    const before = members.get(id);
     if (before?.catalog === catalog) return false;
     const subscriptions = catalog.keysIn(GROUP_NAMESPACE).map(({ key, isPattern }) => {
-      const subscription = this.subscriptionOf(key, isPattern, zone);
+      const subscription = this.subscriptionOf(key, isPattern, zone, service);
       subscription.members++;
       this.vacant.delete(subscription);
       return subscription;
     });
     for (const each of before?.subscriptions ?? NONE) if (--each.members === 0) this.vacant.set(each, now);
-    if (subscriptions.length > 0) this.byMember.set(id, { catalog, subscriptions });
-    else this.byMember.delete(id);
+    if (subscriptions.length > 0) members.set(id, { catalog, subscriptions });
+    else members.delete(id);
     return true;
   }
 
   /** Those that began before that time. */
   listVacancies(before: number, now: number): Vacancy[] {
     const earlier = [...this.vacant].filter(([, since]) => since < before);
-    return earlier.map(([{ key }, at]) => [...(JSON.parse(key) as [string, boolean, string]), Math.ceil(now - at)]);
+    return earlier.map(([{ key, service }, at]) => {
+      const [serviceKey, isPattern, zone] = JSON.parse(key) as [string, boolean, string];
+      const vacancy = [serviceKey, isPattern, zone, Math.ceil(now - at)] as const;
+      return service === undefined ? vacancy : [...vacancy, service];
+    });
   }
 
-  /** Returns the subscriptions that were not known. */
+  /** Returns the subscriptions without a service that were not known. */
   addVacancies(vacancies: readonly Vacancy[], now: number): Subscription[] {
     const added = vacancies
-      .filter(([serviceKey, isPattern, zone]) => !this.subscriptions.has(keyOf(serviceKey, isPattern, zone)))
+      .filter(([key, isPattern, zone, , service]) => !this.subscriptions.has(keyOf(key, isPattern, zone, service)))
       .map(
-        ([serviceKey, isPattern, zone, ms]) => [this.subscriptionOf(serviceKey, isPattern, zone), now - ms] as const,
+        ([key, isPattern, zone, ms, service]) =>
+          [this.subscriptionOf(key, isPattern, zone, service), now - ms] as const,
       );
     this.vacant = new Map([...this.vacant, ...added].sort((a, b) => a[1] - b[1]));
-    return added.map(([subscription]) => subscription);
+    return added.map(([subscription]) => subscription).filter(isGeneral);
   }
 
-  /** Removes and returns the subscriptions that have been vacant since that time, or exceed the limit. */
+  /** Removes the subscriptions that have been vacant since that time, or exceed the limit. Returns those without a service. */
   forget(vacantSince: number): Subscription[] {
     const forgotten: Subscription[] = [];
     for (const [subscription, since] of this.vacant) {
@@ -110,16 +127,17 @@ export class KnownGroups {
       forgotten.push(subscription);
     }
     if (forgotten.length > 0) this.cached.clear();
-    return forgotten;
+    return forgotten.filter(isGeneral);
   }
 
-  /** One destination per group that handles the pattern in one of the zones. */
-  find(pattern: string, zones: readonly string[] | undefined): readonly Destination[] {
+  /** One destination per group that handles the pattern in one of the zones, and with members of the service if one is given. */
+  find(pattern: string, zones: readonly string[] | undefined, service?: string): readonly Destination[] {
     if (this.subscriptions.size === 0) return NONE;
-    if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones);
+    if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones, service);
     // A plain pattern that looks like the key of another lookup gets a key of that form too.
-    const key = zones === undefined && pattern[0] !== '[' ? pattern : JSON.stringify([pattern, zones]);
-    return this.cached.get(key) ?? this.cached.offer(key, this.match(pattern, zones));
+    const isPlain = zones === undefined && service === undefined && pattern[0] !== '[';
+    const key = isPlain ? pattern : JSON.stringify([pattern, zones, service]);
+    return this.cached.get(key) ?? this.cached.offer(key, this.match(pattern, zones, service));
   }
 
   /** Like `find()`, but only the groups that take the event through one of the `chosen` subscriptions. */
@@ -135,10 +153,10 @@ export class KnownGroups {
       }));
   }
 
-  private match(pattern: string, zones: readonly string[] | undefined): Destination[] {
+  private match(pattern: string, zones: readonly string[] | undefined, service: string | undefined): Destination[] {
     const patternsByGroup = new Map<string, Set<string>>();
     for (const each of this.subscriptions.values()) {
-      if (!takes(each, pattern, zones)) continue;
+      if (!takes(each, pattern, zones, service)) continue;
       patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
     }
     return [...patternsByGroup].map(([group, patterns]) => ({
@@ -149,14 +167,19 @@ export class KnownGroups {
     }));
   }
 
-  private subscriptionOf(serviceKey: string, isPattern: boolean, zone: string): Subscription {
-    const key = keyOf(serviceKey, isPattern, zone);
+  private subscriptionOf(
+    serviceKey: string,
+    isPattern: boolean,
+    zone: string,
+    service: string | undefined,
+  ): Subscription {
+    const key = keyOf(serviceKey, isPattern, zone, service);
     const known = this.subscriptions.get(key);
     if (known !== undefined) return known;
     const group = groupOf(serviceKey);
     const pattern = serviceKey.slice(GROUP_NAMESPACE.length + group.length + 1);
     const matches = isPattern ? compilePattern(pattern) : (name: string) => name === pattern;
-    const subscription = { key, group, pattern, zone, matches, members: 0, since: Infinity };
+    const subscription = { key, group, pattern, zone, service, matches, members: 0, since: Infinity };
     this.subscriptions.set(key, subscription);
     this.cached.clear();
     return subscription;
@@ -168,14 +191,25 @@ export function groupsOf(catalog: Catalog): string {
   return [...new Set(catalog.keysIn(GROUP_NAMESPACE).map(({ key }) => groupOf(key)))].sort().join('\0');
 }
 
-function takes({ matches, zone }: Subscription, pattern: string, zones: readonly string[] | undefined): boolean {
-  return matches(pattern) && zones?.includes(zone) !== false;
+function isGeneral({ service }: Subscription): boolean {
+  return service === undefined;
+}
+
+function takes(
+  subscription: Subscription,
+  pattern: string,
+  zones: readonly string[] | undefined,
+  service?: string,
+): boolean {
+  return (
+    subscription.service === service && subscription.matches(pattern) && zones?.includes(subscription.zone) !== false
+  );
 }
 
 function groupOf(serviceKey: string): string {
   return serviceKey.slice(GROUP_NAMESPACE.length, serviceKey.indexOf('\0'));
 }
 
-function keyOf(serviceKey: string, isPattern: boolean, zone: string): string {
-  return JSON.stringify([serviceKey, isPattern, zone]);
+function keyOf(serviceKey: string, isPattern: boolean, zone: string, service?: string): string {
+  return JSON.stringify([serviceKey, isPattern, zone, service]);
 }

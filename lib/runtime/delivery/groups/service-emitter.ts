@@ -1,25 +1,18 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
-import { describeValue } from '../../base/errors.js';
 import type { Account } from '../../messaging/memory-budget.js';
-import { decodeGroupMessage } from '../../messaging/group-messages.js';
-import { GwyhDeliveryError } from './delivery-error.js';
 import { type GroupEmitter, SURVEY_POLL_MS } from './group-emitter.js';
-import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure } from './group-route.js';
 import type { GroupSender } from './group-sender.js';
 import type { Destination } from './known-groups.js';
-import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
-import { type Recipients, ServiceMembers } from './service-members.js';
+import type { LostEvents } from './lost-events.js';
+import { ServiceEvent, type ServiceEventHost } from './service-event.js';
+import { type Recipients, ServiceRecipients } from './service-recipients.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { DownReplicas } from './down-replicas.js';
-
-/** Idle services are remembered until there are this many. */
-const MAX_SERVICES = 256;
+import type { ServiceSender } from '../direct/service-sender.js';
+import { afterBoth } from '../pacing/pacer.js';
 
 /** Until a joining node knows the members, emits are slowed once so many bytes wait for a service. */
 const JOIN_BYTES = 1_048_576;
-
-/** The failures that an error's message names. */
-const MAX_NAMED = 4;
 
 /** What a client for one service asks for. */
 export interface ServiceTarget {
@@ -28,52 +21,39 @@ export interface ServiceTarget {
   readonly timeoutMs?: number | undefined;
 }
 
-interface Service extends Account {
-  readonly name: string;
-  readonly members: ServiceMembers;
-  /** The events that no member handles yet, with their payloads. */
-  readonly waiting: Map<ServiceEvent, Uint8Array>;
+/** The events that no member of a service is known to handle. */
+interface Waiting extends Account {
+  readonly events: Set<ServiceEvent>;
   /** Whether some of them may be able to leave. */
   hasChanged: boolean;
-  unfinished: number;
-}
-
-interface ServiceEvent extends EventOwner {
-  readonly service: Service;
-  readonly pattern: string;
-  readonly zones: readonly string[] | undefined;
-  readonly sequence: number;
-  readonly timeoutMs: number;
-  readonly timer: Timer;
-  /** The recipients whose outcome is not known yet. */
-  open: number;
-  hasRun: boolean;
-  readonly losses: Loss[];
-  caller: { resolve(): void; reject(error: Error): void } | undefined;
 }
 
 /**
- * Sends each event for one service to its groups, and to its replicas with other handlers. The events are neither logged
- * nor gossiped, so no other member sees them.
+ * Decides when an event for one service leaves. Its plain handlers get it from the log, and its groups a copy each.
+ * See "Events for one service" in docs/internals/protocol/direct-events.md.
  */
-export class ServiceEmitter {
-  private readonly services = new Map<string, Service>();
+export class ServiceEmitter implements ServiceEventHost {
+  private readonly unfinished = new Set<ServiceEvent>();
+  private readonly services = new Map<string, Waiting>();
   private readonly down: DownReplicas;
+  private readonly recipients: ServiceRecipients;
   private readonly paused: (() => void)[] = [];
   private readonly reviewTimer = new Timer(now => this.review(now));
 
   constructor(
-    private readonly parts: DeliveryParts,
+    readonly parts: DeliveryParts,
     private readonly groups: GroupEmitter,
     private readonly sender: GroupSender,
-    private readonly lost: LostEvents,
+    private readonly replicas: ServiceSender,
+    readonly lost: LostEvents,
   ) {
     this.down = new DownReplicas(parts);
+    this.recipients = new ServiceRecipients(parts, groups.known, this.down);
   }
 
-  /** The number of events that wait for their service. */
-  get waiting(): number {
-    return [...this.services.values()].reduce((sum, { waiting }) => sum + waiting.size, 0);
+  /** The number of events that wait for their service, and of the outcomes that are awaited from replicas. */
+  get pending(): number {
+    return [...this.services.values()].reduce((sum, { events }) => sum + events.size, this.replicas.outcomes.size);
   }
 
   /** Copies the payload. Returns a promise for the outcome of a confirmed event, or if the emitter should wait. */
@@ -83,63 +63,63 @@ export class ServiceEmitter {
     zones: readonly string[] | undefined,
     payload: Uint8Array,
   ): Promise<void> | undefined {
-    const { confirm = false, timeoutMs = this.parts.settings.requestTimeoutMs } = target;
-    const now = this.parts.scheduler.now();
-    const service = this.services.get(target.service) ?? this.addService(target.service);
-    const event: ServiceEvent = {
-      service,
-      pattern,
-      zones: zones?.slice(),
-      confirm,
-      timeoutMs,
-      sequence: this.groups.takeSequence(),
-      timer: new Timer(() => this.giveUp(event, 'timeout')),
-      copies: new Set(),
-      open: 1,
-      hasRun: false,
-      losses: [],
-      caller: undefined,
-      settle: failure => this.settle(event, failure),
-    };
-    service.unfinished++;
-    const outcome = confirm ? new Promise<void>((resolve, reject) => (event.caller = { resolve, reject })) : undefined;
-    if (confirm) this.parts.scheduler.at(event.timer, now + timeoutMs);
-    else this.parts.meters.emitted(pattern).count++;
-    const isJoining = this.isJoining(now);
-    if (isJoining) service.hasChanged = true;
-    else if (service.hasChanged) this.sendWaiting(service, now);
-    const recipients = isJoining ? undefined : service.members.find(pattern, event.zones, timeoutMs, now);
-    if (recipients !== undefined) return this.send(event, recipients, payload, now) ?? outcome;
-    this.hold(event, new Uint8Array(payload));
-    if (!isJoining) return outcome;
-    this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
-    return outcome ?? (service.bytes > JOIN_BYTES ? new Promise(resolve => this.paused.push(resolve)) : undefined);
+    const { scheduler, settings, meters } = this.parts;
+    const { service, confirm = false, timeoutMs = settings.requestTimeoutMs } = target;
+    const now = scheduler.now();
+    const address = { service, pattern, zones: zones?.slice(), timeoutMs };
+    const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload }, confirm, this);
+    this.unfinished.add(event);
+    this.recipients.begin();
+    if (confirm) scheduler.at(event.timer, now + timeoutMs);
+    else meters.emitted(pattern).count++;
+    if (this.isJoining(now)) return this.holdWhileJoining(event, now);
+    this.sendWaiting(service, now);
+    const recipients = this.recipients.find(address);
+    if (recipients !== undefined) return this.send(event, recipients, !confirm, now) ?? event.outcome;
+    this.hold(event);
+    return event.outcome;
   }
 
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
     this.down.memberChanged(id);
-    for (const service of this.services.values()) if (service.members.update(id)) service.hasChanged = true;
+    this.recipients.memberChanged(id);
+    this.replicas.outcomes.memberChanged(id, pattern => this.recipients.hasPlainHandler(id, pattern));
+    const waiting = this.services.get(this.parts.directory.nameOf(id)?.service ?? '');
+    if (waiting !== undefined) waiting.hasChanged = true;
     this.wake();
   }
 
   /** Must be called when events may have come back from a member. */
   wake(): void {
-    if (this.services.size > 0) this.parts.scheduler.after(this.reviewTimer, 0);
+    if (this.unfinished.size > 0) this.parts.scheduler.after(this.reviewTimer, 0);
   }
 
-  /** Gives up the events that wait for their service. */
+  /** Gives up the events that wait for their service or for a replica. */
   stop(): void {
-    for (const { waiting } of this.services.values()) for (const event of waiting.keys()) this.giveUp(event, 'closed');
+    for (const event of this.unfinished) this.giveUpExceptCopies(event, 'closed');
     for (const resume of this.paused.splice(0)) resume();
   }
 
-  private addService(name: string): Service {
-    const { services } = this;
-    if (services.size >= MAX_SERVICES)
-      for (const [key, each] of services) if (each.unfinished === 0) services.delete(key);
-    const members = new ServiceMembers(name, this.parts, this.down);
-    return put(services, name, { name, members, waiting: new Map(), bytes: 0, hasChanged: false, unfinished: 0 });
+  // ServiceEventHost
+
+  expire(event: ServiceEvent): void {
+    for (const copy of event.copies) this.sender.giveUp(copy, 'timeout');
+    this.giveUpExceptCopies(event, 'timeout');
+  }
+
+  /** All recipients have stopped their handlers before they ran the event, so it waits for their successors. */
+  returned(event: ServiceEvent): void {
+    this.replicas.vacate(event);
+    const waiting = this.hold(event);
+    if (waiting !== undefined) waiting.hasChanged = true;
+    this.wake();
+  }
+
+  finished(event: ServiceEvent): void {
+    this.unfinished.delete(event);
+    // The caller is told that no handler will run it, not even at a replica that returns.
+    if (!event.mayHaveRun) this.replicas.withdraw(event);
   }
 
   /** With some profiles missing, an event could skip a group or a replica. */
@@ -148,115 +128,98 @@ export class ServiceEmitter {
     return engine.members.length === 0 ? !join.knowsAllMembers(now) : this.groups.fetchMissingProfiles(now);
   }
 
+  /** The event takes its place in the log at once, so that the node's later events do not overtake it. */
+  private holdWhileJoining(event: ServiceEvent, now: number): Promise<void> | undefined {
+    const waiting = this.hold(event);
+    if (waiting === undefined) return event.outcome;
+    waiting.hasChanged = true;
+    this.replicas.reserve(event, now);
+    this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
+    if (event.confirm || waiting.bytes <= JOIN_BYTES) return event.outcome;
+    return new Promise(resolve => this.paused.push(resolve));
+  }
+
   private review(now: number): void {
     for (const resume of this.paused.splice(0)) resume();
     this.settleStranded();
-    if (this.waiting === 0) return;
+    if (this.services.size === 0) return;
     if (this.isJoining(now)) return this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
-    for (const service of this.services.values()) if (service.hasChanged) this.sendWaiting(service, now);
+    for (const service of this.services.keys()) this.sendWaiting(service, now);
   }
 
-  /** A replica that has shut down needs no event. If it was the only recipient, the event waits for its successor. */
+  /** Ends the copies for replicas that no longer take them. */
   private settleStranded(): void {
-    const isStranded = ({ application, member, pattern }: Destination): boolean =>
-      !this.services.get(application!)!.members.hasPlainHandler(member!, pattern);
-    for (const { owner, body, route } of this.sender.takeStranded(isStranded)) {
-      const event = owner as ServiceEvent;
-      const { payload } = decodeGroupMessage(body)!;
+    const { messenger, engine } = this.parts;
+    const isStranded = ({ member, pattern }: Destination): boolean =>
+      !this.recipients.hasPlainHandler(member!, pattern);
+    for (const { owner, route } of this.sender.takeStranded(isStranded)) {
       const member = route.query.member!;
-      const isDown = !this.parts.messenger.isLive(member) && this.parts.engine.member(member)?.state !== 'left';
-      if (event.open === 1 && !event.hasRun && event.losses.length === 0) {
-        event.service.hasChanged = true;
-        this.hold(event, payload);
-      } else if (isDown) event.settle({ payload, reason: 'memberLost', member });
-      else if (--event.open === 0) this.finish(event);
+      const isDown = !messenger.isLive(member) && engine.member(member)?.state !== 'left';
+      (owner as ServiceEvent).settleAt(member, isDown ? 'memberLost' : 'refused', false);
     }
   }
 
-  private hold(event: ServiceEvent, payload: Uint8Array): void {
-    const { service } = event;
-    if (!this.sender.budget.admits(service, bytesOf(payload))) return event.settle({ payload, reason: 'full' });
-    this.sender.budget.charge(service, bytesOf(payload));
-    service.waiting.set(event, payload);
-    this.parts.scheduler.after(event.timer, event.timeoutMs);
+  /** Returns undefined, and gives the event up, if there is no room. */
+  private hold(event: ServiceEvent): Waiting | undefined {
+    const { services } = this;
+    const { service, timeoutMs } = event.address;
+    const waiting = services.get(service) ?? { events: new Set(), bytes: 0, hasChanged: false };
+    event.expect(1);
+    if (!this.sender.budget.admits(waiting, event.bytes)) return void event.settle({ reason: 'full' });
+    this.sender.budget.charge(waiting, event.bytes);
+    waiting.events.add(event);
+    this.parts.scheduler.after(event.timer, timeoutMs);
+    return put(services, service, waiting);
   }
 
-  private release(event: ServiceEvent, payload: Uint8Array): void {
-    this.sender.budget.charge(event.service, -bytesOf(payload));
-    event.service.waiting.delete(event);
+  /** Returns whether the event was waiting. */
+  private release(event: ServiceEvent): boolean {
+    const { service } = event.address;
+    const waiting = this.services.get(service);
+    if (waiting?.events.delete(event) !== true) return false;
+    this.sender.budget.charge(waiting, -event.bytes);
+    if (waiting.events.size === 0) this.services.delete(service);
     if (!event.confirm) this.parts.scheduler.cancel(event.timer);
+    return true;
   }
 
-  private sendWaiting(service: Service, now: number): void {
-    service.hasChanged = false;
-    for (const [event, payload] of [...service.waiting].sort(([a], [b]) => a.sequence - b.sequence)) {
-      const recipients = service.members.find(event.pattern, event.zones, event.timeoutMs, now);
-      if (recipients === undefined) continue;
-      this.release(event, payload);
-      void this.send(event, recipients, payload, now, false);
+  private sendWaiting(service: string, now: number): void {
+    const waiting = this.services.get(service);
+    if (!waiting?.hasChanged) return;
+    waiting.hasChanged = false;
+    // Once an event has moved to the end of the log, the later ones must follow it.
+    let keepsPlace = true;
+    for (const event of [...waiting.events].sort((a, b) => a.sequence - b.sequence)) {
+      const recipients = this.recipients.find(event.address);
+      if (recipients === undefined) {
+        this.replicas.vacate(event);
+        continue;
+      }
+      keepsPlace &&= this.replicas.canKeepPlace(event, recipients.listeners);
+      if (!keepsPlace) this.replicas.vacate(event);
+      this.release(event);
+      void this.send(event, recipients, false, now);
     }
   }
 
-  private send(
-    event: ServiceEvent,
-    { topic, destinations, unsupported }: Recipients,
-    payload: Uint8Array,
-    now: number,
-    isPaced = !event.confirm,
-  ): Promise<void> | undefined {
-    event.open = destinations.length + unsupported.length;
-    for (const member of unsupported) event.settle({ payload: new Uint8Array(payload), reason: 'unsupported', member });
-    const emitted = { sequence: event.sequence, payload, owner: event };
-    return this.sender.send(destinations, emitted, isPaced ? topic : undefined, now);
+  private send(event: ServiceEvent, recipients: Recipients, isPaced: boolean, now: number): Promise<void> | undefined {
+    const { listeners, destinations, unsupported } = recipients;
+    const topic = isPaced ? recipients.topic : undefined;
+    event.expect(listeners.length + destinations.length + unsupported.length);
+    for (const member of unsupported) event.settle({ reason: 'unsupported', member });
+    // Earlier events for the groups of these replicas may still wait for a registration.
+    for (const member of listeners) this.sender.precede(member);
+    const wait = this.replicas.send(event, recipients, topic, now);
+    const { sequence, payload } = event;
+    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, owner: event }, topic, now));
   }
 
-  private giveUp(event: ServiceEvent, reason: 'timeout' | 'closed'): void {
-    const { waiting, members } = event.service;
-    const payload = waiting.get(event);
-    for (const copy of event.copies) this.sender.giveUp(copy, reason);
-    if (payload === undefined) return;
-    this.release(event, payload);
+  private giveUpExceptCopies(event: ServiceEvent, reason: 'timeout' | 'closed'): void {
+    if (!this.release(event)) return this.replicas.giveUp(event, reason);
     const now = this.parts.scheduler.now();
     const explanation = this.isJoining(now)
       ? 'this node has not joined a cluster yet. Await ready(), and check "peers" and "keys".'
-      : members.explain(event.pattern, now);
-    event.settle({ payload, reason: reason === 'closed' ? reason : 'noMember', explanation });
+      : this.recipients.explain(event.address, now);
+    event.settle({ reason: reason === 'closed' ? reason : 'noMember', explanation });
   }
-
-  private settle(event: ServiceEvent, failure: Failure | undefined): void {
-    const { service, pattern, sequence, confirm } = event;
-    if (failure === undefined) event.hasRun = true;
-    else {
-      const loss = { service: service.name, pattern, sequence, confirm, mayHaveRun: false, ...failure };
-      event.losses.push({ ...loss, payload: undefined });
-      this.lost.add(loss);
-    }
-    if (--event.open === 0) this.finish(event);
-  }
-
-  private finish({ service, pattern, timer, losses, hasRun, caller }: ServiceEvent): void {
-    service.unfinished--;
-    this.parts.scheduler.cancel(timer);
-    if (caller === undefined) return;
-    if (losses.length === 0) {
-      // The client counts the emits that fail.
-      this.parts.meters.emitted(pattern).count++;
-      return caller.resolve();
-    }
-    const problems = losses.slice(0, MAX_NAMED).map(loss => {
-      const place = [
-        loss.group && `in queue group ${describeValue(loss.group)}`,
-        loss.member && `at ${this.parts.labels.nameOf(loss.member)}`,
-      ];
-      return [...place.filter(Boolean), explainLoss(loss)].join(', ');
-    });
-    const failures = losses.map(({ group, member, reason, mayHaveRun }) => ({ group, member, reason, mayHaveRun }));
-    const mayHaveRun = hasRun || losses.some(loss => loss.mayHaveRun);
-    caller.reject(new GwyhDeliveryError(pattern, service.name, failures, mayHaveRun, problems.join(' Also, ')));
-  }
-}
-
-/** More than the copy for a group takes, so that a full queue fits when the service appears. */
-function bytesOf(payload: Uint8Array): number {
-  return payload.length + 2 * EVENT_OVERHEAD_BYTES;
 }

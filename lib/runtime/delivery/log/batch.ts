@@ -1,5 +1,8 @@
 import { readUint } from '../../../engine/index.js';
+import { decodeGroupMessage } from '../../messaging/group-messages.js';
+import { NO_BYTES } from '../../messaging/messages.js';
 import type { GossipOrder } from './gossip-order.js';
+import type { Content, ServiceEntry } from './service-entry.js';
 import type { Topic } from './topic.js';
 
 /** Before each payload. */
@@ -32,6 +35,25 @@ export interface Batch {
   isDropped: boolean;
   /** The memory of its payloads, if a later batch may reuse that. Unset when a unicast queue might outlast the backlogs. */
   page: Uint8Array | undefined;
+  /** Set for an event for one service, which is alone in its batch. */
+  readonly entry: ServiceEntry | undefined;
+}
+
+/** An empty payload stands for an event for one service that the listener will not get. */
+const LOSS = { count: 1, payloads: new Uint8Array(LENGTH_BYTES) };
+const NOTHING = { count: 0, payloads: NO_BYTES };
+
+/** What a message holds of a batch. */
+export function contentOf(batch: Batch, content: Content = 'event'): Pick<Batch, 'count' | 'payloads'> {
+  if (content === 'event') return batch;
+  return content === 'loss' ? LOSS : NOTHING;
+}
+
+/** Whether the only event in these payloads exceeds a listener's limit. The header of a service's event does not count. */
+export function isTooLong(topic: Topic, payloads: Uint8Array, maxBytes: number): boolean {
+  if (payloads.length - LENGTH_BYTES <= maxBytes) return false;
+  if (topic.service === undefined) return true;
+  return (decodeGroupMessage(payloads.subarray(LENGTH_BYTES))?.payload.length ?? Infinity) > maxBytes;
 }
 
 /** Views of a batch with one event each. */

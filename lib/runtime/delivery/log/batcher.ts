@@ -2,6 +2,7 @@ import { FRAGMENT_BYTES, writeUint } from '../../../engine/index.js';
 import { type Batch, LENGTH_BYTES } from './batch.js';
 import type { EventLog } from './event-log.js';
 import type { Lane } from './lane.js';
+import type { ServiceEntry } from './service-entry.js';
 import type { Topic } from './topic.js';
 
 /** With a usual header, a batch needs no fragments. Its handlers run without a pause for promise callbacks. */
@@ -73,6 +74,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       isSettled: false,
       isDropped: false,
       page,
+      entry: undefined,
     });
     if (topic !== batch.topic) batch.topics ??= Array<Topic>(batch.count).fill(batch.topic);
     batch.topics?.push(topic);
@@ -84,6 +86,42 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     this.length += size;
     this.audience = audience;
     if (++batch.count === MAX_EVENTS || isAlone) this.flush();
+  }
+
+  /** Copies the body into a batch of its own. */
+  addForService(
+    audience: Audience,
+    topic: Topic,
+    body: Uint8Array,
+    sequence: number,
+    entry: ServiceEntry,
+    now: number,
+  ): void {
+    this.flush();
+    const payloads = Buffer.allocUnsafe(LENGTH_BYTES + body.length);
+    writeUint(payloads, 0, LENGTH_BYTES, body.length);
+    payloads.set(body, LENGTH_BYTES);
+    const batch: Batch = {
+      topic,
+      topics: undefined,
+      last: sequence,
+      groupSequence: 0,
+      groupPattern: undefined,
+      count: 1,
+      payloads,
+      at: now,
+      after: audience.lane.gossiped,
+      broadcastSequence: sequence - audience.lane.offset,
+      holders: 0,
+      unsent: 0,
+      // Its loss is reported as that of a group's event, and not of a broadcast.
+      isSettled: true,
+      isDropped: false,
+      page: undefined,
+      entry,
+    };
+    this.send(batch, audience);
+    this.log.add(batch);
   }
 
   /** Seals the open batch. */

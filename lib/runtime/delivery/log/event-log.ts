@@ -9,9 +9,10 @@ import { DiscardedEvents } from './discarded-events.js';
 import { Lane } from './lane.js';
 import { PagePool } from './page-pool.js';
 
-/** Estimated memory of a batch besides its payloads, and of each further topic in it. */
+/** Estimated memory of a batch besides its payloads, of each further topic in it, and of a `ServiceEntry`. */
 const BATCH_OVERHEAD_BYTES = 256;
 const TOPIC_BYTES = 64;
+const ENTRY_OVERHEAD_BYTES = 256;
 
 /** Keeps this node's recent events for listeners and groups that it learns of late, and counts those that backlogs hold. */
 export class EventLog {
@@ -98,14 +99,16 @@ export class EventLog {
     const batch = this.batches.shift()!;
     if (batch.page !== undefined && batch.holders === 0) this.pages.give(batch.page);
     this.bytes -= memoryOf(batch);
-    const { expired } = this.laneOf(batch.topic.lane);
+    const lane = this.laneOf(batch.topic.lane);
+    lane.lastExpired = Math.max(lane.lastExpired, batch.last);
     forEachTopic(batch, (topic, last, count) => {
-      if (batch.last > 0) expired.record(topic, last, batch.at);
+      if (batch.last > 0) lane.expired.record(topic, last, batch.at);
       if (batch.groupSequence > 0) this.discarded.add(batch.groupPattern ?? topic.pattern!, batch.at, count);
     });
   }
 }
 
-function memoryOf({ payloads, topics }: Batch): number {
-  return payloads.length + BATCH_OVERHEAD_BYTES + TOPIC_BYTES * (topics?.length ?? 0);
+function memoryOf({ payloads, topics, entry }: Batch): number {
+  const overhead = BATCH_OVERHEAD_BYTES + (entry === undefined ? 0 : ENTRY_OVERHEAD_BYTES);
+  return payloads.length + overhead + TOPIC_BYTES * (topics?.length ?? 0);
 }

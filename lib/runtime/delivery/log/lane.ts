@@ -13,6 +13,8 @@ export class Lane {
   offset = 0;
   /** Sequence of the last batch. */
   last = 0;
+  /** The same for the last one that has left the log. */
+  lastExpired = 0;
   gossiped = new GossipOrder();
   gossipedAt = -Infinity;
   /** The values of `last` and `offset` that were announced in the broadcast stream. */

@@ -1,6 +1,8 @@
+import type { NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { parseJson } from '../../base/parse-json.js';
-import { isStrings, type LaneInterest } from '../../directory/interest.js';
+import type { Directory } from '../../directory/directory.js';
+import { isStrings, type LaneInterest, SERVICE_LOG_REVISION } from '../../directory/interest.js';
 import { zoneOfChannel } from '../../events/channel.js';
 
 /** A late cache invalidation means stale reads. */
@@ -12,6 +14,26 @@ const MAX_PATTERN_LENGTH = 1_024;
 /** Topics in a table of positions. */
 const MAX_POSITIONS = 1_024;
 
+/** Who an event for one service is for. */
+export interface ServiceAddress {
+  readonly service: string;
+  readonly pattern: string;
+  readonly zones: readonly string[] | undefined;
+}
+
+/** What a topic asks of a member besides its interest. */
+export interface Place {
+  readonly zone: string;
+  /** Undefined unless it takes the events for its service from the log. */
+  readonly service: string | undefined;
+}
+
+/** See `Place.service`. */
+export function loggedServiceOf(id: NodeId, directory: Directory): string | undefined {
+  const revision = directory.profileOf(id).catalog.interest?.revision ?? 0;
+  return revision >= SERVICE_LOG_REVISION ? directory.nameOf(id)?.service : undefined;
+}
+
 /** What decides who gets a message. */
 export class Topic {
   readonly pattern: string | undefined;
@@ -22,6 +44,7 @@ export class Topic {
     readonly lane: string,
     pattern?: string,
     readonly zones?: readonly string[],
+    readonly service?: string,
   ) {
     this.pattern = pattern !== undefined && pattern.length <= MAX_PATTERN_LENGTH ? pattern : undefined;
   }
@@ -30,20 +53,26 @@ export class Topic {
   static parse(key: string): Topic | undefined {
     if (key.length > 8 * MAX_PATTERN_LENGTH) return undefined;
     const fields = parseJson(key);
-    const [lane, pattern, zones] = Array.isArray(fields) ? (fields as unknown[]) : [];
+    const [lane, pattern, anyZones, service, serviceZones] = Array.isArray(fields) ? (fields as unknown[]) : [];
+    if (service !== undefined && typeof service !== 'string') return undefined;
+    const zones = service === undefined ? anyZones : serviceZones;
     if (typeof lane !== 'string' || (zones !== undefined && !isStrings(zones))) return undefined;
-    return new Topic(lane, typeof pattern === 'string' ? pattern : undefined, zones);
+    return new Topic(lane, typeof pattern === 'string' ? pattern : undefined, zones, service);
   }
 
-  /** The form on the wire. */
+  /** The form on the wire. Up to release 0.5.0, a member takes the topic of a service for one without any zone. */
   get key(): string {
-    const { lane, pattern, zones } = this;
-    return (this.json ??= JSON.stringify(zones === undefined ? [lane, pattern] : [lane, pattern, zones]));
+    if (this.json !== undefined) return this.json;
+    const { lane, pattern, zones, service } = this;
+    const fields = service === undefined ? [lane, pattern] : [lane, pattern, [], service];
+    return (this.json = JSON.stringify(zones === undefined ? fields : [...fields, zones]));
   }
 
   /** Tells the topics of one lane apart, and is cheaper than `key` if patterns contain ids. */
   get id(): string {
-    return this.zones === undefined && this.pattern !== undefined && this.pattern[0] !== '[' ? this.pattern : this.key;
+    const { pattern, zones, service } = this;
+    const isPlain = zones === undefined && service === undefined && pattern !== undefined && pattern[0] !== '[';
+    return isPlain ? pattern : this.key;
   }
 
   describe(): string {
@@ -60,8 +89,12 @@ export class Topic {
     return (this.encoded ??= Buffer.from(this.key));
   }
 
-  isFor(interest: LaneInterest | undefined, zone: string): boolean {
-    return interest?.matches(this.pattern) === true && this.zones?.includes(zone) !== false;
+  isFor(interest: LaneInterest | undefined, place: Place): boolean {
+    return interest?.matches(this.pattern) === true && this.includes(place);
+  }
+
+  includes({ zone, service }: Place): boolean {
+    return this.zones?.includes(zone) !== false && (this.service === undefined || this.service === service);
   }
 }
 
@@ -119,8 +152,8 @@ export class Positions {
     this.compacted = byId.size;
   }
 
-  for(interest: LaneInterest | undefined, zone: string): Position[] {
-    return this.all.filter(({ topic }) => topic.isFor(interest, zone));
+  for(interest: LaneInterest | undefined, place: Place): Position[] {
+    return this.all.filter(({ topic }) => topic.isFor(interest, place));
   }
 }
 

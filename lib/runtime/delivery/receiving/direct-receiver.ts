@@ -23,7 +23,9 @@ import {
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type Arrival, Inbox } from './inbox.js';
 import type { Notices } from '../messages/notices.js';
-import type { Topic } from '../log/topic.js';
+import { loggedServiceOf, type Topic } from '../log/topic.js';
+import { ALL_SEQUENCES } from '../messages/outcome-messages.js';
+import type { ServiceReceiver } from './service-receiver.js';
 
 /** Waits are counted in ticks of this many ms instead of by the clock, so that a stalled process loses no time. */
 const TICK_MS = 25;
@@ -61,6 +63,10 @@ class Source extends Inbox {
   askedAbout = 0;
   /** What another listener has last said is owed, having taken the emitter for failed. */
   owedByReport = -1;
+  /** The last event for this node's service that is known to be owed. */
+  owedToService = 0;
+  /** What had arrived when a listener that gets no such events first passed one of the others on. */
+  beforeOutsider = Infinity;
   /** The last sequence that is owed to this node, and that the emitter's farewell does not repeat. */
   beforeFarewell = 0;
   /** The epoch, and the sequence before a gap, that the emitter was last told of. */
@@ -81,6 +87,14 @@ class Source extends Inbox {
     return this.isOpen || this.isOwed || this.bytes > 0 || this.greeting !== undefined;
   }
 
+  expectForService(sequence: number): void {
+    const isNew = sequence > this.owedToService;
+    this.owedToService = Math.max(this.owedToService, sequence);
+    if (!isNew || sequence <= this.beforeOutsider) return;
+    this.beforeOutsider = Infinity;
+    this.report('lost');
+  }
+
   /** Whether events that the emitter has announced are still to be delivered. */
   get isBehind(): boolean {
     return this.isOpen || this.isHoldingBatches;
@@ -97,6 +111,7 @@ export class DirectReceiver {
   constructor(
     private readonly parts: DeliveryParts,
     private readonly notices: Notices,
+    private readonly service: ServiceReceiver,
   ) {}
 
   get heldBytes(): number {
@@ -109,6 +124,12 @@ export class DirectReceiver {
     return this.sources.get(origin)?.values() ?? [];
   }
 
+  /** The sequence up to which none of the emitter's events will reach the application any more. */
+  deliveredFrom(origin: NodeId): number {
+    if (this.parts.interest.of(APPLICATION_LANE) === undefined) return ALL_SEQUENCES;
+    return this.sources.get(origin)?.get(APPLICATION_LANE)?.delivered ?? 0;
+  }
+
   receiveGossiped(lane: string, event: BroadcastEvent): void {
     const source = this.sourceOf(event.origin.id, lane);
     source.addGossiped(event);
@@ -119,7 +140,7 @@ export class DirectReceiver {
   receiveEvents(from: NodeId, message: EventsMessage, arrival: Arrival, isDetoured: boolean, now: number): void {
     const { flags, topic, previous, last, count } = message;
     const interest = this.parts.interest.of(topic.lane);
-    if (interest === undefined) return;
+    if (interest === undefined) return this.refuse(from, message);
     const source = this.sourceOf(from, topic.lane);
     if (flags & Flag.late) return source.delivered < previous ? source.report('delayed') : undefined;
     if (flags & Flag.farewell) {
@@ -157,6 +178,11 @@ export class DirectReceiver {
     const source = this.sources.get(origin)?.get(message.topic.lane);
     if (source === undefined || message.previous > source.received || message.last <= source.received) return;
     if (message.last > source.owed) return;
+    if (loggedServiceOf(via, this.parts.directory) !== this.ownService) {
+      // That listener's events follow each other without those for this node's service.
+      if (source.owedToService > source.received) return;
+      source.beforeOutsider = Math.min(source.beforeOutsider, source.received);
+    }
     source.addBatch(message, { hops: 2, receivedFrom: via }, now);
     this.changed(source);
   }
@@ -169,8 +195,11 @@ export class DirectReceiver {
     let owed = 0;
     // Events after one that this node has got are promised to it, even if it was not ready then.
     const followsGossip = offset !== undefined && source.firstGossiped !== undefined && this.parts.isOrdered(lane);
-    for (const { topic, sequence, at } of positions)
-      if (sequence > owed && this.wanted(topic, at, followsGossip)) owed = sequence;
+    for (const { topic, sequence, at } of positions) {
+      if (!this.wanted(topic, at, followsGossip)) continue;
+      owed = Math.max(owed, sequence);
+      if (topic.service !== undefined) source.expectForService(sequence);
+    }
     if (from === origin && settled !== undefined) {
       // A farewell: the emitter holds nothing back that it does not name or repeat.
       source.isOpen = false;
@@ -257,8 +286,19 @@ export class DirectReceiver {
     this.report(source, { epoch, baseline, since: since < Infinity ? since : undefined, gossiped });
   }
 
-  private wanted({ lane, pattern, zones }: Topic, emittedAt: number, hasJoined: boolean): boolean {
+  /** The emitter of an event for one service awaits an answer even from a replica that has stopped listening. */
+  private refuse(from: NodeId, { flags, topic, count, last }: EventsMessage): void {
+    if (topic.service === undefined || count === 0 || flags & Flag.farewell) return;
+    if (last > (this.sources.get(from)?.get(topic.lane)?.received ?? 0)) this.service.refuse(from, last);
+  }
+
+  private get ownService(): string | undefined {
+    return this.parts.directory.nameOf(this.parts.messenger.self.id)?.service;
+  }
+
+  private wanted({ lane, pattern, zones, service }: Topic, emittedAt: number, hasJoined: boolean): boolean {
     const { settings, interest } = this.parts;
+    if (service !== undefined && (service !== this.ownService || !this.service.handles(pattern))) return false;
     return zones?.includes(settings.zone) !== false && interest.wanted(lane, pattern, emittedAt, hasJoined);
   }
 
@@ -268,7 +308,7 @@ export class DirectReceiver {
       if (this.sources.size >= this.parts.engine.members.length + MAX_DEPARTED) this.forgetOldest();
       this.sources.set(origin, (lanes = new Map()));
     }
-    return lanes.get(lane) ?? put(lanes, lane, new Source(origin, lane, this.parts));
+    return lanes.get(lane) ?? put(lanes, lane, new Source(origin, lane, this.parts, this.service));
   }
 
   private forgetOldest(): void {

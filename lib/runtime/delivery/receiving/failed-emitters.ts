@@ -1,5 +1,6 @@
 import { type MemberEvent, type NodeId, Timer } from '../../../engine/index.js';
-import { Kind } from '../../messaging/messages.js';
+import { Kind, NO_BYTES } from '../../messaging/messages.js';
+import { loggedServiceOf } from '../log/topic.js';
 import { encodeEvents, encodePositions, type PositionsMessage, QUEUED } from '../messages/direct-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DirectReceiver } from './direct-receiver.js';
@@ -52,10 +53,11 @@ export class FailedEmitters {
     const member = engine.member(to);
     if (this.failed.size === 0 || member === undefined) return;
     const { interest } = directory.profileOf(to).catalog;
+    const place = { zone: member.zone, service: loggedServiceOf(to, directory) };
     for (const origin of origins) {
       if (origin === to) continue;
       for (const { lane, positions: all } of this.receiver.inboxesOf(origin)) {
-        const positions = all.for(interest?.lanes.get(lane), member.zone);
+        const positions = all.for(interest?.lanes.get(lane), place);
         // A merged position concerns a member only if one of the remaining topics does.
         if (positions.length <= Number(all.isMerged)) continue;
         messenger.send(to, Kind.eventPositions, 0, encodePositions({ origin, lane, positions }, scheduler.now()));
@@ -71,11 +73,14 @@ export class FailedEmitters {
     const isCovered = own?.epoch === 0 && wanted !== undefined && own.covers(wanted.patterns);
     if (!isCovered || engine.member(to)?.zone !== messenger.self.zone) return;
     const inbox = [...this.receiver.inboxesOf(origin)].find(each => each.lane === lane);
+    const service = loggedServiceOf(to, directory);
     inbox?.kept.forEach(({ message, emittedAt }) => {
       // The first message to this node says nothing about the events before it joined.
       if (message.last <= lacks || message.previous === 0 || message.passes === QUEUED) return;
       const copy = { ...message, after: message.passes ?? message.after, passes: undefined, ageMs: now - emittedAt };
-      const body = Buffer.concat([Buffer.from(origin, 'hex'), encodeEvents(copy)]);
+      const isHidden = message.topic.service !== undefined && message.topic.service !== service;
+      const events = encodeEvents(isHidden ? { ...copy, count: 0, payloads: NO_BYTES } : copy);
+      const body = Buffer.concat([Buffer.from(origin, 'hex'), events]);
       messenger.send(to, Kind.eventsRelayed, message.last, body, 0);
     });
   }

@@ -10,8 +10,9 @@ import {
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { type EventsMessage, Flag, QUEUED } from '../messages/direct-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
-import { LENGTH_BYTES } from '../log/batch.js';
-import { Positions } from '../log/topic.js';
+import { isTooLong, LENGTH_BYTES } from '../log/batch.js';
+import { Positions, type Topic } from '../log/topic.js';
+import type { ServiceReceiver } from './service-receiver.js';
 
 /** Estimated memory of a held message besides its payload. */
 const HELD_BYTES = 256;
@@ -79,6 +80,7 @@ export class Inbox {
     readonly id: NodeId,
     readonly lane: string,
     private readonly parts: DeliveryParts,
+    private readonly service: ServiceReceiver,
   ) {
     this.identity = { id, zone: undefined };
   }
@@ -217,16 +219,18 @@ export class Inbox {
     if (isOrdered) this.overtaken = Math.max(this.overtaken, after);
     if (count === 0) return;
     this.positions.record(topic, last, emittedAt);
-    if (flags & Flag.tooLarge || (count === 1 && payloads.length > LENGTH_BYTES + parts.settings.maxMessageBytes)) {
+    if (flags & Flag.tooLarge || (count === 1 && isTooLong(topic, payloads, parts.settings.maxMessageBytes))) {
       counters.drop('message_refused');
       return this.report('too_large', count);
     }
     // Had it been promised to this node, the fence would have held the later event, or a loss been reported.
     const isLate = passes === QUEUED ? last <= this.followed : passes < this.gossiped;
-    if (isOrdered && isLate) return void (counters.eventsTooLate += count);
+    // An event that has waited for its service may be older than this node.
+    if (isOrdered && isLate && topic.service === undefined) return void (counters.eventsTooLate += count);
     this.hasPassedQueued = passes === QUEUED;
     if (!this.hasPassedQueued) this.skipGossip(passes);
     if (this.isReportDue) this.raiseMissed();
+    if (topic.service !== undefined) return this.deliverForService(topic, last, payloads.subarray(LENGTH_BYTES));
     const { origin } = this;
     const { hops, receivedFrom } = arrival;
     counters.broadcastsDelivered += count;
@@ -237,6 +241,13 @@ export class Inbox {
       at = start + readUint(payloads, at, LENGTH_BYTES);
       parts.deliver(lane, new BroadcastEvent(origin, sequence, hops, receivedFrom, payloads, start, at));
     }
+  }
+
+  private deliverForService({ pattern }: Topic, sequence: number, body: Uint8Array): void {
+    if (body.length > 0) return this.service.receive(this.id, sequence, body);
+    if (!this.service.handles(pattern)) return;
+    this.report('lost', 1);
+    this.isReportDue = true;
   }
 
   private deliverGossiped(event: BroadcastEvent, follows: number, offset: number): void {

@@ -1,0 +1,216 @@
+import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { EVENT_LANE } from '../../messaging/group-messages.js';
+import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
+import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { GwyhUndeliveredReason } from '../groups/delivery-error.js';
+import type { ServiceEntry } from '../log/service-entry.js';
+import type { ServiceAddress } from '../log/topic.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { decodeOutcome, decodeStatus, type Outcome, type Status } from '../messages/outcome-messages.js';
+import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
+import { STUCK_MS, type Pacer } from '../pacing/pacer.js';
+import type { ServiceReceiver } from '../receiving/service-receiver.js';
+
+/** An emitter is slowed while this many of its events, or their bytes, are unfinished at a replica. */
+const WINDOW_EVENTS = 1_024;
+const WINDOW_BYTES = 4_194_304;
+
+/** A closing emitter asks its replicas at this interval which events they have, ms. */
+const CLOSING_CHECK_MS = 10;
+
+/** `refused`: the replica has stopped its handlers, and needs no event. */
+export type ReplicaOutcome = Outcome | GwyhUndeliveredReason;
+
+/** An event in the log whose outcome at some replicas is awaited. */
+export interface LoggedEvent {
+  /** Its sequence in the log. */
+  readonly id: number;
+  readonly entry: ServiceEntry;
+  readonly address: ServiceAddress;
+  readonly confirm: boolean;
+  /** Estimated memory. */
+  readonly bytes: number;
+  /** The replicas whose outcome is not known yet. */
+  readonly awaited: Set<NodeId>;
+  readonly owner: { settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean): void };
+}
+
+/** The unfinished events at one replica. Times are monotonic ms. */
+class Replica extends Consumer implements Account {
+  bytes = 0;
+  readonly events = new Map<number, LoggedEvent>();
+  /** When an event last ended, or the first one after a pause was emitted. */
+  progressAt = 0;
+
+  constructor(
+    readonly id: NodeId,
+    private readonly parts: DeliveryParts,
+    private readonly budget: MemoryBudget,
+    private readonly receiver: ServiceReceiver,
+  ) {
+    super();
+  }
+
+  get pending(): number {
+    return this.bytes;
+  }
+
+  get isMemoryShort(): boolean {
+    const { maxBytes } = this.parts.messenger;
+    return this.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(this, maxBytes / 2);
+  }
+
+  isBehind(): boolean {
+    return this.events.size >= WINDOW_EVENTS || this.bytes >= WINDOW_BYTES || this.isMemoryShort;
+  }
+
+  /** Near the memory limit, a replica that only pauses gets more time, or a loop would lose events. */
+  isFollowed(now: number): boolean {
+    const { settings, reachability } = this.parts;
+    const idleMs = now - this.progressAt;
+    if (idleMs >= settings.requestTimeoutMs) return false;
+    return this.isMemoryShort || (idleMs < STUCK_MS && reachability.pathOf(this.id) === 'responsive');
+  }
+
+  override describe(): string {
+    return this.parts.labels.nameOf(this.id);
+  }
+
+  override isBlockedBy(callers: number): boolean {
+    return this.receiver.running > 0 && callers >= this.receiver.running;
+  }
+}
+
+/** Follows the logged events for one service until their plain handlers have ended. The log carries and repairs them. */
+export class ReplicaOutcomes {
+  /** The number of outcomes that have been awaited so far, and that still are. */
+  total = 0;
+  size = 0;
+  private readonly replicas = new Map<NodeId, Replica>();
+  private isClosing = false;
+  private readonly checkTimer = new Timer(() => this.check());
+
+  constructor(
+    private readonly parts: DeliveryParts,
+    private readonly pacer: Pacer,
+    private readonly budget: MemoryBudget,
+    private readonly receiver: ServiceReceiver,
+  ) {
+    parts.messenger.on([Kind.eventOutcome], ({ from, id, body }) => this.receiveOutcome(from, id, decodeOutcome(body)));
+    parts.messenger.on([Kind.eventStatus], ({ from, body }) => {
+      const status = decodeStatus(body);
+      if (status === undefined) parts.engine.context.counters.drop('malformed');
+      else this.receiveStatus(from, status);
+    });
+  }
+
+  /** Call before the entry is sent. Returns what an emit may have to wait for, unless the member is given up at once. */
+  await(event: LoggedEvent, id: NodeId, now: number): Consumer | undefined {
+    const { replicas, parts, budget } = this;
+    const replica = replicas.get(id) ?? put(replicas, id, new Replica(id, parts, budget, this.receiver));
+    this.total++;
+    if (!budget.admits(replica, event.bytes)) return void this.skip(event, id, 'full');
+    if (replica.events.size === 0) {
+      replica.progressAt = now;
+      replica.allowed = 0;
+    }
+    budget.charge(replica, event.bytes);
+    replica.events.set(event.id, event);
+    event.awaited.add(id);
+    event.entry.members.set(id, 'awaited');
+    this.size++;
+    this.scheduleCheck();
+    return replica;
+  }
+
+  /** Gives the event up for a member that was not sent it, and that raises `missed` instead. */
+  skip(event: LoggedEvent, id: NodeId, reason: GwyhUndeliveredReason): void {
+    event.entry.members.set(id, 'skipped');
+    event.owner.settleAt(id, reason, false);
+  }
+
+  /** Replicas skip an event that has timed out, unless its handlers have started. */
+  giveUp(event: LoggedEvent, reason: 'timeout' | 'closed'): void {
+    for (const id of event.awaited) {
+      if (reason === 'timeout' && event.entry.members.get(id) === 'sent')
+        this.parts.messenger.send(id, Kind.eventWithdraw, event.id, NO_BYTES, EVENT_LANE);
+      this.lose(event, id, reason);
+    }
+  }
+
+  /** Ends the wait for the events that the member was not sent, if it is down or no longer handles them. */
+  memberChanged(id: NodeId, handles: (pattern: string) => boolean): void {
+    const { messenger, engine } = this.parts;
+    const isDown = !messenger.isLive(id) && engine.member(id)?.state !== 'left';
+    for (const event of this.eventsAt(id)) {
+      if (event.entry.members.get(id) === 'sent' || handles(event.address.pattern)) continue;
+      if (isDown) this.lose(event, id, 'memberLost');
+      else this.receiveOutcome(id, event.id, 'refused');
+    }
+  }
+
+  /** The stream to the member was discarded, and outcomes with it. */
+  abandoned(id: NodeId): void {
+    for (const event of this.eventsAt(id)) this.lose(event, id, 'memberLost');
+    this.replicas.delete(id);
+  }
+
+  /** From now on, an event counts as finished when a replica has it, unless its outcome is needed. */
+  beginHandover(): void {
+    this.isClosing = true;
+    this.parts.scheduler.cancel(this.checkTimer);
+    this.check();
+  }
+
+  private receiveOutcome(from: NodeId, id: number, outcome: Outcome): void {
+    const replica = this.replicas.get(from);
+    const event = replica?.events.get(id);
+    if (replica === undefined || event === undefined) return;
+    replica.progressAt = this.parts.scheduler.now();
+    if (outcome === 'refused' || outcome === 'dropped') event.entry.members.set(from, 'skipped');
+    this.remove(event, replica);
+    event.owner.settleAt(from, outcome, outcome === 'failed');
+  }
+
+  /** The status follows all earlier outcomes. So an older event without one was lost on the way, or its outcome was. */
+  private receiveStatus(from: NodeId, { delivered, oldestOpen = Infinity }: Status): void {
+    for (const event of this.eventsAt(from)) {
+      if (event.id > delivered) break;
+      const wasSent = event.entry.members.get(from) === 'sent';
+      if (!wasSent || event.id < oldestOpen) this.lose(event, from, wasSent ? 'memberLost' : 'dropped');
+      else if (this.isClosing && !event.confirm) this.receiveOutcome(from, event.id, 'done');
+    }
+  }
+
+  private eventsAt(id: NodeId): Iterable<LoggedEvent> {
+    return this.replicas.get(id)?.events.values() ?? [];
+  }
+
+  private check(): void {
+    const { messenger } = this.parts;
+    for (const { id, events } of this.replicas.values()) {
+      // One check must have left before the next, or they would pile up.
+      if (events.size > 0 && messenger.queuedInLane(id, 0) === 0) messenger.send(id, Kind.eventCheck, 0);
+    }
+    if (this.size > 0) this.scheduleCheck();
+  }
+
+  private scheduleCheck(): void {
+    this.parts.scheduler.after(this.checkTimer, this.isClosing ? CLOSING_CHECK_MS : KEEP_ALIVE_MS);
+  }
+
+  private lose(event: LoggedEvent, id: NodeId, reason: GwyhUndeliveredReason): void {
+    const { entry } = event;
+    if (entry.members.get(id) !== 'sent') entry.members.set(id, 'skipped');
+    this.remove(event, this.replicas.get(id)!);
+    event.owner.settleAt(id, reason, entry.mayHaveRun);
+  }
+
+  private remove(event: LoggedEvent, replica: Replica): void {
+    replica.events.delete(event.id);
+    event.awaited.delete(replica.id);
+    this.size--;
+    this.budget.charge(replica, -event.bytes);
+    this.pacer.update(replica, this.parts.scheduler.now());
+  }
+}

@@ -1,0 +1,117 @@
+import type { NodeId } from '../../../engine/index.js';
+import { APPLICATION_LANE } from '../../directory/interest.js';
+import type { ServiceEvent } from '../groups/service-event.js';
+import type { Recipients } from '../groups/service-recipients.js';
+import { ServiceEntry } from '../log/service-entry.js';
+import type { Topic } from '../log/topic.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { NO_BYTES } from '../../messaging/messages.js';
+import type { Consumer } from '../pacing/consumer.js';
+import type { Pacer } from '../pacing/pacer.js';
+import type { ServiceReceiver } from '../receiving/service-receiver.js';
+import type { DirectSender } from './direct-sender.js';
+import type { LoggedEvent, ReplicaOutcomes } from './replica-outcomes.js';
+
+/** Puts the events for one service into the log, for the audience of its replicas. They are never gossiped. */
+export class ServiceSender {
+  /** The sequence of the last event that this node's own handlers were passed. */
+  deliveredToSelf = 0;
+
+  constructor(
+    private readonly parts: DeliveryParts,
+    private readonly direct: DirectSender,
+    private readonly pacer: Pacer,
+    readonly outcomes: ReplicaOutcomes,
+    private readonly receiver: ServiceReceiver,
+  ) {}
+
+  /** Gives the event a place in the order, without sending it. */
+  reserve(event: ServiceEvent, now: number): void {
+    event.logged = this.append(event, event.body, now);
+  }
+
+  /** Whether the event has a reserved place, at which all these replicas can still get it. */
+  canKeepPlace({ logged }: ServiceEvent, listeners: readonly NodeId[]): boolean {
+    const { log, audiences } = this.direct;
+    if (logged === undefined || logged.id <= log.laneOf(APPLICATION_LANE).lastExpired) return false;
+    return listeners.every(id => (audiences.listenerOf(id, APPLICATION_LANE)?.backlog.base ?? 0) < logged.id);
+  }
+
+  /**
+   * Logs the event even if no live replica has a plain handler, since one may be cut off.
+   * @returns a promise if the emitter should wait before its next event, but never without a topic.
+   */
+  send(event: ServiceEvent, to: Recipients, topic: Topic | undefined, now: number): Promise<void> | undefined {
+    const logged = (event.logged ??= this.append(event, event.body, now));
+    if (logged === undefined) {
+      for (const member of to.listeners) event.settle({ reason: 'full', member });
+      return undefined;
+    }
+    const { entry } = logged;
+    entry.state = 'open';
+    for (const { member } of to.destinations) if (member !== undefined) entry.members.set(member, 'copied');
+    const consumers: Consumer[] = [];
+    for (const id of to.listeners) {
+      const consumer = this.await(event, logged, id, now);
+      if (consumer !== undefined) consumers.push(consumer);
+    }
+    this.transmit(logged, now);
+    return topic && this.pacer.check(topic, consumers, 0, now);
+  }
+
+  /** Takes the event out of the order. Requires that no replica may have run it. */
+  vacate(event: ServiceEvent): void {
+    if (event.logged !== undefined) this.close(event.logged, 'vacated');
+    event.logged = undefined;
+  }
+
+  /** No further replica gets the event. Those that were promised it raise `missed`, even if it never left. */
+  withdraw(event: ServiceEvent): void {
+    event.logged ??= this.append(event, NO_BYTES, this.parts.scheduler.now());
+    if (event.logged !== undefined) this.close(event.logged, 'withdrawn');
+  }
+
+  /** Ends the wait for the event's replicas. */
+  giveUp(event: ServiceEvent, reason: 'timeout' | 'closed'): void {
+    if (event.logged === undefined) return;
+    if (reason === 'timeout') this.withdraw(event);
+    this.outcomes.giveUp(event.logged, reason);
+  }
+
+  private close(logged: LoggedEvent, state: 'vacated' | 'withdrawn'): void {
+    const wasReserved = logged.entry.state === 'reserved';
+    logged.entry.state = state;
+    if (wasReserved) this.transmit(logged, this.parts.scheduler.now());
+  }
+
+  /** The entry is reserved. Undefined if the send queue has no room. */
+  private append(event: ServiceEvent, body: Uint8Array, now: number): LoggedEvent | undefined {
+    const { address, confirm, bytes } = event;
+    const { direct } = this;
+    const { topic, audience } = direct.audiences.findService(address, now);
+    if (!direct.makeRoom(audience, body.length, now)) return undefined;
+    const id = direct.takeSequence(audience.lane, now);
+    const entry = new ServiceEntry();
+    direct.batcher.addForService(audience, topic, body, id, entry, now);
+    return { id, entry, address, confirm, bytes, awaited: new Set(), owner: event };
+  }
+
+  private await(event: ServiceEvent, logged: LoggedEvent, id: NodeId, now: number): Consumer | undefined {
+    const { directory, settings } = this.parts;
+    const maxBytes = directory.profileOf(id).catalog.interest?.maxBytes ?? Infinity;
+    if (event.payload.length > maxBytes) return void this.outcomes.skip(logged, id, 'dropped');
+    const consumer = this.outcomes.await(logged, id, now);
+    if (consumer === undefined || id !== this.direct.self) return consumer;
+    // In the same way as the node's other events, so that they stay in order.
+    settings.network.endOfTurn(() => {
+      this.deliveredToSelf = Math.max(this.deliveredToSelf, logged.id);
+      if (logged.entry.sendTo(id) === 'event') this.receiver.receive(id, logged.id, event.body);
+    });
+    return consumer;
+  }
+
+  private transmit({ address }: LoggedEvent, now: number): void {
+    const { audience } = this.direct.audiences.findService(address, now);
+    for (const listener of audience.listeners) listener.transmit(now);
+  }
+}

@@ -1,0 +1,113 @@
+import { type NodeId, Timer } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { encodeGroupMessage, NO_GROUP } from '../../messaging/group-messages.js';
+import type { LoggedEvent, ReplicaOutcome } from '../direct/replica-outcomes.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import { GwyhDeliveryError } from './delivery-error.js';
+import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './group-route.js';
+import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
+import type { Address } from './service-recipients.js';
+
+/** The failures that an error's message names. */
+const MAX_NAMED = 4;
+
+export interface ServiceEventHost {
+  readonly parts: DeliveryParts;
+  readonly lost: LostEvents;
+  expire(event: ServiceEvent): void;
+  returned(event: ServiceEvent): void;
+  finished(event: ServiceEvent): void;
+}
+
+/** An event for one service. Collects the outcomes of its recipients, and reports them. */
+export class ServiceEvent implements EventOwner {
+  readonly sequence: number;
+  /** As replicas get it, and the part of that which the caller gave. */
+  readonly body: Uint8Array;
+  readonly payload: Uint8Array;
+  readonly copies: EventOwner['copies'] = new Set();
+  /** Set while it has a place in the log. */
+  logged: LoggedEvent | undefined;
+  readonly timer = new Timer(() => this.host.expire(this));
+  /** What the caller of a confirmed event awaits. */
+  readonly outcome: Promise<void> | undefined;
+  private caller: { resolve(): void; reject(error: Error): void } | undefined;
+  /** The recipients whose outcome is not known yet. */
+  private open = 0;
+  private hasRun = false;
+  private readonly losses: Loss[] = [];
+
+  /** Copies the payload. */
+  constructor(
+    readonly address: Address,
+    emitted: GroupEvent,
+    readonly confirm: boolean,
+    private readonly host: ServiceEventHost,
+  ) {
+    this.sequence = emitted.sequence;
+    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
+    this.payload = this.body.subarray(this.body.length - emitted.payload.length);
+    if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
+  }
+
+  /** More than the copy for a group takes, so that a full queue fits when the service appears. */
+  get bytes(): number {
+    return this.payload.length + 2 * EVENT_OVERHEAD_BYTES;
+  }
+
+  /** A replica that is no recipient, such as one that is starting, may have got the event from the log. */
+  get mayHaveRun(): boolean {
+    return this.hasRun || this.losses.some(loss => loss.mayHaveRun) || this.logged?.entry.mayHaveRun === true;
+  }
+
+  /** Begins the wait for so many outcomes. */
+  expect(outcomes: number): void {
+    this.open = outcomes;
+  }
+
+  settle(failure?: Failure): void {
+    if (failure === undefined) this.hasRun = true;
+    else {
+      const { address, sequence, payload, confirm } = this;
+      const { service, pattern } = address;
+      const loss = { service, pattern, sequence, payload, confirm, mayHaveRun: false, ...failure };
+      this.losses.push({ ...loss, payload: undefined });
+      this.host.lost.add(loss);
+    }
+    if (--this.open === 0) this.finish();
+  }
+
+  /** The same for a replica's plain handlers. */
+  settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean): void {
+    const isUnsettled = this.open === 1 && !this.hasRun && this.losses.length === 0;
+    const wasNotTaken = outcome === 'refused' || outcome === 'memberLost';
+    if (outcome === 'done') this.settle();
+    else if (isUnsettled && wasNotTaken && !mayHaveRun && !this.mayHaveRun) this.host.returned(this);
+    else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun });
+    else if (isUnsettled) this.settle({ reason: 'memberLost', member, mayHaveRun: true });
+    else if (--this.open === 0) this.finish();
+  }
+
+  private finish(): void {
+    const { caller, losses, mayHaveRun } = this;
+    const { scheduler, meters, labels } = this.host.parts;
+    const { service, pattern } = this.address;
+    scheduler.cancel(this.timer);
+    this.host.finished(this);
+    if (caller === undefined) return;
+    if (losses.length === 0) {
+      // The client counts the emits that fail.
+      meters.emitted(pattern).count++;
+      return caller.resolve();
+    }
+    const problems = losses.slice(0, MAX_NAMED).map(loss => {
+      const place = [
+        loss.group && `in queue group ${describeValue(loss.group)}`,
+        loss.member && `at ${labels.nameOf(loss.member)}`,
+      ];
+      return [...place.filter(Boolean), explainLoss(loss)].join(', ');
+    });
+    const failures = losses.map(({ group, member, reason, mayHaveRun }) => ({ group, member, reason, mayHaveRun }));
+    caller.reject(new GwyhDeliveryError(pattern, service, failures, mayHaveRun, problems.join(' Also, ')));
+  }
+}

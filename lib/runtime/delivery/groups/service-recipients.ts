@@ -1,0 +1,177 @@
+import { announcesInterest, type NodeId } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { LookupCache } from '../../base/lookup-cache.js';
+import { NEST_NAMESPACE } from '../../base/reserved-names.js';
+import { APPLICATION_LANE, LaneInterest, SERVICE_LOG_REVISION } from '../../directory/interest.js';
+import type { Catalog } from '../../directory/profile.js';
+import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
+import { type ServiceAddress, Topic } from '../log/topic.js';
+import type { Destination, KnownGroups } from './known-groups.js';
+import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { DownReplicas } from './down-replicas.js';
+
+/** A live member of a service. */
+interface Replica {
+  readonly id: NodeId;
+  readonly zone: string;
+  readonly catalog: Catalog;
+  /** Its handlers outside groups, as far as it tells. */
+  readonly plain: LaneInterest | undefined;
+  /**
+   * How those get an event.
+   *
+   * - `log`: like any other event.
+   * - `copy`: as a `groupEvent`. For release 0.5.0, and for a member that announces no interest.
+   * - `none`: up to release 0.4.0, only groups take events for one service.
+   */
+  readonly carrier: 'log' | 'copy' | 'none';
+  readonly mayHidePlain: boolean;
+}
+
+/** What decides the recipients of an event. */
+export interface Address extends ServiceAddress {
+  readonly timeoutMs: number;
+}
+
+/** The groups and live replicas whose outcome an event awaits. */
+export interface Recipients {
+  readonly topic: Topic;
+  /** The replicas that get it from the log. */
+  readonly listeners: readonly NodeId[];
+  /** The groups, and the replicas that get a copy. */
+  readonly destinations: readonly Destination[];
+  /** The replicas that should get it, and cannot. */
+  readonly unsupported: readonly NodeId[];
+}
+
+/** Looks up who handles an event for one service, in the members' profiles and the known groups. */
+export class ServiceRecipients {
+  private readonly replicas = new LookupCache<string, readonly Replica[]>();
+  private readonly cached = new LookupCache<string, { groups: object; recipients: Recipients | undefined }>();
+  private readonly warned = new LookupCache<string, true>();
+  private absence: { service: string; until: number; text: string | undefined } | undefined;
+  private isUsed = false;
+
+  constructor(
+    private readonly parts: MessagingParts,
+    private readonly known: KnownGroups,
+    private readonly down: DownReplicas,
+  ) {}
+
+  memberChanged(id: NodeId): void {
+    if (!this.isUsed) return;
+    this.fetchName(id);
+    this.replicas.clear();
+    this.cached.clear();
+  }
+
+  hasPlainHandler(id: NodeId, pattern: string): boolean {
+    const service = this.parts.directory.nameOf(id)?.service;
+    if (service === undefined) return false;
+    return this.replicasOf(service).some(each => each.id === id && each.plain?.matches(pattern));
+  }
+
+  /** Undefined while no member handles the pattern. */
+  find(address: Address): Recipients | undefined {
+    const { service, pattern, zones, timeoutMs } = address;
+    const groups = this.known.find(pattern, zones, service);
+    const key = JSON.stringify([service, pattern, zones, timeoutMs]);
+    const cached = this.cached.get(key);
+    if (cached?.groups === groups) return cached.recipients;
+    return this.cached.offer(key, { groups, recipients: this.match(address, groups) }).recipients;
+  }
+
+  /** Why `find()` has no result. */
+  explain({ service, pattern }: Address, now: number): string {
+    // Many events expire together, and the search for a similar name walks all members.
+    if (this.absence?.service !== service || now >= this.absence.until)
+      this.absence = { service, until: now + 100, text: this.parts.directory.explainAbsence(service) };
+    const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+    if (this.replicasOf(service).some(({ catalog }) => catalog.serves(request)))
+      return 'the service has a @MessagePattern() for it. Use @EventPattern(), or send().';
+    return this.absence.text ?? 'no member of the service handles the pattern. Check the pattern, and any zones.';
+  }
+
+  /** Call before the first event. */
+  begin(): void {
+    if (this.isUsed) return;
+    this.isUsed = true;
+    for (const { id } of this.parts.engine.members) this.fetchName(id);
+  }
+
+  /** A member of release 0.3.0 that advertises nothing tells its service only when asked. */
+  private fetchName(id: NodeId): void {
+    if (!announcesInterest(id)) this.parts.directory.fetch(id);
+  }
+
+  private replicasOf(service: string): readonly Replica[] {
+    const { messenger, engine, directory } = this.parts;
+    const known = this.replicas.get(service);
+    if (known !== undefined) return known;
+    const members = [messenger.self, ...engine.members].filter(({ id }) => directory.nameOf(id)?.service === service);
+    return this.replicas.offer(
+      service,
+      members.map(({ id, zone }) => this.describe(id, zone)),
+    );
+  }
+
+  private describe(id: NodeId, zone: string): Replica {
+    const { directory, messenger, services } = this.parts;
+    const { catalog } = directory.profileOf(id);
+    const { interest, handling } = catalog;
+    const isSelf = id === messenger.self.id;
+    const lane = interest?.lanes.get(APPLICATION_LANE);
+    const patterns = isSelf ? services.groups.plain : (handling.plain ?? lane?.patterns);
+    const isOld = !announcesInterest(id) || interest?.revision === 0;
+    const takesLog = isSelf || (lane !== undefined && interest!.revision >= SERVICE_LOG_REVISION);
+    return {
+      id,
+      zone,
+      catalog,
+      plain: patterns && new LaneInterest(0, patterns),
+      carrier: isOld ? 'none' : takesLog ? 'log' : 'copy',
+      mayHidePlain: isOld && patterns === undefined && (interest === undefined || lane !== undefined),
+    };
+  }
+
+  private match(address: Address, groups: readonly Destination[]): Recipients | undefined {
+    const { service, pattern, zones, timeoutMs } = address;
+    const replicas = this.replicasOf(service).filter(({ zone }) => zones?.includes(zone) !== false);
+    const handlers = replicas.filter(
+      each => each.plain?.matches(pattern) ?? (each.mayHidePlain && groups.length === 0),
+    );
+    const hasWorker = groups.some(({ group }) =>
+      replicas.some(({ catalog }) => catalog.serves(groupService(group, pattern))),
+    );
+    // A draining member no longer tells which groups the service has.
+    if (!hasWorker && handlers.every(({ catalog }) => catalog.handling.draining)) return undefined;
+    this.down.skip(service, pattern, zones);
+    if (hasWorker && replicas.some(each => each.mayHidePlain)) this.warnOfHiddenHandlers(service);
+    const reachedBy = (carrier: Replica['carrier']): Replica[] => handlers.filter(each => each.carrier === carrier);
+    const copies = reachedBy('copy').map(({ id, plain }) => {
+      // Patterns that a wildcard matches may contain ids, so they share a route.
+      const routeKey = JSON.stringify([id, plain!.patterns!.names.includes(pattern) ? pattern : '>', zones]);
+      return { routeKey, group: NO_GROUP, pattern, zones, member: id };
+    });
+    return {
+      topic: new Topic(APPLICATION_LANE, pattern),
+      listeners: reachedBy('log').map(({ id }) => id),
+      destinations: [...groups, ...copies].map(each => ({
+        ...each,
+        routeKey: JSON.stringify([service, timeoutMs, each.routeKey]),
+        application: service,
+        timeoutMs,
+      })),
+      unsupported: reachedBy('none').map(({ id }) => id),
+    };
+  }
+
+  private warnOfHiddenHandlers(service: string): void {
+    if (this.warned.has(service)) return;
+    this.warned.offer(service, true);
+    this.parts.labels.warn(
+      `Service ${describeValue(service)} has members of an earlier release that do not list their handlers. ` +
+        'Events for that service reach only their queue groups. Upgrade them.',
+    );
+  }
+}

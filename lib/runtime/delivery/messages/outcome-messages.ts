@@ -1,0 +1,44 @@
+import { readUint, writeUint } from '../../../engine/index.js';
+import { NO_BYTES } from '../../messaging/messages.js';
+
+/** In the order of their codes. `refused`: the replica has no handler for the event, or is closing. */
+const OUTCOMES = ['done', 'failed', 'dropped', 'refused'] as const;
+
+/** What became of an event for one service at a replica. */
+export type Outcome = (typeof OUTCOMES)[number];
+
+const SEQUENCE_BYTES = 6;
+
+/** As `delivered`: the replica takes no events at all. */
+export const ALL_SEQUENCES = 256 ** SEQUENCE_BYTES - 1;
+
+/** A replica's answer to `eventCheck`, in sequences of the emitter's log. */
+export interface Status {
+  /** No further event up to this one will reach the handlers. */
+  readonly delivered: number;
+  /** The first event whose handlers have not ended. */
+  readonly oldestOpen: number | undefined;
+}
+
+export function encodeOutcome(outcome: Outcome): Uint8Array {
+  return outcome === 'done' ? NO_BYTES : Uint8Array.of(OUTCOMES.indexOf(outcome));
+}
+
+/** A code of a later release counts as a failure. */
+export function decodeOutcome(body = NO_BYTES): Outcome {
+  return OUTCOMES[body[0] ?? 0] ?? 'failed';
+}
+
+export function encodeStatus({ delivered, oldestOpen = 0 }: Status): Uint8Array {
+  const body = new Uint8Array(2 * SEQUENCE_BYTES);
+  writeUint(body, 0, SEQUENCE_BYTES, delivered);
+  writeUint(body, SEQUENCE_BYTES, SEQUENCE_BYTES, oldestOpen);
+  return body;
+}
+
+/** Undefined if malformed. */
+export function decodeStatus(body = NO_BYTES): Status | undefined {
+  if (body.length < 2 * SEQUENCE_BYTES) return undefined;
+  const oldestOpen = readUint(body, SEQUENCE_BYTES, SEQUENCE_BYTES) || undefined;
+  return { delivered: readUint(body, 0, SEQUENCE_BYTES), oldestOpen };
+}
