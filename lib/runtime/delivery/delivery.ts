@@ -12,7 +12,7 @@ import { Emitter } from './emitter.js';
 import { GossipSender } from './gossip/gossip-sender.js';
 import { GroupEmitter } from './groups/group-emitter.js';
 import { GroupReceiver } from './groups/group-receiver.js';
-import { GroupSender } from './groups/group-sender.js';
+import { ANSWER_KINDS, GroupSender } from './groups/group-sender.js';
 import { type LossListener, LostEvents } from './groups/lost-events.js';
 import { ServiceEmitter } from './groups/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
@@ -38,7 +38,7 @@ export class Delivery {
   readonly groupReceiver: GroupReceiver;
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
-  private readonly groupSender: GroupSender;
+  readonly groupSender: GroupSender;
   private readonly serviceReceiver: ServiceReceiver;
   private readonly outcomes: ReplicaOutcomes;
   private readonly lost: LostEvents;
@@ -75,7 +75,7 @@ export class Delivery {
     messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
       this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
     );
-    messenger.on([Kind.groupDone, Kind.groupRefused, Kind.groupDropped, Kind.groupUnknown], message => {
+    messenger.on(ANSWER_KINDS, message => {
       this.groupSender.receive(message);
       if (message.kind === Kind.groupRefused) this.services.wake();
     });
@@ -90,8 +90,8 @@ export class Delivery {
 
   get metrics(): Record<string, number> {
     const { groupSender, groupReceiver, lost } = this;
-    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.backoffs.size };
-    const metrics = { ...groupSender.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
+    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.events.pauses.size };
+    const metrics = { ...groupSender.events.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
     metrics.groupEventsSent += this.outcomes.total;
     metrics.groupEventsReceived += this.serviceReceiver.received;
     return metrics;
@@ -99,14 +99,14 @@ export class Delivery {
 
   /** The number of this node's unfinished events for groups and services. */
   get pending(): number {
-    return this.groupSender.size + this.services.pending;
+    return this.groupSender.events.size + this.services.pending;
   }
 
   /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
     const events = this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.pending;
-    const answers = this.groupReceiver.unackedEmitters + this.serviceReceiver.unackedEmitters;
+    const answers = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
     return events + answers + Number(this.groups.fetchMissingGroups(now));
   }
 

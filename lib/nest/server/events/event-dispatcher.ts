@@ -4,7 +4,6 @@ import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/inde
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import type { GroupListener, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
-import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import {
   type EventMetadata,
@@ -121,6 +120,7 @@ export class EventDispatcher implements EventRouteHost {
     handler: MessageHandler,
     method: object,
     attempts: number,
+    concurrency?: number,
   ): void {
     const queue =
       this.router.first(pattern)?.queue ??
@@ -129,10 +129,11 @@ export class EventDispatcher implements EventRouteHost {
     const listing = this.internals.meters.addHandler({ kind: 'event', ...info });
     this.listings.push(listing);
     queue.meter ??= listing.meter;
+    if (concurrency !== undefined && group === false) queue.limitTo(concurrency);
     const route = new EventRoute(pattern, handler, this, queue, listing);
     this.router.add(pattern, wildcards, route, method);
     if (group === false) this.plainRouter.add(pattern, wildcards, route, method);
-    else this.groups.add({ group, pattern, wildcards, attempts }, route, method);
+    else this.groups.add({ group, pattern, wildcards, attempts }, route, method, concurrency);
   }
 
   routesOf(pattern: string): EventRoute[] | undefined {
@@ -211,23 +212,16 @@ export class EventDispatcher implements EventRouteHost {
     if (routes === undefined) return false;
     if (!event.isLogged) return this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks);
     // Each of these queues may hold an earlier broadcast.
-    this.passForService([this.startupQueue, this.deserializerQueue, routes[0]!.queue], routes, message, event);
+    this.passForService([this.startupQueue, this.deserializerQueue, routes[0]!.queue], routes, event);
     return true;
   };
 
   /** Has an event for this node's service wait in each of the queues that is busy, and then starts its handlers. */
-  private passForService(
-    queues: readonly HandlerQueue[],
-    routes: EventRoute[],
-    message: GroupMessage,
-    event: IncomingGroupEvent,
-  ): void {
+  private passForService(queues: readonly HandlerQueue[], routes: EventRoute[], event: IncomingGroupEvent): void {
     const index = queues.findIndex(queue => queue.isBusy);
-    if (index < 0) return this.groups.start(routes[0]!.queue, routes, message, event, this.inHooks);
-    // A copy, because the payload may be a view of a much larger buffer.
-    const copy = { ...message, payload: new Uint8Array(message.payload) };
-    const pass = (): void => this.passForService(queues.slice(index + 1), routes, copy, event);
-    const bytes = copy.payload.length + copy.pattern.length;
+    if (index < 0) return this.groups.start(routes[0]!.queue, routes, event, this.inHooks);
+    const pass = (): void => this.passForService(queues.slice(index + 1), routes, event);
+    const bytes = event.message.payload.length + event.message.pattern.length;
     this.backlog.add(queues[index]!, { origin: event.from }, bytes, () => runInCleanContext(pass), event.drop);
   }
 

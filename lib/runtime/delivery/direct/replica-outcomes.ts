@@ -1,5 +1,5 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
-import { EVENT_LANE } from '../../messaging/group-messages.js';
+import { decodeFailure, EVENT_LANE, type HandlerError } from '../../messaging/group-messages.js';
 import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { GwyhUndeliveredReason } from '../groups/delivery-error.js';
@@ -32,7 +32,9 @@ export interface LoggedEvent {
   readonly bytes: number;
   /** The replicas whose outcome is not known yet. */
   readonly awaited: Set<NodeId>;
-  readonly owner: { settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean): void };
+  readonly owner: {
+    settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean, error?: HandlerError): void;
+  };
 }
 
 /** The unfinished events at one replica. Times are monotonic ms. */
@@ -96,7 +98,10 @@ export class ReplicaOutcomes {
     private readonly budget: MemoryBudget,
     private readonly receiver: ServiceReceiver,
   ) {
-    parts.messenger.on([Kind.eventOutcome], ({ from, id, body }) => this.receiveOutcome(from, id, decodeOutcome(body)));
+    parts.messenger.on([Kind.eventOutcome], ({ from, id, body }) => {
+      const outcome = decodeOutcome(body);
+      this.receiveOutcome(from, id, outcome, outcome === 'failed' ? decodeFailure(body) : undefined);
+    });
     parts.messenger.on([Kind.eventStatus], ({ from, body }) => {
       const status = decodeStatus(body);
       if (status === undefined) parts.engine.context.counters.drop('malformed');
@@ -162,14 +167,14 @@ export class ReplicaOutcomes {
     this.check();
   }
 
-  private receiveOutcome(from: NodeId, id: number, outcome: Outcome): void {
+  private receiveOutcome(from: NodeId, id: number, outcome: Outcome, error?: HandlerError): void {
     const replica = this.replicas.get(from);
     const event = replica?.events.get(id);
     if (replica === undefined || event === undefined) return;
     replica.progressAt = this.parts.scheduler.now();
     if (outcome === 'refused' || outcome === 'dropped') event.entry.members.set(from, 'skipped');
     this.remove(event, replica);
-    event.owner.settleAt(from, outcome, outcome === 'failed');
+    event.owner.settleAt(from, outcome, outcome === 'failed', error);
   }
 
   /** The status follows all earlier outcomes. So an older event without one was lost on the way, or its outcome was. */

@@ -1,10 +1,10 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
-import { encodeGroupMessage, NO_GROUP } from '../../messaging/group-messages.js';
+import { encodeGroupMessage, type HandlerError, NO_GROUP } from '../../messaging/group-messages.js';
 import type { LoggedEvent, ReplicaOutcome } from '../direct/replica-outcomes.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { GwyhDeliveryError } from './delivery-error.js';
-import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './group-route.js';
+import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './outgoing-event.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
 import type { Address } from './service-recipients.js';
 
@@ -22,6 +22,7 @@ export interface ServiceEventHost {
 /** An event for one service. Collects the outcomes of its recipients, and reports them. */
 export class ServiceEvent implements EventOwner {
   readonly sequence: number;
+  readonly key: string | undefined;
   /** As replicas get it, and the part of that which the caller gave. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
@@ -45,7 +46,9 @@ export class ServiceEvent implements EventOwner {
     private readonly host: ServiceEventHost,
   ) {
     this.sequence = emitted.sequence;
-    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
+    this.key = emitted.key;
+    const header = { key: emitted.key };
+    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern, header });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
     if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
   }
@@ -78,12 +81,12 @@ export class ServiceEvent implements EventOwner {
   }
 
   /** The same for a replica's plain handlers. */
-  settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean): void {
+  settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean, error?: HandlerError): void {
     const isUnsettled = this.open === 1 && !this.hasRun && this.losses.length === 0;
     const wasNotTaken = outcome === 'refused' || outcome === 'memberLost';
     if (outcome === 'done') this.settle();
     else if (isUnsettled && wasNotTaken && !mayHaveRun && !this.mayHaveRun) this.host.returned(this);
-    else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun });
+    else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun, ...(error && { error }) });
     else if (isUnsettled) this.settle({ reason: 'memberLost', member, mayHaveRun: true });
     else if (--this.open === 0) this.finish();
   }

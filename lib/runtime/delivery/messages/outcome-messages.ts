@@ -1,4 +1,5 @@
 import { readUint, writeUint } from '../../../engine/index.js';
+import { encodeFailure, type HandlerFailure } from '../../messaging/group-messages.js';
 import { NO_BYTES } from '../../messaging/messages.js';
 
 /** In the order of their codes. `refused`: the replica has no handler for the event, or is closing. */
@@ -20,7 +21,9 @@ export interface Status {
   readonly oldestOpen: number | undefined;
 }
 
-export function encodeOutcome(outcome: Outcome): Uint8Array {
+/** A failure is encoded as in `groupDone`, whose first byte is the code of `failed`. */
+export function encodeOutcome(outcome: Outcome | HandlerFailure): Uint8Array {
+  if (typeof outcome !== 'string') return encodeFailure(outcome);
   return outcome === 'done' ? NO_BYTES : Uint8Array.of(OUTCOMES.indexOf(outcome));
 }
 

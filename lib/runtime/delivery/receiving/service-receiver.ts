@@ -1,7 +1,7 @@
 import { type NodeId, put } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import type { IncomingGroupEvent } from '../../directory/own-groups.js';
-import { ANSWER_LANE, decodeGroupMessage, NO_GROUP } from '../../messaging/group-messages.js';
+import { ANSWER_LANE, decodeWithHeader, type HandlerFailure, NO_GROUP } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeOutcome, encodeStatus, type Outcome } from '../messages/outcome-messages.js';
@@ -63,7 +63,8 @@ export class ServiceReceiver {
   /** @param id the event's sequence in the log. */
   receive(from: NodeId, id: number, body: Uint8Array): void {
     const { engine, messenger, services } = this.parts;
-    const message = decodeGroupMessage(body);
+    // A copy, because the event may wait, and the body may be a view of a much larger buffer.
+    const message = decodeWithHeader(Buffer.from(body));
     if (message?.group !== NO_GROUP) {
       engine.context.counters.drop('malformed');
       return this.answer(from, id, 'dropped');
@@ -72,7 +73,7 @@ export class ServiceReceiver {
     if (listener === undefined) return this.refuse(from, id);
     const emitter = this.emitterOf(from);
     const { events } = emitter;
-    const end = (outcome: Outcome): void => {
+    const end = (outcome: Outcome | HandlerFailure): void => {
       if (events.get(id) === 'running') this.running--;
       if (!events.delete(id)) return;
       if (!emitter.isGone) this.answer(from, id, outcome);
@@ -81,6 +82,9 @@ export class ServiceReceiver {
     const event: IncomingGroupEvent = {
       from: Object.freeze(messenger.identify(from)),
       isLogged: true,
+      message,
+      // The emitter does not take it back, so it needs no place in a line.
+      wait: () => undefined,
       begin: () => {
         if (events.get(id) === 'withdrawn') end('dropped');
         if (events.get(id) === 'waiting') {
@@ -89,9 +93,9 @@ export class ServiceReceiver {
         }
         return events.has(id);
       },
-      end: hasFailed => end(hasFailed ? 'failed' : 'done'),
+      end: failure => end(failure ?? 'done'),
       drop: () => end('dropped'),
-      handBack: () => false,
+      handBack: () => end('refused'),
     };
     events.set(id, 'waiting');
     if (runInCleanContext(listener, message, event)) this.received++;
@@ -128,7 +132,7 @@ export class ServiceReceiver {
     return this.parts.messenger.isLive(id) || this.parts.engine.peer(id) !== undefined;
   }
 
-  private answer(to: NodeId, id: number, outcome: Outcome): void {
+  private answer(to: NodeId, id: number, outcome: Outcome | HandlerFailure): void {
     if (!this.isReachable(to)) return;
     this.parts.messenger.send(to, Kind.eventOutcome, id, encodeOutcome(outcome), ANSWER_LANE);
     this.emitterOf(to).answeredAt = this.parts.engine.now;
