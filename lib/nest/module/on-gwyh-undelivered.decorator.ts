@@ -22,6 +22,8 @@ export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailur
   readonly attempts?: number;
   /** What the last failed attempt threw, before any exception filter. Members up to release 0.5.0 do not tell. */
   readonly error?: { readonly name: string; readonly message: string } | undefined;
+  /** From `GwyhRecordBuilder.setKey()`, a number as its text. */
+  readonly key?: string | undefined;
   /** Set if the event was for one service. */
   readonly service: string | undefined;
   /** Whether the client has `confirm`, so that its `emit()` fails too. */

@@ -49,7 +49,6 @@ export interface GroupHeader {
   readonly origin?: MemberIdentity | undefined;
   readonly zones?: readonly string[] | undefined;
   readonly service?: string | undefined;
-  readonly key?: string | undefined;
   /** In an offer: the rest of a pause, and what the earlier attempts have left. */
   readonly pauseMs?: number | undefined;
   readonly mayHaveRun?: boolean | undefined;
@@ -161,9 +160,9 @@ export { decodeNumber as decodeAge, encodeNumber as encodeAge };
 
 function isHeader(value: unknown): value is GroupHeader {
   if (typeof value !== 'object' || value === null) return false;
-  const { origin, zones = [], service = '', key = '', pauseMs = 0, error } = value as Record<string, unknown>;
+  const { origin, zones = [], service = '', pauseMs = 0, error } = value as Record<string, unknown>;
   const { id, zone } = (origin ?? { id: '', zone: '' }) as { id: NodeId; zone: string };
-  const texts = Array.isArray(zones) ? [id, zone, service, key, ...(zones as unknown[])] : [undefined];
+  const texts = Array.isArray(zones) ? [id, zone, service, ...(zones as unknown[])] : [undefined];
   return (
     texts.every(each => typeof each === 'string') &&
     typeof pauseMs === 'number' &&
@@ -176,15 +175,19 @@ function isError(value: unknown): value is HandlerError {
   return typeof name === 'string' && typeof message === 'string';
 }
 
-/** A pattern of a group that has no member in a zone. */
-export type Vacancy = readonly [serviceKey: string, isPattern: boolean, zone: string, vacantMs: number];
+/** A pattern of a group that has no member in a zone, or none of one service. */
+export type Vacancy = readonly [key: string, isPattern: boolean, zone: string, vacantMs: number, service?: string];
 
 /** The body of `groupsVacant`. Empty if malformed. */
 export function decodeVacancies(body = NO_BYTES): Vacancy[] {
   try {
     return (JSON.parse(Buffer.from(body).toString()) as Vacancy[]).filter(
-      ([key, isPattern, zone, ms]) =>
-        key.startsWith(GROUP_NAMESPACE) && typeof isPattern === 'boolean' && typeof zone === 'string' && ms >= 0,
+      ([key, isPattern, zone, ms, service = '']) =>
+        typeof service === 'string' &&
+        key.startsWith(GROUP_NAMESPACE) &&
+        typeof isPattern === 'boolean' &&
+        typeof zone === 'string' &&
+        ms >= 0,
     );
   } catch {
     return [];

@@ -48,6 +48,10 @@ export const Kind = {
   groupHandOver: 57,
   groupAdopted: 58,
   groupDeclined: 59,
+  eventOutcome: 60,
+  eventWithdraw: 61,
+  eventCheck: 62,
+  eventStatus: 63,
 } as const;
 
 /** Interval at which a caller confirms its open requests. */

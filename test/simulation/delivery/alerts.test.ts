@@ -40,10 +40,14 @@ async function start(path: string) {
     if (path === 'gossip') announceNoInterest(node);
     const client = new GwyhClientProxy(node, { logger, requests: true });
     const server = new GwyhServer(node, { logger, requests: true });
-    const instance = { host, node, client, registry: new Registry(), isBroken: false };
+    const instance = { host, node, client, registry: new Registry(), isBroken: false, isHung: false };
     const handle = async () => (instance.isBroken ? Promise.reject(new Error('broken')) : 'done');
     if (service === 'users') {
       server.addHandler('user.seen', handle, true);
+      server.addHandler('user.sync', () => (instance.isHung ? new Promise(() => {}) : handle()), true, {
+        queue: 'sync',
+        concurrency: 1,
+      });
       server.addHandler('user.get', handle, false);
     }
     registerGwyhMetrics({ node, client, server }, { registry: instance.registry });
@@ -74,6 +78,12 @@ async function read({ registry }, metric: string, wanted = {}) {
 }
 
 const closeUsers = ({ network, users }) => network.until(Promise.all(users.map(({ node }) => node.close())));
+
+async function hangUsers({ network, users, emit }) {
+  for (const each of users) each.isHung = true;
+  await emit('user.sync');
+  await network.run(60_000);
+}
 
 /** The metric goes `from` one value `to` another, on `web` or on the first listener. */
 const FAULTS = [
@@ -139,6 +149,46 @@ const FAULTS = [
     // An emitter cannot tell what members without an announced interest handle.
     only: 'direct',
     cause: ({ emit }) => emit('user.sene'),
+  },
+  {
+    alert: 'GwyhEventsUnhandled',
+    fault: 'which pattern is misspelt',
+    metric: 'gwyh_pattern_unhandled_total',
+    labels: { pattern: 'user.sene' },
+    to: 20,
+    only: 'direct',
+    cause: ({ emit }) => emit('user.sene'),
+  },
+  {
+    alert: 'GwyhEventsGivenUp',
+    fault: 'a group whose handlers throw',
+    metric: 'gwyh_delivery_failures_total',
+    labels: { pattern: 'user.sync', queue: 'sync', reason: 'failed' },
+    to: 20,
+    only: 'direct',
+    cause({ users, emit }) {
+      for (const each of users) each.isBroken = true;
+      return emit('user.sync');
+    },
+  },
+  {
+    alert: 'GwyhBacklogAgeing',
+    fault: 'a group whose handlers hang',
+    metric: 'gwyh_delivery_oldest_seconds',
+    labels: { pattern: 'user.sync', queue: 'sync' },
+    to: expect.toSatisfy(seconds => seconds > 60 && seconds < 63),
+    only: 'direct',
+    cause: hangUsers,
+  },
+  {
+    alert: 'GwyhHandlerStuck',
+    fault: 'a handler that hangs',
+    metric: 'gwyh_pattern_stuck',
+    labels: { pattern: 'user.sync', queue: 'sync' },
+    isOnListener: true,
+    to: 1,
+    only: 'direct',
+    cause: hangUsers,
   },
   {
     alert: 'GwyhHandlersFailing',

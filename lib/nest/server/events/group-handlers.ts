@@ -163,7 +163,7 @@ export class GroupHandlers {
   }
 
   /** Requires a clean async context, such as the one in which the node calls its listener. */
-  private start(queue: HandlerQueue, routes: EventRoute[], event: IncomingGroupEvent, running: InFlight): void {
+  start(queue: HandlerQueue, routes: EventRoute[], event: IncomingGroupEvent, running: InFlight): void {
     if (!event.begin()) return;
     queue.begin();
     running.begin();

@@ -31,6 +31,7 @@ export interface WaitingEvent {
   readonly since: number;
   /** Undefined once the event was removed from the middle of its queue. */
   run: (() => void) | undefined;
+  readonly onDrop?: (() => void) | undefined;
   /** Set for an event of a queue group. */
   group?: IncomingGroupEvent | undefined;
 }

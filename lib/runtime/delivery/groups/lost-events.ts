@@ -1,7 +1,7 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
-import type { GwyhDeliveryError, GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
-import { describeError, groupEventId, type HandlerError } from '../../messaging/group-messages.js';
+import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
+import { describeError, type HandlerError } from '../../messaging/group-messages.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 
 const LOG_INTERVAL_MS = 10_000;
@@ -33,7 +33,6 @@ export interface Loss extends GwyhDeliveryFailure {
   readonly sequence?: number;
   /** The emitter, if this node has taken the event over. */
   readonly origin?: NodeId | undefined;
-  readonly key?: string | undefined;
   /** The attempts that may have run, and what the last failed one has thrown. */
   readonly attempts?: number;
   readonly error?: HandlerError | undefined;
@@ -56,18 +55,6 @@ export function explainLoss({ reason, explanation, attempts = 0, error }: Loss):
   // Slow handlers are not the cause, so the usual remedy would mislead.
   if (reason === 'timeout') return `"timeoutMs" ended after ${made} without success. ${cause}`;
   return `${text} That was after ${made}. ${cause}`;
-}
-
-/** What a `GwyhDeliveryError` tells of an event's losses, besides their list. */
-export function detailLosses(
-  origin: NodeId,
-  losses: readonly Loss[],
-): Pick<GwyhDeliveryError, 'eventId' | 'attempts' | 'error'> {
-  return {
-    eventId: groupEventId(origin, losses[0]!.sequence!),
-    attempts: Math.max(...losses.map(loss => loss.attempts ?? 0)),
-    error: losses.findLast(loss => loss.error !== undefined)?.error,
-  };
 }
 
 /** Reports and counts this node's events that may not have run in a group or service, and logs them at most every 10 s. */

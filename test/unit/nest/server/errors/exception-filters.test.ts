@@ -2,7 +2,7 @@ import { Catch, Controller, Injectable, Scope, UseFilters, UseGuards, UseInterce
 import { NestFactory } from '@nestjs/core';
 import { BaseRpcExceptionFilter, EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
 import { EMPTY, lastValueFrom, of, throwError } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { GwyhClientProxy, GwyhModule, GwyhServer } from '../../../../../lib/index.js';
 import { moduleOf, startCluster } from '../../applications.js';
 import { MemoryLogger } from '../../memory-logger.js';
@@ -85,6 +85,16 @@ describe.each([
     expect(await outcomesOf(name => client.emit(`plain.${name}`, {}))).toEqual(failed);
     expect(await outcomesOf(name => client.send(`ask.${name}`, {}))).toEqual(failed);
     expect(server.metrics().handlerErrors).toBe(2 * names.length);
+  });
+
+  it.each(Object.entries(FAILING_FILTERS))('that %s does not hide the error from retryIf', async (_name, filter) => {
+    const retryIf = vi.fn(() => false);
+    const { client, names } = await start(wrap(filter), { attempts: 3, retryIf });
+    for (const name of names) {
+      const error = { name: 'RpcException', message: 'declined' };
+      await expect(lastValueFrom(client.emit(name, {}))).rejects.toMatchObject({ attempts: 1, error });
+    }
+    expect(retryIf.mock.calls.map(([error]) => error === THROWN)).toEqual(names.map(() => true));
   });
 
   it.each(Object.entries(RECOVERING_FILTERS))('that %s recovers from the error', async (_name, filter) => {
