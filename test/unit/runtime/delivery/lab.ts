@@ -14,7 +14,11 @@ import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/dir
 import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
 import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
 import { zoneOfChannel } from '../../../../lib/runtime/events/channel.js';
-import { decodeGroupMessage, groupService } from '../../../../lib/runtime/messaging/group-messages.js';
+import {
+  decodeGroupMessage,
+  decodeWithHeader,
+  groupService,
+} from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
@@ -92,6 +96,8 @@ class Member {
       [Kind.eventProgress]: () => decodeProgress(body),
       [Kind.eventPositions]: () => decodePositions(body, this.lab.time),
       [Kind.groupEvent]: () => decodeGroupMessage(body),
+      [Kind.groupEventWithHeader]: () => decodeWithHeader(body),
+      [Kind.groupOffer]: () => decodeWithHeader(body),
     }[kind];
     this.inbox.push({ isGossiped: false, ...message, ...decode?.() });
   }
@@ -296,6 +302,7 @@ export class Lab extends Clock {
         this.sequences.push(sequence);
       },
     };
+    this.router = parts.router;
     this.delivery = new Delivery(parts);
     this.sender = this.delivery.sender;
     this.listen(['a']);
@@ -406,7 +413,9 @@ const fits = ({ id, catalog }, query) =>
 /** The router takes the first member that fits. */
 function createMessaging(lab) {
   const candidatesOf = query =>
-    lab.engine.members.filter(each => fits(each, query)).map(member => ({ member, health: member }));
+    lab.engine.members
+      .filter(each => fits(each, query))
+      .map(member => ({ member, health: member, successRate: () => member.successRate ?? 1 }));
   return {
     messenger: {
       self: lab.self,
@@ -438,7 +447,10 @@ function createMessaging(lab) {
     router: {
       candidatesOf,
       invalidate() {},
-      targetOf: () => undefined,
+      targetOf: (query, id) => candidatesOf(query).find(({ member }) => member.id === id),
+      chooseByKey(query, _key, excluded) {
+        return this.choose(query, excluded);
+      },
       choose(query, excluded) {
         const candidates = candidatesOf(query);
         const found = candidates.find(
