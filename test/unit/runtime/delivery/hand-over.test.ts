@@ -8,7 +8,7 @@ let lab;
 beforeEach(() => (lab = new GroupLab()));
 
 const close = () => lab.delivery.beginHandover();
-const createOwner = confirm => ({ confirm, copies: new Set(), settle: vi.fn() });
+const createOwner = confirm => ({ confirm, copies: new Set(), settle: vi.fn<() => void>() });
 
 describe('an event that a member holds', () => {
   it('ends without a report once the member has adopted it', () => {
@@ -77,6 +77,18 @@ describe('an event that a member holds', () => {
   });
 });
 
+function offerRefused(...profiles) {
+  const members = profiles.map(profile => lab.addWorker(profile));
+  const [first, ...others] = members;
+  for (const other of others) other.path = 'silent';
+  lab.emitToGroup({ owner: (lab.eventOwner = createOwner(false)) });
+  lab.answer(first, takeEvents(first), 'groupRefused');
+  close();
+  for (const other of others) other.path = 'responsive';
+  expect(sequences(first.take('groupOffer'))).toEqual([1]);
+  return members;
+}
+
 describe('an event that no member holds', () => {
   it('is offered with its attempts, pause, error and restrictions', () => {
     const member = lab.addWorker(RETRYING);
@@ -90,18 +102,6 @@ describe('an event that no member holds', () => {
     expect(offer.header.pauseMs).toBeGreaterThan(0);
     expect(offer.header.pauseMs).toBeLessThanOrEqual(275);
   });
-
-  function offerRefused(...profiles) {
-    const members = profiles.map(profile => lab.addWorker(profile));
-    const [first, ...others] = members;
-    for (const other of others) other.path = 'silent';
-    lab.emitToGroup({ owner: (lab.eventOwner = createOwner(false)) });
-    lab.answer(first, takeEvents(first), 'groupRefused');
-    close();
-    for (const other of others) other.path = 'responsive';
-    expect(sequences(first.take('groupOffer'))).toEqual([1]);
-    return members;
-  }
 
   it.each([
     ['goes on if its adopter is down and both allow attempts', RETRYING, RETRYING, [1]],

@@ -7,7 +7,7 @@ let lab;
 beforeEach(() => (lab = new GroupLab()));
 
 const emit = (key, more) => lab.emitToGroup({ key, ...more });
-const createOwner = () => ({ confirm: true, copies: new Set(), settle: vi.fn() });
+const createOwner = () => ({ confirm: true, copies: new Set(), settle: vi.fn<() => void>() });
 
 function finish(member, name = 'groupDone', body) {
   const events = takeEvents(member);
@@ -103,7 +103,7 @@ describe('cost', () => {
     const count = 1_000;
     times(2 * count, i => emit(`k${i >> 1}`));
     let reads = 0;
-    const [route] = lab.owner.routes.all();
+    const [route] = lab.owner.events.routes.all();
     for (const event of route.list()) {
       const { sequence } = event;
       Object.defineProperty(event, 'sequence', { get: () => (reads++, sequence) });
@@ -121,7 +121,7 @@ describe('cost', () => {
       emit('k', { owner });
       for (const copy of owner.copies) lab.owner.giveUp(copy, 'timeout');
     });
-    const [{ events }] = lab.owner.keys.keys.values();
+    const [{ events }] = lab.owner.events.keys.keys.values();
     expect(events.length).toBeLessThan(100);
   });
 });

@@ -100,15 +100,15 @@ describe('waiting events', () => {
   });
 });
 
-describe('a crash', () => {
-  function crash(member) {
-    const next = lab.addWorker(RETRYING);
-    member.become('down');
-    member.discardStream();
-    lab.pass(2_000);
-    return next;
-  }
+function crash(member) {
+  const next = lab.addWorker(RETRYING);
+  member.become('down');
+  member.discardStream();
+  lab.pass(2_000);
+  return next;
+}
 
+describe('a crash', () => {
   it('costs an attempt for running events and the oldest waiting one only', () => {
     const [running] = fill(4, RETRYING);
     busy.send('groupStarted', running.id);
