@@ -501,7 +501,8 @@ export class GwyhNode {
     const { meters } = this;
     const waiting = this.running?.messaging.events.listWaiting(this.clock.now()) ?? [];
     const deliveries = meters.deliveries.read(waiting);
-    return { patterns: meters.read(waiting), deliveries, takesAnyEvent: meters.catchAlls.size > 0, avoided };
+    const takesAnyEvent = meters.catchAlls.size > 0;
+    return { patterns: meters.read(waiting), ...(deliveries.length > 0 && { deliveries }), takesAnyEvent, avoided };
   }
 
   /**

@@ -104,7 +104,7 @@ export interface AvoidedMember {
 export interface NodeStatistics {
   /** Every handler, also an idle one, and every pattern that was sent. */
   readonly patterns: readonly PatternStatistics[];
-  /** Has an entry once its events have been seen waiting, or were given up. Absent before release 0.6.0. */
+  /** Has an entry once its events have been seen waiting, or were given up. Absent until there is one. */
   readonly deliveries?: readonly DeliveryStatistics[];
   /** Whether the node may handle events of any pattern, through `onBroadcast()` or a deserializer. */
   readonly takesAnyEvent: boolean;

@@ -22,6 +22,7 @@ import {
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
+import { DeliveryTable } from '../../../../lib/runtime/statistics/delivery-table.js';
 
 export const CHANNEL = zoneOfChannel('news');
 export const TOOL = { tags: { 'gwyh-visitor': 'watch' } };
@@ -248,7 +249,7 @@ export class Lab extends Clock {
     super();
     const log = line => void this.logs.push(line);
     const drain = () => void this.drains++;
-    const meters = { emitted: () => this.meter };
+    const meters = { emitted: () => this.meter, deliveries: new DeliveryTable() };
     this.settings = {
       zone: 'eu',
       maxMessageBytes: 2 ** 24,
