@@ -1,6 +1,6 @@
 // @module-tag release
 // Causes one fault at a time in a real cluster, and looks for it wherever an operator would. Needs promtool.
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -47,7 +47,7 @@ async function record(instances) {
   return [...samples].map(([series, values]) => ({ series, values: values.join(' ') }));
 }
 
-/** @param alerts each one that has fired, as its name and any pattern. */
+/** Throws promtool's report unless exactly these alerts have fired, each given as its name and any pattern. */
 function expectAlerts(series, alerts) {
   const fired = `max_over_time(ALERTS{alertstate="firing"}[${SCRAPES}m])`;
   const samples = alerts.map(([name, pattern]) => ({
@@ -62,8 +62,7 @@ function expectAlerts(series, alerts) {
   const file = join(inject('app'), 'alerts.test.json');
   const tests = [{ interval: '1m', input_series: series, promql_expr_test: [check] }];
   writeFileSync(file, JSON.stringify({ rule_files: [join(DIST, '../docs/operations/deployment/alerts.yaml')], tests }));
-  const { error, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
-  expect(error ?? stdout + stderr).toEqual(expect.stringContaining('SUCCESS'));
+  execFileSync('promtool', ['test', 'rules', file], { stdio: 'pipe' });
 }
 
 const AGEING = ['GwyhBacklogAgeing', 'invoice.due'];
