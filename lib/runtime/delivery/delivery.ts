@@ -13,6 +13,7 @@ import { GossipSender } from './gossip/gossip-sender.js';
 import { GroupEmitter } from './groups/group-emitter.js';
 import { GroupReceiver } from './groups/group-receiver.js';
 import { ANSWER_KINDS, GroupSender } from './groups/group-sender.js';
+import { KnownGroups } from './groups/known-groups.js';
 import { type LossListener, LostEvents } from './groups/lost-events.js';
 import { ServiceEmitter } from './groups/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
@@ -61,8 +62,9 @@ export class Delivery {
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.groupReceiver = new GroupReceiver(parts);
-    this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver);
-    this.groups = new GroupEmitter(parts, sender, this.groupSender, this.lost);
+    const known = new KnownGroups();
+    this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known);
+    this.groups = new GroupEmitter(parts, known, sender, this.groupSender, this.lost);
     this.serviceReceiver = new ServiceReceiver(parts, (from): number =>
       from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
     );

@@ -1,7 +1,6 @@
 import { GwyhOptionsError } from '../base/errors.js';
 import type { IncomingRequest, MemberIdentity, RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../messaging/group-messages.js';
-import { matchesPattern } from '../messaging/wildcards.js';
 import type { WaitingLine } from '../messaging/waiting-line.js';
 import { GROUP_NAMESPACE } from '../base/reserved-names.js';
 import type { AttemptRule, Backoff } from './handling.js';
@@ -31,8 +30,8 @@ export interface IncomingGroupEvent {
   end(failure?: HandlerFailure): void;
   /** Tells the owner that no handler has run, and none will. */
   drop(): void;
-  /** Has another member chosen for it. Requires that it has not begun. */
-  handBack(): void;
+  /** Has another member chosen for it, unless it has begun. @param mayStay whether it stays if there is known to be none. */
+  handBack(mayStay?: boolean): void;
 }
 
 /** Returns false to refuse the event. Must not throw. */
@@ -44,7 +43,6 @@ export class OwnGroups {
   onChange: (() => void) | undefined;
   onPlainChange: (() => void) | undefined;
   attempts: readonly AttemptRule[] = [];
-  private patterns: readonly GroupPattern[] = [];
   private readonly listeners = new Map<string, GroupListener>();
   /** One for each server with handlers outside groups. */
   private readonly plainListeners = new Map<GroupListener, LaneInterest>();
@@ -64,15 +62,6 @@ export class OwnGroups {
   get plain(): Patterns | undefined {
     const all = [...this.plainListeners.values()].map(({ patterns }) => patterns!);
     return all[0] && { names: all.flatMap(each => each.names), wildcards: all.flatMap(each => each.wildcards) };
-  }
-
-  /** The patterns through which this node's group takes an event. */
-  findPatterns({ group, pattern: name }: GroupMessage): string[] {
-    return this.patterns
-      .filter(
-        each => each.group === group && (each.wildcards ? matchesPattern(each.pattern, name) : each.pattern === name),
-      )
-      .map(({ pattern }) => pattern);
   }
 
   listenerOf({ group, pattern }: Pick<GroupMessage, 'group' | 'pattern'>): GroupListener | undefined {
@@ -99,11 +88,8 @@ export class OwnGroups {
     }
     const removers: (() => void)[] = [];
     const retried = new Set(patterns.filter(({ attempts }) => attempts > 1).map(({ group }) => group));
-    const joined = new Set(patterns);
-    this.patterns = [...this.patterns, ...patterns];
     const leave = (): void => {
       this.attempts = this.attempts.filter(([group]) => !retried.has(group));
-      this.patterns = this.patterns.filter(each => !joined.has(each));
       for (const remove of removers) remove();
       for (const { group } of patterns) this.listeners.delete(group);
       this.onChange?.();

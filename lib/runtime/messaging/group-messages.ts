@@ -48,9 +48,10 @@ export interface GroupHeader {
   readonly origin?: MemberIdentity | undefined;
   readonly zones?: readonly string[] | undefined;
   readonly service?: string | undefined;
-  /** In an offer: the rest of a pause, and what the earlier attempts have left. */
-  readonly pauseMs?: number | undefined;
+  /** Whether a lost member may have run it, although that did not count as an attempt. */
   readonly mayHaveRun?: boolean | undefined;
+  /** In an offer: the rest of a pause, and the last failure. */
+  readonly pauseMs?: number | undefined;
   readonly error?: HandlerError | undefined;
 }
 
@@ -100,7 +101,7 @@ export function decodeGroupMessage(body: Uint8Array, header?: GroupHeader): Grou
   const sequence = bytes.readUIntBE(0, NUMBER_BYTES);
   const mark = name.lastIndexOf(ATTEMPT_MARK, split);
   const attempt = mark < 0 ? 1 : Number(name.slice(mark + 1, split));
-  if (!Number.isInteger(attempt)) return undefined;
+  if (!Number.isInteger(attempt) || attempt < 1) return undefined;
   const group = name.slice(0, mark < 0 ? split : mark);
   return { sequence, group, attempt, pattern: name.slice(split + 1), payload: body.subarray(end), header };
 }
@@ -133,7 +134,16 @@ export function decodeFailure(body = NO_BYTES): HandlerFailure | undefined {
   return isError(failure) ? failure : undefined;
 }
 
-/** The body of `groupRegistered`, `groupWaiting` and `groupHandOver`. Rounds up. */
+/** The body of `groupHandOver`. @param heldId the open event that it includes. */
+export function encodeHandOver(offers: number, heldId: number | undefined): Uint8Array {
+  return Buffer.concat([encodeNumber(offers), heldId === undefined ? NO_BYTES : encodeNumber(heldId)]);
+}
+
+export function decodeHandOver(body = NO_BYTES): { offers: number | undefined; heldId: number | undefined } {
+  return { offers: decodeNumber(body), heldId: decodeNumber(body.subarray(NUMBER_BYTES)) };
+}
+
+/** The body of `groupRegistered` and `groupWaiting`. Rounds up. */
 export function encodeNumber(value: number): Uint8Array {
   const body = Buffer.allocUnsafe(NUMBER_BYTES);
   body.writeUIntBE(Math.ceil(value), 0, NUMBER_BYTES);
@@ -155,7 +165,8 @@ function isHeader(value: unknown): value is GroupHeader {
   const texts = Array.isArray(zones) ? [id, zone, service, ...(zones as unknown[])] : [undefined];
   return (
     texts.every(each => typeof each === 'string') &&
-    typeof pauseMs === 'number' &&
+    origin !== null &&
+    Number.isFinite(pauseMs) &&
     (error === undefined || isError(error))
   );
 }

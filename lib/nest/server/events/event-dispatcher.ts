@@ -24,8 +24,14 @@ import { describeHandlerError } from '../errors/handler-errors.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { GroupHandlers } from './group-handlers.js';
+import { KeyLocks } from './key-locks.js';
+import { KEY_HEADER, readKey } from '../../../runtime/messaging/event-key.js';
+import { withKey } from '../../codec/key-header.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
 import { internalsOf, listenAsService, type NodeInternals } from '../../../runtime/node-internals.js';
+
+/** Releases an event's key. Undefined for an event without one. */
+type Unlock = (() => void) | undefined;
 
 /** Limits on logging unhandled patterns, which come from other nodes: how many, and how many characters of each. */
 const MAX_LOGGED_PATTERNS = 100;
@@ -66,6 +72,7 @@ export class EventDispatcher implements EventRouteHost {
   /** Holds events until the first {@link start}: the node may start earlier, through `emit()` or `ready()`. */
   private readonly startupQueue: HandlerQueue;
   private readonly deserializerQueue: HandlerQueue;
+  private readonly locks: KeyLocks;
   private withdrawInterest: () => void;
   private ignoreEvents: (() => void) | undefined;
 
@@ -76,6 +83,7 @@ export class EventDispatcher implements EventRouteHost {
     const { logger, deserializer, maxHandlerBacklogBytes } = host;
     this.internals = internalsOf(node);
     this.backlog = new HandlerBacklog(node, maxHandlerBacklogBytes, logger);
+    this.locks = new KeyLocks(this.backlog);
     this.startupQueue = this.backlog.createQueue('the application to start', 0, MAX_STARTUP_WAIT_MS);
     this.deserializerQueue = this.backlog.createQueue('the deserializer', undefined);
     this.groups = new GroupHandlers(node, {
@@ -202,8 +210,18 @@ export class EventDispatcher implements EventRouteHost {
   }
 
   private receive(broadcast: BroadcastEvent): void {
-    if (this.startupQueue.isBusy) this.hold(this.startupQueue, broadcast);
-    else this.decode(broadcast, undefined);
+    if (this.startupQueue.isBusy) this.hold(this.startupQueue, broadcast, copy => this.lockKey(copy));
+    else this.lockKey(broadcast);
+  }
+
+  /** An event holds its key from here until it ends, so that no later one passes it in a handler's queue. */
+  private lockKey(broadcast: BroadcastEvent): void {
+    const key = readKey(broadcast.bytes, broadcast.start, broadcast.end);
+    if (key === undefined) return this.decode(broadcast, undefined, undefined);
+    const queue = this.locks.queueOf(key);
+    const proceed = (event: BroadcastEvent): void => this.decode(event, undefined, this.locks.lock(key));
+    if (queue === undefined) proceed(broadcast);
+    else this.hold(queue, broadcast, proceed);
   }
 
   /** Shares the queue of the pattern's broadcasts, so that `concurrency` holds for both together. */
@@ -211,31 +229,52 @@ export class EventDispatcher implements EventRouteHost {
     const routes = this.plainRouter.find(message.pattern);
     if (routes === undefined) return false;
     if (!event.isLogged) return this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks);
-    // Each of these queues may hold an earlier broadcast.
-    this.passForService([this.startupQueue, this.deserializerQueue, routes[0]!.queue], routes, event);
+    // It takes the same steps as a broadcast, since each queue may hold an earlier one.
+    const key = readKey(message.payload);
+    const { queue } = routes[0]!;
+    this.waitIn(this.startupQueue, event, undefined, () =>
+      this.waitIn(key === undefined ? undefined : this.locks.queueOf(key), event, undefined, () => {
+        const unlock = key === undefined ? undefined : this.locks.lock(key);
+        const start = (): void => this.groups.start(queue, routes, event, this.inHooks, unlock);
+        this.waitIn(this.deserializerQueue, event, unlock, () => this.waitIn(queue, event, unlock, start));
+      }),
+    );
     return true;
   };
 
-  /** Has an event for this node's service wait in each of the queues that is busy, and then starts its handlers. */
-  private passForService(queues: readonly HandlerQueue[], routes: EventRoute[], event: IncomingGroupEvent): void {
-    const index = queues.findIndex(queue => queue.isBusy);
-    if (index < 0) return this.groups.start(routes[0]!.queue, routes, event, this.inHooks);
-    const pass = (): void => this.passForService(queues.slice(index + 1), routes, event);
+  /** Calls `next` at once, unless the queue is busy. */
+  private waitIn(queue: HandlerQueue | undefined, event: IncomingGroupEvent, unlock: Unlock, next: () => void): void {
+    if (!queue?.isBusy) return next();
     const bytes = event.message.payload.length + event.message.pattern.length;
-    this.backlog.add(queues[index]!, { origin: event.from }, bytes, () => runInCleanContext(pass), event.drop);
+    const drop = (): void => {
+      event.drop();
+      unlock?.();
+    };
+    this.backlog.add(queue, { origin: event.from }, bytes, () => runInCleanContext(next), drop);
   }
 
   /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
-  private hold(queue: HandlerQueue, { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent): void {
+  private hold(
+    queue: HandlerQueue,
+    { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent,
+    next: (copy: BroadcastEvent) => void,
+    onDrop?: () => void,
+  ): void {
     const copy = new BroadcastEvent(origin, sequence, hops, receivedFrom, payload.slice(), 0, payload.length);
-    this.backlog.add(queue, copy, payload.length, () => {
-      this.decode(copy, queue);
+    const run = (): void => {
+      next(copy);
       copy.release();
-    });
+    };
+    this.backlog.add(queue, copy, payload.length, run, onDrop);
+  }
+
+  /** Separate from `decode`, where the closure would allocate a context for every event. */
+  private holdUndecoded(queue: HandlerQueue, broadcast: BroadcastEvent, unlock: Unlock): void {
+    this.hold(queue, broadcast, copy => this.decode(copy, queue, unlock), unlock);
   }
 
   /** @param admittedBy The queue that the event has waited in. */
-  private decode(broadcast: BroadcastEvent, admittedBy: HandlerQueue | undefined): void {
+  private decode(broadcast: BroadcastEvent, admittedBy: HandlerQueue | undefined, unlock: Unlock): void {
     const { deserializer } = this.host;
     const router = isRouted(broadcast.bytes, broadcast.start) ? this.plainRouter : this.router;
     let pattern: string;
@@ -246,16 +285,16 @@ export class EventDispatcher implements EventRouteHost {
       pattern = readPattern(broadcast.bytes, broadcast.start, broadcast.end);
       routes = router.find(pattern);
       // A deserializer may change the pattern, so it must see every event.
-      if (routes === undefined && deserializer === undefined) return this.skip(pattern);
+      if (routes === undefined && deserializer === undefined) return this.skip(pattern, unlock);
       const queue = deserializer === undefined ? routes![0]!.queue : this.deserializerQueue;
-      if (queue.isBusy && queue !== admittedBy) return this.hold(queue, broadcast);
+      if (queue.isBusy && queue !== admittedBy) return this.holdUndecoded(queue, broadcast, unlock);
       data = readData();
       metadata = readMetadata();
     } catch (error) {
-      return this.dropUndecodable(error, broadcast);
+      return this.dropUndecodable(error, broadcast, unlock);
     }
-    if (deserializer === undefined) return this.dispatch(pattern, routes!, data, metadata, broadcast);
-    this.deserialize(deserializer, router, { pattern, data, ...(metadata && { metadata }) }, broadcast);
+    if (deserializer === undefined) return this.dispatch(pattern, routes!, data, metadata, broadcast, unlock);
+    this.deserialize(deserializer, router, { pattern, data, ...(metadata && { metadata }) }, broadcast, unlock);
   }
 
   private deserialize(
@@ -263,15 +302,17 @@ export class EventDispatcher implements EventRouteHost {
     router: EventRouter,
     event: GossipEvent,
     meta: BroadcastEvent,
+    unlock: Unlock,
   ): void {
     const bytes = meta.end - meta.start;
     const dispatch = ({ pattern, data, metadata = event.metadata }: IncomingEvent & Pick<GossipEvent, 'metadata'>) => {
       const wanted = this.host.normalizePattern(pattern);
       const routes = router.find(wanted);
-      if (routes === undefined) return this.skip(wanted);
+      if (routes === undefined) return this.skip(wanted, unlock);
       const { queue } = routes[0]!;
-      const run = () => this.dispatch(wanted, routes, data, metadata, meta);
-      if (queue.isBusy) this.backlog.add(queue, meta, bytes, run);
+      const run = () =>
+        this.dispatch(wanted, routes, data, withKey(metadata, event.metadata?.[KEY_HEADER]), meta, unlock);
+      if (queue.isBusy) this.backlog.add(queue, meta, bytes, run, unlock);
       else run();
     };
     try {
@@ -282,13 +323,13 @@ export class EventDispatcher implements EventRouteHost {
       this.deserializerQueue.begin();
       void Promise.resolve(packet)
         .then(dispatch)
-        .catch(error => this.dropUndecodable(error, meta))
+        .catch(error => this.dropUndecodable(error, meta, unlock))
         .finally(() => {
           this.inFlight.end();
           this.deserializerQueue.end();
         });
     } catch (error) {
-      this.dropUndecodable(error, meta);
+      this.dropUndecodable(error, meta, unlock);
     }
   }
 
@@ -298,15 +339,22 @@ export class EventDispatcher implements EventRouteHost {
     data: unknown,
     metadata: EventMetadata | undefined,
     meta: BroadcastMeta,
+    unlock: Unlock,
   ): void {
     this.counters.eventsHandled++;
     const context = new GwyhContext(pattern, meta, metadata ?? NO_METADATA);
-    if (routes.length === 1 && !this.host.hasHooks()) routes[0]!.run(data, context);
-    else this.runAll(pattern, routes, data, context);
+    if (routes.length === 1 && !this.host.hasHooks() && unlock === undefined) routes[0]!.run(data, context);
+    else this.runAll(pattern, routes, data, context, unlock);
   }
 
   /** The event occupies one slot of its queue until all handlers and hooks have finished. */
-  private runAll(pattern: string, routes: readonly EventRoute[], data: unknown, context: GwyhContext): void {
+  private runAll(
+    pattern: string,
+    routes: readonly EventRoute[],
+    data: unknown,
+    context: GwyhContext,
+    unlock: Unlock,
+  ): void {
     const { queue } = routes[0]!;
     queue.begin();
     this.inHooks.begin();
@@ -318,10 +366,12 @@ export class EventDispatcher implements EventRouteHost {
       .then(() => {
         this.inHooks.end();
         queue.end();
+        unlock?.();
       });
   }
 
-  private skip(pattern: string): void {
+  private skip(pattern: string, unlock: Unlock): void {
+    unlock?.();
     // The broadcast of an event that only queue groups handle.
     if (this.router.find(pattern) !== undefined) return;
     this.counters.eventsWithoutHandler++;
@@ -333,7 +383,8 @@ export class EventDispatcher implements EventRouteHost {
     this.host.logger.debug?.(`No handler for ${quoted} on this node: events with this pattern are ignored`);
   }
 
-  private dropUndecodable(error: unknown, meta: BroadcastMeta): void {
+  private dropUndecodable(error: unknown, meta: BroadcastMeta, unlock?: () => void): void {
+    unlock?.();
     this.counters.eventsUndecodable++;
     this.node.reportMissed({ reason: 'undecodable', origin: meta.origin, count: 1 });
     const reason = isError(error) ? error.message : String(error);

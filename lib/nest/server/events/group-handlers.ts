@@ -7,6 +7,9 @@ import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import type { HandlerQueue } from './handler-queue.js';
+import { KeyLocks } from './key-locks.js';
+import { KEY_HEADER, readKey } from '../../../runtime/messaging/event-key.js';
+import { withKey } from '../../codec/key-header.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
@@ -33,6 +36,8 @@ export class GroupHandlers {
   private readonly patterns = new Map<string, GroupPattern>();
   /** By the first route of the pattern. */
   private readonly queues = new Map<EventRoute, HandlerQueue>();
+  /** An owner sends one event of a key at a time. These keep the events of several owners apart. */
+  private readonly locks: KeyLocks;
   private leave: (() => void) | undefined;
   private draining: Promise<void> | undefined;
   private isHandingBack = false;
@@ -43,6 +48,7 @@ export class GroupHandlers {
     private readonly host: GroupEventHost,
   ) {
     this.backlog = new HandlerBacklog(node, host.maxHandlerBacklogBytes, host.logger, true);
+    this.locks = new KeyLocks(this.backlog, Infinity);
   }
 
   get isServing(): boolean {
@@ -98,12 +104,19 @@ export class GroupHandlers {
     backlog: HandlerBacklog,
     running: InFlight,
   ): boolean {
-    if (!queue.isBusy) {
-      this.start(queue, routes, event, running);
+    const key = readKey(message.payload);
+    const lock = key && `${message.group}\0${key}`;
+    const bytes = message.payload.length + message.pattern.length;
+    const waitIn = (line: HandlerQueue, next: () => boolean): boolean =>
+      backlog.offer(line, event, bytes, () => runInCleanContext(next) || event.handBack());
+    const start = (): boolean => {
+      const line = lock === undefined ? undefined : this.locks.queueOf(lock);
+      if (line !== undefined) return waitIn(line, enter);
+      this.start(queue, routes, event, running, lock === undefined ? undefined : this.locks.lock(lock));
       return true;
-    }
-    const start = (): void => this.start(queue, routes, event, running);
-    return backlog.offer(queue, event, message.payload.length + message.pattern.length, () => runInCleanContext(start));
+    };
+    const enter = (): boolean => (queue.isBusy ? waitIn(queue, start) : start());
+    return enter();
   }
 
   private async finish(timeoutMs: number): Promise<void> {
@@ -118,12 +131,12 @@ export class GroupHandlers {
     // The second half is left to the handlers that have started.
     if (!(await running.settled(timeoutMs / 2))) {
       this.isHandingBack = true;
-      backlog.handBack();
+      backlog.handBack(true);
       await running.settled(timeoutMs / 2);
     }
     this.isDrained = true;
     const unfinished = running.size - Number(isArriving);
-    backlog.handBack();
+    backlog.handBack(false);
     backlog.clear();
     if (unfinished === 0) return;
     this.host.logger.warn(
@@ -152,14 +165,21 @@ export class GroupHandlers {
   }
 
   /** Requires a clean async context, such as the one in which the node calls its listener. */
-  start(queue: HandlerQueue, routes: EventRoute[], event: IncomingGroupEvent, running: InFlight): void {
-    if (!event.begin()) return;
+  start(
+    queue: HandlerQueue,
+    routes: EventRoute[],
+    event: IncomingGroupEvent,
+    running: InFlight,
+    onEnd?: () => void,
+  ): void {
+    if (!event.begin()) return onEnd?.();
     queue.begin();
     running.begin();
     void this.run(routes, event.message, event).then(outcome => {
       if (outcome === 'dropped') event.drop();
       else event.end(outcome === 'failed' ? { name: 'Error', message: 'A handler has failed.' } : undefined);
       queue.end();
+      onEnd?.();
       running.end();
     });
   }
@@ -182,7 +202,11 @@ export class GroupHandlers {
       const packet = host.deserializer === undefined ? sent : host.deserializer.deserialize(sent, { channel: pattern });
       const event: GossipEvent = isPromise(packet) ? await packet : packet;
       data = event.data;
-      context = new GwyhContext(pattern, meta, event.metadata ?? sent.metadata ?? {});
+      context = new GwyhContext(
+        pattern,
+        meta,
+        withKey(event.metadata ?? sent.metadata, sent.metadata?.[KEY_HEADER]) ?? {},
+      );
     } catch (error) {
       host.dropUndecodable(error, meta);
       return 'dropped';

@@ -23,6 +23,7 @@ export class HandlerBacklog {
   private readonly shares: BacklogShares;
   private readonly overflow: ThrottledWarning;
   private readonly overdue: ThrottledWarning;
+  private isClearing = false;
   private cancelCheck: (() => void) | undefined;
   /** Arrival time of the event being started, which it keeps if it moves on to another queue. */
   private startingSince: number | undefined;
@@ -43,6 +44,17 @@ export class HandlerBacklog {
   createQueue(name: string, concurrency: number | undefined, maxWaitMs?: number): HandlerQueue {
     const queue: HandlerQueue = new HandlerQueue(name, event => this.start(queue, event), concurrency, maxWaitMs);
     this.queues.add(queue);
+    return queue;
+  }
+
+  /** For the events of one key. It is no part of the utilization, since it says nothing about other keys. */
+  createKeyQueue(maxWaitMs: number | undefined): HandlerQueue {
+    const queue: HandlerQueue = new HandlerQueue(
+      'an earlier event of their key',
+      event => this.start(queue, event),
+      1,
+      maxWaitMs,
+    );
     return queue;
   }
 
@@ -77,20 +89,24 @@ export class HandlerBacklog {
     const event: WaitingEvent = { origin: group.from, bytes, since: now, run, group };
     this.push(queue, event, now);
     group.wait(queue.line, () => {
+      // It may have moved on to another queue.
+      if (event.run === undefined) return;
       this.release(queue, event);
       queue.remove(event);
     });
     return true;
   }
 
-  /** Returns the waiting events of queue groups to their owners. */
-  handBack(): void {
-    for (const queue of this.active) for (const { group } of queue.list()) group?.handBack();
+  /** Returns the waiting events of queue groups to their owners. See `IncomingGroupEvent.handBack()`. */
+  handBack(mayStay: boolean): void {
+    for (const queue of this.active) for (const { group } of queue.list()) group?.handBack(mayStay);
   }
 
   /** Drops all waiting events and logs the final counts. */
   clear(): void {
+    this.isClearing = true;
     for (const queue of this.active) while (queue.length > 0) this.drop(queue);
+    this.isClearing = false;
     this.active.clear();
     this.shares.clear();
     this.cancelCheck?.();
@@ -114,9 +130,13 @@ export class HandlerBacklog {
   }
 
   private start(queue: HandlerQueue, event: WaitingEvent): void {
+    // Dropping an event frees its key for the next one.
+    if (this.isClearing) return this.drop(queue, event);
     this.release(queue, event);
     this.startingSince = event.since;
-    event.run!();
+    const { run } = event;
+    event.run = undefined;
+    run!();
     this.startingSince = undefined;
   }
 
@@ -145,8 +165,7 @@ export class HandlerBacklog {
     );
   }
 
-  private drop(queue: HandlerQueue): void {
-    const event = queue.shift();
+  private drop(queue: HandlerQueue, event = queue.shift()): void {
     this.release(queue, event);
     this.dropped++;
     event.onDrop?.();

@@ -25,7 +25,7 @@ export interface WaitingEvent {
   readonly bytes: number;
   /** Arrival time on the node's clock, ms. */
   readonly since: number;
-  /** Undefined once the event was removed from the middle of its queue. */
+  /** Undefined once the event has left its queue. */
   run: (() => void) | undefined;
   readonly onDrop?: (() => void) | undefined;
   /** Set for an event of a queue group. */

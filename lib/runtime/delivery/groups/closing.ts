@@ -24,6 +24,8 @@ export class Closing implements HandOverHost {
   readonly handOvers: HandOvers;
   /** The attempts whose members were asked to keep them. */
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
+  /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
+  private readonly adopters = new Map<string, NodeId>();
   private readonly timer = new Timer(now => this.review(now));
 
   constructor(
@@ -75,8 +77,8 @@ export class Closing implements HandOverHost {
   /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
   offer(event: OutgoingEvent, now: number): boolean {
     if (event.owner?.confirm || event.route.query.member !== undefined) return false;
-    const member = this.handOvers.findAdopter(event, now);
-    if (member === undefined) return false;
+    const member = this.adopters.get(event.orderId!) ?? this.handOvers.findAdopter(event, now);
+    if (member === undefined || !this.handOvers.canAdopt(member, now)) return false;
     const followers = this.events.keys.followersOf(event);
     if (followers.some(({ owner }) => owner?.confirm)) return false;
     if (event.attempt === undefined) {
@@ -87,6 +89,13 @@ export class Closing implements HandOverHost {
     return true;
   }
 
+  /** Passes an event on, or has it wait, if a member has taken its key over. Returns whether one has. */
+  followKey(event: OutgoingEvent, now: number): boolean {
+    if (!this.adopters.has(event.orderId!)) return false;
+    if (!this.offer(event, now)) this.events.pauses.add(event, now + REVIEW_MS);
+    return true;
+  }
+
   /** Takes back the hand-overs that the member cannot have got. */
   withdrawFrom(member: NodeId): void {
     for (const handOver of this.to(member)) this.handOvers.withdraw(handOver);
@@ -94,20 +103,16 @@ export class Closing implements HandOverHost {
 
   /** Events that are safe to repeat go to another member, although this one may have adopted them. */
   memberDown(member: NodeId): void {
-    for (const handOver of this.to(member)) {
-      if (handOver.events.some(event => this.sender.countAttempts(event, member) === 1)) continue;
-      this.handOvers.end(handOver);
-      for (const event of handOver.events) event.mayHaveRun = true;
-      this.declined(handOver);
-    }
+    for (const handOver of this.to(member)) if (this.isRepeatable(handOver)) this.repeat(handOver);
   }
 
   /** The stream to the member was discarded. */
   abandoned(member: NodeId): void {
     for (const handOver of this.to(member)) {
       this.handOvers.end(handOver);
-      if (isWritten(handOver)) this.lose(handOver, 'memberLost');
-      else this.declined(handOver);
+      if (!isWritten(handOver)) this.declined(handOver);
+      else if (this.isRepeatable(handOver)) this.repeat(handOver);
+      else this.lose(handOver, 'memberLost');
     }
   }
 
@@ -126,9 +131,11 @@ export class Closing implements HandOverHost {
     return this.sender.takeId();
   }
 
-  handedOver({ events }: HandOver): void {
+  handedOver(handOver: HandOver): void {
+    const { orderId } = handOver.events[0];
+    if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
     // The followers go first, or each would be let into the queue.
-    for (const event of events.toReversed()) {
+    for (const event of unfinished(handOver).toReversed()) {
       if (event.attempt !== undefined) this.sender.end(event.attempt, 'withdrawn');
       this.events.succeed(event);
     }
@@ -148,13 +155,28 @@ export class Closing implements HandOverHost {
     return this.parts.reachability.pathOf(member) !== 'responsive' && now - sentAt >= KEEP_ALIVE_MS;
   }
 
+  private isRepeatable({ events, member }: HandOver): boolean {
+    return events.every(event => this.sender.countAttempts(event, member) > 1);
+  }
+
+  /** An event that is at the member goes on like any attempt there. */
+  private repeat(handOver: HandOver): void {
+    this.handOvers.end(handOver);
+    for (const event of unfinished(handOver)) if (event.attempt === undefined) this.events.markRepeated(event);
+    this.declined(handOver);
+  }
+
   /** The member may have adopted the events. */
-  private lose({ events, member }: HandOver, reason: 'memberLost' | 'closed'): void {
-    for (const event of events) {
+  private lose(handOver: HandOver, reason: 'memberLost' | 'closed'): void {
+    for (const event of unfinished(handOver)) {
       event.mayHaveRun = true;
       if (event.attempt !== undefined) this.sender.end(event.attempt, 'unanswered');
       else this.events.detach(event);
-      this.events.lose(event, reason, member);
+      this.events.lose(event, reason, handOver.member);
     }
   }
+}
+
+function unfinished({ events }: HandOver): OutgoingEvent[] {
+  return events.filter(({ state }) => state !== 'ended');
 }

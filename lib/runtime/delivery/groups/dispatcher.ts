@@ -71,7 +71,7 @@ export class Dispatcher {
   }
 
   remove(event: OutgoingEvent): void {
-    event.route.remove(event);
+    event.route.queue.remove(event);
     this.forgetIfEmpty(event.route);
   }
 
@@ -101,17 +101,17 @@ export class Dispatcher {
     const backlog =
       this.backlogs.get(order) ?? put(this.backlogs, order, { routes: new Set(), isHeld: false, isDue: false });
     event.state = 'queued';
-    route.enqueue(event);
+    route.queue.push(event);
     backlog.routes.add(route);
     this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
     return backlog;
   }
 
   private dequeue(route: Route): OutgoingEvent {
-    const event = route.shift();
+    const event = route.peek()!;
+    this.remove(event);
     // No longer `queued`. Its next state follows at once.
     event.state = 'sent';
-    this.forgetIfEmpty(route);
     return event;
   }
 

@@ -8,7 +8,7 @@ import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
 import { countIn } from '../log/discarded-events.js';
 import type { Topic } from '../log/topic.js';
 import type { GroupSender } from './group-sender.js';
-import { FORGET_MS, type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
+import { FORGET_MS, type Gap, groupsOf, type KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import type { DirectSender } from '../direct/direct-sender.js';
@@ -54,7 +54,6 @@ interface AskedMember {
  * See docs/internals/protocol/queue-groups.md.
  */
 export class GroupEmitter {
-  readonly known = new KnownGroups();
   /** The members that were told of the vacant groups, and of how many. */
   private readonly told = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
@@ -69,6 +68,7 @@ export class GroupEmitter {
 
   constructor(
     private readonly parts: MessagingParts,
+    readonly known: KnownGroups,
     private readonly direct: DirectSender,
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,

@@ -4,7 +4,7 @@ import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import {
   ANSWER_LANE,
   decodeGroupMessage,
-  decodeNumber,
+  decodeHandOver,
   decodeWithHeader,
   encodeNumber,
   type GroupMessage,
@@ -33,6 +33,7 @@ export interface Adopter {
   /** Takes an event that this node holds as a member. Returns the id of its attempt. */
   adoptHeld(message: GroupMessage): number;
   hasRoomFor(messages: readonly GroupMessage[]): boolean;
+  hasOtherMember(message: GroupMessage): boolean;
   /** Takes an event that no member holds. */
   adoptOffered(message: GroupMessage): void;
 }
@@ -94,6 +95,8 @@ export class GroupReceiver implements HeldEventHost {
     const owner = this.owners.get(id);
     if (owner === undefined) return;
     owner.isGone = true;
+    // If it is alive, it does not register again.
+    if (owner.handsOver && this.parts.engine.member(id)?.state !== 'left') this.adoptedFrom(id);
     for (const offerId of owner.offers.keys()) this.takeOffers(owner, offerId);
     // If an owner of an earlier release returned, it would report the adopted events as lost.
     if (owner.handsOver || this.parts.engine.member(id)?.state === 'left') {
@@ -129,10 +132,17 @@ export class GroupReceiver implements HeldEventHost {
     this.forget(event);
   }
 
+  hasElsewhere({ owner, message }: HeldEvent): boolean {
+    return this.isAnswering(owner) || this.adopter.hasOtherMember(this.withOrigin(message, owner));
+  }
+
   secureOwner(event: HeldEvent): void {
-    const { owner } = event;
-    const isUp = this.parts.engine.member(owner.identity.id)?.state === 'up' && !owner.isGone;
-    if (!isUp) this.adoptUnasked(event);
+    if (!this.isAnswering(event.owner)) this.adoptUnasked(event);
+  }
+
+  /** False for this node itself. */
+  private isAnswering({ identity, isGone }: Owner): boolean {
+    return this.parts.engine.member(identity.id)?.state === 'up' && !isGone;
   }
 
   private receive({ from, kind, id, body }: UnicastEvent): void {
@@ -149,7 +159,7 @@ export class GroupReceiver implements HeldEventHost {
       case Kind.groupOffer:
         return this.addOffer(owner, id, this.decode(kind, body));
       case Kind.groupHandOver:
-        return this.completeHandOver(owner, id, decodeNumber(body));
+        return this.completeHandOver(owner, id, body);
     }
     const event = owner.events.get(id);
     if (event === undefined) return this.answerUnknown(owner, kind, id);
@@ -198,7 +208,7 @@ export class GroupReceiver implements HeldEventHost {
   private answerUnknown(owner: Owner, kind: number, id: number): void {
     // The event's outcome is on its way to the owner.
     if (kind === Kind.groupRecall) return;
-    const isAdopted = owner.handsOver && this.formerOwners.get(owner.identity.id)?.has(id);
+    const isAdopted = owner.handsOver && this.formerOwners.get(owner.identity.id)?.delete(id);
     this.answer(owner, isAdopted ? Kind.groupAdopted : Kind.groupUnknown, id);
   }
 
@@ -220,25 +230,24 @@ export class GroupReceiver implements HeldEventHost {
 
   /** After one event that does not fit, the hand-over is declined. */
   private addOffer(owner: Owner, id: number, message: GroupMessage | undefined): void {
-    const offers = owner.offers.get(id) ?? put(owner.offers, id, []);
-    const fits = message !== undefined && this.offeredBytes + message.payload.length <= this.parts.messenger.maxBytes;
-    this.offeredBytes += fits ? message.payload.length : 0;
-    offers.push(fits ? message : undefined);
+    if (message === undefined || this.offeredBytes + message.payload.length > this.parts.messenger.maxBytes) return;
+    this.offeredBytes += message.payload.length;
+    (owner.offers.get(id) ?? put(owner.offers, id, [])).push(message);
   }
 
-  private takeOffers(owner: Owner, id: number): (GroupMessage | undefined)[] {
+  private takeOffers(owner: Owner, id: number): GroupMessage[] {
     const offers = owner.offers.get(id) ?? [];
     owner.offers.delete(id);
-    for (const message of offers) this.offeredBytes -= message?.payload.length ?? 0;
+    for (const message of offers) this.offeredBytes -= message.payload.length;
     return offers;
   }
 
-  /** Adopts the event with the id `heldId`, if there is one, and the offered ones. All or none. */
-  private completeHandOver(owner: Owner, id: number, heldId: number | undefined): void {
-    const offers = this.takeOffers(owner, id);
-    const offered = offers.filter(message => message !== undefined);
+  /** Adopts the open event that it names, if any, and the offered ones. All or none. */
+  private completeHandOver(owner: Owner, id: number, body: Uint8Array | undefined): void {
+    const { offers, heldId } = decodeHandOver(body);
+    const offered = this.takeOffers(owner, id);
     const held = heldId === undefined ? undefined : owner.events.get(heldId);
-    const isComplete = offered.length === offers.length && (heldId === undefined || held !== undefined);
+    const isComplete = offered.length === offers && (heldId === undefined || held !== undefined);
     // A closed node can only see a running event to its end.
     const isAble = this.isClosed ? offered.length === 0 && held?.hasStarted : this.adopter.hasRoomFor(offered);
     if (!isComplete || !isAble) {
@@ -257,13 +266,14 @@ export class GroupReceiver implements HeldEventHost {
 
   private adoptUnasked(event: HeldEvent): void {
     if (!this.isAdoptable(event)) return;
-    const { formerOwners } = this;
     const { identity, handsOver } = event.owner;
-    if (handsOver) {
-      const ids = formerOwners.get(identity.id) ?? put(formerOwners, identity.id, new Set(), MAX_FORMER_OWNERS);
-      ids.add(event.id);
-    }
+    if (handsOver && this.parts.engine.member(identity.id)?.state !== 'left')
+      this.adoptedFrom(identity.id).add(event.id);
     this.adopt(event);
+  }
+
+  private adoptedFrom(id: NodeId): Set<number> {
+    return this.formerOwners.get(id) ?? put(this.formerOwners, id, new Set(), MAX_FORMER_OWNERS);
   }
 
   private adopt(event: HeldEvent): void {

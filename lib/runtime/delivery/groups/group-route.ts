@@ -7,6 +7,7 @@ import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Destination } from './known-groups.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { STUCK_MS } from '../pacing/pacer.js';
+import { SequenceHeap } from './sequence-heap.js';
 
 /** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
 const WINDOW_EVENTS = 1_024;
@@ -44,11 +45,9 @@ export class GroupRoute<Event extends RoutedEvent> extends Consumer implements A
   hasLimits = false;
   /** The member that has last got or finished an event, and so would probably get the next. */
   member: NodeId | undefined;
+  /** The events that have no member. */
+  readonly queue = new SequenceHeap<Event>();
   private awaited = '';
-  /** The events that have no member, from index `head` on. */
-  private queue: Event[] = [];
-  private head = 0;
-  private isSorted = true;
   private readonly loads = new Map<NodeId, Load>();
 
   constructor(
@@ -65,7 +64,7 @@ export class GroupRoute<Event extends RoutedEvent> extends Consumer implements A
 
   /** The number of events that have no member. */
   get queued(): number {
-    return this.queue.length - this.head;
+    return this.queue.size;
   }
 
   /** The members that have as many events as they take. */
@@ -74,36 +73,9 @@ export class GroupRoute<Event extends RoutedEvent> extends Consumer implements A
     return [...this.loads].filter(([, { events, limit }]) => events >= limit).map(([id]) => id);
   }
 
-  /** The queued events, in no particular order. */
-  list(): Event[] {
-    return this.queue.slice(this.head);
-  }
-
-  enqueue(event: Event): void {
-    if (this.queued > 0 && event.sequence < this.queue.at(-1)!.sequence) this.isSorted = false;
-    this.queue.push(event);
-  }
-
   /** The queued event that was emitted first. */
   peek(): Event | undefined {
-    if (!this.isSorted) {
-      this.compact();
-      this.queue.sort((a, b) => a.sequence - b.sequence);
-      this.isSorted = true;
-    }
-    return this.queue[this.head];
-  }
-
-  shift(): Event {
-    const event = this.peek()!;
-    this.head++;
-    if (this.head >= this.queued) this.compact();
-    return event;
-  }
-
-  remove(event: Event): void {
-    if (event === this.peek()) this.shift();
-    else this.queue.splice(this.queue.indexOf(event, this.head), 1);
+    return this.queue.peek();
   }
 
   sent(event: Event, to: NodeId): void {
@@ -170,10 +142,5 @@ export class GroupRoute<Event extends RoutedEvent> extends Consumer implements A
   override isBlockedBy(callers: number): boolean {
     const running = this.receiver.countRunning(this.group);
     return running > 0 && callers >= running;
-  }
-
-  private compact(): void {
-    this.queue = this.queue.slice(this.head);
-    this.head = 0;
   }
 }

@@ -18,7 +18,7 @@ import { afterBoth, type Pacer } from '../pacing/pacer.js';
 import { Closing } from './closing.js';
 import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from './group-receiver.js';
-import type { Destination } from './known-groups.js';
+import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { GroupEvent, OutgoingEvent, Route } from './outgoing-event.js';
 import { type GroupBacklog, OwnedEvents } from './owned-events.js';
@@ -65,10 +65,11 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     private readonly pacer: Pacer,
     lost: LostEvents,
     receiver: GroupReceiver,
+    known: KnownGroups,
   ) {
     super(parts);
     this.registrations = new Registrations(parts);
-    this.events = new OwnedEvents(parts, lost, receiver, this);
+    this.events = new OwnedEvents(parts, lost, receiver, known, this);
     this.rebalancer = new Rebalancer(parts, this.registrations);
     this.closing = new Closing(parts, this.events, this, this.rebalancer);
     receiver.adopter = this;
@@ -267,13 +268,15 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     return this.events.hasRoomFor(messages);
   }
 
+  hasOtherMember(message: GroupMessage): boolean {
+    return this.events.hasOtherMember(message);
+  }
+
   adoptOffered(message: GroupMessage): void {
     const now = this.parts.scheduler.now();
-    const { pauseMs = 0, mayHaveRun = false, error, ...header } = message.header!;
+    const { pauseMs = 0, error, ...header } = message.header!;
     const event = this.events.adopt({ ...message, header }, now);
-    event.mayHaveRun ||= mayHaveRun;
     event.error = error;
-    if (event.mayHaveRun) this.events.markRepeated(event);
     if (!this.events.keys.add(event)) return;
     if (pauseMs > 0) this.events.pauses.add(event, now + pauseMs);
     else this.events.dispatcher.requeue(event);
@@ -283,6 +286,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
 
   dispatch(event: OutgoingEvent, target: Target, now: number): void {
     if (!this.isClosing) return void this.begin(event, target, now);
+    if (this.closing.followKey(event, now)) return;
     // If the event ran first, the hand-over of its followers would come too late.
     if (this.events.keys.hasFollowers(event) && this.closing.offer(event, now)) return;
     this.closing.release(this.begin(event, target, now), now);

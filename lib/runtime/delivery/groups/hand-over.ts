@@ -1,7 +1,7 @@
 import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
-import { encodeGroupMessage, encodeNumber, EVENT_LANE } from '../../messaging/group-messages.js';
-import { Kind, NO_BYTES } from '../../messaging/messages.js';
+import { encodeGroupMessage, encodeHandOver, EVENT_LANE } from '../../messaging/group-messages.js';
+import { Kind } from '../../messaging/messages.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 
 /** A member that has declined events gets no others for this long, ms. */
@@ -71,8 +71,9 @@ export class HandOvers {
     const { messenger } = this.parts;
     const [first] = events;
     const id = this.host.takeId();
-    for (const event of events) if (event.attempt === undefined) this.offer(event, member, id, now);
-    const body = first.attempt === undefined ? NO_BYTES : encodeNumber(first.attempt.id);
+    const offered = events.filter(({ attempt }) => attempt === undefined);
+    for (const event of offered) this.offer(event, member, id, now);
+    const body = encodeHandOver(offered.length, first.attempt?.id);
     const queued = messenger.send(member, Kind.groupHandOver, id, body, EVENT_LANE);
     const handOver = { id, member, events, sentAt: now, queued };
     this.byId.set(id, handOver);
@@ -108,9 +109,9 @@ export class HandOvers {
   }
 
   private offer(event: OutgoingEvent, member: NodeId, id: number, now: number): void {
-    const { state, since, mayHaveRun, error, route } = event;
+    const { state, since, error, route } = event;
     const pauseMs = state === 'offered' ? Math.max(0, Math.ceil(since - now)) : 0;
-    const body = encodeGroupMessage({ ...event.message, header: { ...event.header, pauseMs, mayHaveRun, error } });
+    const body = encodeGroupMessage({ ...event.message, header: { ...event.header, pauseMs, error } });
     this.parts.messenger.send(member, Kind.groupOffer, id, body, EVENT_LANE, route.destination.zones !== undefined);
   }
 }

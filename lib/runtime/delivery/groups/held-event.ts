@@ -9,8 +9,8 @@ export interface Owner {
   readonly identity: MemberIdentity;
   /** Its open events, by the ids of their attempts. */
   readonly events: Map<number, HeldEvent>;
-  /** The events of its hand-overs that are not complete yet, by their ids. Undefined for a refused one. */
-  readonly offers: Map<number, (GroupMessage | undefined)[]>;
+  /** The events of its hand-overs that are not complete yet, by their ids. */
+  readonly offers: Map<number, GroupMessage[]>;
   /** Whether it tells how its events are restricted, and understands that they were adopted. Since release 0.6.0. */
   handsOver: boolean;
   /** When the last answer was queued, on the engine's clock. */
@@ -25,6 +25,8 @@ export interface HeldEventHost {
   started(event: HeldEvent, hasWaited: boolean): void;
   /** @param kind the answer for its owner, if there is one. */
   ended(event: HeldEvent, hasRun: boolean, kind: number | undefined, body: Uint8Array): void;
+  /** Whether it may find another member. */
+  hasElsewhere(event: HeldEvent): boolean;
   /** Makes sure that it has an owner which can choose another member. */
   secureOwner(event: HeldEvent): void;
 }
@@ -81,8 +83,8 @@ export class HeldEvent implements IncomingGroupEvent {
     this.close(Kind.groupDropped);
   }
 
-  handBack(): void {
-    if (this.hasStarted) return;
+  handBack(mayStay = false): void {
+    if (this.hasStarted || (mayStay && !this.host.hasElsewhere(this))) return;
     this.host.secureOwner(this);
     this.takeBack(Kind.groupRefused);
   }

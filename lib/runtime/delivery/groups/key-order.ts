@@ -4,6 +4,8 @@ import type { OutgoingEvent } from './outgoing-event.js';
 interface Followers {
   events: OutgoingEvent[];
   head: number;
+  /** Those of them that were given up while they waited. */
+  ended: number;
 }
 
 /** Lets one event of each emitter, group and key proceed at a time. Holds nothing for a key without unfinished events. */
@@ -31,24 +33,29 @@ export class KeyOrder {
     const id = idOf(event);
     if (this.keys.has(id)) return false;
     event.orderId = id;
-    this.keys.set(id, { events: [], head: 0 });
+    this.keys.set(id, { events: [], head: 0, ended: 0 });
     return true;
   }
 
-  /** Call before the event ends. Returns the event that may proceed in its place, if any. */
+  /** Marks the event as `ended`. Returns the event that may proceed in its place, if any. */
   remove(event: OutgoingEvent): OutgoingEvent | undefined {
-    const id = event.orderId;
+    const { orderId: id, state } = event;
+    event.state = 'ended';
     if (id === undefined) return undefined;
-    // It keeps its place in the list, and is skipped in its turn.
-    if (event.state === 'blocked') return void event.route.blocked--;
     const followers = this.keys.get(id)!;
+    if (state === 'blocked') {
+      event.route.blocked--;
+      followers.ended++;
+      compactIfSparse(followers);
+      return undefined;
+    }
     const next = takeNext(followers);
     if (next === undefined) return void this.keys.delete(id);
     next.route.blocked--;
     return next;
   }
 
-  /** Requires an event that is not `blocked`. May be true for followers that have ended. */
+  /** Requires an event that is not `blocked`. */
   hasFollowers({ orderId }: OutgoingEvent): boolean {
     return orderId !== undefined && this.keys.get(orderId)!.events.length > 0;
   }
@@ -73,12 +80,20 @@ function blockedIn({ events, head }: Followers): OutgoingEvent[] {
 
 function takeNext(followers: Followers): OutgoingEvent | undefined {
   const { events } = followers;
-  while (events[followers.head]?.state === 'ended') followers.head++;
+  while (events[followers.head]?.state === 'ended') {
+    followers.head++;
+    followers.ended--;
+  }
   const next = events[followers.head];
   followers.head++;
-  if (2 * followers.head >= events.length) {
-    followers.events = events.slice(followers.head);
-    followers.head = 0;
-  }
+  compactIfSparse(followers);
   return next;
+}
+
+/** So each removal takes constant time on average, and ended events are not kept in memory. */
+function compactIfSparse(followers: Followers): void {
+  if (2 * (followers.head + followers.ended) < followers.events.length) return;
+  followers.events = blockedIn(followers);
+  followers.head = 0;
+  followers.ended = 0;
 }

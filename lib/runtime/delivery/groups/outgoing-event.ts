@@ -54,7 +54,7 @@ export class OutgoingEvent {
   state: EventState = 'queued';
   readonly sequence: number;
   readonly pattern: string;
-  readonly header: GroupHeader | undefined;
+  header: GroupHeader | undefined;
   /** The events of one emitter with the same key run one at a time, in order, in each group. */
   readonly key: string | undefined;
   body: Uint8Array;
@@ -89,7 +89,7 @@ export class OutgoingEvent {
     this.body = encodeGroupMessage(message);
     this.since = admittedAt;
     this.runs = message.attempt - 1;
-    this.mayHaveRun = this.runs > 0;
+    this.mayHaveRun = this.runs > 0 || message.header?.mayHaveRun === true;
   }
 
   get bytes(): number {

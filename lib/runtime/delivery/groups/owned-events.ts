@@ -5,7 +5,7 @@ import { MemoryBudget } from '../../messaging/memory-budget.js';
 import type { GwyhUndeliveredReason } from './delivery-error.js';
 import { Dispatcher, type DispatcherHost } from './dispatcher.js';
 import { KeyOrder } from './key-order.js';
-import type { Destination } from './known-groups.js';
+import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type Route } from './outgoing-event.js';
 import { Pauses } from './pauses.js';
@@ -40,10 +40,11 @@ export class OwnedEvents {
     private readonly parts: MessagingParts,
     private readonly lost: LostEvents,
     receiver: { countRunning(group: string): number },
+    known: KnownGroups,
     private readonly host: DispatcherHost & { ended(event: OutgoingEvent): void },
   ) {
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
-    this.routes = new RouteTable(parts, this.budget, receiver);
+    this.routes = new RouteTable(parts, this.budget, receiver, known);
     this.dispatcher = new Dispatcher(parts, host);
     this.pauses = new Pauses(parts, event => this.requeue(event));
   }
@@ -65,12 +66,21 @@ export class OwnedEvents {
   adopt(message: GroupMessage, now: number): OutgoingEvent {
     const event = new OutgoingEvent(this.routes.forAdopted(message), message, undefined, now);
     this.charge(event, now);
+    if (event.mayHaveRun) this.markRepeated(event);
     return event;
   }
 
   hasRoomFor(messages: readonly GroupMessage[]): boolean {
     const bytes = messages.reduce((sum, { payload }) => sum + payload.length + EVENT_OVERHEAD_BYTES, 0);
     return messages.length === 0 || this.budget.admits(this.routes.forAdopted(messages[0]!), bytes);
+  }
+
+  /** Whether a member other than this node could run an adopted event. */
+  hasOtherMember(message: GroupMessage): boolean {
+    const { router, messenger } = this.parts;
+    return router
+      .candidatesOf(this.routes.forAdopted(message).query)
+      .some(({ member }) => member.id !== messenger.self.id);
   }
 
   /** Has another member chosen for an event that has not run. */
@@ -87,10 +97,16 @@ export class OwnedEvents {
 
   /** From now on, the event goes only to members whose handlers are safe to repeat. */
   markRepeated(event: OutgoingEvent): void {
+    const { message } = event;
+    const blocked = Number(event.state === 'blocked');
     this.budget.charge(event.route, -event.bytes);
+    event.route.blocked -= blocked;
     event.mayHaveRun = true;
+    // Its number of attempts would not tell a new owner.
+    if (event.runs === 0) event.header = { ...event.header, mayHaveRun: true };
     event.route = this.routes.forRetries(event.route);
-    event.body = encodeGroupMessage(event.message);
+    event.body = encodeGroupMessage({ ...message, header: event.header });
+    event.route.blocked += blocked;
     this.budget.charge(event.route, event.bytes);
   }
 
@@ -108,20 +124,19 @@ export class OwnedEvents {
   /** Ends the event without a report. @param hasNoMember whether the next one of its key has waited in vain too. */
   finish(event: OutgoingEvent, hasNoMember = false): void {
     const next = this.keys.remove(event);
-    event.state = 'ended';
     event.owner?.copies.delete(event);
     this.size--;
     this.budget.charge(event.route, -event.bytes);
     this.host.ended(event);
     if (next === undefined) return;
-    if (hasNoMember) this.dispatcher.requeue(next);
+    if (hasNoMember && next.route === event.route) this.dispatcher.requeue(next);
     else this.requeue(next);
   }
 
   /** @param held the events that wait at members. */
   backlogs(held: OutgoingEvent[], now: number): GroupBacklog[] {
     const backlogs = new Map<Route, GroupBacklog>();
-    const queued = [...this.dispatcher.routes()].flatMap(route => route.list());
+    const queued = [...this.dispatcher.routes()].flatMap(route => route.queue.list());
     for (const { route, state, admittedAt } of [...queued, ...held, ...this.keys.blocked(), ...this.pauses.all()]) {
       const { group, pattern, application: service } = route.destination;
       const backlog = backlogs.get(route) ?? { group, pattern, service, waiting: 0, oldestMs: 0, retrying: 0 };

@@ -54,7 +54,7 @@ export class Rebalancer {
     private readonly registrations: Registrations,
   ) {
     parts.messenger.on([Kind.groupRoom], ({ from, id }) => {
-      if (this.fullLines.get(from)?.delete(id)) this.schedule(0);
+      if (this.fullLines.get(from)?.delete(id)) this.schedule(parts.scheduler.now());
     });
   }
 
@@ -69,7 +69,7 @@ export class Rebalancer {
     share.line = line;
     share.events.add(event);
     this.active.add(event.route);
-    this.schedule(MIN_WAIT_MS);
+    this.schedule(now + MIN_WAIT_MS);
   }
 
   /** The event has started, or its attempt ends. */
@@ -92,7 +92,7 @@ export class Rebalancer {
   }
 
   membersChanged(): void {
-    this.schedule(0);
+    this.schedule(this.parts.scheduler.now());
     if (this.keyed.size > 0) this.parts.scheduler.after(this.keysTimer, MIN_WAIT_MS);
   }
 
@@ -119,12 +119,11 @@ export class Rebalancer {
     const now = this.parts.scheduler.now();
     backlog.recalls--;
     backlog.settledAt = now + ROUND_MS + Math.min(MIN_WAIT_MS, now - backlog.recalledAt);
-    this.schedule(backlog.settledAt - now);
+    this.schedule(backlog.settledAt);
   }
 
-  private schedule(ms: number): void {
-    const { scheduler } = this.parts;
-    if (this.active.size > 0) scheduler.at(this.roundTimer, scheduler.now() + ms);
+  private schedule(at: number): void {
+    if (this.active.size > 0) this.parts.scheduler.at(this.roundTimer, at);
   }
 
   private rebalance(now: number): void {
@@ -137,7 +136,7 @@ export class Rebalancer {
       }
       // A member that does not answer its recalls holds up the others only for a moment.
       const dueAt = backlog.recalls > 0 ? backlog.recalledAt + MIN_WAIT_MS : backlog.settledAt;
-      if (now < dueAt) this.schedule(dueAt - now);
+      if (now < dueAt) this.schedule(dueAt);
       else for (const taker of this.findTakers(route, now)) this.moveTo(taker, route, donors, now);
     }
   }
@@ -154,7 +153,7 @@ export class Rebalancer {
       // A member of an earlier release does not report waiting events, and so would always seem to have room.
       if (isFull || !directory.profileOf(member.id).catalog.handling.adopts) continue;
       const isFailing = 1 - candidate.successRate(now) > AVOIDED_FAILURES;
-      if (isFailing) this.schedule(MIN_WAIT_MS);
+      if (isFailing) this.schedule(now + MIN_WAIT_MS);
       if (isFailing || health.path !== 'responsive' || health.isSuspect) continue;
       if (this.registrations.has(member.id)) takers.push(member.id);
       else this.registrations.requestFrom(member.id, now);
@@ -168,7 +167,8 @@ export class Rebalancer {
     for (const [id, { events }] of donors) {
       const [oldest] = events;
       if (oldest === undefined || this.parts.reachability.pathOf(id) !== 'responsive') continue;
-      if (now - oldest.since < MIN_WAIT_MS) this.schedule(oldest.since + MIN_WAIT_MS - now);
+      const dueAt = oldest.since + MIN_WAIT_MS;
+      if (now < dueAt) this.schedule(dueAt);
       else if (events.size > (longest?.size ?? 0)) longest = events;
     }
     if (longest === undefined) return;

@@ -4,7 +4,7 @@ import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import type { GroupMessage } from '../../messaging/group-messages.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { GroupRoute } from './group-route.js';
-import type { Destination } from './known-groups.js';
+import type { Destination, KnownGroups } from './known-groups.js';
 import type { Route } from './outgoing-event.js';
 
 /** Idle routes are kept for their next event until there are this many. */
@@ -22,6 +22,7 @@ export class RouteTable {
     private readonly parts: MessagingParts,
     private readonly budget: MemoryBudget,
     private readonly receiver: { countRunning(group: string): number },
+    private readonly known: KnownGroups,
   ) {}
 
   all(): Iterable<Route> {
@@ -54,8 +55,8 @@ export class RouteTable {
   /** A member of an earlier release would take this node for the emitter, and so give the event another's id. */
   forAdopted(message: GroupMessage): Route {
     const { group, pattern, header: { zones, service } = {} } = message;
-    const patterns = this.parts.services.groups.findPatterns(message);
-    const routeKey = JSON.stringify(['adopted', group, patterns.length > 0 ? patterns : pattern, zones, service]);
+    const known = this.known.find(pattern, zones, service).find(each => each.group === group);
+    const routeKey = `adopted ${known?.routeKey ?? JSON.stringify([group, pattern, zones, service])}`;
     const accepts: Destination['accepts'] = ({ handling }) => handling.adopts === true;
     return this.of({ routeKey, group, pattern, zones, application: service, accepts });
   }

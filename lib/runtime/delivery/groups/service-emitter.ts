@@ -62,13 +62,12 @@ export class ServiceEmitter implements ServiceEventHost {
     pattern: string,
     zones: readonly string[] | undefined,
     payload: Uint8Array,
-    key?: string,
   ): Promise<void> | undefined {
     const { scheduler, settings, meters } = this.parts;
     const { service, confirm = false, timeoutMs = settings.requestTimeoutMs } = target;
     const now = scheduler.now();
     const address = { service, pattern, zones: zones?.slice(), timeoutMs };
-    const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload, key }, confirm, this);
+    const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload }, confirm, this);
     this.unfinished.add(event);
     this.recipients.begin();
     if (confirm) scheduler.at(event.timer, now + timeoutMs);
@@ -211,8 +210,8 @@ export class ServiceEmitter implements ServiceEventHost {
     // Earlier events for the groups of these replicas may still wait for a registration.
     for (const member of listeners) this.sender.precede(member);
     const wait = this.replicas.send(event, recipients, topic, now);
-    const { sequence, payload, key } = event;
-    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, key, owner: event }, topic, now));
+    const { sequence, payload } = event;
+    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, owner: event }, topic, now));
   }
 
   private giveUpExceptCopies(event: ServiceEvent, reason: 'timeout' | 'closed'): void {

@@ -22,7 +22,6 @@ export interface ServiceEventHost {
 /** An event for one service. Collects the outcomes of its recipients, and reports them. */
 export class ServiceEvent implements EventOwner {
   readonly sequence: number;
-  readonly key: string | undefined;
   /** As replicas get it, and the part of that which the caller gave. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
@@ -46,9 +45,7 @@ export class ServiceEvent implements EventOwner {
     private readonly host: ServiceEventHost,
   ) {
     this.sequence = emitted.sequence;
-    this.key = emitted.key;
-    const header = { key: emitted.key };
-    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern, header });
+    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern, header: {} });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
     if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
   }

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { encodeNumber } from '../../../../lib/runtime/messaging/group-messages.js';
+import { encodeHandOver } from '../../../../lib/runtime/messaging/group-messages.js';
 import { NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import {
   encode,
@@ -14,24 +14,32 @@ import {
   worker,
 } from './group-lab.js';
 
-let lab, emitter;
+let lab, emitter, offers;
 function start(options, pattern) {
+  offers = 0;
   lab = new GroupLab(options);
   lab.joinGroup(pattern);
   emitter = lab.addEmitter();
 }
 beforeEach(() => start({ service: 'shop', maxMessageBytes: 100 }));
 
-const offer = (sequence, more) => emitter.send('groupOffer', 100, encode(sequence, { header: {}, ...more }));
-const handOver = heldId => emitter.send('groupHandOver', 100, heldId && encodeNumber(heldId));
+function offer(sequence, more) {
+  offers++;
+  emitter.send('groupOffer', 100, encode(sequence, { header: {}, ...more }));
+}
+
+function handOver(heldId) {
+  emitter.send('groupHandOver', 100, encodeHandOver(offers, heldId));
+  offers = 0;
+}
 
 function hold(id, more, from = emitter) {
   from.send(more?.header ? 'groupEventWithHeader' : 'groupEvent', id, encode(id, more));
   return lab.held.at(-1);
 }
 
-function handBack(event) {
-  event.handBack();
+function handBack(event, mayStay) {
+  event.handBack(mayStay);
   lab.loopBack();
 }
 
@@ -190,7 +198,7 @@ describe('an adopted event', () => {
     const event = hold(1, {}, old);
     old.send('groupRelease', 1);
     lab.delivery.beginDrain();
-    handBack(event);
+    handBack(event, true);
     expect(event.begin()).toBe(true);
   });
 });

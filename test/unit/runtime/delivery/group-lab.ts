@@ -1,6 +1,8 @@
 import { encodeGroupMessage, encodeNumber, HANDS_OVER } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { WaitingLine } from '../../../../lib/runtime/messaging/waiting-line.js';
+import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
+import { KEY_HEADER } from '../../../../lib/runtime/messaging/event-key.js';
 import { Lab } from './lab.js';
 
 export const worker = (handling, groups = ['g a', 'g b']) => ({ names: null, groups, handling });
@@ -55,7 +57,11 @@ export class GroupLab extends Lab {
     this.lastSequence++;
     this.owner.send(
       [destination],
-      { sequence: this.lastSequence, payload: NO_BYTES, key, owner },
+      {
+        sequence: this.lastSequence,
+        payload: key === undefined ? NO_BYTES : encodeEvent(pattern, 0, { [KEY_HEADER]: key }),
+        owner,
+      },
       undefined,
       this.time,
     );

@@ -27,7 +27,7 @@ describe('an event', () => {
     pattern: 'a\0\x01b',
     payload: Buffer.from('x'),
   };
-  const header = { origin: { id: 'n', zone: 'eu' }, zones: ['eu'], service: 's', key: 'ключ'.repeat(40), pauseMs: 5 };
+  const header = { origin: { id: 'n', zone: 'eu' }, zones: ['eu'], service: 'сервис'.repeat(40), pauseMs: 5 };
 
   it('survives with its header, and is that of earlier releases without it', () => {
     const body = encode(0, { ...message, header });
@@ -49,7 +49,7 @@ describe('an event', () => {
     '{"zones":"eu"}',
     '{"zones":[1]}',
     '{"zones":null}',
-    '{"key":1}',
+    '{"service":1}',
     '{"service":null}',
     '{"origin":{"id":"n"}}',
     '{"origin":null}',

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { decodeNumber, encodeFailure } from '../../../../lib/runtime/messaging/group-messages.js';
+import { decodeHandOver, encodeFailure } from '../../../../lib/runtime/messaging/group-messages.js';
 import { GroupLab, OLD, OLD_RETRYING, ONCE, RETRYING, sequences, takeEvents, takeKinds } from './group-lab.js';
 import { times } from './lab.js';
 
@@ -18,7 +18,7 @@ describe('an event that a member holds', () => {
     close();
     lab.pass(1_000);
     const requests = member.take('groupHandOver');
-    expect([requests.map(({ body }) => decodeNumber(body)), lab.delivery.pending]).toEqual([[id], 1]);
+    expect([requests.map(({ body }) => decodeHandOver(body).heldId), lab.delivery.pending]).toEqual([[id], 1]);
     lab.answer(member, requests, 'groupAdopted');
     lab.delivery.giveUpEvents();
     expect([lab.losses, lab.delivery.pending]).toEqual([[], 0]);
