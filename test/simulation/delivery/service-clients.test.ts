@@ -51,27 +51,6 @@ describe('a client for one service', () => {
     expect(cluster.warnings).toEqual([expect.stringMatching(/"who".*"billing", "mail"/)]);
   });
 
-  it.each([
-    ['plain', 12_000, 1],
-    ['plain', 40_000, 1],
-    ['grouped', 12_000, 0],
-  ])(
-    'skips a replica that is down with a %s event, which after %i ms raises missed %i times',
-    async (pattern, ms, count) => {
-      const handlers = [on('plain', { queue: false }, record), on('grouped', GROUP, record)];
-      await join('billing', handlers);
-      const replica = await join('billing', handlers);
-      const missed = [];
-      replica.node.on('missed', ({ reason, origin }) => missed.push([reason, origin.id]));
-      cluster.cut(replica);
-      await cluster.pass(ms, 500);
-      expect(await confirm(pattern, 1)).toBe('done');
-      cluster.cut(replica, false);
-      await cluster.pass(30_000, 500);
-      expect([seen, missed]).toEqual([[1], numbers(count).map(() => ['lost', shop.node.id])]);
-    },
-  );
-
   it('suggests the nearest service', async () => {
     await join('billings', [on('a', GROUP, record)]);
     const client = shop.client.forService('billing', { timeoutMs: '1s' });
@@ -100,7 +79,9 @@ describe('a client for one service', () => {
       await cluster.pass(3, 3);
     }
     await cluster.pass(2_000);
-    expect(seen).toEqual(numbers(300));
+    // A group's handler and a plain one have no order between them.
+    const byKind = ids => [ids.filter(id => id % 3), ids.filter(id => id % 3 === 0)];
+    expect(byKind(seen)).toEqual(byKind(numbers(300)));
   });
 
   it('reaches every replica with its first event, before it has joined', async () => {

@@ -17,13 +17,14 @@ async function simulate(seed) {
   const events = [];
   const replicas = [];
   const start = async service => {
-    const replica = { service, startedAt: now(), isHealthy: true, isDead: false };
+    const replica = { service, startedAt: now(), isHealthy: true, isDead: false, started: [], missedAt: -Infinity };
     const handle =
       group =>
       async ({ id }, context) => {
         if (replica.isDead) return;
         const run = { replica, group, attempt: context.getAttempt(), eventId: context.getEventId(), doneAt: Infinity };
         events[id].runs.push(run);
+        if (!group) replica.started.push(events[id]);
         await cluster.sleep(pick([0, 0, 50, 600]));
         if (random.below(8) === 0) throw new Error('failed');
         if (!replica.isDead) run.doneAt = now();
@@ -31,7 +32,9 @@ async function simulate(seed) {
     const controllers = Object.entries(HANDLERS).flatMap(([pattern, groups]) =>
       groups.map(queue => on(pattern, { queue, attempts: ATTEMPTS[queue] }, handle(queue))),
     );
-    replica.instance = await cluster.start(service, controllers, { concurrency: pick([1, 100]) });
+    replica.concurrency = pick([1, 100]);
+    replica.instance = await cluster.start(service, controllers, { concurrency: replica.concurrency });
+    replica.instance.node.on('missed', () => (replica.missedAt = now()));
     replicas.push(replica);
   };
   const emitter = await cluster.start('shop', [], { requestTimeoutMs: 6_000 });
@@ -59,7 +62,7 @@ async function simulate(seed) {
     const victim = pick(replicas.filter(each => each.service === 'billing' && each.isHealthy));
     const fault = victim ? pick(['start', 'stop', 'crash', 'cut']) : 'start';
     if (fault === 'start') await start('billing');
-    else Object.assign(victim, { isHealthy: false, isDead: fault === 'crash' });
+    else Object.assign(victim, { isHealthy: false, failedAt: now(), isDead: fault === 'crash', returns: fault === 'cut' });
     if (fault === 'stop') void victim.instance.app.close();
     if (fault === 'crash' || fault === 'cut') cluster.cut(victim.instance);
     if (fault === 'cut')
@@ -68,6 +71,7 @@ async function simulate(seed) {
   for (let s = 0; s < 120 && emitter.node.metrics().groupEventsPending > 0; s++) await cluster.pass(1_000, 100);
   // An event that was reported as not run must not run late.
   await cluster.pass(3_000, 100);
+  if (replicas.some(each => each.returns)) await cluster.pass(60_000, 500);
   return { events, replicas, emitter };
 }
 
@@ -98,6 +102,23 @@ function* findViolations({ pattern, mode, runs, outcome, at, endedAt, timeoutMs 
       forAll.length > 0 || reports.some(({ group, member }) => !group && member === replica.instance.node.id);
     if (own.length > 1) yield 'ran twice on a replica';
     if (replica.isHealthy && replica.startedAt + 3_000 <= at && !hasRun(own) && !isReported) yield 'skipped a replica';
+    const wasListening = replica.startedAt + 3_000 <= at;
+    // An event that is withdrawn from the handlers' backlog has arrived, and its caller is told.
+    const isWithdrawn = reports.some(({ reason, member }) => reason === 'timeout' && member === replica.instance.node.id);
+    if (replica.returns && wasListening && own.length === 0 && replica.missedAt < at && !isWithdrawn)
+      yield 'was neither handled nor missed after a partition';
+  }
+}
+
+/** Compares the events of both kinds of client. Those that have waited for their service take a later place. */
+function* findOvertaken({ started, concurrency, startedAt }, isServed) {
+  const last = {};
+  for (const { id, pattern, at } of started) {
+    if (at < startedAt + 3_000 || !isServed(at)) continue;
+    // With a limit, each pattern waits in a queue of its own.
+    const queue = concurrency === 1 ? pattern : 'all';
+    if (id < last[queue]) yield `${id} started after ${last[queue]}`;
+    last[queue] = id;
   }
 }
 
@@ -111,6 +132,9 @@ export function testServices(seeds) {
       );
     });
     expect(violations).toEqual([]);
+    const isServed = at =>
+      replicas.some(each => each.service === 'billing' && each.startedAt + 3_000 <= at && !(each.failedAt <= at + 15_000));
+    expect(replicas.flatMap(replica => [...findOvertaken(replica, isServed)])).toEqual([]);
     expect(emitter.node.metrics().groupEventsPending).toBe(0);
     expect(events.filter(({ mode, runs }) => mode !== 'unbound' && runs.length > 0).length).toBeGreaterThan(0);
   });

@@ -52,6 +52,11 @@ export class Backlog {
     return this.bytes - this.bytesInFlight + (this.events - this.eventsInFlight) * ENTRY_BYTES;
   }
 
+  /** Whether it holds events, and all are for one service. */
+  get isForService(): boolean {
+    return this.events > 0 && this.batches.toArray().every(({ entry }) => entry !== undefined);
+  }
+
   has(sequence: number): boolean {
     return this.batches.toArray().some(({ last, count }) => last >= sequence && last - count < sequence);
   }

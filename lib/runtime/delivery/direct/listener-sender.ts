@@ -205,7 +205,8 @@ export class ListenerSender extends PacedListener {
       // If this node was cut off itself, the direct path gets a moment to recover too.
       if (isDue && canGossip && !this.path.wasCutOff) {
         this.path.probedAt = now;
-        this.probe(now);
+        // Members outside the service would raise `missed` if they were cut off until the notices have expired.
+        if (!backlog.isForService) this.probe(now);
       }
       this.path.wasCutOff = !canGossip;
       return;

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../engine/index.js';
+import { Fifo, type NodeId, Timer } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { ServiceEvent } from '../groups/service-event.js';
 import type { Recipients } from '../groups/service-recipients.js';
@@ -12,10 +12,15 @@ import type { ServiceReceiver } from '../receiving/service-receiver.js';
 import type { DirectSender } from './direct-sender.js';
 import type { LoggedEvent, ReplicaOutcomes } from './replica-outcomes.js';
 
+/** Interval at which this node's own events are tried again while its handlers' backlog is short of memory, ms. */
+const RETRY_MS = 10;
+
 /** Puts the events for one service into the log, for the audience of its replicas. They are never gossiped. */
 export class ServiceSender {
   /** The sequence of the last event that this node's own handlers were passed. */
   deliveredToSelf = 0;
+  private readonly ownEvents = new Fifo<{ readonly logged: LoggedEvent; readonly body: Uint8Array }>();
+  private readonly retryTimer = new Timer(() => this.deliverOwnEvents());
 
   constructor(
     private readonly parts: DeliveryParts,
@@ -104,10 +109,21 @@ export class ServiceSender {
     if (consumer === undefined || id !== this.direct.self) return consumer;
     // In the same way as the node's other events, so that they stay in order.
     settings.network.endOfTurn(() => {
-      this.deliveredToSelf = Math.max(this.deliveredToSelf, logged.id);
-      if (logged.entry.sendTo(id) === 'event') this.receiver.receive(id, logged.id, event.body);
+      this.ownEvents.push({ logged, body: event.body });
+      this.deliverOwnEvents();
     });
     return consumer;
+  }
+
+  /** Stops where another listener's report would stop the transmission. */
+  private deliverOwnEvents(): void {
+    const { self } = this.direct;
+    while (this.ownEvents.length > 0) {
+      if ((this.parts.handlerLoad(self)?.room ?? 0) < 0) return this.parts.scheduler.after(this.retryTimer, RETRY_MS);
+      const { logged, body } = this.ownEvents.shift()!;
+      this.deliveredToSelf = logged.id;
+      if (logged.entry.sendTo(self) === 'event') this.receiver.receive(self, logged.id, body);
+    }
   }
 
   private transmit({ address }: LoggedEvent, now: number): void {

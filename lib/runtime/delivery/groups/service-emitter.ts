@@ -208,8 +208,6 @@ export class ServiceEmitter implements ServiceEventHost {
     const topic = isPaced ? recipients.topic : undefined;
     event.expect(listeners.length + destinations.length + unsupported.length);
     for (const member of unsupported) event.settle({ reason: 'unsupported', member });
-    // Earlier events for the groups of these replicas may still wait for a registration.
-    for (const member of listeners) this.sender.precede(member);
     const wait = this.replicas.send(event, recipients, topic, now);
     const { sequence, payload, key } = event;
     return afterBoth(wait, this.sender.send(destinations, { sequence, payload, key, owner: event }, topic, now));

@@ -103,6 +103,8 @@ export class ServiceEvent implements EventOwner {
       meters.emitted(pattern).count++;
       return caller.resolve();
     }
+    // Groups come first, whichever answer arrived first.
+    losses.sort((a, b) => Number(a.group === undefined) - Number(b.group === undefined));
     const problems = losses.slice(0, MAX_NAMED).map(loss => {
       const place = [
         loss.group && `in queue group ${describeValue(loss.group)}`,

@@ -19,11 +19,15 @@ export async function serviceClients(cluster, releases) {
       hasServiceEvents(version) ? [] : ['unsupported'],
     );
   }
+  const earlierEmitters = versions.filter(version => version !== CURRENT && hasServiceEvents(version));
+  for (const version of earlierEmitters)
+    assert.deepEqual(await instances[versions.indexOf(version)].call('confirm', CURRENT, 'news', `from/${version}`), []);
   await emitter.call('emitTo', 'news', 'all/news/0');
   for (const [i, version] of versions.entries()) {
     const expected = [
       isNamed(version) && `work/${version}`,
       hasServiceEvents(version) && `news/${version}`,
+      ...(version === CURRENT ? earlierEmitters.map(each => `from/${each}`) : []),
       'all/news/0',
     ].filter(Boolean);
     await instances[i].receives(expected);

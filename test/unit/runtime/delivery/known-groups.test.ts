@@ -218,7 +218,7 @@ describe('a group without members', () => {
   it('is forgotten early beyond 4,096 patterns', () => {
     const known = new KnownGroups();
     known.addVacancies(
-      times(4_097, i => vacancy(i, `a.${i}`)),
+      times(4_097, i => vacancy(i, `a.${i}`)).flatMap(each => [each, [...each, 'shop']]),
       0,
     );
     expect(known.forget(-Infinity)).toMatchObject([{ pattern: 'a.4096' }]);

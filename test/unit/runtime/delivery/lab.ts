@@ -116,7 +116,7 @@ class Member {
     lanes = [''],
     groups = [],
     handling,
-    revision,
+    revision = this.lab.revision,
     maxBytes = 2 ** 24,
     hasInterest = true,
   } = {}) {
@@ -218,6 +218,8 @@ export class Lab extends Clock {
   isQuiet = false;
   settledGossip = 0;
   load;
+  /** What members announce unless the test names a revision for them. */
+  revision;
   /** What the node has done. `delivered` has "!" where `missed` is raised at once. */
   readonly delivered = [];
   readonly sequences = [];

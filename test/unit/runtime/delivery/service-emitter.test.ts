@@ -7,8 +7,12 @@ import { isPending, Lab, times } from './lab.js';
 
 const WORKER = { names: null, groups: ['g a'] };
 let lab;
+
+/** The replicas run release 0.5.0, and get a copy of each event. The simulations cover those that take it from the log. */
+const createLab = options => Object.assign(new Lab(options), { revision: 1 });
+
 beforeEach(() => {
-  lab = new Lab();
+  lab = createLab();
 });
 
 const emit = ({ pattern = 'a', zones, bytes = 1, ...target } = {}) =>
@@ -73,7 +77,7 @@ describe('an event for one service', () => {
   });
 
   it('waits for the join, and slows the emitter above 1 MiB', async () => {
-    lab = new Lab({ isReady: false });
+    lab = createLab({ isReady: false });
     lab.isJoining = true;
     lab.add();
     const waits = [emit(), emit({ bytes: 2 ** 20 })];
@@ -86,7 +90,7 @@ describe('an event for one service', () => {
   });
 
   it('is given up when memory is full or the node stops, however many services there are', () => {
-    lab = new Lab({ maxSendQueueBytes: 10_000 });
+    lab = createLab({ maxSendQueueBytes: 10_000 });
     times(300, i => emit({ bytes: 6_000, service: `s${i}` }));
     lab.delivery.stop();
     expect(reasons()).toEqual([...times(299, () => 'full'), 'closed']);
@@ -122,7 +126,7 @@ describe('an event for one service', () => {
     ['silent', 2 ** 27, false],
     ['silent', 5e6, true],
   ])('to a %s replica, with %i bytes of memory, slows the emitter: %s', (path, maxSendQueueBytes, waits) => {
-    lab = new Lab({ maxSendQueueBytes });
+    lab = createLab({ maxSendQueueBytes });
     const { id } = lab.add({}, { path });
     emit({ bytes: 2 ** 22 });
     lab.delivery.stop();
@@ -281,7 +285,7 @@ it('an event that a replica no longer handles goes to its successor', () => {
   expect(transmit()).toEqual([0, 1]);
 });
 
-it('an idle service and its vacant groups are forgotten after 256 others', () => {
+it('the vacant group of an idle service is remembered, however many others there are', () => {
   const members = [lab.add(), lab.add(WORKER)];
   emit();
   transmit();
@@ -289,7 +293,7 @@ it('an idle service and its vacant groups are forgotten after 256 others', () =>
   members[1].become('left');
   times(256, i => emit({ service: `s${i}` }));
   emit();
-  expect(lab.delivery.pending).toBe(257);
+  expect(lab.delivery.pending).toBe(258);
 });
 
 it('an emit does not wait for a replica that has just fallen silent', () => {
