@@ -62,7 +62,8 @@ async function simulate(seed) {
     const victim = pick(replicas.filter(each => each.service === 'billing' && each.isHealthy));
     const fault = victim ? pick(['start', 'stop', 'crash', 'cut']) : 'start';
     if (fault === 'start') await start('billing');
-    else Object.assign(victim, { isHealthy: false, failedAt: now(), isDead: fault === 'crash', returns: fault === 'cut' });
+    else
+      Object.assign(victim, { isHealthy: false, failedAt: now(), isDead: fault === 'crash', returns: fault === 'cut' });
     if (fault === 'stop') void victim.instance.app.close();
     if (fault === 'crash' || fault === 'cut') cluster.cut(victim.instance);
     if (fault === 'cut')
@@ -89,7 +90,12 @@ function* findViolations({ pattern, mode, runs, outcome, at, endedAt, timeoutMs 
     if (!hasRun(own) && told.length === 0) yield `neither ran nor was reported in ${group}`;
     if (told.length > 1) yield `was reported twice in ${group}`;
     if (told[0]?.mayHaveRun === false && own.length > 0) yield `ran in ${group} although its report denies that`;
-    if (new Set(own.map(run => run.attempt)).size < own.length || own.some(run => run.attempt > ATTEMPTS[group]))
+    // An event that waited at a lost member keeps its attempt, and that member may only be cut off.
+    const counted = own.filter(run => ATTEMPTS[group] === 1 || !run.replica.returns);
+    if (
+      new Set(counted.map(run => run.attempt)).size < counted.length ||
+      own.some(run => run.attempt > ATTEMPTS[group])
+    )
       yield `ran too often in ${group}`;
     if (told[0]?.reason === 'failed' && !own.some(run => run.attempt === ATTEMPTS[group])) yield 'had attempts left';
     if (new Set([...own, ...told].map(each => each.eventId)).size > 1) yield 'changed its id';
@@ -104,7 +110,9 @@ function* findViolations({ pattern, mode, runs, outcome, at, endedAt, timeoutMs 
     if (replica.isHealthy && replica.startedAt + 3_000 <= at && !hasRun(own) && !isReported) yield 'skipped a replica';
     const wasListening = replica.startedAt + 3_000 <= at;
     // An event that is withdrawn from the handlers' backlog has arrived, and its caller is told.
-    const isWithdrawn = reports.some(({ reason, member }) => reason === 'timeout' && member === replica.instance.node.id);
+    const isWithdrawn = reports.some(
+      ({ reason, member }) => reason === 'timeout' && member === replica.instance.node.id,
+    );
     if (replica.returns && wasListening && own.length === 0 && replica.missedAt < at && !isWithdrawn)
       yield 'was neither handled nor missed after a partition';
   }
@@ -133,7 +141,9 @@ export function testServices(seeds) {
     });
     expect(violations).toEqual([]);
     const isServed = at =>
-      replicas.some(each => each.service === 'billing' && each.startedAt + 3_000 <= at && !(each.failedAt <= at + 15_000));
+      replicas.some(
+        each => each.service === 'billing' && each.startedAt + 3_000 <= at && !(each.failedAt <= at + 15_000),
+      );
     expect(replicas.flatMap(replica => [...findOvertaken(replica, isServed)])).toEqual([]);
     expect(emitter.node.metrics().groupEventsPending).toBe(0);
     expect(events.filter(({ mode, runs }) => mode !== 'unbound' && runs.length > 0).length).toBeGreaterThan(0);
