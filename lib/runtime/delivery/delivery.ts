@@ -63,7 +63,7 @@ export class Delivery {
     this.groupReceiver = new GroupReceiver(parts);
     this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver);
     this.groups = new GroupEmitter(parts, sender, this.groupSender, this.lost);
-    this.serviceReceiver = new ServiceReceiver(parts, (from): number =>
+    this.serviceReceiver = new ServiceReceiver(parts, (from): number | undefined =>
       from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
     );
     this.outcomes = new ReplicaOutcomes(parts, pacer, this.groupSender.budget, this.serviceReceiver);

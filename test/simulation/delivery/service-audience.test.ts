@@ -138,6 +138,37 @@ it.each(['knew the group', 'started during the restart'])(
   },
 );
 
+it('a group that starts behind a partition gets the events for its service since then, once', async () => {
+  const ran = [];
+  const startWorker = (service, queue) =>
+    cluster.start(service, [on('a', { queue }, ({ id }) => void ran.push([queue, id]))]);
+  const shop = await cluster.start('shop');
+  await startWorker('billing', 'audit');
+  const seed = await cluster.start('seed');
+  await cluster.pass(6_000, 500);
+  await confirm(shop, { id: 1 });
+  await cluster.pass(1_000);
+  const hidden = [];
+  for (const [service, queue] of [
+    ['billing', 'charge'],
+    ['billing', 'charge'],
+    ['mail', 'send'],
+  ]) {
+    const controllers = [on('a', { queue }, ({ id }) => void ran.push([queue, id]))];
+    hidden.push(await cluster.start(service, controllers, { peers: [seed.address] }));
+    cluster.network.partition([seed, ...hidden].map(({ address }) => address));
+  }
+  await cluster.pass(1_000);
+  await confirm(shop, { id: 2 });
+  expect(ran.splice(0)).toEqual([
+    ['audit', 1],
+    ['audit', 2],
+  ]);
+  cluster.network.heal();
+  await cluster.pass(10_000, 100);
+  expect(ran).toEqual([['charge', 2]]);
+});
+
 it('a replica gets or misses the events of a crashed emitter, and nobody passes them to another service', async () => {
   const shop = await cluster.start('shop');
   const [mail, reached, cutOff] = [await listen('mail'), await listen('billing'), await listen('billing')];
@@ -151,7 +182,12 @@ it('a replica gets or misses the events of a crashed emitter, and nobody passes 
   cluster.cut(shop);
   for (const instance of [cutOff, cutOffMail]) cluster.cut(instance, false);
   await cluster.pass(30_000, 500);
-  expect([reached.seen, mail.seen, cutOffMail.seen, cutOffMail.missed]).toEqual([[0, 1, 2, 5, 6], [0, 2, 6], [0, 2, 6], []]);
+  expect([reached.seen, mail.seen, cutOffMail.seen, cutOffMail.missed]).toEqual([
+    [0, 1, 2, 5, 6],
+    [0, 2, 6],
+    [0, 2, 6],
+    [],
+  ]);
   expect(cutOff.seen.length === 5 || cutOff.missed.length > 0).toBe(true);
   expect(cutOff.seen).toEqual(cutOff.seen.toSorted());
 });
@@ -184,7 +220,7 @@ describe("a replica's outcome", () => {
     expect(billing.seen).toEqual([2_025]);
   });
 
-  it.each(['shop', 'billing'])('paces an awaited loop in %s, which loses nothing', async service => {
+  it.each(['shop', 'billing'])('holds back an awaited loop in %s, which loses nothing', async service => {
     const options = { run: () => cluster.sleep(25), concurrency: 50, maxHandlerBacklogBytes: 2 ** 20 };
     const billing = await listen('billing', options);
     const shop = service === 'shop' ? await cluster.start('shop') : billing;
@@ -194,12 +230,18 @@ describe("a replica's outcome", () => {
       for (const id of numbers(3_000)) await outcomeOf(client.emit('a', { id }));
     };
     await cluster.until(loop());
-    await cluster.pass(1_000);
+    // Its own handlers may be the callers, so a replica does not always wait for itself.
+    expect(shop.node.metrics().groupEventsPending).toBeLessThanOrEqual(service === 'shop' ? 1_024 : 3_000);
+    await cluster.pass(2_000);
     expect([billing.seen, billing.missed, shop.undelivered]).toEqual([numbers(3_000), [], []]);
   });
 
   it('is "dropped" for what a full backlog drops', async () => {
-    const billing = await listen('billing', { run: () => cluster.sleep(25), concurrency: 1, maxHandlerBacklogBytes: 2 ** 16 });
+    const billing = await listen('billing', {
+      run: () => cluster.sleep(25),
+      concurrency: 1,
+      maxHandlerBacklogBytes: 2 ** 16,
+    });
     const shop = await cluster.start('shop');
     await cluster.pass(1_000);
     for (const id of numbers(200)) shop.client.forService('billing').emit('a', { id });

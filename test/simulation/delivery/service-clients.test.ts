@@ -19,6 +19,7 @@ const GROUP = { queue: 'workers' };
 const KINDS = [GROUP, { queue: false }];
 let cluster, shop, seen;
 
+const byKind = ids => [ids.filter(id => id % 3), ids.filter(id => id % 3 === 0)];
 const record = data => void seen.push(data);
 const fail = () => Promise.reject(new Error('broken'));
 const confirm = (pattern, data?, timeoutMs = 8_000) =>
@@ -80,7 +81,6 @@ describe('a client for one service', () => {
     }
     await cluster.pass(2_000);
     // A group's handler and a plain one have no order between them.
-    const byKind = ids => [ids.filter(id => id % 3), ids.filter(id => id % 3 === 0)];
     expect(byKind(seen)).toEqual(byKind(numbers(300)));
   });
 

@@ -4,7 +4,6 @@ import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { GwyhUndeliveredReason } from '../groups/delivery-error.js';
 import type { ServiceEntry } from '../log/service-entry.js';
-import type { ServiceAddress } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { decodeOutcome, decodeStatus, type Outcome, type Status } from '../messages/outcome-messages.js';
 import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
@@ -26,7 +25,6 @@ export interface LoggedEvent {
   /** Its sequence in the log. */
   readonly id: number;
   readonly entry: ServiceEntry;
-  readonly address: ServiceAddress;
   readonly confirm: boolean;
   /** Estimated memory. */
   readonly bytes: number;
@@ -148,7 +146,7 @@ export class ReplicaOutcomes {
     const { messenger, engine } = this.parts;
     const isDown = !messenger.isLive(id) && engine.member(id)?.state !== 'left';
     for (const event of this.eventsAt(id)) {
-      if (event.entry.members.get(id) === 'sent' || handles(event.address.pattern)) continue;
+      if (event.entry.members.get(id) === 'sent' || handles(event.entry.address.pattern)) continue;
       if (isDown) this.lose(event, id, 'memberLost');
       else this.receiveOutcome(id, event.id, 'refused');
     }
@@ -195,7 +193,11 @@ export class ReplicaOutcomes {
     const { messenger } = this.parts;
     for (const { id, events } of this.replicas.values()) {
       // One check must have left before the next, or they would pile up.
-      if (events.size > 0 && messenger.queuedInLane(id, 0) === 0) messenger.send(id, Kind.eventCheck, 0);
+      if (events.size === 0 || messenger.queuedInLane(id, 0) > 0) continue;
+      // A replica that has stopped listening cannot tell how far the events go.
+      const hasArrived = messenger.queuedInLane(id, EVENT_LANE) === 0;
+      const last = hasArrived ? [...events.values()].findLast(({ entry }) => entry.members.get(id) === 'sent') : undefined;
+      messenger.send(id, Kind.eventCheck, last?.id ?? 0, NO_BYTES, 0);
     }
     if (this.size > 0) this.scheduleCheck();
   }

@@ -2,6 +2,8 @@ import { Fifo, type NodeId, Timer } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { ServiceEvent } from '../groups/service-event.js';
 import type { Recipients } from '../groups/service-recipients.js';
+import { decodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
+import { LENGTH_BYTES } from '../log/batch.js';
 import { ServiceEntry } from '../log/service-entry.js';
 import type { Topic } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
@@ -54,6 +56,7 @@ export class ServiceSender {
     }
     const { entry } = logged;
     entry.state = 'open';
+    entry.groups = to.groups;
     for (const { member } of to.destinations) if (member !== undefined) entry.members.set(member, 'copied');
     const consumers: Consumer[] = [];
     for (const id of to.listeners) {
@@ -62,6 +65,14 @@ export class ServiceSender {
     }
     this.transmit(logged, now);
     return topic && this.pacer.check(topic, consumers, 0, now);
+  }
+
+  /** The events for the service that the log has kept since that time. */
+  *listSince(service: string, since: number): Iterable<[ServiceEntry, GroupMessage]> {
+    for (const { entry, payloads } of this.direct.log.filter(
+      ({ topic, at }) => topic.service === service && at >= since,
+    ))
+      if (entry!.state === 'open') yield [entry!, decodeGroupMessage(payloads.subarray(LENGTH_BYTES))!];
   }
 
   /** Takes the event out of the order. Requires that no replica may have run it. */
@@ -96,9 +107,9 @@ export class ServiceSender {
     const { topic, audience } = direct.audiences.findService(address, now);
     if (!direct.makeRoom(audience, body.length, now)) return undefined;
     const id = direct.takeSequence(audience.lane, now);
-    const entry = new ServiceEntry();
+    const entry = new ServiceEntry(address);
     direct.batcher.addForService(audience, topic, body, id, entry, now);
-    return { id, entry, address, confirm, bytes, awaited: new Set(), owner: event };
+    return { id, entry, confirm, bytes, awaited: new Set(), owner: event };
   }
 
   private await(event: ServiceEvent, logged: LoggedEvent, id: NodeId, now: number): Consumer | undefined {
@@ -126,8 +137,8 @@ export class ServiceSender {
     }
   }
 
-  private transmit({ address }: LoggedEvent, now: number): void {
-    const { audience } = this.direct.audiences.findService(address, now);
+  private transmit({ entry }: LoggedEvent, now: number): void {
+    const { audience } = this.direct.audiences.findService(entry.address, now);
     for (const listener of audience.listeners) listener.transmit(now);
   }
 }

@@ -55,6 +55,8 @@ interface AskedMember {
  */
 export class GroupEmitter {
   readonly known = new KnownGroups();
+  /** Called when a member has told since when it is in its groups. */
+  onAge: ((id: NodeId, since: number) => void) | undefined;
   /** The members that were told of the vacant groups, and of how many. */
   private readonly told = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
@@ -152,6 +154,7 @@ export class GroupEmitter {
     const asked = this.asked.get(id);
     if (ageMs !== undefined) {
       const since = Math.min(now, Math.max(askedAt, now - PROPAGATION_MS)) - ageMs;
+      this.onAge?.(id, since);
       // The age was rounded up to a whole millisecond.
       const joinedBy = now - ageMs + 1;
       if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);

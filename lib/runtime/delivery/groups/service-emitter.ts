@@ -1,4 +1,5 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { groupService } from '../../messaging/group-messages.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { type GroupEmitter, SURVEY_POLL_MS } from './group-emitter.js';
 import type { GroupSender } from './group-sender.js';
@@ -49,6 +50,7 @@ export class ServiceEmitter implements ServiceEventHost {
   ) {
     this.down = new DownReplicas(parts);
     this.recipients = new ServiceRecipients(parts, groups.known, this.down);
+    groups.onAge = (id, since) => this.catchUp(id, since);
   }
 
   /** The number of events that wait for their service, and of the outcomes that are awaited from replicas. */
@@ -62,13 +64,12 @@ export class ServiceEmitter implements ServiceEventHost {
     pattern: string,
     zones: readonly string[] | undefined,
     payload: Uint8Array,
-    key?: string,
   ): Promise<void> | undefined {
     const { scheduler, settings, meters } = this.parts;
     const { service, confirm = false, timeoutMs = settings.requestTimeoutMs } = target;
     const now = scheduler.now();
     const address = { service, pattern, zones: zones?.slice(), timeoutMs };
-    const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload, key }, confirm, this);
+    const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload }, confirm, this);
     this.unfinished.add(event);
     this.recipients.begin();
     if (confirm) scheduler.at(event.timer, now + timeoutMs);
@@ -148,6 +149,21 @@ export class ServiceEmitter implements ServiceEventHost {
     for (const service of this.services.keys()) this.sendWaiting(service, now);
   }
 
+  /** A group is learned with a delay. It then gets the events for its service since that member joined it. */
+  private catchUp(id: NodeId, since: number): void {
+    const { directory, scheduler } = this.parts;
+    const service = directory.nameOf(id)?.service;
+    if (service === undefined || !this.recipients.isUsed) return;
+    const { catalog } = directory.profileOf(id);
+    for (const [entry, { sequence, pattern, payload }] of this.replicas.listSince(service, since)) {
+      for (const destination of this.recipients.find(entry.address)?.destinations ?? []) {
+        if (!catalog.serves(groupService(destination.group, pattern)) || !entry.sendToGroup(destination.group))
+          continue;
+        this.sender.sendLate(destination, { sequence, payload }, false, scheduler.now());
+      }
+    }
+  }
+
   /** Ends the copies for replicas that no longer take them. */
   private settleStranded(): void {
     const { messenger, engine } = this.parts;
@@ -209,8 +225,8 @@ export class ServiceEmitter implements ServiceEventHost {
     event.expect(listeners.length + destinations.length + unsupported.length);
     for (const member of unsupported) event.settle({ reason: 'unsupported', member });
     const wait = this.replicas.send(event, recipients, topic, now);
-    const { sequence, payload, key } = event;
-    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, key, owner: event }, topic, now));
+    const { sequence, payload } = event;
+    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, owner: event }, topic, now));
   }
 
   private giveUpExceptCopies(event: ServiceEvent, reason: 'timeout' | 'closed'): void {

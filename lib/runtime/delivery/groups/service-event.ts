@@ -6,7 +6,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { GwyhDeliveryError } from './delivery-error.js';
 import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './outgoing-event.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
-import type { Address } from './service-recipients.js';
+import type { ServiceAddress } from '../log/topic.js';
 
 /** The failures that an error's message names. */
 const MAX_NAMED = 4;
@@ -22,7 +22,6 @@ export interface ServiceEventHost {
 /** An event for one service. Collects the outcomes of its recipients, and reports them. */
 export class ServiceEvent implements EventOwner {
   readonly sequence: number;
-  readonly key: string | undefined;
   /** As replicas get it, and the part of that which the caller gave. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
@@ -40,15 +39,13 @@ export class ServiceEvent implements EventOwner {
 
   /** Copies the payload. */
   constructor(
-    readonly address: Address,
+    readonly address: ServiceAddress,
     emitted: GroupEvent,
     readonly confirm: boolean,
     private readonly host: ServiceEventHost,
   ) {
     this.sequence = emitted.sequence;
-    this.key = emitted.key;
-    const header = { key: emitted.key };
-    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern, header });
+    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
     if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
   }

@@ -28,16 +28,12 @@ interface Replica {
   readonly mayHidePlain: boolean;
 }
 
-/** What decides the recipients of an event. */
-export interface Address extends ServiceAddress {
-  readonly timeoutMs: number;
-}
-
 /** The groups and live replicas whose outcome an event awaits. */
 export interface Recipients {
   readonly topic: Topic;
   /** The replicas that get it from the log. */
   readonly listeners: readonly NodeId[];
+  readonly groups: readonly string[];
   /** The groups, and the replicas that get a copy. */
   readonly destinations: readonly Destination[];
   /** The replicas that should get it, and cannot. */
@@ -46,11 +42,12 @@ export interface Recipients {
 
 /** Looks up who handles an event for one service, in the members' profiles and the known groups. */
 export class ServiceRecipients {
+  /** Whether this node has emitted an event for one service. */
+  isUsed = false;
   private readonly replicas = new LookupCache<string, readonly Replica[]>();
   private readonly cached = new LookupCache<string, { groups: object; recipients: Recipients | undefined }>();
   private readonly warned = new LookupCache<string, true>();
   private absence: { service: string; until: number; text: string | undefined } | undefined;
-  private isUsed = false;
 
   constructor(
     private readonly parts: MessagingParts,
@@ -72,7 +69,7 @@ export class ServiceRecipients {
   }
 
   /** Undefined while no member handles the pattern. */
-  find(address: Address): Recipients | undefined {
+  find(address: ServiceAddress): Recipients | undefined {
     const { service, pattern, zones, timeoutMs } = address;
     const groups = this.known.find(pattern, zones, service);
     const key = JSON.stringify([service, pattern, zones, timeoutMs]);
@@ -82,7 +79,7 @@ export class ServiceRecipients {
   }
 
   /** Why `find()` has no result. */
-  explain({ service, pattern }: Address, now: number): string {
+  explain({ service, pattern }: ServiceAddress, now: number): string {
     // Many events expire together, and the search for a similar name walks all members.
     if (this.absence?.service !== service || now >= this.absence.until)
       this.absence = { service, until: now + 100, text: this.parts.directory.explainAbsence(service) };
@@ -134,7 +131,7 @@ export class ServiceRecipients {
     };
   }
 
-  private match(address: Address, groups: readonly Destination[]): Recipients | undefined {
+  private match(address: ServiceAddress, groups: readonly Destination[]): Recipients | undefined {
     const { service, pattern, zones, timeoutMs } = address;
     const replicas = this.replicasOf(service).filter(({ zone }) => zones?.includes(zone) !== false);
     const handlers = replicas.filter(
@@ -156,6 +153,7 @@ export class ServiceRecipients {
     return {
       topic: new Topic(APPLICATION_LANE, pattern),
       listeners: reachedBy('log').map(({ id }) => id),
+      groups: groups.map(({ group }) => group),
       destinations: [...groups, ...copies].map(each => ({
         ...each,
         routeKey: JSON.stringify([service, timeoutMs, each.routeKey]),

@@ -1,5 +1,5 @@
 import { readUint } from '../../../engine/index.js';
-import { decodeWithHeader } from '../../messaging/group-messages.js';
+import { decodeGroupMessage } from '../../messaging/group-messages.js';
 import { NO_BYTES } from '../../messaging/messages.js';
 import type { GossipOrder } from './gossip-order.js';
 import type { Content, ServiceEntry } from './service-entry.js';
@@ -53,7 +53,7 @@ export function contentOf(batch: Batch, content: Content = 'event'): Pick<Batch,
 export function isTooLong(topic: Topic, payloads: Uint8Array, maxBytes: number): boolean {
   if (payloads.length - LENGTH_BYTES <= maxBytes) return false;
   if (topic.service === undefined) return true;
-  return (decodeWithHeader(payloads.subarray(LENGTH_BYTES))?.payload.length ?? Infinity) > maxBytes;
+  return (decodeGroupMessage(payloads.subarray(LENGTH_BYTES))?.payload.length ?? Infinity) > maxBytes;
 }
 
 /** Views of a batch with one event each. */

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
+import type { ServiceAddress } from './topic.js';
 
 /**
  * - `reserved`: the event has its place in the order, but its recipients are not fixed yet. Backlogs stop in front of it.
@@ -23,7 +24,12 @@ export type Content = 'event' | 'loss' | 'nothing';
 export class ServiceEntry {
   state: State = 'reserved';
   readonly members = new Map<NodeId, MemberState>();
+  /** The queue groups that have got a copy. */
+  groups: readonly string[] = [];
+  /** Whether it was sent in a way that nobody follows. */
   private wasRepeated = false;
+
+  constructor(readonly address: ServiceAddress) {}
 
   /** Listeners pass on the events of an emitter that seems to have failed, so one copy may reach them all. */
   get mayHaveRun(): boolean {
@@ -43,7 +49,15 @@ export class ServiceEntry {
     return 'event';
   }
 
-  /** The same for a farewell, which all members get. */
+  /** Records a copy for a group that the emitter has learned of late. Returns false if it must get none. */
+  sendToGroup(group: string): boolean {
+    if (this.state !== 'open' || this.groups.includes(group)) return false;
+    this.groups = [...this.groups, group];
+    this.wasRepeated = true;
+    return true;
+  }
+
+  /** Like `sendTo()`, for a farewell, which all members get. */
   sendToAll(): Content {
     if (this.state === 'vacated') return 'nothing';
     const hasExceptions = [...this.members.values()].some(each => each === 'skipped' || each === 'copied');

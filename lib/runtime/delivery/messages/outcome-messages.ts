@@ -10,9 +10,6 @@ export type Outcome = (typeof OUTCOMES)[number];
 
 const SEQUENCE_BYTES = 6;
 
-/** As `delivered`: the replica takes no events at all. */
-export const ALL_SEQUENCES = 256 ** SEQUENCE_BYTES - 1;
-
 /** A replica's answer to `eventCheck`, in sequences of the emitter's log. */
 export interface Status {
   /** No further event up to this one will reach the handlers. */

@@ -24,7 +24,6 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type Arrival, Inbox } from './inbox.js';
 import type { Notices } from '../messages/notices.js';
 import { loggedServiceOf, type Topic } from '../log/topic.js';
-import { ALL_SEQUENCES } from '../messages/outcome-messages.js';
 import type { ServiceReceiver } from './service-receiver.js';
 
 /** Waits are counted in ticks of this many ms instead of by the clock, so that a stalled process loses no time. */
@@ -124,9 +123,9 @@ export class DirectReceiver {
     return this.sources.get(origin)?.values() ?? [];
   }
 
-  /** The sequence up to which none of the emitter's events will reach the application any more. */
-  deliveredFrom(origin: NodeId): number {
-    if (this.parts.interest.of(APPLICATION_LANE) === undefined) return ALL_SEQUENCES;
+  /** The sequence up to which none of the emitter's events will reach the application any more. Undefined if none will. */
+  deliveredFrom(origin: NodeId): number | undefined {
+    if (this.parts.interest.of(APPLICATION_LANE) === undefined) return undefined;
     return this.sources.get(origin)?.get(APPLICATION_LANE)?.delivered ?? 0;
   }
 

@@ -1,7 +1,7 @@
 import { type NodeId, put } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import type { IncomingGroupEvent } from '../../directory/own-groups.js';
-import { ANSWER_LANE, decodeWithHeader, type HandlerFailure, NO_GROUP } from '../../messaging/group-messages.js';
+import { ANSWER_LANE, decodeGroupMessage, type HandlerFailure, NO_GROUP } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeOutcome, encodeStatus, type Outcome } from '../messages/outcome-messages.js';
@@ -24,19 +24,19 @@ export class ServiceReceiver {
   private readonly emitters = new Map<NodeId, Emitter>();
   private isClosed = false;
 
-  /** @param deliveredFrom the sequence up to which no further event of an emitter will be delivered. */
+  /** @param deliveredFrom the sequence up to which no further event of an emitter will be delivered, if any is. */
   constructor(
     private readonly parts: DeliveryParts,
-    deliveredFrom: (emitter: NodeId) => number,
+    deliveredFrom: (emitter: NodeId) => number | undefined,
   ) {
     const { messenger } = parts;
     messenger.on([Kind.eventWithdraw], ({ from, id }) => {
       const events = this.emitters.get(from)?.events;
       if (events?.get(id) === 'waiting') events.set(id, 'withdrawn');
     });
-    messenger.on([Kind.eventCheck], ({ from }) => {
+    messenger.on([Kind.eventCheck], ({ from, id: arrived }) => {
       const oldestOpen = this.emitterOf(from).events.keys().next().value;
-      const body = encodeStatus({ delivered: deliveredFrom(from), oldestOpen });
+      const body = encodeStatus({ delivered: deliveredFrom(from) ?? arrived, oldestOpen });
       messenger.send(from, Kind.eventStatus, 0, body, ANSWER_LANE);
     });
     // An emitter of release 0.5.0 keeps no log of these events.
@@ -64,7 +64,7 @@ export class ServiceReceiver {
   receive(from: NodeId, id: number, body: Uint8Array): void {
     const { engine, messenger, services } = this.parts;
     // A copy, because the event may wait, and the body may be a view of a much larger buffer.
-    const message = decodeWithHeader(Buffer.from(body));
+    const message = decodeGroupMessage(Buffer.from(body));
     if (message?.group !== NO_GROUP) {
       engine.context.counters.drop('malformed');
       return this.answer(from, id, 'dropped');

@@ -21,7 +21,10 @@ export async function serviceClients(cluster, releases) {
   }
   const earlierEmitters = versions.filter(version => version !== CURRENT && hasServiceEvents(version));
   for (const version of earlierEmitters)
-    assert.deepEqual(await instances[versions.indexOf(version)].call('confirm', CURRENT, 'news', `from/${version}`), []);
+    assert.deepEqual(
+      await instances[versions.indexOf(version)].call('confirm', CURRENT, 'news', `from/${version}`),
+      [],
+    );
   await emitter.call('emitTo', 'news', 'all/news/0');
   for (const [i, version] of versions.entries()) {
     const expected = [
