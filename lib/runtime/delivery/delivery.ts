@@ -65,7 +65,7 @@ export class Delivery {
     const known = new KnownGroups();
     this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known);
     this.groups = new GroupEmitter(parts, known, sender, this.groupSender, this.lost);
-    this.serviceReceiver = new ServiceReceiver(parts, (from): number =>
+    this.serviceReceiver = new ServiceReceiver(parts, (from): number | undefined =>
       from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
     );
     this.outcomes = new ReplicaOutcomes(parts, pacer, this.groupSender.budget, this.serviceReceiver);

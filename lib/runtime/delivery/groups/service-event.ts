@@ -6,7 +6,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { GwyhDeliveryError } from './delivery-error.js';
 import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './outgoing-event.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
-import type { Address } from './service-recipients.js';
+import type { ServiceAddress } from '../log/topic.js';
 
 /** The failures that an error's message names. */
 const MAX_NAMED = 4;
@@ -39,13 +39,13 @@ export class ServiceEvent implements EventOwner {
 
   /** Copies the payload. */
   constructor(
-    readonly address: Address,
+    readonly address: ServiceAddress,
     emitted: GroupEvent,
     readonly confirm: boolean,
     private readonly host: ServiceEventHost,
   ) {
     this.sequence = emitted.sequence;
-    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern, header: {} });
+    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
     if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
   }
@@ -100,6 +100,8 @@ export class ServiceEvent implements EventOwner {
       meters.emitted(pattern).count++;
       return caller.resolve();
     }
+    // Groups come first, whichever answer arrived first.
+    losses.sort((a, b) => Number(a.group === undefined) - Number(b.group === undefined));
     const problems = losses.slice(0, MAX_NAMED).map(loss => {
       const place = [
         loss.group && `in queue group ${describeValue(loss.group)}`,
