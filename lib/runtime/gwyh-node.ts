@@ -284,7 +284,7 @@ export class GwyhNode {
     try {
       const event = (this.parts.overriddenEvent = { routedAs, isTaken: false });
       const sending = this.broadcast(payload, options);
-      if (event.isTaken) this.meters.emitted(pattern).count++;
+      if (event.isTaken) this.meters.emitted(pattern).countBroadcast();
       if (!event.isTaken || routedAs === undefined) return sending;
       const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
       return afterBoth(
@@ -498,7 +498,11 @@ export class GwyhNode {
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
   statistics(): NodeStatistics {
     const avoided = this.running?.messaging.client.parts.router.avoided(this.clock.now()) ?? [];
-    return { patterns: this.meters.read(), takesAnyEvent: this.meters.catchAlls.size > 0, avoided };
+    const { meters } = this;
+    const waiting = this.running?.messaging.events.listWaiting(this.clock.now()) ?? [];
+    const deliveries = meters.deliveries.read(waiting);
+    const takesAnyEvent = meters.catchAlls.size > 0;
+    return { patterns: meters.read(waiting), ...(deliveries.length > 0 && { deliveries }), takesAnyEvent, avoided };
   }
 
   /**

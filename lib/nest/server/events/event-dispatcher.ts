@@ -27,6 +27,7 @@ import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';
 import { KEY_HEADER, readKey } from '../../../runtime/messaging/event-key.js';
 import { withKey } from '../../codec/key-header.js';
+import type { Retries } from './retries.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
 import { internalsOf, listenAsService, type NodeInternals } from '../../../runtime/node-internals.js';
 
@@ -127,7 +128,7 @@ export class EventDispatcher implements EventRouteHost {
     group: string | false,
     handler: MessageHandler,
     method: object,
-    attempts: number,
+    retries: Retries,
     concurrency?: number,
   ): void {
     const queue =
@@ -141,7 +142,7 @@ export class EventDispatcher implements EventRouteHost {
     const route = new EventRoute(pattern, handler, this, queue, listing);
     this.router.add(pattern, wildcards, route, method);
     if (group === false) this.plainRouter.add(pattern, wildcards, route, method);
-    else this.groups.add({ group, pattern, wildcards, attempts }, route, method, concurrency);
+    else this.groups.add({ group, pattern, wildcards, ...retries }, route, method, concurrency);
   }
 
   routesOf(pattern: string): EventRoute[] | undefined {

@@ -13,6 +13,7 @@ import {
 } from '../../messaging/group-messages.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { Topic } from '../log/topic.js';
 import { afterBoth, type Pacer } from '../pacing/pacer.js';
 import { Closing } from './closing.js';
@@ -21,7 +22,7 @@ import type { Adopter, GroupReceiver } from './group-receiver.js';
 import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { GroupEvent, OutgoingEvent, Route } from './outgoing-event.js';
-import { type GroupBacklog, OwnedEvents } from './owned-events.js';
+import { OwnedEvents } from './owned-events.js';
 import { Rebalancer } from './rebalancer.js';
 import { Registrations } from './registrations.js';
 
@@ -228,9 +229,9 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   }
 
   /** Walks the unfinished events, so do not call it for each event. */
-  backlogs(now: number): GroupBacklog[] {
+  listWaiting(now: number): WaitingDelivery[] {
     const held = [...this.all()].map(({ call }) => call).filter(({ state }) => state !== 'sent');
-    return this.events.backlogs(held, now);
+    return [...this.events.list(), ...held].map(event => event.toWaiting(now));
   }
 
   /** From now on, members are asked to become the owners of this node's events, unless a caller awaits the outcome. */

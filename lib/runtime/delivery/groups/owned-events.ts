@@ -7,22 +7,9 @@ import { Dispatcher, type DispatcherHost } from './dispatcher.js';
 import { KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
-import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent, type Route } from './outgoing-event.js';
+import { EVENT_OVERHEAD_BYTES, type GroupEvent, OutgoingEvent } from './outgoing-event.js';
 import { Pauses } from './pauses.js';
 import { RouteTable } from './route-table.js';
-
-/** The events of one route that this node answers for, and that are not running. */
-export interface GroupBacklog {
-  readonly group: string;
-  readonly pattern: string;
-  readonly service: string | undefined;
-  /** Those that wait for their first attempt or their next, except in a pause. */
-  waiting: number;
-  /** Since this node got the oldest of them. */
-  oldestMs: number;
-  /** Those that pause before another attempt. */
-  retrying: number;
-}
 
 /** Accounts for this node's unfinished events from their admission to their end, and holds those that no member has. */
 export class OwnedEvents {
@@ -133,21 +120,10 @@ export class OwnedEvents {
     else this.requeue(next);
   }
 
-  /** @param held the events that wait at members. */
-  backlogs(held: OutgoingEvent[], now: number): GroupBacklog[] {
-    const backlogs = new Map<Route, GroupBacklog>();
+  /** The events that no member has. */
+  list(): OutgoingEvent[] {
     const queued = [...this.dispatcher.routes()].flatMap(route => route.queue.list());
-    for (const { route, state, admittedAt } of [...queued, ...held, ...this.keys.blocked(), ...this.pauses.all()]) {
-      const { group, pattern, application: service } = route.destination;
-      const backlog = backlogs.get(route) ?? { group, pattern, service, waiting: 0, oldestMs: 0, retrying: 0 };
-      backlogs.set(route, backlog);
-      if (state === 'paused') backlog.retrying++;
-      else {
-        backlog.waiting++;
-        backlog.oldestMs = Math.max(backlog.oldestMs, now - admittedAt);
-      }
-    }
-    return [...backlogs.values()];
+    return [...queued, ...this.keys.blocked(), ...this.pauses.all()];
   }
 
   private charge({ route, bytes }: OutgoingEvent, now: number): void {

@@ -1,6 +1,7 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { groupService } from '../../messaging/group-messages.js';
 import type { Account } from '../../messaging/memory-budget.js';
+import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import { type GroupEmitter, SURVEY_POLL_MS } from './group-emitter.js';
 import type { GroupSender } from './group-sender.js';
 import type { Destination } from './known-groups.js';
@@ -58,6 +59,13 @@ export class ServiceEmitter implements ServiceEventHost {
     return [...this.services.values()].reduce((sum, { events }) => sum + events.size, this.replicas.outcomes.size);
   }
 
+  /** The events that wait for their service. */
+  listWaiting(now: number): WaitingDelivery[] {
+    return [...this.services].flatMap(([service, { events }]) =>
+      [...events].map(({ address, emittedAt }) => ({ pattern: address.pattern, service, waitedMs: now - emittedAt })),
+    );
+  }
+
   /** Copies the payload. Returns a promise for the outcome of a confirmed event, or if the emitter should wait. */
   emit(
     target: ServiceTarget,
@@ -71,6 +79,7 @@ export class ServiceEmitter implements ServiceEventHost {
     const address = { service, pattern, zones: zones?.slice(), timeoutMs };
     const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload }, confirm, this);
     this.unfinished.add(event);
+    meters.deliveries.countAddressed(pattern, service);
     this.recipients.begin();
     if (confirm) scheduler.at(event.timer, now + timeoutMs);
     else meters.emitted(pattern).count++;

@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { LostEvents } from '../../../../lib/runtime/delivery/groups/lost-events.js';
+import { Meters } from '../../../../lib/runtime/statistics/meters.js';
 import { Clock, times } from './lab.js';
 
 let clock, lines, lost;
@@ -8,7 +9,7 @@ beforeEach(() => {
   lost = new LostEvents({
     settings: { logger: { warn: line => lines.push(line) } },
     scheduler: clock.scheduler,
-    meters: { emitted: () => ({}) },
+    meters: new Meters(clock.scheduler),
     onLoss() {},
   });
 });
