@@ -84,7 +84,7 @@ describe('a hand-over', () => {
   it.each([
     ['has the largest payload', 'groupAdopted', () => offer(3, { payload: Buffer.alloc(100) })],
     ['is too large', 'groupDeclined', () => offer(3, { payload: Buffer.alloc(101) })],
-    ['is malformed', 'groupDeclined', () => emitter.send('groupOffer', 100)],
+    ['is malformed', 'groupDeclined', () => (offers++, emitter.send('groupOffer', 100))],
     ['reaches a closing node', 'groupDeclined', () => lab.delivery.beginHandover()],
   ])('of which an event %s is answered with %s', (_, answer, act) => {
     offer(2);
