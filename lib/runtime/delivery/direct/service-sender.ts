@@ -1,7 +1,9 @@
-import type { NodeId } from '../../../engine/index.js';
+import { Fifo, type NodeId, Timer } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { ServiceEvent } from '../groups/service-event.js';
 import type { Recipients } from '../groups/service-recipients.js';
+import { decodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
+import { LENGTH_BYTES } from '../log/batch.js';
 import { ServiceEntry } from '../log/service-entry.js';
 import type { Topic } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
@@ -12,10 +14,15 @@ import type { ServiceReceiver } from '../receiving/service-receiver.js';
 import type { DirectSender } from './direct-sender.js';
 import type { LoggedEvent, ReplicaOutcomes } from './replica-outcomes.js';
 
+/** Interval at which this node's own events are tried again while its handlers' backlog is short of memory, ms. */
+const RETRY_MS = 10;
+
 /** Puts the events for one service into the log, for the audience of its replicas. They are never gossiped. */
 export class ServiceSender {
   /** The sequence of the last event that this node's own handlers were passed. */
   deliveredToSelf = 0;
+  private readonly ownEvents = new Fifo<{ readonly logged: LoggedEvent; readonly body: Uint8Array }>();
+  private readonly retryTimer = new Timer(() => this.deliverOwnEvents());
 
   constructor(
     private readonly parts: DeliveryParts,
@@ -49,6 +56,7 @@ export class ServiceSender {
     }
     const { entry } = logged;
     entry.state = 'open';
+    entry.groups = to.groups;
     for (const { member } of to.destinations) if (member !== undefined) entry.members.set(member, 'copied');
     const consumers: Consumer[] = [];
     for (const id of to.listeners) {
@@ -57,6 +65,14 @@ export class ServiceSender {
     }
     this.transmit(logged, now);
     return topic && this.pacer.check(topic, consumers, 0, now);
+  }
+
+  /** The events for the service that the log has kept since that time. */
+  *listSince(service: string, since: number): Iterable<[ServiceEntry, GroupMessage]> {
+    for (const { entry, payloads } of this.direct.log.filter(
+      ({ topic, at }) => topic.service === service && at >= since,
+    ))
+      if (entry!.state === 'open') yield [entry!, decodeGroupMessage(payloads.subarray(LENGTH_BYTES))!];
   }
 
   /** Takes the event out of the order. Requires that no replica may have run it. */
@@ -91,9 +107,9 @@ export class ServiceSender {
     const { topic, audience } = direct.audiences.findService(address, now);
     if (!direct.makeRoom(audience, body.length, now)) return undefined;
     const id = direct.takeSequence(audience.lane, now);
-    const entry = new ServiceEntry();
+    const entry = new ServiceEntry(address);
     direct.batcher.addForService(audience, topic, body, id, entry, now);
-    return { id, entry, address, confirm, bytes, awaited: new Set(), owner: event };
+    return { id, entry, confirm, bytes, awaited: new Set(), owner: event };
   }
 
   private await(event: ServiceEvent, logged: LoggedEvent, id: NodeId, now: number): Consumer | undefined {
@@ -104,14 +120,25 @@ export class ServiceSender {
     if (consumer === undefined || id !== this.direct.self) return consumer;
     // In the same way as the node's other events, so that they stay in order.
     settings.network.endOfTurn(() => {
-      this.deliveredToSelf = Math.max(this.deliveredToSelf, logged.id);
-      if (logged.entry.sendTo(id) === 'event') this.receiver.receive(id, logged.id, event.body);
+      this.ownEvents.push({ logged, body: event.body });
+      this.deliverOwnEvents();
     });
     return consumer;
   }
 
-  private transmit({ address }: LoggedEvent, now: number): void {
-    const { audience } = this.direct.audiences.findService(address, now);
+  /** Stops where another listener's report would stop the transmission. */
+  private deliverOwnEvents(): void {
+    const { self } = this.direct;
+    while (this.ownEvents.length > 0) {
+      if ((this.parts.handlerLoad(self)?.room ?? 0) < 0) return this.parts.scheduler.after(this.retryTimer, RETRY_MS);
+      const { logged, body } = this.ownEvents.shift()!;
+      this.deliveredToSelf = logged.id;
+      if (logged.entry.sendTo(self) === 'event') this.receiver.receive(self, logged.id, body);
+    }
+  }
+
+  private transmit({ entry }: LoggedEvent, now: number): void {
+    const { audience } = this.direct.audiences.findService(entry.address, now);
     for (const listener of audience.listeners) listener.transmit(now);
   }
 }
