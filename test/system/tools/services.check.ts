@@ -37,7 +37,7 @@ it('shows the traffic of ten processes, and a slow and a killed replica one clic
   expect(await page.locator('img').count()).toBe(0);
   expect(await (await fetch(`${page.url()}snapshot`)).text()).not.toContain('private');
 
-  await expect.poll(text('#boxes [data-key=orders] .problems')).toBe('1 slow');
+  await expect.poll(text('#boxes [data-key=orders] .problems')).toBe('loses order.created (failed), 1 slow');
   await page.click('#boxes [data-key=orders]');
   await expect
     .poll(firstReplica)
