@@ -21,8 +21,8 @@ import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages
 import type { DeliveryParts } from './messages/delivery-parts.js';
 import { DirectReceiver } from './receiving/direct-receiver.js';
 import { DirectSender } from './direct/direct-sender.js';
-import { ReplicaOutcomes } from './direct/replica-outcomes.js';
-import { ServiceSender } from './direct/service-sender.js';
+import { ReplicaOutcomes } from './groups/replica-outcomes.js';
+import { ServiceSender } from './groups/service-sender.js';
 import { ServiceReceiver } from './receiving/service-receiver.js';
 import { FailedEmitters } from './receiving/failed-emitters.js';
 import type { Arrival } from './receiving/inbox.js';

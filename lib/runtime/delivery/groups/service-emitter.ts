@@ -10,7 +10,7 @@ import { ServiceEvent, type ServiceEventHost } from './service-event.js';
 import { type Recipients, ServiceRecipients } from './service-recipients.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { DownReplicas } from './down-replicas.js';
-import type { ServiceSender } from '../direct/service-sender.js';
+import type { ServiceSender } from './service-sender.js';
 import { afterBoth } from '../pacing/pacer.js';
 
 /** Until a joining node knows the members, emits are slowed once so many bytes wait for a service. */

@@ -1,7 +1,7 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { encodeGroupMessage, groupEventId, type HandlerError, NO_GROUP } from '../../messaging/group-messages.js';
-import type { LoggedEvent, ReplicaOutcome } from '../direct/replica-outcomes.js';
+import type { LoggedEvent, ReplicaOutcome } from './replica-outcomes.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { GwyhDeliveryError } from './delivery-error.js';
 import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './outgoing-event.js';

@@ -2,7 +2,7 @@ import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { decodeFailure, EVENT_LANE, type HandlerError } from '../../messaging/group-messages.js';
 import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
-import type { GwyhUndeliveredReason } from '../groups/delivery-error.js';
+import type { GwyhUndeliveredReason } from './delivery-error.js';
 import type { ServiceEntry } from '../log/service-entry.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { decodeOutcome, decodeStatus, type Outcome, type Status } from '../messages/outcome-messages.js';

@@ -1,7 +1,7 @@
 import { Fifo, type NodeId, Timer } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
-import type { ServiceEvent } from '../groups/service-event.js';
-import type { Recipients } from '../groups/service-recipients.js';
+import type { ServiceEvent } from './service-event.js';
+import type { Recipients } from './service-recipients.js';
 import { decodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
 import { LENGTH_BYTES } from '../log/batch.js';
 import { ServiceEntry } from '../log/service-entry.js';
@@ -11,7 +11,7 @@ import { NO_BYTES } from '../../messaging/messages.js';
 import type { Consumer } from '../pacing/consumer.js';
 import type { Pacer } from '../pacing/pacer.js';
 import type { ServiceReceiver } from '../receiving/service-receiver.js';
-import type { DirectSender } from './direct-sender.js';
+import type { DirectSender } from '../direct/direct-sender.js';
 import type { LoggedEvent, ReplicaOutcomes } from './replica-outcomes.js';
 
 /** Interval at which this node's own events are tried again while its handlers' backlog is short of memory, ms. */
