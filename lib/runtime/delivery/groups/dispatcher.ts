@@ -10,6 +10,8 @@ export const REVIEW_MS = 50;
 export interface DispatcherHost {
   readonly registrations: Registrations;
   readonly isClosing: boolean;
+  /** Whether events that were emitted earlier are about to be admitted for the member. */
+  expectsEarlierEvents(member: NodeId): boolean;
   /** The event has left the queue, and has a member. */
   dispatch(event: OutgoingEvent, target: Target, now: number): void;
   /** The event has left the queue without one. */
@@ -56,6 +58,7 @@ export class Dispatcher {
     if (backlog !== undefined && (backlog.isDue || this.canMove(backlog, now))) this.flush(backlog, now);
     const choice = route.queued > 0 || backlog?.isHeld ? undefined : this.choose(event, now);
     if (typeof choice === 'object') {
+      event.state = 'sent';
       this.host.dispatch(event, choice, now);
       return choice.member.id;
     }
@@ -160,7 +163,8 @@ export class Dispatcher {
     const choice =
       key === undefined ? this.balance(event, own, now) : this.parts.router.chooseByKey(route.query, key, own, now);
     if (typeof choice !== 'object') return isJoining && choice === 'unknown' ? 'soon' : undefined;
-    if (registrations.has(choice.member.id)) return choice;
+    if (registrations.has(choice.member.id))
+      return key !== undefined && this.host.expectsEarlierEvents(choice.member.id) ? 'soon' : choice;
     registrations.request(choice, now);
     // A key has only one member, and must not hold up the others while that one is silent.
     return key !== undefined && registrations.isOverdue(choice.member.id, now) ? choice : 'soon';

@@ -208,6 +208,11 @@ export class GroupEmitter {
     return asked.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
   }
 
+  /** Whether the member's groups are about to catch up. */
+  isLearning(member: NodeId): boolean {
+    return this.asked.has(member);
+  }
+
   private get hasEmitted(): boolean {
     return this.direct.log.groupSequence > 0;
   }

@@ -53,6 +53,8 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   readonly registrations: Registrations;
   readonly events: OwnedEvents;
   isClosing = false;
+  /** Set by the emitters, which are created later. */
+  expectsEarlierEvents = (_member: NodeId): boolean => false;
   private readonly rebalancer: Rebalancer;
   private readonly closing: Closing;
   /** The attempts that were written off with their member. A success of one of them still ends its event. */

@@ -2,6 +2,7 @@ import type { OutgoingEvent } from './outgoing-event.js';
 
 /** The events of one key that follow its current one. From index `head` on, in the order of their emits. */
 interface Followers {
+  current: OutgoingEvent;
   events: OutgoingEvent[];
   head: number;
   /** Those of them that were given up while they waited. */
@@ -12,19 +13,23 @@ interface Followers {
 export class KeyOrder {
   private readonly keys = new Map<string, Followers>();
 
+  /** @param dequeue takes a `queued` event out of its queue. */
+  constructor(private readonly dequeue: (event: OutgoingEvent) => void) {}
+
   /** Returns whether the event may proceed. Otherwise it is now `blocked`. */
   add(event: OutgoingEvent): boolean {
     if (event.key === undefined || this.addIfFirst(event)) return true;
     event.orderId = idOf(event);
     const followers = this.keys.get(event.orderId)!;
-    const { events, head } = followers;
-    let index = events.length;
+    const { current } = followers;
     // A group that was learned late gets earlier events too.
-    while (index > head && events[index - 1]!.sequence > event.sequence) index--;
-    events.splice(index, 0, event);
-    event.state = 'blocked';
-    event.route.blocked++;
-    return false;
+    const goesFirst = current.state === 'queued' && current.sequence > event.sequence;
+    if (goesFirst) {
+      this.dequeue(current);
+      followers.current = event;
+    }
+    block(followers, goesFirst ? current : event);
+    return goesFirst;
   }
 
   /** Gives an event a place only if its key has no other. Returns whether it did. */
@@ -33,7 +38,7 @@ export class KeyOrder {
     const id = idOf(event);
     if (this.keys.has(id)) return false;
     event.orderId = id;
-    this.keys.set(id, { events: [], head: 0, ended: 0 });
+    this.keys.set(id, { current: event, events: [], head: 0, ended: 0 });
     return true;
   }
 
@@ -52,6 +57,7 @@ export class KeyOrder {
     const next = takeNext(followers);
     if (next === undefined) return void this.keys.delete(id);
     next.route.blocked--;
+    followers.current = next;
     return next;
   }
 
@@ -72,6 +78,14 @@ export class KeyOrder {
 
 function idOf({ header, route, key }: OutgoingEvent): string {
   return `${header?.origin?.id ?? ''}\0${route.query.member ?? ''}\0${route.group}\0${key}`;
+}
+
+function block({ events, head }: Followers, event: OutgoingEvent): void {
+  let index = events.length;
+  while (index > head && events[index - 1]!.sequence > event.sequence) index--;
+  events.splice(index, 0, event);
+  event.state = 'blocked';
+  event.route.blocked++;
 }
 
 function blockedIn({ events, head }: Followers): OutgoingEvent[] {

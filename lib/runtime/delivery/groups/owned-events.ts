@@ -17,7 +17,7 @@ export class OwnedEvents {
   readonly budget: MemoryBudget;
   readonly routes: RouteTable;
   /** These three hold the events that are `blocked`, `queued` and `paused`. */
-  readonly keys = new KeyOrder();
+  readonly keys = new KeyOrder(event => this.dispatcher.remove(event));
   readonly dispatcher: Dispatcher;
   readonly pauses: Pauses;
   size = 0;

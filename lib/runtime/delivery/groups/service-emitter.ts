@@ -28,6 +28,7 @@ interface Waiting extends Account {
   readonly events: Set<ServiceEvent>;
   /** Whether some of them may be able to leave. */
   hasChanged: boolean;
+  isSending: boolean;
 }
 
 /**
@@ -52,6 +53,7 @@ export class ServiceEmitter implements ServiceEventHost {
     this.down = new DownReplicas(parts);
     this.recipients = new ServiceRecipients(parts, groups.known, this.down);
     groups.onAge = (id, since) => this.catchUp(id, since);
+    sender.expectsEarlierEvents = member => groups.isLearning(member) || this.isAboutToSend(member);
   }
 
   /** The number of events that wait for their service, and of the outcomes that are awaited from replicas. */
@@ -150,6 +152,12 @@ export class ServiceEmitter implements ServiceEventHost {
     return new Promise(resolve => this.paused.push(resolve));
   }
 
+  private isAboutToSend(member: NodeId): boolean {
+    if (this.services.size === 0) return false;
+    const waiting = this.services.get(this.parts.directory.nameOf(member)?.service ?? '');
+    return waiting !== undefined && (waiting.hasChanged || waiting.isSending);
+  }
+
   private review(now: number): void {
     for (const resume of this.paused.splice(0)) resume();
     this.settleStranded();
@@ -189,7 +197,7 @@ export class ServiceEmitter implements ServiceEventHost {
   private hold(event: ServiceEvent): Waiting | undefined {
     const { services } = this;
     const { service, timeoutMs } = event.address;
-    const waiting = services.get(service) ?? { events: new Set(), bytes: 0, hasChanged: false };
+    const waiting = services.get(service) ?? { events: new Set(), bytes: 0, hasChanged: false, isSending: false };
     event.expect(1);
     if (!this.sender.budget.admits(waiting, event.bytes)) return void event.settle({ reason: 'full' });
     this.sender.budget.charge(waiting, event.bytes);
@@ -213,6 +221,7 @@ export class ServiceEmitter implements ServiceEventHost {
     const waiting = this.services.get(service);
     if (!waiting?.hasChanged) return;
     waiting.hasChanged = false;
+    waiting.isSending = true;
     // Once an event has moved to the end of the log, the later ones must follow it.
     let keepsPlace = true;
     for (const event of [...waiting.events].sort((a, b) => a.sequence - b.sequence)) {
@@ -226,6 +235,8 @@ export class ServiceEmitter implements ServiceEventHost {
       this.release(event);
       void this.send(event, recipients, false, now);
     }
+    waiting.isSending = false;
+    this.sender.wake();
   }
 
   private send(event: ServiceEvent, recipients: Recipients, isPaced: boolean, now: number): Promise<void> | undefined {

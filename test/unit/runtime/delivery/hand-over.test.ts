@@ -96,7 +96,7 @@ describe('an event that no member holds', () => {
     lab.answer(member, takeEvents(member), 'groupDone', encodeFailure(ERROR));
     lab.pass(100);
     close();
-    const header = { zones: ['eu'], service: 'shop', mayHaveRun: true, error: ERROR };
+    const header = { zones: ['eu'], service: 'shop', error: ERROR };
     const [offer] = member.take('groupOffer');
     expect(offer).toMatchObject({ sequence: 1, attempt: 2, header });
     expect(offer.header.pauseMs).toBeGreaterThan(0);

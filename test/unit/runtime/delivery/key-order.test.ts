@@ -104,7 +104,7 @@ describe('cost', () => {
     times(2 * count, i => emit(`k${i >> 1}`));
     let reads = 0;
     const [route] = lab.owner.events.routes.all();
-    for (const event of route.list()) {
+    for (const event of route.queue.list()) {
       const { sequence } = event;
       Object.defineProperty(event, 'sequence', { get: () => (reads++, sequence) });
     }

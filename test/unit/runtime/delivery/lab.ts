@@ -210,6 +210,15 @@ export function encodeEvent(last, { count = 1, bytes = 0, pattern = 'a', lane = 
   return encodeEvents({ ...header, topic: new Topic(lane, pattern), payloads: Buffer.concat(payloads), ...more });
 }
 
+class CountingMeter {
+  count = 0;
+  errors = 0;
+
+  countBroadcast() {
+    this.count++;
+  }
+}
+
 /** One node's real delivery on a scripted engine, so that a test decides what arrives, and when. */
 export class Lab extends Clock {
   readonly handlers = new Map();
@@ -240,7 +249,7 @@ export class Lab extends Clock {
   readonly drops = [];
   readonly outcomes = [];
   readonly fetched = new Set();
-  readonly meter = { count: 0, errors: 0 };
+  readonly meter = new CountingMeter();
   readonly counters = new Proxy(
     { drop: reason => void this.drops.push(reason) },
     { get: (all, name) => all[name] ?? 0 },
