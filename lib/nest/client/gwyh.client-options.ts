@@ -7,9 +7,10 @@ export interface GwyhClientOptions {
   requests?: boolean;
   /**
    * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
-   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
+   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. `json` sends every value as it is after
+   * `JSON.stringify()` and `JSON.parse()`, like Nest's own transports: a `Date` arrives as a string. Default: `lenient`.
    */
-  payloads?: 'lenient' | 'strict';
+  payloads?: 'lenient' | 'strict' | 'json';
   /** Transforms the packet `{ pattern, data, metadata }` before it is encoded. Default: none. */
   serializer?: ProducerSerializer;
   /** Default: Nest's logger, context `Gwyh`. */

@@ -1,6 +1,7 @@
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
 import { writeEvent, type EventMetadata } from './event-codec.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
+import { toJsonValue } from './json-value.js';
 import { ERROR, VALUE } from './request-codec.js';
 import type { WriteRules } from './event-writer.js';
 
@@ -19,7 +20,7 @@ export class PayloadEncoder {
   private readonly replyRules: WriteRules;
 
   constructor(
-    mode: 'lenient' | 'strict',
+    private readonly mode: 'lenient' | 'strict' | 'json',
     private readonly logger: Pick<GwyhLogger, 'warn'>,
   ) {
     const onLoss = mode === 'strict' ? undefined : () => void this.losses++;
@@ -35,18 +36,25 @@ export class PayloadEncoder {
     maxBytes: number,
     action: 'emit' | 'send',
   ): Uint8Array {
+    if (this.mode === 'json') data = toJsonValue(pattern, data, action);
     const { losses } = this;
     const payload = writeEvent(pattern, data, metadata, maxBytes, action, this.messageRules[action]);
     return this.losses === losses ? payload : this.warnOnce(pattern, payload, data, maxBytes, false);
   }
 
   encodeReply(pattern: string, value: unknown, maxBytes: number): Uint8Array {
+    if (this.mode === 'json') value = toJsonValue(pattern, value, 'send');
     const { losses } = this;
     const payload = writeEvent(VALUE, value, undefined, maxBytes, 'send', this.replyRules);
     return this.losses === losses ? payload : this.warnOnce(pattern, payload, value, maxBytes, true);
   }
 
   encodeError(error: unknown, maxBytes: number): Uint8Array {
+    try {
+      if (this.mode === 'json') error = toJsonValue(ERROR, error, 'send');
+    } catch {
+      // The caller is better served by the handler's error, with its bigint, than by one about JSON.
+    }
     return writeEvent(ERROR, error, undefined, maxBytes, 'send', ERROR_RULES);
   }
 

@@ -6,7 +6,7 @@ import type { GwyhContext } from './gwyh.context.js';
 export interface HandlerHost {
   readonly logger: GwyhLogger;
   readonly deserializer: ConsumerDeserializer | undefined;
-  readonly payloads: 'lenient' | 'strict';
+  readonly payloads: 'lenient' | 'strict' | 'json';
   readonly concurrency: number | undefined;
   readonly maxHandlerBacklogBytes: number;
   /** Calls `run` between the server's processing hooks. */

@@ -37,9 +37,10 @@ export interface GwyhModuleOptions extends GwyhNodeOptions, GwyhServerOptions {
   handlers?: 'all' | 'explicit' | 'none';
   /**
    * What happens to a value that cannot arrive intact, such as a function or `URLSearchParams`. `lenient` sends what JSON
-   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. Default: `lenient`.
+   * would, and warns once per pattern. `strict` fails with a `GwyhEncodeError`. `json` sends every value as it is after
+   * `JSON.stringify()` and `JSON.parse()`, like Nest's own transports: a `Date` arrives as a string. Default: `lenient`.
    */
-  payloads?: 'lenient' | 'strict';
+  payloads?: 'lenient' | 'strict' | 'json';
   /** Enables `send()`, `sendAll()` and `@MessagePattern()` handlers. Default: false. */
   requests?: boolean;
   /** Turns each outgoing `{ pattern, data, metadata }` into the one to send. Default: none. */

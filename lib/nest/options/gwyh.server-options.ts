@@ -21,8 +21,11 @@ export interface GwyhServerOptions {
   maxHandlerBacklogBytes?: number;
   /** Whether `@MessagePattern()` handlers are served. Default: false. */
   requests?: boolean;
-  /** `strict` fails a request whose reply cannot arrive intact. `lenient` sends what JSON would. Default: `lenient`. */
-  payloads?: 'lenient' | 'strict';
+  /**
+   * `strict` fails a request whose reply cannot arrive intact. `lenient` sends what JSON would. `json` sends every reply as
+   * it is after `JSON.stringify()` and `JSON.parse()`. Default: `lenient`.
+   */
+  payloads?: 'lenient' | 'strict' | 'json';
   /** Whether `*` and `>` in handler patterns are wildcards, as in NATS. Default: false. */
   wildcards?: boolean;
   /**

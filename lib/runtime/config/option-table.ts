@@ -33,7 +33,7 @@ export const NODE_OPTIONS = {
 /** Scalar options of `GwyhClientProxy`. */
 export const CLIENT_OPTIONS = {
   requests: { parse: boolean, default: false },
-  payloads: { parse: oneOf(['lenient', 'strict']), default: 'lenient' as const },
+  payloads: { parse: oneOf(['lenient', 'strict', 'json']), default: 'lenient' as const },
 };
 
 /** Scalar options of `GwyhServer`. */

@@ -7,7 +7,7 @@ import { MemoryLogger } from '../memory-logger.js';
 
 const MAX_BYTES = 100_000;
 
-function setUp(mode: 'lenient' | 'strict' = 'lenient') {
+function setUp(mode = 'lenient') {
   const logger = new MemoryLogger();
   const encoder = new PayloadEncoder(mode, logger);
   const emit = (data, pattern = 'p') =>
@@ -140,4 +140,50 @@ it('marks an event as routed unless only the mark exceeds the size limit', () =>
   ]);
   for (const payload of payloads) expect(decodeEvent(payload)).toEqual({ pattern: 'p', data: 'text' });
   expect(() => encode(7)).toThrow('at least 8 bytes');
+});
+
+describe('in JSON mode', () => {
+  it.each([
+    ...LOSSY.map(([title, value]) => [title, value]),
+    ['a Date', new Date(86_400_000)],
+    ['a Buffer', Buffer.of(0, 200)],
+    ['a Uint8Array', Uint8Array.of(1, 2)],
+    ['a Set', new Set([1])],
+    ['a RegExp', /a/],
+    ['an Error', Object.assign(new Error('secret'), { code: 1 })],
+    ['numbers that JSON lacks', [NaN, -Infinity, -0]],
+    ['a toJSON() that reads its key', { toJSON: key => key }],
+    ['a toJSON() without a result', { toJSON() {} }],
+  ])('%s arrives as after JSON, in a message, a reply and an error', (_, side) => {
+    const { emit, encoder, warnings } = setUp('json');
+    const data = { id: 7, side };
+    expect(emit(data)).toStrictEqual(viaJson(data));
+    expect(decodeReply(encoder.encodeReply('p', data, MAX_BYTES))).toStrictEqual(viaJson(data));
+    expect(decodeEvent(encoder.encodeError(data, MAX_BYTES)).data).toStrictEqual(viaJson(data));
+    expect(warnings).toEqual([]);
+  });
+
+  it('converts the payload itself', () => {
+    const payloads = [undefined, null, () => {}, new Date(0)];
+    expect(payloads.map(data => setUp('json').emit(data))).toEqual([
+      undefined,
+      null,
+      undefined,
+      '1970-01-01T00:00:00.000Z',
+    ]);
+  });
+
+  it('refuses what JSON refuses, except in an error, and keeps the size limit', () => {
+    const { emit, encoder } = setUp('json');
+    expect(() => emit({ id: 1n })).toThrow(/^Cannot emit "p": "payloads" is "json".*BigInt/);
+    expect(() =>
+      encoder.encodeReply(
+        'p',
+        circular(node => ({ node })),
+        MAX_BYTES,
+      ),
+    ).toThrow(GwyhEncodeError);
+    expect(decodeEvent(encoder.encodeError({ id: 1n }, MAX_BYTES)).data).toEqual({ id: 1n });
+    expect(() => emit(Buffer.alloc(MAX_BYTES / 2, 255))).toThrow(GwyhMessageTooLargeError);
+  });
 });
