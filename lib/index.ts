@@ -6,7 +6,12 @@ export type { DataArgument, RequestArguments, ResponseOf } from './nest/client/m
 export { GwyhServiceClient } from './nest/client/gwyh.service-client.js';
 export type { GwyhServiceOptions } from './nest/client/gwyh.service-client.js';
 export { GwyhClientsModule } from './nest/module/service-clients.js';
-export type { GwyhAsyncClientRegistration, GwyhClientRegistration } from './nest/module/service-clients.js';
+export type {
+  GwyhAsyncClientRegistration,
+  GwyhClassClientRegistration,
+  GwyhClientOptionsFactory,
+  GwyhClientRegistration,
+} from './nest/module/service-clients.js';
 export { GwyhDeliveryError } from './runtime/delivery/groups/delivery-error.js';
 export type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './runtime/delivery/groups/delivery-error.js';
 export { OnGwyhUndelivered } from './nest/module/on-gwyh-undelivered.decorator.js';

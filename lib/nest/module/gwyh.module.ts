@@ -28,6 +28,7 @@ import { ModuleBootstrap } from './module-bootstrap.js';
 import {
   createClientsModule,
   type GwyhAsyncClientRegistration,
+  type GwyhClassClientRegistration,
   type GwyhClientRegistration,
 } from './service-clients.js';
 
@@ -115,10 +116,11 @@ export class GwyhModule
     return createClientsModule(clients);
   }
 
-  /** Like {@link registerClients}, with each client's service and options from a factory. */
+  /** Like {@link registerClients}, with each client's service and options from `useFactory`, `useClass` or `useExisting`. */
   static registerClientsAsync(
     clients:
-      readonly GwyhAsyncClientRegistration[] | { clients: readonly GwyhAsyncClientRegistration[]; isGlobal?: boolean },
+      | readonly (GwyhAsyncClientRegistration | GwyhClassClientRegistration)[]
+      | { clients: readonly (GwyhAsyncClientRegistration | GwyhClassClientRegistration)[]; isGlobal?: boolean },
   ): DynamicModule {
     return createClientsModule(clients);
   }

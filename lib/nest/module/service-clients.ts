@@ -1,4 +1,11 @@
-import { type DynamicModule, type FactoryProvider, Module, type ModuleMetadata, type Provider } from '@nestjs/common';
+import {
+  type DynamicModule,
+  type FactoryProvider,
+  Module,
+  type ModuleMetadata,
+  type Provider,
+  type Type,
+} from '@nestjs/common';
 import { GwyhArgumentError, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 import type { GwyhServiceOptions } from '../client/gwyh.service-client.js';
@@ -30,6 +37,32 @@ export interface GwyhAsyncClientRegistration extends Pick<GwyhClientRegistration
   useFactory: FactoryProvider<Pick<GwyhClientRegistration, 'service' | 'confirm' | 'timeoutMs'>>['useFactory'];
   /** The providers to pass to the factory. */
   inject?: FactoryProvider['inject'];
+  /** Providers that the factory needs, and that no imported module exports. Default: none. */
+  extraProviders?: Provider[];
+}
+
+/**
+ * Implemented by the class passed to `GwyhModule.registerClientsAsync()` as `useClass` or `useExisting`.
+ *
+ * @publicApi
+ */
+export interface GwyhClientOptionsFactory {
+  /** Returns the service and the options. Called once for each client, when the module is initialized. */
+  createClientOptions():
+    | Pick<GwyhClientRegistration, 'service' | 'confirm' | 'timeoutMs'>
+    | Promise<Pick<GwyhClientRegistration, 'service' | 'confirm' | 'timeoutMs'>>;
+}
+
+/**
+ * A client of `GwyhModule.registerClientsAsync()` whose options come from a class. Set `useClass` or `useExisting`.
+ *
+ * @publicApi
+ */
+export interface GwyhClassClientRegistration extends Omit<GwyhAsyncClientRegistration, 'useFactory' | 'inject'> {
+  /** A class that the module instantiates. */
+  useClass?: Type<GwyhClientOptionsFactory>;
+  /** A provider that a global module or one of `imports` exports. */
+  useExisting?: Type<GwyhClientOptionsFactory>;
 }
 
 /**
@@ -40,7 +73,8 @@ export interface GwyhAsyncClientRegistration extends Pick<GwyhClientRegistration
 @Module({})
 export class GwyhClientsModule {}
 
-type Registration = GwyhClientRegistration | GwyhAsyncClientRegistration;
+type Registration = GwyhClientRegistration | GwyhAsyncClientRegistration | GwyhClassClientRegistration;
+type ClientOptions = Awaited<ReturnType<GwyhClientOptionsFactory['createClientOptions']>>;
 
 export function createClientsModule(
   options: readonly Registration[] | { clients: readonly Registration[]; isGlobal?: boolean },
@@ -50,27 +84,44 @@ export function createClientsModule(
     isGlobal?: boolean;
   };
   if (!Array.isArray(clients)) throw new GwyhArgumentError('clients', options, 'use [{ name, service }].');
-  const providers = clients.map(createProvider);
+  const providers = clients.flatMap(createProviders);
   const imports = clients.flatMap(client => client.imports ?? []);
-  return { module: GwyhClientsModule, global: isGlobal, imports, providers, exports: providers };
+  return { module: GwyhClientsModule, global: isGlobal, imports, providers, exports: clients.map(({ name }) => name) };
 }
 
-function createProvider(registration: Registration): Provider {
+function createProviders(registration: Registration): Provider[] {
   const {
     name,
     module,
     imports: _,
+    extraProviders = [],
     inject = [],
     useFactory,
+    useClass,
+    useExisting,
     ...given
-  } = { ...registration } as GwyhAsyncClientRegistration;
+  } = { ...registration } as Partial<GwyhAsyncClientRegistration & GwyhClassClientRegistration>;
   if (!name) throw new GwyhOptionsError('name', name, 'give each client the token by which it is injected.');
-  return {
+  // The same precedence as in Nest's ClientsModule.
+  const factoryToken = useFactory === undefined ? (useExisting ?? useClass) : undefined;
+  const createOptions = factoryToken === undefined ? useFactory : callOptionsFactory;
+  const client: Provider = {
     provide: name,
-    inject: [module === undefined ? GwyhClientProxy : getGwyhToken(module), ...inject],
-    async useFactory(client: GwyhClientProxy, ...injected: unknown[]) {
-      const { service, ...options } = { ...given, ...(await useFactory?.(...injected)) };
-      return client.forService(service, options);
+    inject: [
+      module === undefined ? GwyhClientProxy : getGwyhToken(module),
+      ...(factoryToken === undefined ? inject : [factoryToken]),
+    ],
+    async useFactory(shared: GwyhClientProxy, ...injected: [GwyhClientOptionsFactory]) {
+      const { service, ...options } = { ...given, ...(await createOptions?.(...injected)) } as ClientOptions;
+      return shared.forService(service, options);
     },
   };
+  const isOwnFactory = useClass !== undefined && factoryToken === useClass && useExisting === undefined;
+  return [client, ...(isOwnFactory ? [useClass] : []), ...extraProviders];
+}
+
+function callOptionsFactory(factory: GwyhClientOptionsFactory): ClientOptions | Promise<ClientOptions> {
+  if (typeof factory?.createClientOptions === 'function') return factory.createClientOptions();
+  const fix = 'the class in "useClass" or "useExisting" needs a method createClientOptions() that returns { service }.';
+  throw new GwyhOptionsError('useClass', factory?.constructor?.name, fix);
 }
