@@ -1,7 +1,7 @@
 import { APP_FILTER, APP_GUARD, APP_INTERCEPTOR, APP_PIPE, NestFactory } from '@nestjs/core';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
-import { EventPattern, MessagePattern, NestMicroservice } from '@nestjs/microservices';
+import { ClientProxy, EventPattern, MessagePattern, NestMicroservice } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -127,6 +127,13 @@ describe('an unknown Nest', () => {
     onTestFinished(() => void (prototype[method] = original));
     prototype[method] = replacement;
     await expect(start()).rejects.toThrow(`installed version of Nest: ${name}.${method}() is not as expected`);
+  });
+
+  it('is told to upgrade if it is older than Nest 11', () => {
+    const status = Object.getOwnPropertyDescriptor(ClientProxy.prototype, 'status');
+    onTestFinished(() => void Object.defineProperty(ClientProxy.prototype, 'status', status));
+    delete ClientProxy.prototype.status;
+    expect(() => setHookOrder({}, 'stop-first')).toThrow(/has Nest 10 or older\. Upgrade Nest/);
   });
 
   it.each([
