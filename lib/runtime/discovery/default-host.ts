@@ -1,4 +1,4 @@
-import { networkInterfaces } from 'node:os';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import type { DatagramNetwork } from '../network/datagram-network.js';
 import { isProvider, type Seed } from './seed-provider.js';
 
@@ -31,11 +31,16 @@ export async function needsIpv6(
 function ownAddresses(): string[] {
   try {
     const all = Object.values(networkInterfaces()).flatMap(list => list ?? []);
-    return all.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address);
+    return all.filter(each => !each.internal && !isLinkLocal(each)).map(({ address }) => address);
   } catch {
     // Some sandboxes refuse the call.
     return [];
   }
+}
+
+/** Pods of an IPv6-only cluster can have an address in 169.254.0.0/16, which serves only for egress. */
+function isLinkLocal({ address, scopeid }: NetworkInterfaceInfo): boolean {
+  return Boolean(scopeid) || address.startsWith('169.254.');
 }
 
 function isIpv6(address: string): boolean {
