@@ -15,6 +15,10 @@ const KEYV_6_WARNING =
   'GwyhKeyvStore was wrapped in Keyv 6. If cache-manager 7 uses that Keyv, wrap() never hits and can return part of a ' +
   'value. Run "npm install keyv@5", or pass the store itself to CacheModule of @nestjs/cache-manager 12.';
 
+const UNKNOWN_TTL_WARNING =
+  'An entry was written directly to GwyhKeyvStore without a TTL, and never expires: the "ttl" of CacheModule reaches the ' +
+  'store only if the node comes from GwyhModule. Write with cache.set(), or pass a TTL, which can be 0. Logged once.';
+
 /**
  * An in-process store for `@nestjs/cache-manager` and Keyv. `delete()` and `clear()` reach all instances, and `set()`
  * drops their copies unless they hold the same value. Values never leave the process.
@@ -38,6 +42,7 @@ export class GwyhKeyvStore extends EventEmitter {
   private readonly keyv: Keyv;
   /** The first of these that has inspected the store. Until then, values are held as they are. */
   private caller: 'cacheModule' | 'keyv5' | 'keyv6' | undefined;
+  private owesTtlWarning = false;
 
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
@@ -118,6 +123,8 @@ export class GwyhKeyvStore extends EventEmitter {
 
   /** Resolves with whether the value was stored. It is not if it may come from a load that was overtaken. */
   async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
+    // cache-manager always passes the third argument, even if it is undefined.
+    if (arguments.length < 3) this.warnIfTtlIsUnknown();
     return this.target.set(key, data, ttlMs);
   }
 
@@ -172,9 +179,16 @@ export class GwyhKeyvStore extends EventEmitter {
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
       this.keyv.ttl = findModuleTtl(node, this);
+      this.owesTtlWarning = !applicationProviders.has(node);
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }
     return this.isInCacheModule;
+  }
+
+  private warnIfTtlIsUnknown(): void {
+    if (!this.owesTtlWarning) return;
+    this.owesTtlWarning = false;
+    this.opts.logger.warn(UNKNOWN_TTL_WARNING);
   }
 
   private get isInCacheModule(): boolean {

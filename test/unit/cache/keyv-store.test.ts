@@ -214,6 +214,17 @@ describe('in CacheModule', () => {
     expect(await use(cache)).toEqual(await use(await register({ ttl: 60_000 })));
   });
 
+  it('warns once of direct writes without a TTL if it cannot know that of the module', async () => {
+    const logger = { log() {}, warn: vi.fn(), error() {} };
+    const [store] = (await startCaches(2, node => new GwyhKeyvStore(node, { logger }))).caches;
+    const cache = await register({ stores: [store] });
+    await cache.set('a', 1);
+    await store.set('b', 1, 0);
+    expect(logger.warn).not.toHaveBeenCalled();
+    for (const key of ['c', 'd']) await store.set(key, 1);
+    expect(logger.warn.mock.calls).toEqual([[expect.stringContaining('never expires')]]);
+  });
+
   it.each([undefined, 'shop'])('agrees with a store that Keyv 5 wraps, in namespace %s', async namespace => {
     const { caches, settle } = await startCaches(2, node => new GwyhKeyvStore(node));
     const direct = await register({ stores: caches[0], namespace });
