@@ -139,7 +139,7 @@ export class GwyhEngine {
     this.coordinator.unicast.probe(id, now);
   }
 
-  /** An ICMP error says that nothing listens at the endpoint. It may be forged, so it only steers requests away. */
+  /** An ICMP error says that nothing listens at the endpoint. It may be forged, so by itself it only steers requests away. */
   portClosed(now: number, endpoint: Endpoint): void {
     this.now = now;
     this.coordinator.unicast.portClosed(endpoint, now);

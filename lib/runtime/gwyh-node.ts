@@ -593,7 +593,7 @@ export class GwyhNode {
         isIpv6 ? { ...settings, bind: { ...settings.bind, host: '::' } } : settings,
         (from, datagram) => this.running?.pump.receive(from, datagram),
         () => this.running?.portMoveDelayMs ?? Infinity,
-        to => this.running?.pump.portClosed(to),
+        to => this.running?.portClosed(to),
       );
       this.socket = socket;
       statusService.socket = socket;

@@ -1,5 +1,6 @@
 import {
   type BroadcastResult,
+  type Endpoint,
   type EngineEvent,
   formatEndpoint,
   type GwyhEngine,
@@ -145,6 +146,12 @@ export class RunningNode {
       subscriber: peer?.roles.isSubscriber ?? false,
       roundTripMs: peer?.roundTrip.smoothedMs,
     };
+  }
+
+  /** The endpoint's host has reported that nothing listens there. */
+  portClosed(endpoint: Endpoint): void {
+    this.pump.portClosed(endpoint);
+    this.messaging.reachability.portClosed(endpoint);
   }
 
   setKeyring(keyring: Keyring): void {

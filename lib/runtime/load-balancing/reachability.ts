@@ -1,15 +1,20 @@
 import {
+  type Endpoint,
+  formatEndpoint,
   type GwyhEngine,
   isLive,
   type MemberEvent,
   type NodeId,
   type PathState,
+  put,
   Timer,
   UNREACHABLE_MS,
 } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { GwyhLogger } from '../logging/logger.js';
 import type { Scheduler } from '../messaging/scheduler.js';
+
+const MAX_CLOSED_PORTS = 1_024;
 
 /** What this node knows of a member as a target of requests, whatever their name. */
 export interface MemberHealth {
@@ -23,10 +28,17 @@ export interface MemberHealth {
   open: number;
 }
 
-/** Tracks which members answer. A member that is reported down may only be busy, so it lingers for a while. */
+/**
+ * Tracks which members answer. A member that is reported down may only be busy, so it lingers for a while, unless its host
+ * also reports its port closed. That report alone proves nothing, because anyone can forge it.
+ */
 export class Reachability {
   private readonly members = new Map<NodeId, MemberHealth>();
   private readonly lingerTimers = new Map<NodeId, Timer>();
+  /** Lingering members for which no request has waited yet. */
+  private readonly unprobed = new Set<NodeId>();
+  /** When each endpoint was last reported closed. A sign of life from there deletes the entry. */
+  private readonly closedPorts = new Map<string, number>();
   /** A member is down after `detectionTimeMs` of silence at least. */
   private readonly lingerMs: number;
 
@@ -50,6 +62,11 @@ export class Reachability {
     return this.lingerTimers.has(id);
   }
 
+  /** The lingering members that pass the test, each once. Only a datagram to such a member shows whether its port is closed. */
+  *takeUnprobed(isAwaited: (id: NodeId) => boolean): Iterable<NodeId> {
+    for (const id of this.unprobed) if (isAwaited(id) && this.unprobed.delete(id)) yield id;
+  }
+
   pathOf(id: NodeId): MemberHealth['path'] {
     return this.members.get(id)?.path ?? 'responsive';
   }
@@ -65,16 +82,26 @@ export class Reachability {
   memberChanged({ type, member: { id } }: MemberEvent): void {
     const health = this.members.get(id);
     if (health !== undefined) health.isSuspect = type !== 'up';
+    if (type === 'up') this.forgetClosedPort(id);
     if (type === 'up' || type === 'suspect') return this.endLingering(id);
     if (type === 'left' || health?.path === 'lost' || this.lingerMs <= 0) return this.onGone(id);
     if (this.isLingering(id)) return;
     const timer = new Timer(() => this.onGone(id));
     this.lingerTimers.set(id, timer);
-    this.scheduler.after(timer, this.lingerMs);
+    this.unprobed.add(id);
+    this.scheduler.after(timer, this.hasClosedPort(id) ? 0 : this.lingerMs);
+  }
+
+  /** The endpoint's host has reported that nothing listens there. */
+  portClosed(endpoint: Endpoint): void {
+    const now = this.scheduler.now();
+    put(this.closedPorts, formatEndpoint(endpoint), now, MAX_CLOSED_PORTS);
+    for (const [id, timer] of this.lingerTimers) if (this.hasClosedPort(id)) this.scheduler.at(timer, now);
   }
 
   pathChanged(id: NodeId, path: PathState): void {
     if (!this.isKnown(id)) return;
+    if (path === 'responsive') this.forgetClosedPort(id);
     const health = this.healthOf(id);
     if (health.path !== 'lost' || path === 'responsive') health.path = path;
     if (path !== 'silent' && !this.engine.unicast.isRelayed(id)) this.logCut(id, path === 'cut', false);
@@ -115,9 +142,23 @@ export class Reachability {
     return health;
   }
 
+  private hasClosedPort(id: NodeId): boolean {
+    const member = this.engine.member(id);
+    // A firewall that rejects datagrams sends the same report for a member that runs.
+    if (member === undefined || this.engine.unicast.isRelayed(id)) return false;
+    const reportedAt = this.closedPorts.get(formatEndpoint(member.endpoint)) ?? -Infinity;
+    return this.scheduler.now() - reportedAt < UNREACHABLE_MS;
+  }
+
+  private forgetClosedPort(id: NodeId): void {
+    const member = this.closedPorts.size > 0 ? this.engine.member(id) : undefined;
+    if (member !== undefined) this.closedPorts.delete(formatEndpoint(member.endpoint));
+  }
+
   private endLingering(id: NodeId): void {
     const timer = this.lingerTimers.get(id);
     if (timer !== undefined) this.scheduler.cancel(timer);
     this.lingerTimers.delete(id);
+    this.unprobed.delete(id);
   }
 }

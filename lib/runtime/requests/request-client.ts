@@ -189,6 +189,7 @@ export class RequestClient implements CallHost {
     const choice = this.parts.router.choose(query, call.excluded, now);
     const knownAt = query.startedAt + PROPAGATION_MS;
     if (choice === 'unknown') return this.wait(call, now < knownAt ? knownAt : now + PROPAGATION_MS, now);
+    if (choice === 'down') this.probeAwaited(query);
     if (choice === 'joining' || choice === 'silent' || choice === 'down') return this.wait(call, Infinity, now);
     if (typeof choice === 'string')
       return void this.finish(call, call.errorOf(choice === 'none' ? call.refusal : choice));
@@ -217,6 +218,14 @@ export class RequestClient implements CallHost {
     const problem = `no reply within ${query.timeoutMs} ms. If the handler needs longer, raise "timeoutMs".`;
     const member = attempt?.member.id ?? query.member;
     this.cancel(call, new GwyhTimeoutError(query.service.name, member, problem, member && labels.labelOf(member)));
+  }
+
+  /** Finds out whether the members that are down have crashed, or may only be busy. */
+  private probeAwaited({ member, service }: Query): void {
+    const { reachability, directory, messenger } = this.parts;
+    const isAwaited = (id: NodeId): boolean =>
+      member === undefined ? directory.profileOf(id).catalog.serves(service) : id === member;
+    for (const id of reachability.takeUnprobed(isAwaited)) messenger.probe(id);
   }
 
   private wait(call: Call, retryAt: number, now: number): number {

@@ -4,9 +4,13 @@ import { bytes, NodeCluster } from './node-cluster.js';
 /** The datagrams of a host whose event loop is blocked wait in its socket, and its timers do not fire. */
 export function freezable(network) {
   let until = 0;
+  let onError;
   const later = callback => (network.now() < until ? void network.schedule(until, () => later(callback)) : callback());
   const overrides = {
-    bind: (local, listener) => network.bind(local, (from, datagram) => later(() => listener(from, datagram))),
+    async bind(local, listener) {
+      const socket = await network.bind(local, (from, datagram) => later(() => listener(from, datagram)));
+      return { ...socket, onError: errorListener => void (onError = errorListener) };
+    },
     endOfTurn: callback => network.endOfTurn(() => later(callback)),
     schedule(at, callback) {
       let isCancelled = false;
@@ -18,6 +22,8 @@ export function freezable(network) {
   return {
     network: new Proxy(network, { get: (_, name) => overrides[name] ?? read(name) }),
     freeze: ms => void (until = network.now() + ms),
+    /** As the socket does when an ICMP error arrives. */
+    reportClosedPort: endpoint => later(() => onError('ECONNREFUSED', endpoint)),
   };
 }
 
@@ -37,7 +43,7 @@ export function limitRate(network, bitsPerSecond: number) {
 
 /** One node of a lab. By default its `job` handler replies after `handlerMs()`; assign `handle` to change that. */
 export function labNode(cluster: NodeCluster, { serves = true, ...options }) {
-  const { network, freeze } = freezable(cluster.network);
+  const { network, freeze, reportClosedPort } = freezable(cluster.network);
   const logs: string[] = [];
   const log = line => void logs.push(line);
   const node = cluster.create({ network, logger: { log, warn: log, error: log }, ...options });
@@ -45,6 +51,7 @@ export function labNode(cluster: NodeCluster, { serves = true, ...options }) {
     node,
     logs,
     freeze,
+    reportClosedPort,
     runs: 0,
     handlerMs: () => 0,
     handle(request): unknown {
