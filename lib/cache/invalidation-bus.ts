@@ -1,4 +1,5 @@
 import {
+  GwyhBusyError,
   type GwyhChannel,
   GwyhNoHandlerError,
   type GwyhNode,
@@ -6,6 +7,7 @@ import {
   GwyhOptionsError,
   GwyhUnsupportedError,
 } from '../runtime/index.js';
+import { Departures } from './departures.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from './invalidation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
@@ -31,6 +33,7 @@ const buses = new WeakMap<GwyhNode, InvalidationBus>();
 export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
   private readonly channel: GwyhChannel;
+  private readonly departures: Departures;
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
@@ -44,6 +47,7 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
+    this.departures = new Departures(node);
     this.channel = node.channel(CACHE_NAMESPACE, { ordered: false, onMissed: () => this.flush() });
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
     node.serveReserved(
@@ -52,7 +56,7 @@ export class InvalidationBus {
         this.receive(request.payload, request.from.id);
         request.end();
       },
-      { namespace: CACHE_NAMESPACE, advertise: false },
+      { namespace: CACHE_NAMESPACE, advertise: false, answerWhileLeaving: true },
     );
     serveKeys(node, tag => this.keysWithTag(tag));
     // Losses from before the node joined do not raise `missed`.
@@ -81,11 +85,18 @@ export class InvalidationBus {
   async confirm(topic: Topic, invalidation: Invalidation, timeoutMs: number): Promise<void> {
     await this.node.start();
     const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
+    const deadline = this.node.clock.now() + timeoutMs;
     const results = await this.node.requestAll(REQUEST, encode(topic, invalidation), options);
-    const unconfirmed = results.flatMap(({ member, error }) => {
+    const failures = results.flatMap(({ member, error }) => {
       const hasNoCache = error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
       return error === undefined || hasNoCache ? [] : [{ member, error }];
     });
+    if (failures.length === 0) return;
+    // Up to release 0.5.0, a member refuses the request between its close and its leave.
+    const refusing = failures.filter(({ error }) => error instanceof GwyhBusyError).map(({ member }) => member.id);
+    await this.departures.awaitLeave(refusing, deadline);
+    // A cache serves nothing once its node has begun to close.
+    const unconfirmed = failures.filter(({ member }) => !this.departures.hasLeft(member.id));
     if (unconfirmed.length > 0) throw new GwyhUnconfirmedError(unconfirmed);
   }
 

@@ -23,3 +23,6 @@ export function isReservedNamespace(namespace: unknown): boolean {
 
 /** A member advertises this name in `STATUS_NAMESPACE` until its application is initialised. Callers prefer the others. */
 export const STARTING_NAME = 'starting';
+
+/** A member lists this key in place of the names that it has withdrawn at shutdown. It has no handler. */
+export const DRAINING_KEY = `${STATUS_NAMESPACE}\0draining`;

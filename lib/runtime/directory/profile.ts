@@ -1,5 +1,6 @@
 import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../engine/index.js';
 import { parseJson } from '../base/parse-json.js';
+import { DRAINING_KEY } from '../base/reserved-names.js';
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
 import type { ServiceName } from '../messaging/messages.js';
 import { compilePattern } from '../messaging/wildcards.js';
@@ -37,6 +38,11 @@ export class Catalog {
   ) {
     this.names = new Set(names);
     this.patterns = patternKeys.map(compileKey);
+  }
+
+  /** Whether the member has withdrawn its names or groups. Up to release 0.5.0, it says so only of groups. */
+  get isWithdrawn(): boolean {
+    return this.names.has(DRAINING_KEY) || this.handling.draining === true;
   }
 
   serves(service: ServiceName): boolean {

@@ -2,6 +2,7 @@ import { UNICAST_EXTRA_BYTES } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Tags } from '../config/tags.js';
 import { GwyhArgumentError } from '../base/errors.js';
+import { DRAINING_KEY } from '../base/reserved-names.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Meters } from '../statistics/meters.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
@@ -22,6 +23,7 @@ export interface Service extends Account {
   readonly handler: RequestHandler;
   readonly isAdvertised: boolean;
   readonly isListedWhileDraining: boolean;
+  readonly answersWhileLeaving: boolean;
   readonly matches: ((service: ServiceName) => boolean) | undefined;
   readonly meter: Meter | undefined;
   /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
@@ -65,6 +67,7 @@ export class Services {
       if (isAdvertised && (isListedWhileDraining || !this.isDraining))
         (matches === undefined ? names : patterns).push(key);
     }
+    if (this.isDraining && this.advertisesNames) names.push(DRAINING_KEY);
     const interest = this.settings.observer ? undefined : this.interest.current;
     const announced = this.fits(interest) ? interest : undefined;
     const catalog = new Catalog(names, patterns, announced, this.describeHandling(announced));
@@ -74,7 +77,13 @@ export class Services {
   add(
     name: string,
     handler: RequestHandler,
-    { namespace = '', wildcards, advertise = true, listWhileDraining = false }: ServeOptions,
+    {
+      namespace = '',
+      wildcards,
+      advertise = true,
+      listWhileDraining = false,
+      answerWhileLeaving = false,
+    }: ServeOptions,
     extraBytes = 0,
   ): () => void {
     const { key } = serviceName(namespace, name);
@@ -95,6 +104,7 @@ export class Services {
       handler,
       isAdvertised: advertise,
       isListedWhileDraining: listWhileDraining,
+      answersWhileLeaving: answerWhileLeaving,
       matches,
       meter: listing?.meter,
       bytes: 0,

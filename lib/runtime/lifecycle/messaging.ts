@@ -21,11 +21,13 @@ import { OneWaySender } from '../requests/one-way-sender.js';
 import type { Query } from '../requests/query.js';
 import { RequestClient } from '../requests/request-client.js';
 import { RequestServer } from '../requests/request-server.js';
+import { SharedServiceNames } from '../warnings/shared-service-names.js';
 
 const DRAIN_POLL_MS = 5;
 
 /** What messaging needs from its node. */
-interface MessagingHost extends LossListener, Omit<DeliveryParts & RequestParts, keyof MessagingParts | 'pump'> {
+interface MessagingHost
+  extends LossListener, Omit<DeliveryParts & RequestParts, keyof MessagingParts | 'pump' | 'sharedNames'> {
   readonly settings: NodeSettings;
   readonly services: Services;
   readonly labels: MessagingParts['labels'];
@@ -43,6 +45,7 @@ export class Messaging {
   private readonly scheduler: Scheduler;
   readonly messenger: Messenger;
   readonly reachability: Reachability;
+  private readonly sharedNames: SharedServiceNames;
   private readonly join: JoinProgress;
   private draining: Promise<void> | undefined;
 
@@ -59,6 +62,7 @@ export class Messaging {
     const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
       this.client.routesChanged();
       this.events.profileChanged(id);
+      this.sharedNames.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     };
     const directory = (this.directory = new Directory(engine, messenger, scheduler, services, profileChanged, to =>
@@ -71,7 +75,8 @@ export class Messaging {
       this.server.servesOwnCall(query.service),
     );
     const shared = { engine, messenger, scheduler, directory, join, reachability, router };
-    const parts = { ...host, ...shared, pump, meters: services.meters };
+    this.sharedNames = new SharedServiceNames({ ...host, ...shared });
+    const parts = { ...host, ...shared, pump, meters: services.meters, sharedNames: this.sharedNames };
     this.client = new RequestClient(parts);
     this.allCaller = new AllCaller(parts, this.client);
     this.oneWay = new OneWaySender(parts);
@@ -109,6 +114,7 @@ export class Messaging {
   ready(): void {
     this.join.ready(this.scheduler.now());
     this.events.ready(this.scheduler.now());
+    this.sharedNames.ready();
   }
 
   memberChanged(event: MemberEvent): void {

@@ -31,6 +31,12 @@ export interface ServeOptions {
   readonly advertise?: boolean;
   /** Whether `findMembers()` lists this node until it leaves, even while it drains and refuses requests. Default: false. */
   readonly listWhileDraining?: boolean;
+  /**
+   * Whether a closing node runs the handler until it has left. Nothing waits for it then, so it must reply at once.
+   *
+   * @internal
+   */
+  readonly answerWhileLeaving?: boolean;
 }
 
 /**

@@ -1,20 +1,15 @@
 import { type NodeId, Timer } from '../../engine/index.js';
-import { describeValue } from '../base/errors.js';
 import type { Meter } from '../statistics/meter.js';
 import type { Attempt as AttemptOf } from '../load-balancing/attempts.js';
+import { noHandlerError } from './no-handler.js';
 import type { Query } from './query.js';
-import {
-  GwyhBusyError,
-  GwyhMemberLostError,
-  GwyhNoHandlerError,
-  GwyhTimeoutError,
-  GwyhUnsupportedError,
-} from './request-errors.js';
+import { GwyhBusyError, GwyhMemberLostError, GwyhTimeoutError, GwyhUnsupportedError } from './request-errors.js';
 import type { ReplyObserver } from '../messaging/request-types.js';
 import type { Waiter } from './wait-list.js';
 import type { MessagingParts } from '../load-balancing/messaging-parts.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
+import type { SharedServiceNames } from '../warnings/shared-service-names.js';
 import { runInCleanContext } from '../base/async-context.js';
 
 /** What requests need from their node. */
@@ -23,11 +18,11 @@ export interface RequestParts extends MessagingParts {
   describe(id: NodeId): MemberInfo;
   /** Why the node may have found no cluster, and what to check. */
   explainIsolation(): string;
+  readonly sharedNames: SharedServiceNames;
   readonly onListenerError: (error: unknown) => void;
 }
 
 const FAILURES = {
-  none: [GwyhNoHandlerError, 'no matching member serves this name. Check the name, and any zones or tags.'],
   absent: [GwyhMemberLostError, 'the node is not a live member of the cluster. The handler did not run.'],
   lost: [GwyhMemberLostError, 'the node died, left or became unreachable. The handler may have run.'],
   unreachable: [
@@ -40,21 +35,14 @@ const FAILURES = {
   unjoined: [GwyhTimeoutError, 'this node has not joined a cluster.'],
 } as const;
 
-export type Failure = keyof typeof FAILURES;
+export type Failure = keyof typeof FAILURES | 'none';
 
-export function failureError(
-  parts: RequestParts,
-  { service, application }: Query,
-  failure: Failure,
-  member?: NodeId,
-): Error {
+export function failureError(parts: RequestParts, query: Query, failure: Failure, member?: NodeId): Error {
+  if (failure === 'none') return noHandlerError(parts, query, member);
+  const { name } = query.service;
   const [ErrorClass, problem] = FAILURES[failure];
-  if (failure === 'unjoined') return new ErrorClass(service.name, undefined, `${problem} ${parts.explainIsolation()}`);
-  if (failure === 'none' && application !== undefined && member === undefined) {
-    const unserved = `no matching member of service ${describeValue(application)} serves this name. Check the name, and that the service sets "requests".`;
-    return new ErrorClass(service.name, undefined, parts.directory.explainAbsence(application) ?? unserved);
-  }
-  return new ErrorClass(service.name, member, problem, member && parts.labels.labelOf(member));
+  if (failure === 'unjoined') return new ErrorClass(name, undefined, `${problem} ${parts.explainIsolation()}`);
+  return new ErrorClass(name, member, problem, member && parts.labels.labelOf(member));
 }
 
 /** Where a request to the member is counted, if anywhere. */

@@ -27,6 +27,22 @@ export class GwyhRequestError extends GwyhError {
  */
 export class GwyhNoHandlerError extends GwyhRequestError {
   override readonly name = 'GwyhNoHandlerError';
+  /**
+   * `unknownPattern` if the service or member that was asked is running, and has no such handler. `noMember` if it is
+   * absent, starting or shutting down, and for a request that names neither.
+   */
+  readonly reason?: 'unknownPattern' | 'noMember';
+
+  constructor(
+    requestName: string,
+    member: NodeId | undefined,
+    problem: string,
+    label: string | undefined = member,
+    reason: 'unknownPattern' | 'noMember' = 'noMember',
+  ) {
+    super(requestName, member, problem, label);
+    this.reason = reason;
+  }
 }
 
 /**

@@ -173,7 +173,8 @@ export class RequestServer implements ReplySink {
     const isOwn = caller.identity.id === this.parts.messenger.self.id;
     const isDraining = service.isAdvertised && this.parts.services.isDraining && !(isOwn && this.servesOwnCall(name));
     if (isDraining && caller.state === 'routing') this.notify(caller, DRAIN_NOTICE_MS);
-    if (isDraining || this.isClosed || this.replies.isOverdrawn || !this.budget.admits(service, 1)) {
+    const isLeaving = this.isClosed && !service.answersWhileLeaving;
+    if (isDraining || isLeaving || this.replies.isOverdrawn || !this.budget.admits(service, 1)) {
       return this.refuse(caller, Kind.busy, id);
     }
     const request = new ServedRequest(this, service, id, caller.identity, name.name, body.subarray(name.prefix.length));

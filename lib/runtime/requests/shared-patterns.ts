@@ -23,6 +23,7 @@ export class SharedPatterns {
     if (namespace !== NEST_NAMESPACE || tags !== undefined || this.checked.has(balancer)) return;
     if (this.checked.size >= MAX_CHECKED) this.checked.clear();
     this.checked.add(balancer);
+    this.parts.sharedNames.checkCandidates(balancer.candidates.map(({ member }) => member.id));
     const services = new Set(
       balancer.candidates.flatMap(({ member }) => this.parts.directory.nameOf(member.id)?.service ?? []),
     );

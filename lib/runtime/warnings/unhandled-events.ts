@@ -30,10 +30,7 @@ export class UnhandledEvents {
   /** @param isRequest tells whether a member serves the pattern as a request. */
   add(pattern: string, isRequest: () => boolean): void {
     this.count++;
-    const shape = pattern.slice(0, MAX_COMPARED_LENGTH).replace(ID, '*');
-    if (this.logged.has(shape) || !this.admitLine(shape)) return;
-    if (this.logged.size >= MAX_REMEMBERED_PATTERNS) this.logged.delete(this.logged.values().next().value!);
-    this.logged.add(shape);
+    if (!this.isFirst(shapeOf(pattern))) return;
     const quoted = describeValue(pattern);
     if (!isRequest()) {
       return this.logger.log(
@@ -46,9 +43,31 @@ export class UnhandledEvents {
     );
   }
 
+  /** An event waits for a service whose only handler for it takes requests. */
+  warnOfRequestHandler(service: string, pattern: string): void {
+    if (!this.isFirst(`${shapeOf(pattern)}\0${service}`)) return;
+    this.logger.warn(
+      `The event ${describeValue(pattern)} cannot reach service ${describeValue(service)}: its only handler there is a ` +
+        '@MessagePattern(), which emit() does not reach. Use send(), or declare the handler with @EventPattern(). ' +
+        'Until then, such events are lost after "timeoutMs". Logged once per pattern.',
+    );
+  }
+
+  /** Whether to log the shape now. It is then not logged again. */
+  private isFirst(shape: string): boolean {
+    if (this.logged.has(shape) || !this.admitLine(shape)) return false;
+    if (this.logged.size >= MAX_REMEMBERED_PATTERNS) this.logged.delete(this.logged.values().next().value!);
+    this.logged.add(shape);
+    return true;
+  }
+
   private admitLine(shape: string): boolean {
     const word = /\p{L}+/u.exec(shape)?.[0];
     for (let line = 0; line < MAX_LINES_PER_FIRST_WORD; line++) if (this.throttle.admit(`${line}${word}`)) return true;
     return false;
   }
+}
+
+function shapeOf(pattern: string): string {
+  return pattern.slice(0, MAX_COMPARED_LENGTH).replace(ID, '*');
 }

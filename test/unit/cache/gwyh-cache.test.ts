@@ -110,6 +110,45 @@ describe('an invalidation', () => {
     await expect(network.until(cache.invalidate('k', { confirm: true }))).resolves.toBeUndefined();
   });
 
+  it.each([
+    ['leaves at once', () => {}],
+    [
+      'takes longer to leave than the call may wait',
+      (node, network) => {
+        // The node has these events to hand over first.
+        network.conditions = () => ({ latencyMs: 150 });
+        for (let i = 0; i < 60; i++) void node.broadcast(Buffer.alloc(100_000));
+      },
+    ],
+    [
+      'refuses requests meanwhile, as up to release 0.5.0',
+      node => node.parts.services.byKey.forEach(service => (service.answersWhileLeaving = false)),
+    ],
+  ])('is confirmed while a member closes and %s', async (_, prepare) => {
+    const { a, b, network, instances } = await start();
+    await fill(b);
+    prepare(instances[1].node, network);
+    instances[1].close();
+    const outcomes = [];
+    for (let ms = 0; ms < 300; ms += 3) {
+      outcomes.push(a.invalidate('k', { confirm: true, timeoutMs: 1_500 }).then(() => b.has('k'), String));
+      await network.run(3);
+    }
+    expect(await network.until(Promise.all(outcomes))).toEqual(Array(100).fill(false));
+  });
+
+  it('is not confirmed by a member that is busy and stays, or that crashes', async () => {
+    const { a, network, instances } = await start();
+    const causeOf = () =>
+      network.until(
+        a.invalidate('k', { confirm: true, timeoutMs: 60_000 }).catch(error => error.unconfirmed[0].error.name),
+      );
+    instances[1].node.running.messaging.server.budget.admits = () => false;
+    expect(await causeOf()).toBe('GwyhBusyError');
+    instances[1].crash();
+    expect(await causeOf()).toBe('GwyhMemberLostError');
+  });
+
   it('names a member that does not confirm, and reaches it later', async () => {
     const { a, b, deployment, network, instances } = await start();
     await fill(b);

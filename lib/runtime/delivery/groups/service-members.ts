@@ -1,14 +1,17 @@
 import { announcesInterest, type NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { LookupCache } from '../../base/lookup-cache.js';
-import { NEST_NAMESPACE } from '../../base/reserved-names.js';
+import { NEST_NAMESPACE, STARTING_NAME, STATUS_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
+import { serviceName } from '../../messaging/messages.js';
 import { Topic } from '../log/topic.js';
 import { type Destination, FORGET_MS, KnownGroups } from './known-groups.js';
-import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DownReplicas } from './down-replicas.js';
+
+const STARTING = serviceName(STATUS_NAMESPACE, STARTING_NAME);
 
 interface Replica {
   readonly id: NodeId;
@@ -39,7 +42,7 @@ export class ServiceMembers {
 
   constructor(
     private readonly service: string,
-    private readonly parts: MessagingParts,
+    private readonly parts: DeliveryParts,
     private readonly down: DownReplicas,
   ) {
     for (const { id } of [parts.messenger.self, ...parts.engine.members]) this.update(id);
@@ -84,8 +87,7 @@ export class ServiceMembers {
     // Many events expire together, and the search for a similar name walks all members.
     if (now >= (this.absence?.until ?? 0))
       this.absence = { until: now + 100, text: this.parts.directory.explainAbsence(this.service) };
-    const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
-    if ([...this.replicas.values()].some(({ catalog }) => catalog.serves(request)))
+    if (hasRequestHandler([...this.replicas.values()], pattern))
       return 'the service has a @MessagePattern() for it. Use @EventPattern(), or send().';
     return this.absence?.text ?? 'no member of the service handles the pattern. Check the pattern, and any zones.';
   }
@@ -100,6 +102,9 @@ export class ServiceMembers {
     const hasWorker = groups.some(({ group }) =>
       replicas.some(({ catalog }) => catalog.serves(groupService(group, pattern))),
     );
+    const isUnhandled = groups.length === 0 && listeners.length === 0;
+    if (isUnhandled && hasRequestHandler(replicas, pattern))
+      this.parts.unhandled.warnOfRequestHandler(service, pattern);
     // A draining member no longer tells which groups the service has.
     if (!hasWorker && listeners.every(({ catalog }) => catalog.handling.draining)) return undefined;
     this.down.skip(service, pattern, zones);
@@ -128,4 +133,10 @@ export class ServiceMembers {
       unsupported: listeners.filter(({ isOld }) => isOld).map(({ id }) => id),
     };
   }
+}
+
+/** Ignores a replica that is starting, whose event handlers may follow. */
+function hasRequestHandler(replicas: readonly Replica[], pattern: string): boolean {
+  const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+  return replicas.some(({ catalog }) => catalog.serves(request) && !catalog.serves(STARTING));
 }

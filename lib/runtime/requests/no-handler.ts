@@ -1,0 +1,50 @@
+import type { NodeId } from '../../engine/index.js';
+import { describeValue } from '../base/errors.js';
+import { APPLICATION_LANE } from '../directory/interest.js';
+import type { Catalog } from '../directory/profile.js';
+import type { MessagingParts } from '../load-balancing/messaging-parts.js';
+import type { Query } from './query.js';
+import { GwyhNoHandlerError } from './request-errors.js';
+
+/** The error for a request that no member serves. @param member the one that was named, or that refused it last. */
+export function noHandlerError(parts: MessagingParts, query: Query, member: NodeId | undefined): GwyhNoHandlerError {
+  const { service, application } = query;
+  const asked = member === undefined ? membersOf(parts, application) : [member];
+  const reason = asked.some(id => isRunning(parts, query, id)) ? 'unknownPattern' : 'noMember';
+  const problem =
+    application === undefined || member !== undefined
+      ? 'no matching member serves this name. Check the name, and any zones or tags.'
+      : explainForService(parts, application, reason === 'unknownPattern');
+  return new GwyhNoHandlerError(service.name, member, problem, member && parts.labels.labelOf(member), reason);
+}
+
+function explainForService({ directory }: MessagingParts, application: string, runs: boolean): string {
+  const fix = runs
+    ? 'Check the name, and that the service sets "requests".'
+    : 'Its members are starting, shutting down, or outside the given zones or tags.';
+  const unserved = `no matching member of service ${describeValue(application)} serves this name. ${fix}`;
+  return directory.explainAbsence(application) ?? unserved;
+}
+
+function membersOf({ messenger, engine, directory }: MessagingParts, application: string | undefined): NodeId[] {
+  if (application === undefined) return [];
+  return [messenger.self, ...engine.members]
+    .map(({ id }) => id)
+    .filter(id => directory.nameOf(id)?.service === application);
+}
+
+/** Whether the member would serve the name if it had a handler. A deploy must not make a known name look unknown. */
+function isRunning({ directory, reachability, router, scheduler }: MessagingParts, query: Query, id: NodeId): boolean {
+  const { catalog } = directory.profileOf(id);
+  if (reachability.isDraining(id) || catalog.isWithdrawn) return false;
+  const isInScope = typeof router.check({ ...query, mustAdvertise: false }, id, scheduler.now()) !== 'string';
+  return isInScope && hasRegisteredHandlers(catalog);
+}
+
+/** Until a Nest server knows its handlers, it advertises no name and listens to every event. */
+function hasRegisteredHandlers(catalog: Catalog): boolean {
+  const { interest, handling } = catalog;
+  if (handling.plain !== undefined || catalog.keysIn('').length > 0) return true;
+  const lane = interest?.lanes.get(APPLICATION_LANE);
+  return interest !== undefined && (lane === undefined || lane.patterns !== undefined);
+}

@@ -1,0 +1,87 @@
+import type { NodeId } from '../../engine/index.js';
+import { describeValue } from '../base/errors.js';
+import { GROUP_NAMESPACE, NEST_NAMESPACE, UNKNOWN_SERVICE } from '../base/reserved-names.js';
+import { APPLICATION_LANE } from '../directory/interest.js';
+import type { Catalog } from '../directory/profile.js';
+import type { MessagingParts } from '../load-balancing/messaging-parts.js';
+
+const MAX_WARNINGS = 32;
+
+interface Handlers {
+  readonly patterns: ReadonlySet<string>;
+  readonly groups: ReadonlySet<string>;
+}
+
+/** Warns once per service name that different applications seem to share. */
+export class SharedServiceNames {
+  private readonly warned = new Set<string>();
+  private readonly handlers = new WeakMap<Catalog, Handlers>();
+
+  constructor(private readonly parts: Omit<MessagingParts, 'pump' | 'meters'>) {}
+
+  /** Compares this node with the member. A name that was set by hand may be shared on purpose, by web and worker. */
+  profileChanged(id: NodeId): void {
+    const { settings, messenger, services } = this.parts;
+    if (settings.service === undefined && services.interest.isAnnounced) this.compare(messenger.self.id, id);
+  }
+
+  /** Must be called once the node has announced its interest. Before that, its own catalog lacks the event handlers. */
+  ready(): void {
+    for (const { id } of this.parts.engine.members) this.profileChanged(id);
+  }
+
+  /** Compares the members that could answer one request. */
+  checkCandidates(ids: readonly NodeId[]): void {
+    for (const id of ids.slice(1)) this.compare(ids[0]!, id);
+  }
+
+  private compare(one: NodeId, other: NodeId): void {
+    const { directory, labels } = this.parts;
+    const service = directory.nameOf(one)?.service;
+    if (service === undefined || directory.nameOf(other)?.service !== service) return;
+    if (this.warned.has(service) || this.warned.size >= MAX_WARNINGS) return;
+    if (directory.profileOf(one).catalog.isWithdrawn || directory.profileOf(other).catalog.isWithdrawn) return;
+    const examples = findDifference(this.handlersOf(one), this.handlersOf(other));
+    if (examples === undefined) return;
+    this.warned.add(service);
+    const name =
+      service === UNKNOWN_SERVICE ? 'have no service name' : `share the service name ${describeValue(service)}`;
+    labels.warn(
+      `Different applications seem to ${name}: only node ${one} handles ${describeValue(examples[0])}, and only ` +
+        `node ${labels.labelOf(other)} handles ${describeValue(examples[1])}. Clients cannot tell them apart. Give each application its own ` +
+        '"service" or GWYH_SERVICE: in a monorepo, all take the name of one package.json.',
+    );
+  }
+
+  private handlersOf(id: NodeId): Handlers {
+    const { catalog } = this.parts.directory.profileOf(id);
+    const handlers = this.handlers.get(catalog) ?? listHandlers(catalog);
+    this.handlers.set(catalog, handlers);
+    return handlers;
+  }
+}
+
+function listHandlers(catalog: Catalog): Handlers {
+  const keysIn = (prefix: string): string[] => catalog.keysIn(prefix).map(({ key }) => key);
+  const grouped = keysIn(GROUP_NAMESPACE);
+  const served = [...grouped, ...keysIn(`${NEST_NAMESPACE}\0`)].map(key => key.slice(key.indexOf('\0') + 1));
+  const plain = catalog.handling.plain ?? catalog.interest?.lanes.get(APPLICATION_LANE)?.patterns;
+  return {
+    patterns: new Set([...served, ...(plain?.names ?? []), ...(plain?.wildcards ?? [])]),
+    groups: new Set(grouped.map(key => key.slice(0, key.indexOf('\0')))),
+  };
+}
+
+/**
+ * A pattern that only one has, and one that only the other has, unless they look like two versions of one application.
+ * Those have a queue group in common or, without groups, most of their patterns.
+ */
+function findDifference(one: Handlers, other: Handlers): [string, string] | undefined {
+  if (one === other || [...one.groups].some(group => other.groups.has(group))) return undefined;
+  const onlyOne = [...one.patterns].filter(pattern => !other.patterns.has(pattern));
+  const onlyOther = [...other.patterns].filter(pattern => !one.patterns.has(pattern));
+  const distinct = Math.min(onlyOne.length, onlyOther.length);
+  const common = one.patterns.size - onlyOne.length;
+  const haveOwnGroups = one.groups.size > 0 && other.groups.size > 0;
+  return distinct > 0 && (haveOwnGroups || distinct >= common) ? [onlyOne[0]!, onlyOther[0]!] : undefined;
+}
