@@ -25,6 +25,7 @@ const SCRIPTS = {
       node('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/system/tools/vitest.config.ts'),
     ],
     operations: [npm('build'), ['test/system/operations/run.sh']],
+    platforms: [npm('build'), ['test/system/platforms/run.sh']],
     cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
     healing: netns('healing/main.js'),
