@@ -26,6 +26,10 @@ const CONTAINER_BYTES = 56;
 const ELEMENT_BYTES = 32;
 const BUILT_IN_BYTES = 192;
 
+/** A long array of byte values, as JSON makes of a Buffer, takes one slot per element and up to half as many in reserve. */
+const MIN_BYTE_ARRAY = 1_024;
+const BYTE_ELEMENT_BYTES = 12;
+
 /**
  * Reads MessagePack from another process. Does not trust announced lengths, limits the depth, keeps a byte order mark,
  * and copies binaries, because the transport reuses its buffers.
@@ -139,10 +143,11 @@ export class EventReader {
 
   private array(length: number, depth: number): unknown[] {
     limitDepth(depth);
-    this.structureBytes += CONTAINER_BYTES + length * ELEMENT_BYTES;
     // oxlint-disable-next-line unicorn/no-new-array -- allocates the exact capacity
     const array = new Array<unknown>(Math.min(length, MAX_PREALLOCATED));
     for (let i = 0; i < length; i++) array[i] = this.value(depth + 1);
+    const isBytes = length >= MIN_BYTE_ARRAY && array.every(isByte);
+    this.structureBytes += CONTAINER_BYTES + length * (isBytes ? BYTE_ELEMENT_BYTES : ELEMENT_BYTES);
     return array;
   }
 
@@ -319,4 +324,8 @@ function timestamp(body: Uint8Array): Date {
     default:
       throw new RangeError(`invalid timestamp length: ${body.length} bytes`);
   }
+}
+
+function isByte(value: unknown): boolean {
+  return typeof value === 'number' && value === (value & 0xff);
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { PayloadEncoder } from '../../../../lib/nest/codec/payload-encoder.js';
-import { decodeEvent, isRouted } from '../../../../lib/nest/codec/event-codec.js';
+import { decodedBytes, decodeEvent, isRouted } from '../../../../lib/nest/codec/event-codec.js';
 import { decodeReply } from '../../../../lib/nest/codec/request-codec.js';
 import { GwyhEncodeError, GwyhMessageTooLargeError } from '../../../../lib/index.js';
 import { MemoryLogger } from '../memory-logger.js';
@@ -161,6 +161,15 @@ describe('in JSON mode', () => {
     expect(decodeReply(encoder.encodeReply('p', data, MAX_BYTES))).toStrictEqual(viaJson(data));
     expect(decodeEvent(encoder.encodeError(data, MAX_BYTES)).data).toStrictEqual(viaJson(data));
     expect(warnings).toEqual([]);
+  });
+
+  it('a decoded Buffer counts as less memory than an array of other values', () => {
+    const bytesPerElement = data => {
+      const payload = setUp('json').encoder.encodeMessage('p', data, undefined, MAX_BYTES, 'send');
+      decodeEvent(payload);
+      return Math.round(decodedBytes(payload) / data.length);
+    };
+    expect([Buffer.alloc(10_000, 200), Array(10_000).fill('a')].map(bytesPerElement)).toEqual([14, 34]);
   });
 
   it('converts the payload itself', () => {
