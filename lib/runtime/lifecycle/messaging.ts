@@ -21,7 +21,7 @@ import { OneWaySender } from '../requests/one-way-sender.js';
 import type { Query } from '../requests/query.js';
 import { RequestClient } from '../requests/request-client.js';
 import { RequestServer } from '../requests/request-server.js';
-import { SharedServiceNames } from '../warnings/shared-service-names.js';
+import { SharedServiceNames } from '../requests/shared-service-names.js';
 
 const DRAIN_POLL_MS = 5;
 

@@ -9,7 +9,7 @@ import type { Waiter } from './wait-list.js';
 import type { MessagingParts } from '../load-balancing/messaging-parts.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { UNKNOWN_SERVICE } from '../base/reserved-names.js';
-import type { SharedServiceNames } from '../warnings/shared-service-names.js';
+import type { SharedServiceNames } from './shared-service-names.js';
 import { runInCleanContext } from '../base/async-context.js';
 
 /** What requests need from their node. */
