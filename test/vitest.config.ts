@@ -8,7 +8,7 @@ const NOT_LONG = '!(*.long)';
 const QUICK = [
   `{unit,support,programs}/**/${NOT_LONG}`,
   'repository/{architecture,public-api}',
-  'repository/docs/{api-reference,commands,links,options,protocol-*}',
+  'repository/docs/{api-reference,commands,deployment,links,options,protocol-*}',
   'simulation/{wire-digests,direct/cost,membership/idle}',
   // Property tests, with their first seed.
   'simulation/{cache/coherence,delivery/paths,delivery/promise,delivery/services,delivery/no-false-alarm,direct/isolation,groups/random-groups,requests/bad-member}',

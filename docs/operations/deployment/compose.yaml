@@ -1,21 +1,35 @@
-# Create the key first, and keep it out of git and the image:
+# A gateway and two services, each in a folder of its name. Create the key first, and keep it out of git and the images:
 #   echo "hex:$(openssl rand -hex 32)" > gwyh-keys
+x-member: &member
+  init: true
+  deploy:
+    replicas: 2
+  networks:
+    default:
+      # This name resolves to all replicas of all services. The UDP port need not be published.
+      aliases: [shop-gossip]
+  secrets: [gwyh-keys]
+  stop_grace_period: 60s
+
+x-cluster: &cluster
+  GWYH_CLUSTER: shop
+  GWYH_PEERS: shop-gossip:6969
+  GWYH_KEYS_FILE: /run/secrets/gwyh-keys
+
 services:
-  app:
-    build: .
-    init: true
-    deploy:
-      replicas: 3
-    environment:
-      # One cluster name for all services that talk to each other, and one service name for the replicas of each.
-      GWYH_CLUSTER: shop
-      GWYH_SERVICE: app
-      # Compose's name for the service resolves to all replicas. The UDP port need not be published.
-      GWYH_PEERS: app:6969
-      GWYH_KEYS_FILE: /run/secrets/gwyh-keys
-    secrets: [gwyh-keys]
+  gateway:
+    <<: *member
+    build: { context: gateway, dockerfile: ../Dockerfile }
+    environment: { <<: *cluster, GWYH_SERVICE: gateway }
     ports: ['127.0.0.1::3000']
-    stop_grace_period: 60s
+  orders:
+    <<: *member
+    build: { context: orders, dockerfile: ../Dockerfile }
+    environment: { <<: *cluster, GWYH_SERVICE: orders }
+  billing:
+    <<: *member
+    build: { context: billing, dockerfile: ../Dockerfile }
+    environment: { <<: *cluster, GWYH_SERVICE: billing }
 
 secrets:
   gwyh-keys:

@@ -88,8 +88,13 @@ it('PM2 starts and reloads three workers, which leave gracefully', async () => {
 });
 
 it('Compose accepts its file', async () => {
-  const { app } = JSON.parse(await run('docker-compose --project-name test config --format json')).services;
-  expect(app.environment.GWYH_KEYS_FILE).toBe(app.secrets[0].target);
+  const { services } = JSON.parse(await run('docker-compose --project-name test config --format json'));
+  expect(Object.keys(services).sort()).toEqual(['billing', 'gateway', 'orders']);
+  for (const { build, environment, networks, secrets } of Object.values(services)) {
+    expect(join(build.context, build.dockerfile)).toBe(file('Dockerfile'));
+    expect(environment.GWYH_KEYS_FILE).toBe(secrets[0].target);
+    expect(environment.GWYH_PEERS).toBe(`${networks.default.aliases[0]}:6969`);
+  }
 });
 
 it('a Kubernetes API server accepts the manifests', async () => {
@@ -116,5 +121,5 @@ it('a Kubernetes API server accepts the manifests', async () => {
   const kubectl = 'kubectl --server=https://127.0.0.1:6443 --certificate-authority=apiserver.crt --token=test';
   await eventually(() => run(`${kubectl} get namespace default`));
   const output = await run(`${kubectl} apply --validate=strict --warnings-as-errors -f kubernetes.yaml`);
-  expect(output.match(/ created$/gm)).toHaveLength(3);
+  expect(output.match(/ created$/gm)).toHaveLength(7);
 });
