@@ -19,6 +19,8 @@ export interface GroupPattern {
 export interface IncomingGroupEvent {
   /** The emitter. */
   readonly from: MemberIdentity;
+  /** Set for an event from the emitter's log, which shares the limits of broadcasts. The emitter does not send it again. */
+  readonly isLogged?: boolean | undefined;
   /** The listener's message. After `wait()`, its payload is a copy that keeps no larger buffer in memory. */
   readonly message: GroupMessage;
   /** It has to wait for a free handler. @param remove called if the owner takes it back. */
@@ -73,7 +75,7 @@ export class OwnGroups {
       .map(({ pattern }) => pattern);
   }
 
-  listenerOf({ group, pattern }: GroupMessage): GroupListener | undefined {
+  listenerOf({ group, pattern }: Pick<GroupMessage, 'group' | 'pattern'>): GroupListener | undefined {
     if (group !== NO_GROUP) return this.listeners.get(group);
     const found: GroupListener[] = [];
     for (const [listener, interest] of this.plainListeners) if (interest.matches(pattern)) found.push(listener);
@@ -137,6 +139,7 @@ function combine(listeners: readonly GroupListener[]): GroupListener {
     const drop = (): void => end({ name: 'Error', message: 'One of the servers on the node has dropped the event.' });
     const part: IncomingGroupEvent = {
       from: event.from,
+      isLogged: event.isLogged,
       get message() {
         return event.message;
       },

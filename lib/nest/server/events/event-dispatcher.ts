@@ -2,7 +2,8 @@ import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestj
 import { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
-import type { GroupListener } from '../../../runtime/directory/own-groups.js';
+import { runInCleanContext } from '../../../runtime/base/async-context.js';
+import type { GroupListener, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import {
   type EventMetadata,
@@ -208,10 +209,21 @@ export class EventDispatcher implements EventRouteHost {
   /** Shares the queue of the pattern's broadcasts, so that `concurrency` holds for both together. */
   private readonly receiveForService: GroupListener = (message, event) => {
     const routes = this.plainRouter.find(message.pattern);
-    return (
-      routes !== undefined && this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks)
-    );
+    if (routes === undefined) return false;
+    if (!event.isLogged) return this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks);
+    // Each of these queues may hold an earlier broadcast.
+    this.passForService([this.startupQueue, this.deserializerQueue, routes[0]!.queue], routes, event);
+    return true;
   };
+
+  /** Has an event for this node's service wait in each of the queues that is busy, and then starts its handlers. */
+  private passForService(queues: readonly HandlerQueue[], routes: EventRoute[], event: IncomingGroupEvent): void {
+    const index = queues.findIndex(queue => queue.isBusy);
+    if (index < 0) return this.groups.start(routes[0]!.queue, routes, event, this.inHooks);
+    const pass = (): void => this.passForService(queues.slice(index + 1), routes, event);
+    const bytes = event.message.payload.length + event.message.pattern.length;
+    this.backlog.add(queues[index]!, { origin: event.from }, bytes, () => runInCleanContext(pass), event.drop);
+  }
 
   /** Queues a copy of the encoded event, whose size is known, unlike that of the decoded data. */
   private hold(queue: HandlerQueue, { origin, sequence, hops, receivedFrom, payload }: BroadcastEvent): void {
