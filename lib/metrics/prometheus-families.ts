@@ -1,4 +1,10 @@
-import { type GwyhNode, LATENCY_BOUNDS_MS, type NodeStatistics, type PatternStatistics } from '../runtime/index.js';
+import {
+  type DeliveryStatistics,
+  type GwyhNode,
+  LATENCY_BOUNDS_MS,
+  type NodeStatistics,
+  type PatternStatistics,
+} from '../runtime/index.js';
 import type { Definition } from '../runtime/statistics/node-metrics.js';
 import { CACHE, CLIENT, NODE, SERVER } from './prometheus-names.js';
 
@@ -30,6 +36,7 @@ export const DROPS_NAME = 'gwyh_drops_total';
 const DROP_PREFIX = 'drop.';
 const DURATION = 'gwyh_pattern_duration_seconds';
 const PATTERN_LABELS = ['gwyh_service', 'kind', 'direction', 'pattern', 'queue', 'to_service'];
+const DELIVERY_LABELS = ['gwyh_service', 'pattern', 'queue', 'to_service'];
 
 /** Not `service`, which Prometheus setups commonly use for the Kubernetes service. */
 const labelsOf = ({ instance }: Reading, { kind, direction, pattern, queue, to }: PatternStatistics) => ({
@@ -56,6 +63,41 @@ function perKey(part: Part, table: Record<string, Definition>): Family[] {
 function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string, help: string): Family {
   return family([name, help], PATTERN_LABELS, reading =>
     reading.statistics.patterns.map(row => ({ value: row[field], labels: labelsOf(reading, row) })),
+  );
+}
+
+const deliveryLabelsOf = ({ instance }: Reading, { pattern, queue, service }: DeliveryStatistics) => ({
+  gwyh_service: instance.service,
+  pattern,
+  ...(queue !== undefined && { queue }),
+  ...(service !== undefined && { to_service: service }),
+});
+
+/** Has a series for the events of one direction, even while their field is absent. */
+function perEvent(
+  direction: PatternStatistics['direction'],
+  field: 'stuck' | 'unhandled',
+  definition: Definition,
+): Family {
+  return family(definition, PATTERN_LABELS, reading =>
+    reading.statistics.patterns
+      .filter(row => row.kind === 'event' && row.direction === direction)
+      .map(row => ({ value: row[field] ?? 0, labels: labelsOf(reading, row) })),
+  );
+}
+
+function perDelivery(definition: Definition, valueOf: (row: DeliveryStatistics) => number): Family {
+  return family(definition, DELIVERY_LABELS, reading =>
+    (reading.statistics.deliveries ?? []).map(row => ({ value: valueOf(row), labels: deliveryLabelsOf(reading, row) })),
+  );
+}
+
+function failuresOf(reading: Reading): Series[] {
+  return (reading.statistics.deliveries ?? []).flatMap(row =>
+    Object.entries(row.givenUp).map(([reason, value]) => ({
+      value,
+      labels: { ...deliveryLabelsOf(reading, row), reason },
+    })),
   );
 }
 
@@ -96,7 +138,17 @@ export const FAMILIES: readonly Family[] = [
   perPattern('count', 'gwyh_pattern_messages_total', 'Events and requests, sent or handled.'),
   perPattern('errors', 'gwyh_pattern_errors_total', 'Events and requests that failed.'),
   perPattern('open', 'gwyh_pattern_open', 'Running handlers, or sent requests that have not ended.'),
-  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler, or for a member.'),
+  perPattern('backlog', 'gwyh_pattern_backlog', 'Messages that wait for a handler or a member, or for a retry.'),
+  perEvent('handled', 'stuck', ['gwyh_pattern_stuck', 'Event handlers that run far longer than usual.']),
+  perEvent('sent', 'unhandled', ['gwyh_pattern_unhandled_total', 'Emitted events that no member handles.']),
+  perDelivery(['gwyh_delivery_waiting', 'Events that wait for a queue group or service.'], row => row.waiting),
+  perDelivery(['gwyh_delivery_oldest_seconds', 'Age of the oldest waiting event.', 'max'], row => row.oldestMs / 1_000),
+  perDelivery(['gwyh_delivery_retrying', 'Events that pause before a retry.'], row => row.retrying),
+  family(
+    ['gwyh_delivery_failures_total', 'Events that were given up for a queue group or service.'],
+    [...DELIVERY_LABELS, 'reason'],
+    failuresOf,
+  ),
   {
     name: DURATION,
     type: 'histogram',

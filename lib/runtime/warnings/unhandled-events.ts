@@ -1,6 +1,7 @@
 import { describeValue } from '../base/errors.js';
 import { LogThrottle } from '../logging/log-throttle.js';
 import type { GwyhLogger } from '../logging/logger.js';
+import type { Meters } from '../statistics/meters.js';
 
 const MAX_REMEMBERED_PATTERNS = 1_000;
 const MAX_COMPARED_LENGTH = 200;
@@ -23,6 +24,7 @@ export class UnhandledEvents {
   constructor(
     clock: { now(): number },
     private readonly logger: GwyhLogger,
+    private readonly meters: Meters,
   ) {
     this.throttle = new LogThrottle(clock, INTERVAL_MS, MAX_LINES);
   }
@@ -30,6 +32,7 @@ export class UnhandledEvents {
   /** @param isRequest tells whether a member serves the pattern as a request. */
   add(pattern: string, isRequest: () => boolean): void {
     this.count++;
+    this.meters.emitted(pattern).unhandled++;
     if (!this.isFirst(shapeOf(pattern))) return;
     const quoted = describeValue(pattern);
     if (!isRequest()) {

@@ -59,13 +59,28 @@ it('promtool accepts the metrics, which include all that the alerts use', async 
   const metrics = await instance('metrics');
   writeFileSync(file('metrics'), metrics);
   expect(await run('promtool check metrics < metrics 2>&1')).toBe('');
-  for (const name of readFileSync(file('alerts.yaml'), 'utf8').match(/gwyh_(?!cluster)\w+/g))
+  for (const name of readFileSync(file('alerts.yaml'), 'utf8').match(/gwyh_(?!cluster|service)\w+/g))
     expect(metrics).toContain(`\n${name}{`);
 });
 
 it('promtool accepts the alerts, and each fires when it should', async () => {
-  expect(await run('promtool check rules alerts.yaml')).toContain('9 rules found');
+  expect(await run('promtool check rules alerts.yaml')).toContain('12 rules found');
   expect(await run(`promtool test rules '${import.meta.dirname}/alerts.test.yaml'`)).toContain('SUCCESS');
+});
+
+it('the query for an autoscaler counts the events of one group that wait or run', async () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/operations/monitoring.md'), 'utf8');
+  const [, expr] = /```promql\n(.+)\n/.exec(page);
+  const input = Object.entries({
+    'gwyh_delivery_waiting{instance="a",queue="billing"}': '_ 30',
+    'gwyh_delivery_waiting{instance="a",queue="mail"}': '_ 500',
+    'gwyh_pattern_open{instance="a",queue="billing",kind="event",direction="handled"}': '_ 10',
+    'gwyh_pattern_open{instance="b",queue="billing",kind="event",direction="handled"}': '_ 5',
+  }).map(([series, values]) => ({ series, values }));
+  const checks = [0, 45].map((value, i) => ({ expr, eval_time: `${i}m`, exp_samples: [{ labels: '{}', value }] }));
+  const tests = [{ interval: '1m', input_series: input, promql_expr_test: checks }];
+  writeFileSync(file('query.json'), JSON.stringify({ tests }));
+  expect(await run('promtool test rules query.json')).toContain('SUCCESS');
 });
 
 it('PM2 starts and reloads three workers, which leave gracefully', async () => {

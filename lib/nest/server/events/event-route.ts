@@ -1,8 +1,10 @@
 import type { MessageHandler } from '@nestjs/microservices';
 import { isObservable, lastValueFrom } from 'rxjs';
 import { isPromise } from '../../../runtime/base/is-promise.js';
+import type { Meter } from '../../../runtime/statistics/meter.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import type { GwyhContext } from '../../context/gwyh.context.js';
+import { takeThrownError } from '../../internals/exception-filters.js';
 import type { HandlerQueue } from './handler-queue.js';
 import type { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 
@@ -34,7 +36,7 @@ export class EventRoute {
   /** Calls the handler synchronously, and occupies a slot of the queue until it has finished. */
   run(data: unknown, context: GwyhContext): void {
     this.queue.begin();
-    const stopTimer = this.begin();
+    const stopTimer = this.begin().sample();
     const outcomes = stopTimer === undefined ? this.outcomes : this.outcomesWith(stopTimer);
     let result: unknown;
     try {
@@ -46,29 +48,32 @@ export class EventRoute {
     else outcomes.returned(result);
   }
 
-  /** Resolves, when the handler has ended, to whether it succeeded. Allocates promises, and leaves the queue to the caller. */
-  async runToEnd(data: unknown, context: GwyhContext): Promise<boolean> {
-    const stopTimer = this.begin();
+  /**
+   * Resolves, when the handler has ended, to any error as it was thrown, before the exception filters. Allocates promises,
+   * and leaves the queue to the caller.
+   */
+  async runToEnd(data: unknown, context: GwyhContext): Promise<{ error: unknown } | undefined> {
+    const stopTimer = this.begin().time();
+    let how: 'handlerRejected' | 'streamFailed' = 'handlerRejected';
     try {
       const result: unknown = await this.handler(data, context);
-      if (!isObservable(result)) return true;
-      return await lastValueFrom(result, { defaultValue: undefined }).then(
-        () => true,
-        error => this.fail('streamFailed', error),
-      );
+      how = 'streamFailed';
+      if (isObservable(result)) await lastValueFrom(result, { defaultValue: undefined });
+      return undefined;
     } catch (error) {
-      return this.fail('handlerRejected', error);
+      this.fail(how, error);
+      return { error: takeThrownError(context, error) };
     } finally {
       this.end(stopTimer);
     }
   }
 
-  private begin(): (() => void) | undefined {
+  private begin(): Meter {
     const { meter, isFirst } = this.listing;
     this.host.inFlight.begin();
     if (isFirst) meter.count++;
     meter.open++;
-    return meter.sample();
+    return meter;
   }
 
   private end(stopTimer: (() => void) | undefined): void {
@@ -77,10 +82,9 @@ export class EventRoute {
     this.host.inFlight.end();
   }
 
-  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): false {
+  private fail(how: 'handlerRejected' | 'streamFailed', error: unknown): void {
     this.listing.meter.errors++;
     this.host[how](this.pattern, error);
-    return false;
   }
 
   private outcomesWith(stopTimer: (() => void) | undefined): Record<'returned' | 'rejected', (value: unknown) => void> {

@@ -1,12 +1,17 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
-import type { GroupMessage } from '../../../runtime/messaging/group-messages.js';
+import type { GroupMessage, HandlerFailure } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
+import { reportFailedAttempt, type Thrown } from './failed-attempt.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import type { HandlerQueue } from './handler-queue.js';
+import { KeyLocks } from './key-locks.js';
+import { KEY_HEADER, readKey } from '../../../runtime/messaging/event-key.js';
+import { withKey } from '../../codec/key-header.js';
+import { longerBackoff, type Retries } from './retries.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
@@ -33,6 +38,9 @@ export class GroupHandlers {
   private readonly patterns = new Map<string, GroupPattern>();
   /** By the first route of the pattern. */
   private readonly queues = new Map<EventRoute, HandlerQueue>();
+  /** An owner sends one event of a key at a time. These keep the events of several owners apart. */
+  private readonly locks: KeyLocks;
+  private readonly retries = new Map<EventRoute, Retries>();
   private leave: (() => void) | undefined;
   private draining: Promise<void> | undefined;
   private isHandingBack = false;
@@ -43,6 +51,7 @@ export class GroupHandlers {
     private readonly host: GroupEventHost,
   ) {
     this.backlog = new HandlerBacklog(node, host.maxHandlerBacklogBytes, host.logger, true);
+    this.locks = new KeyLocks(this.backlog, Infinity);
   }
 
   get isServing(): boolean {
@@ -50,21 +59,28 @@ export class GroupHandlers {
   }
 
   /** @param concurrency the handler's own. */
-  add(wanted: GroupPattern, route: EventRoute, method: object, concurrency: number | undefined): void {
+  add(wanted: GroupPattern & Retries, route: EventRoute, method: object, concurrency: number | undefined): void {
     const { group, pattern, wildcards } = wanted;
     const router = this.routers.get(group) ?? new EventRouter();
     this.routers.set(group, router);
     router.add(pattern, wildcards, route, method);
     if (concurrency !== undefined) this.queueOf(router.first(pattern)!, group).limitTo(concurrency);
     const key = `${group}\0${pattern}`;
-    const { attempts } = this.patterns.get(key) ?? wanted;
+    this.retries.set(route, wanted);
+    const { attempts, backoff } = this.patterns.get(key) ?? wanted;
     if (attempts !== wanted.attempts) {
       this.host.logger.warn(
         `The handlers of ${describeValue(pattern)} in queue group ${describeValue(group)} differ in "attempts", ` +
           'and the lowest counts. Give each a group of its own.',
       );
     }
-    this.patterns.set(key, { ...wanted, attempts: Math.min(attempts, wanted.attempts) });
+    this.patterns.set(key, {
+      group,
+      pattern,
+      wildcards,
+      attempts: Math.min(attempts, wanted.attempts),
+      backoff: longerBackoff(backoff, wanted.backoff),
+    });
   }
 
   clear(): void {
@@ -72,6 +88,7 @@ export class GroupHandlers {
     this.leave = undefined;
     this.routers.clear();
     this.patterns.clear();
+    this.retries.clear();
   }
 
   /** Joins the groups. Throws a GwyhOptionsError if the node refuses a pattern. */
@@ -98,12 +115,19 @@ export class GroupHandlers {
     backlog: HandlerBacklog,
     running: InFlight,
   ): boolean {
-    if (!queue.isBusy) {
-      this.start(queue, routes, event, running);
+    const key = readKey(message.payload);
+    const lock = key && `${message.group}\0${key}`;
+    const bytes = message.payload.length + message.pattern.length;
+    const waitIn = (line: HandlerQueue, next: () => boolean): boolean =>
+      backlog.offer(line, event, bytes, () => runInCleanContext(next) || event.handBack());
+    const start = (): boolean => {
+      const line = lock === undefined ? undefined : this.locks.queueOf(lock);
+      if (line !== undefined) return waitIn(line, enter);
+      this.start(queue, routes, event, running, lock === undefined ? undefined : this.locks.lock(lock));
       return true;
-    }
-    const start = (): void => this.start(queue, routes, event, running);
-    return backlog.offer(queue, event, message.payload.length + message.pattern.length, () => runInCleanContext(start));
+    };
+    const enter = (): boolean => (queue.isBusy ? waitIn(queue, start) : start());
+    return enter();
   }
 
   private async finish(timeoutMs: number): Promise<void> {
@@ -118,12 +142,12 @@ export class GroupHandlers {
     // The second half is left to the handlers that have started.
     if (!(await running.settled(timeoutMs / 2))) {
       this.isHandingBack = true;
-      backlog.handBack();
+      backlog.handBack(true);
       await running.settled(timeoutMs / 2);
     }
     this.isDrained = true;
     const unfinished = running.size - Number(isArriving);
-    backlog.handBack();
+    backlog.handBack(false);
     backlog.clear();
     if (unfinished === 0) return;
     this.host.logger.warn(
@@ -152,14 +176,21 @@ export class GroupHandlers {
   }
 
   /** Requires a clean async context, such as the one in which the node calls its listener. */
-  start(queue: HandlerQueue, routes: EventRoute[], event: IncomingGroupEvent, running: InFlight): void {
-    if (!event.begin()) return;
+  start(
+    queue: HandlerQueue,
+    routes: EventRoute[],
+    event: IncomingGroupEvent,
+    running: InFlight,
+    onEnd?: () => void,
+  ): void {
+    if (!event.begin()) return onEnd?.();
     queue.begin();
     running.begin();
     void this.run(routes, event.message, event).then(outcome => {
       if (outcome === 'dropped') event.drop();
-      else event.end(outcome === 'failed' ? { name: 'Error', message: 'A handler has failed.' } : undefined);
+      else event.end(outcome === 'done' ? undefined : outcome);
       queue.end();
+      onEnd?.();
       running.end();
     });
   }
@@ -170,9 +201,9 @@ export class GroupHandlers {
    */
   private async run(
     routes: EventRoute[],
-    { pattern, payload, sequence, attempt }: GroupMessage,
+    { group, pattern, payload, sequence, attempt }: GroupMessage,
     { from }: IncomingGroupEvent,
-  ): Promise<'done' | 'failed' | 'dropped'> {
+  ): Promise<'done' | 'dropped' | HandlerFailure> {
     const { host } = this;
     const meta = { origin: from, sequence, hops: from.id === this.node.id ? 0 : 1, receivedFrom: from.id, attempt };
     let data: unknown;
@@ -182,21 +213,29 @@ export class GroupHandlers {
       const packet = host.deserializer === undefined ? sent : host.deserializer.deserialize(sent, { channel: pattern });
       const event: GossipEvent = isPromise(packet) ? await packet : packet;
       data = event.data;
-      context = new GwyhContext(pattern, meta, event.metadata ?? sent.metadata ?? {});
+      context = new GwyhContext(
+        pattern,
+        meta,
+        withKey(event.metadata ?? sent.metadata, sent.metadata?.[KEY_HEADER]) ?? {},
+      );
     } catch (error) {
       host.dropUndecodable(error, meta);
       return 'dropped';
     }
     host.counters.eventsHandled++;
-    let results: boolean[] = [];
+    const thrown: Thrown[] = [];
+    const runRoute = async (route: EventRoute): Promise<void> => {
+      const failure = await route.runToEnd(data, context);
+      if (failure !== undefined) thrown.push({ ...failure, retryIf: this.retries.get(route)?.retryIf });
+    };
     try {
-      await host.withHooks(context, async () => {
-        results = await Promise.all(routes.map(route => route.runToEnd(data, context)));
-      });
+      await host.withHooks(context, async () => void (await Promise.all(routes.map(runRoute))));
     } catch (error) {
       host.hookFailed(pattern, error);
-      return 'failed';
+      thrown.push({ error });
     }
-    return results.includes(false) ? 'failed' : 'done';
+    if (thrown.length === 0) return 'done';
+    const attempts = Math.min(...routes.map(route => this.retries.get(route)?.attempts ?? 1));
+    return reportFailedAttempt({ context, group, attempts, thrown }, host.logger);
   }
 }

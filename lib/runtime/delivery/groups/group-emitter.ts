@@ -8,7 +8,7 @@ import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
 import { countIn } from '../log/discarded-events.js';
 import type { Topic } from '../log/topic.js';
 import type { GroupSender } from './group-sender.js';
-import { FORGET_MS, type Gap, groupsOf, KnownGroups, type Subscription } from './known-groups.js';
+import { FORGET_MS, type Gap, groupsOf, type KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import type { DirectSender } from '../direct/direct-sender.js';
@@ -54,7 +54,8 @@ interface AskedMember {
  * See docs/internals/protocol/queue-groups.md.
  */
 export class GroupEmitter {
-  readonly known = new KnownGroups();
+  /** Called when a member has told since when it is in its groups. */
+  onAge: ((id: NodeId, since: number) => void) | undefined;
   /** The members that were told of the vacant groups, and of how many. */
   private readonly told = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
@@ -69,6 +70,7 @@ export class GroupEmitter {
 
   constructor(
     private readonly parts: MessagingParts,
+    readonly known: KnownGroups,
     private readonly direct: DirectSender,
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
@@ -152,6 +154,7 @@ export class GroupEmitter {
     const asked = this.asked.get(id);
     if (ageMs !== undefined) {
       const since = Math.min(now, Math.max(askedAt, now - PROPAGATION_MS)) - ageMs;
+      this.onAge?.(id, since);
       // The age was rounded up to a whole millisecond.
       const joinedBy = now - ageMs + 1;
       if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);

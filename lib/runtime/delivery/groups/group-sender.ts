@@ -13,15 +13,16 @@ import {
 } from '../../messaging/group-messages.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { Topic } from '../log/topic.js';
 import { afterBoth, type Pacer } from '../pacing/pacer.js';
 import { Closing } from './closing.js';
 import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from './group-receiver.js';
-import type { Destination } from './known-groups.js';
+import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
 import type { GroupEvent, OutgoingEvent, Route } from './outgoing-event.js';
-import { type GroupBacklog, OwnedEvents } from './owned-events.js';
+import { OwnedEvents } from './owned-events.js';
 import { Rebalancer } from './rebalancer.js';
 import { Registrations } from './registrations.js';
 
@@ -65,10 +66,11 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     private readonly pacer: Pacer,
     lost: LostEvents,
     receiver: GroupReceiver,
+    known: KnownGroups,
   ) {
     super(parts);
     this.registrations = new Registrations(parts);
-    this.events = new OwnedEvents(parts, lost, receiver, this);
+    this.events = new OwnedEvents(parts, lost, receiver, known, this);
     this.rebalancer = new Rebalancer(parts, this.registrations);
     this.closing = new Closing(parts, this.events, this, this.rebalancer);
     receiver.adopter = this;
@@ -227,9 +229,9 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   }
 
   /** Walks the unfinished events, so do not call it for each event. */
-  backlogs(now: number): GroupBacklog[] {
+  listWaiting(now: number): WaitingDelivery[] {
     const held = [...this.all()].map(({ call }) => call).filter(({ state }) => state !== 'sent');
-    return this.events.backlogs(held, now);
+    return [...this.events.list(), ...held].map(event => event.toWaiting(now));
   }
 
   /** From now on, members are asked to become the owners of this node's events, unless a caller awaits the outcome. */
@@ -267,13 +269,15 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     return this.events.hasRoomFor(messages);
   }
 
+  hasOtherMember(message: GroupMessage): boolean {
+    return this.events.hasOtherMember(message);
+  }
+
   adoptOffered(message: GroupMessage): void {
     const now = this.parts.scheduler.now();
-    const { pauseMs = 0, mayHaveRun = false, error, ...header } = message.header!;
+    const { pauseMs = 0, error, ...header } = message.header!;
     const event = this.events.adopt({ ...message, header }, now);
-    event.mayHaveRun ||= mayHaveRun;
     event.error = error;
-    if (event.mayHaveRun) this.events.markRepeated(event);
     if (!this.events.keys.add(event)) return;
     if (pauseMs > 0) this.events.pauses.add(event, now + pauseMs);
     else this.events.dispatcher.requeue(event);
@@ -283,6 +287,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
 
   dispatch(event: OutgoingEvent, target: Target, now: number): void {
     if (!this.isClosing) return void this.begin(event, target, now);
+    if (this.closing.followKey(event, now)) return;
     // If the event ran first, the hand-over of its followers would come too late.
     if (this.events.keys.hasFollowers(event) && this.closing.offer(event, now)) return;
     this.closing.release(this.begin(event, target, now), now);

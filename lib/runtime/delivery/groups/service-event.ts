@@ -1,12 +1,12 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
-import { encodeGroupMessage, type HandlerError, NO_GROUP } from '../../messaging/group-messages.js';
+import { encodeGroupMessage, groupEventId, type HandlerError, NO_GROUP } from '../../messaging/group-messages.js';
 import type { LoggedEvent, ReplicaOutcome } from '../direct/replica-outcomes.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { GwyhDeliveryError } from './delivery-error.js';
 import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './outgoing-event.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
-import type { Address } from './service-recipients.js';
+import type { ServiceAddress } from '../log/topic.js';
 
 /** The failures that an error's message names. */
 const MAX_NAMED = 4;
@@ -22,7 +22,7 @@ export interface ServiceEventHost {
 /** An event for one service. Collects the outcomes of its recipients, and reports them. */
 export class ServiceEvent implements EventOwner {
   readonly sequence: number;
-  readonly key: string | undefined;
+  readonly emittedAt: number;
   /** As replicas get it, and the part of that which the caller gave. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
@@ -40,15 +40,14 @@ export class ServiceEvent implements EventOwner {
 
   /** Copies the payload. */
   constructor(
-    readonly address: Address,
+    readonly address: ServiceAddress,
     emitted: GroupEvent,
     readonly confirm: boolean,
     private readonly host: ServiceEventHost,
   ) {
     this.sequence = emitted.sequence;
-    this.key = emitted.key;
-    const header = { key: emitted.key };
-    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern, header });
+    this.emittedAt = host.parts.scheduler.now();
+    this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
     if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
   }
@@ -73,7 +72,9 @@ export class ServiceEvent implements EventOwner {
     else {
       const { address, sequence, payload, confirm } = this;
       const { service, pattern } = address;
-      const loss = { service, pattern, sequence, payload, confirm, mayHaveRun: false, ...failure };
+      // Handlers outside groups have one attempt, and a group counts its own.
+      const attempts = failure.mayHaveRun ? 1 : 0;
+      const loss = { service, pattern, sequence, payload, confirm, mayHaveRun: false, attempts, ...failure };
       this.losses.push({ ...loss, payload: undefined });
       this.host.lost.add(loss);
     }
@@ -86,14 +87,14 @@ export class ServiceEvent implements EventOwner {
     const wasNotTaken = outcome === 'refused' || outcome === 'memberLost';
     if (outcome === 'done') this.settle();
     else if (isUnsettled && wasNotTaken && !mayHaveRun && !this.mayHaveRun) this.host.returned(this);
-    else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun, ...(error && { error }) });
+    else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun, error });
     else if (isUnsettled) this.settle({ reason: 'memberLost', member, mayHaveRun: true });
     else if (--this.open === 0) this.finish();
   }
 
   private finish(): void {
     const { caller, losses, mayHaveRun } = this;
-    const { scheduler, meters, labels } = this.host.parts;
+    const { scheduler, meters, labels, messenger } = this.host.parts;
     const { service, pattern } = this.address;
     scheduler.cancel(this.timer);
     this.host.finished(this);
@@ -103,6 +104,8 @@ export class ServiceEvent implements EventOwner {
       meters.emitted(pattern).count++;
       return caller.resolve();
     }
+    // Groups come first, whichever answer arrived first.
+    losses.sort((a, b) => Number(a.group === undefined) - Number(b.group === undefined));
     const problems = losses.slice(0, MAX_NAMED).map(loss => {
       const place = [
         loss.group && `in queue group ${describeValue(loss.group)}`,
@@ -111,6 +114,11 @@ export class ServiceEvent implements EventOwner {
       return [...place.filter(Boolean), explainLoss(loss)].join(', ');
     });
     const failures = losses.map(({ group, member, reason, mayHaveRun }) => ({ group, member, reason, mayHaveRun }));
-    caller.reject(new GwyhDeliveryError(pattern, service, failures, mayHaveRun, problems.join(' Also, ')));
+    const details = {
+      eventId: groupEventId(messenger.self.id, this.sequence),
+      attempts: Math.max(...losses.map(({ attempts = 0 }) => attempts)),
+      error: losses.findLast(({ error }) => error !== undefined)?.error,
+    };
+    caller.reject(new GwyhDeliveryError(pattern, service, failures, mayHaveRun, problems.join(' Also, '), details));
   }
 }

@@ -22,6 +22,7 @@ import {
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
+import { DeliveryTable } from '../../../../lib/runtime/statistics/delivery-table.js';
 
 export const CHANNEL = zoneOfChannel('news');
 export const TOOL = { tags: { 'gwyh-visitor': 'watch' } };
@@ -122,7 +123,7 @@ class Member {
     lanes = [''],
     groups = [],
     handling,
-    revision,
+    revision = this.lab.revision,
     maxBytes = 2 ** 24,
     hasInterest = true,
   } = {}) {
@@ -224,6 +225,8 @@ export class Lab extends Clock {
   isQuiet = false;
   settledGossip = 0;
   load;
+  /** What members announce unless the test names a revision for them. */
+  revision;
   /** What the node has done. `delivered` has "!" where `missed` is raised at once. */
   readonly delivered = [];
   readonly sequences = [];
@@ -248,7 +251,7 @@ export class Lab extends Clock {
     super();
     const log = line => void this.logs.push(line);
     const drain = () => void this.drains++;
-    const meters = { emitted: () => this.meter };
+    const meters = { emitted: () => this.meter, deliveries: new DeliveryTable() };
     this.settings = {
       zone: 'eu',
       maxMessageBytes: 2 ** 24,

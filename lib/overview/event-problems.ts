@@ -1,0 +1,85 @@
+import { groupBy } from './group-by.js';
+import { addCounts, FAILING, figuresOf, MIN_EVIDENCE, type Rates, sum } from './rates.js';
+import { takesDelivery } from './recipients.js';
+import type { DeliveryView, Problem } from './views.js';
+
+/** Events that are younger than this many ms are on their way, even if no member handles them at the moment. */
+const ABSENT_MS = 2_000;
+
+/** From this age of its oldest event, a backlog is a problem. */
+const AGEING_MS = 10_000;
+
+/** The rates of each service, by its name. */
+type ServiceRates = ReadonlyMap<string, readonly Rates[]>;
+
+/** What is wrong with the events that a service handles and emits. Causes come before their consequences. */
+export function findEventProblems(name: string, rates: ServiceRates, deliveries: readonly DeliveryView[]): Problem[] {
+  const events = (rates.get(name) ?? []).filter(({ kind }) => kind === 'event');
+  const patternsOf = (direction: Rates['direction']): [string, Rates[]][] => [
+    ...groupBy(
+      events.filter(row => row.direction === direction),
+      row => row.pattern,
+    ),
+  ];
+  const emitted = deliveries.filter(({ from }) => from === name);
+  const overloaded = deliveries.filter(each => each.handledBy.includes(name) && isOverloaded(each, rates));
+  return [
+    ...patternsOf('handled').flatMap(([pattern, rows]) => findHandlerProblems(pattern, rows)),
+    ...overloaded.map(({ pattern }) => tooFewWorkers(pattern)),
+    ...emitted.flatMap(delivery => findWaitingProblem(delivery, rates) ?? []),
+    ...patternsOf('sent').flatMap(([pattern, rows]) => findEmitterProblems(pattern, rows)),
+  ];
+}
+
+function findHandlerProblems(pattern: string, rows: readonly Rates[]): Problem[] {
+  const problems: Problem[] = [];
+  const { perSecond, backlog, errorRatio } = figuresOf(rows);
+  if (rows.some(row => row.stuck)) problems.push({ level: 'fail', text: `stuck handler for ${pattern}` });
+  // No emitter follows the events of handlers outside groups, so their wait is estimated.
+  else if (perSecond > 0 && (1_000 * backlog) / perSecond >= AGEING_MS) problems.push(tooFewWorkers(pattern));
+  if (sum(rows, row => row.errors) >= MIN_EVIDENCE && errorRatio > FAILING)
+    problems.push({ level: 'fail', text: `failing handler for ${pattern}` });
+  return problems;
+}
+
+function tooFewWorkers(pattern: string): Problem {
+  return { level: 'warn', text: `too few workers for ${pattern}` };
+}
+
+function findEmitterProblems(pattern: string, rows: readonly Rates[]): Problem[] {
+  const problems: Problem[] = [];
+  const reasons = Object.keys(addCounts(rows.map(row => row.givenUp ?? {})));
+  if (reasons.length > 0) problems.push({ level: 'fail', text: `loses ${pattern} (${reasons.join(', ')})` });
+  else if (rows.some(row => row.errors > 0)) problems.push({ level: 'fail', text: `loses ${pattern}` });
+  if (rows.some(row => row.unhandled)) problems.push({ level: 'warn', text: `no handler for ${pattern}` });
+  return problems;
+}
+
+function findWaitingProblem(delivery: DeliveryView, rates: ServiceRates): Problem | undefined {
+  const { pattern, handledBy, oldestMs, retrying } = delivery;
+  if (handledBy.length === 0 && oldestMs >= ABSENT_MS) return { level: 'fail', text: describeAbsence(delivery, rates) };
+  if (isAgeing(delivery)) return { level: 'warn', text: `backlog of ${pattern}` };
+  return retrying >= MIN_EVIDENCE ? { level: 'warn', text: `retries ${pattern}` } : undefined;
+}
+
+function describeAbsence({ pattern, service, queue }: DeliveryView, rates: ServiceRates): string {
+  if (service === undefined) return `absent queue group ${queue} for ${pattern}`;
+  return rates.has(service) ? `no handler for ${pattern} in ${service}` : `absent service ${service} for ${pattern}`;
+}
+
+/** Whether the handlers work, and events still wait long for their turn. */
+function isOverloaded(delivery: DeliveryView, rates: ServiceRates): boolean {
+  const handlers = handlersOf(delivery, rates);
+  return isAgeing(delivery) && handlers.some(row => row.open > 0) && !handlers.some(row => row.stuck);
+}
+
+/** A retried event is old as soon as its pause ends, so a few of those prove nothing. */
+function isAgeing({ waiting, oldestMs, retrying }: DeliveryView): boolean {
+  return oldestMs >= AGEING_MS && waiting > retrying;
+}
+
+function handlersOf(delivery: DeliveryView, rates: ServiceRates): Rates[] {
+  return delivery.handledBy.flatMap(name =>
+    (rates.get(name) ?? []).filter(row => row.direction === 'handled' && takesDelivery(name, row, delivery)),
+  );
+}
