@@ -74,18 +74,8 @@ export class Services {
     return (this.cachedProfile = { tags: this.tags, catalog });
   }
 
-  add(
-    name: string,
-    handler: RequestHandler,
-    {
-      namespace = '',
-      wildcards,
-      advertise = true,
-      listWhileDraining = false,
-      answerWhileLeaving = false,
-    }: ServeOptions,
-    extraBytes = 0,
-  ): () => void {
+  add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes = 0): () => void {
+    const { namespace = '', wildcards, advertise = true, listWhileDraining = false } = options;
     const { key } = serviceName(namespace, name);
     if (typeof handler !== 'function') throw new GwyhArgumentError('handler', handler, 'use a function.');
     if (this.byKey.has(key)) {
@@ -104,7 +94,7 @@ export class Services {
       handler,
       isAdvertised: advertise,
       isListedWhileDraining: listWhileDraining,
-      answersWhileLeaving: answerWhileLeaving,
+      answersWhileLeaving: options.answerWhileLeaving ?? false,
       matches,
       meter: listing?.meter,
       bytes: 0,

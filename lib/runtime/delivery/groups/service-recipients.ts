@@ -167,7 +167,7 @@ export class ServiceRecipients {
     };
   }
 
-  private warnIfMeantForRequest({ service, pattern }: Address, replicas: readonly Replica[]): void {
+  private warnIfMeantForRequest({ service, pattern }: ServiceAddress, replicas: readonly Replica[]): void {
     // The event handlers of a replica that is starting may follow.
     const started = replicas.filter(({ catalog }) => !catalog.serves(STARTING));
     if (hasRequestHandler(started, pattern)) this.parts.unhandled.warnOfRequestHandler(service, pattern);
