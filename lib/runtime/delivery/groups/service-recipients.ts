@@ -1,14 +1,17 @@
 import { announcesInterest, type NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { LookupCache } from '../../base/lookup-cache.js';
-import { NEST_NAMESPACE } from '../../base/reserved-names.js';
+import { NEST_NAMESPACE, STARTING_NAME, STATUS_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, LaneInterest, SERVICE_LOG_REVISION } from '../../directory/interest.js';
 import type { Catalog } from '../../directory/profile.js';
 import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
+import { serviceName } from '../../messaging/messages.js';
 import { type ServiceAddress, Topic } from '../log/topic.js';
 import type { Destination, KnownGroups } from './known-groups.js';
-import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DownReplicas } from './down-replicas.js';
+
+const STARTING = serviceName(STATUS_NAMESPACE, STARTING_NAME);
 
 /** A live member of a service. */
 interface Replica {
@@ -50,7 +53,7 @@ export class ServiceRecipients {
   private absence: { service: string; until: number; text: string | undefined } | undefined;
 
   constructor(
-    private readonly parts: MessagingParts,
+    private readonly parts: DeliveryParts,
     private readonly known: KnownGroups,
     private readonly down: DownReplicas,
   ) {}
@@ -83,8 +86,7 @@ export class ServiceRecipients {
     // Many events expire together, and the search for a similar name walks all members.
     if (this.absence?.service !== service || now >= this.absence.until)
       this.absence = { service, until: now + 100, text: this.parts.directory.explainAbsence(service) };
-    const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
-    if (this.replicasOf(service).some(({ catalog }) => catalog.serves(request)))
+    if (hasRequestHandler(this.replicasOf(service), pattern))
       return 'the service has a @MessagePattern() for it. Use @EventPattern(), or send().';
     return this.absence.text ?? 'no member of the service handles the pattern. Check the pattern, and any zones.';
   }
@@ -140,6 +142,7 @@ export class ServiceRecipients {
     const hasWorker = groups.some(({ group }) =>
       replicas.some(({ catalog }) => catalog.serves(groupService(group, pattern))),
     );
+    if (groups.length === 0 && handlers.length === 0) this.warnIfMeantForRequest(address, replicas);
     // A draining member no longer tells which groups the service has.
     if (!hasWorker && handlers.every(({ catalog }) => catalog.handling.draining)) return undefined;
     this.down.skip(service, pattern, zones);
@@ -164,6 +167,12 @@ export class ServiceRecipients {
     };
   }
 
+  private warnIfMeantForRequest({ service, pattern }: ServiceAddress, replicas: readonly Replica[]): void {
+    // The event handlers of a replica that is starting may follow.
+    const started = replicas.filter(({ catalog }) => !catalog.serves(STARTING));
+    if (hasRequestHandler(started, pattern)) this.parts.unhandled.warnOfRequestHandler(service, pattern);
+  }
+
   private warnOfHiddenHandlers(service: string): void {
     if (this.warned.has(service)) return;
     this.warned.offer(service, true);
@@ -172,4 +181,9 @@ export class ServiceRecipients {
         'Events for that service reach only their queue groups. Upgrade them.',
     );
   }
+}
+
+function hasRequestHandler(replicas: readonly Replica[], pattern: string): boolean {
+  const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+  return replicas.some(({ catalog }) => catalog.serves(request));
 }
