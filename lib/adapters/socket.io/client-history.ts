@@ -4,6 +4,9 @@ import { covers, type Vector } from './packet-log.js';
 
 const MAX_ROOM_CHANGES = 1_000;
 
+/** Clients get up to this many more, so that one `socketsJoin()` does not make them all reach their limit. */
+const ROOM_CHANGES_SPREAD = 128;
+
 /** The packets that were meant for one client: `earlier`, and then those of a log that selected its rooms of that moment. */
 export interface History {
   readonly namespace: string;
@@ -24,16 +27,17 @@ export function* entriesOf(history: History, log: PacketIndex, end = log.end): G
   const rooms = new Set(history.rooms);
   for (let i = history.changes.length - 1; i >= -1; i--) {
     const [from, room] = history.changes[i] ?? [history.position];
-    for (const entry of log.select(history.namespace, rooms, from, end))
-      if (!covers(history.ahead, entry.key)) yield entry;
+    for (const position of log.select(history.namespace, rooms, from, end))
+      if (!covers(history.ahead, log.at(position).key)) yield log.at(position);
     end = Math.min(end, from);
     toggle(rooms, room!);
   }
 }
 
-export function recordRoomChange(history: History, log: PacketIndex, room: Room): void {
+/** @param serial numbers the server's clients. */
+export function recordRoomChange(history: History, log: PacketIndex, room: Room, serial: number): void {
   toggle(history.rooms, room);
-  if (history.changes.push([log.end, room]) > MAX_ROOM_CHANGES)
+  if (history.changes.push([log.end, room]) > MAX_ROOM_CHANGES + (serial % ROOM_CHANGES_SPREAD))
     truncate(history, log, history.changes[MAX_ROOM_CHANGES / 2]![0]);
 }
 

@@ -16,6 +16,7 @@ export type OperationName =
   | 'serverSideEmit'
   | 'serverSideEmitWithAck'
   | 'restoreSession'
+  | 'fetchPackets'
   | 'forgetSession'
   | 'handOver'
   | 'notSent';

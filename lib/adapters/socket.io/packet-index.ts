@@ -1,4 +1,6 @@
 import type { Room } from 'socket.io-adapter';
+import { PositionSet } from './position-set.js';
+import { RoomIndex, roomsOrAll } from './room-index.js';
 
 /** A packet, a gap or a removal. A client that missed a packet without `bytes` cannot recover. */
 export interface Entry {
@@ -16,13 +18,16 @@ export interface Entry {
   bytes?: Uint8Array;
 }
 
-/** A sequence of entries, indexed by room. */
+/** A sequence of entries, indexed by key, by room and by excepted room. */
 export class PacketIndex {
   /** The position of the first entry. */
   start = 0;
   private readonly entries: Entry[] = [];
-  /** Ascending positions, by namespace and room. Undefined stands for all. */
-  private readonly lists = new Map<string | undefined, Map<Room | undefined, number[]>>();
+  private readonly byKey = new Map<string, Entry>();
+  /** Includes the gaps. */
+  private readonly packets = new RoomIndex<PositionSet>();
+  private readonly removals = new RoomIndex<PositionSet>();
+  private readonly exceptions = new RoomIndex<PositionSet>();
 
   get end(): number {
     return this.start + this.entries.length;
@@ -32,52 +37,72 @@ export class PacketIndex {
     return this.entries[position - this.start]!;
   }
 
+  get(key: string): Entry | undefined {
+    return this.byKey.get(key);
+  }
+
   push(entry: Entry): void {
     const position = this.end;
     this.entries.push(entry);
-    if (entry.removesBelow !== undefined) return;
-    const byRoom = this.lists.get(entry.namespace) ?? new Map<Room | undefined, number[]>();
-    this.lists.set(entry.namespace, byRoom);
-    for (const room of entry.rooms?.length ? entry.rooms : [undefined])
-      if (!byRoom.get(room)?.push(position)) byRoom.set(room, [position]);
+    this.byKey.set(entry.key, entry);
+    for (const room of roomsOrAll(entry.rooms)) addPosition(this.indexFor(entry), entry.namespace, room, position);
+    for (const room of entry.except ?? []) addPosition(this.exceptions, entry.namespace, room, position);
   }
 
   /** The positions of the gaps, of the packets for the whole namespace, and of those for each room. */
-  listsOf(namespace: string, rooms: Iterable<Room>): number[][] {
-    const lists = [undefined, ...rooms].map(room => this.lists.get(namespace)?.get(room));
-    return [this.lists.get(undefined)?.get(undefined), ...lists].filter(list => list !== undefined);
+  setsOf(namespace: string, rooms: Iterable<Room>): PositionSet[] {
+    const sets = this.packets.getAll(namespace, rooms);
+    for (const set of [this.packets.get(namespace, undefined), this.packets.get(undefined, undefined)])
+      if (set !== undefined) sets.push(set);
+    return sets;
   }
 
-  /** The entries in [from, to) for a client with these rooms, newest first. Does not visit those of other rooms. */
-  *select(namespace: string, rooms: ReadonlySet<Room>, from: number, to: number): Generator<Entry> {
-    const lists = from < to ? this.listsOf(namespace, rooms) : [];
-    for (;;) {
-      to = lists.reduce((newest, list) => Math.max(newest, list[countBelow(list, to) - 1] ?? -1), -1);
-      if (to < from) return;
-      if (!this.at(to).except?.some(room => rooms.has(room))) yield this.at(to);
-    }
+  /** The positions of the packets and gaps in [from, to) for a client with these rooms, newest first. */
+  select(namespace: string, rooms: ReadonlySet<Room>, from: number, to: number): Iterable<number> {
+    if (from >= to) return [];
+    return PositionSet.select(this.setsOf(namespace, rooms), this.exceptions.getAll(namespace, rooms), from, to);
   }
 
-  protected removeBefore(position: number): Entry[] {
-    for (const [namespace, byRoom] of this.lists) {
-      for (const [room, list] of byRoom) {
-        if (list.at(-1)! < position) byRoom.delete(room);
-        else if (list[0]! < position) list.splice(0, countBelow(list, position));
-      }
-      if (byRoom.size === 0) this.lists.delete(namespace);
+  /** The same for removals, up to the end. */
+  selectRemovals(namespace: string, rooms: ReadonlySet<Room>, from: number): Iterable<number> {
+    if (from >= this.end) return [];
+    const included = this.removals.getAll(namespace, [undefined, ...rooms]);
+    return PositionSet.select(included, this.exceptions.getAll(namespace, rooms), from, this.end);
+  }
+
+  protected removeBefore(position: number): void {
+    for (const entry of this.entries.splice(0, position - this.start)) {
+      if (this.byKey.get(entry.key) === entry) this.byKey.delete(entry.key);
+      for (const room of roomsOrAll(entry.rooms))
+        removePositions(this.indexFor(entry), entry.namespace, room, position);
+      for (const room of entry.except ?? []) removePositions(this.exceptions, entry.namespace, room, position);
     }
-    const removed = this.entries.splice(0, position - this.start);
     this.start = position;
-    return removed;
+  }
+
+  private indexFor(entry: Entry): RoomIndex<PositionSet> {
+    return entry.removesBelow === undefined ? this.packets : this.removals;
   }
 }
 
-export function countBelow(ascending: readonly number[], limit: number): number {
-  let low = 0;
-  for (let high = ascending.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (ascending[middle]! < limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+function addPosition(
+  index: RoomIndex<PositionSet>,
+  namespace: string | undefined,
+  room: Room | undefined,
+  position: number,
+): void {
+  const set = index.get(namespace, room);
+  if (set === undefined) index.set(namespace, room, new PositionSet(position));
+  else set.add(position);
+}
+
+function removePositions(
+  index: RoomIndex<PositionSet>,
+  namespace: string | undefined,
+  room: Room | undefined,
+  before: number,
+): void {
+  const set = index.get(namespace, room);
+  set?.removeBefore(before);
+  if (set?.isEmpty) index.delete(namespace, room);
 }

@@ -1,6 +1,8 @@
+import type { Room } from 'socket.io-adapter';
 import type { GwyhNode } from '../../index.js';
 import type { MemberId } from './messages.js';
 import { type Entry, PacketIndex } from './packet-index.js';
+import { countBelow } from './position-set.js';
 
 /** No packet is expected to reach one server more than this many ms after another. */
 const MAX_LAG_MS = 60_000;
@@ -11,38 +13,48 @@ const MAX_ORIGINS = 100;
 /** Estimated memory of an entry or a session, without its data. */
 export const RECORD_BYTES = 500;
 
-/** A full log shrinks to this share of its limit, because each eviction visits every session. */
-const KEPT_SHARE = 7 / 8;
+/** A full log evicts this share of its limit at once, up to a maximum, because a sweep of all histories follows. */
+const EVICTED_SHARE = 1 / 8;
+const MAX_EVICTED_BYTES = 4 * 2 ** 20;
+
+/** How many rooms and room changes a sweep visits for each new entry, plus one for each `RECORD_BYTES` of its size. */
+const SWEEP_STEP = 256;
 
 /** A version vector: the id of the last operation of each origin. */
 export type Vector = Map<string, number>;
 
-interface Slot {
-  readonly entry: Entry;
-  readonly at: number;
-  /** The position of the origin's previous entry, or -1. */
-  readonly previous: number;
+/** Makes the histories independent of the log before a position, one at a time. Yields the cost of each. */
+export type Sweep = Iterator<number>;
+
+/** The entries that another server lacked. None is before `from`. */
+export interface Lag {
+  readonly from: number;
+  includes(position: number): boolean;
 }
 
 interface Origin {
   lastId: number;
   /** The log lacks the packets up to this id. */
   floor: number;
-  position: number;
+  /** Of its entries that are not evicted, ascending. */
+  readonly positions: number[];
   at: number;
 }
 
 export function covers(vector: Vector, key: string): boolean {
   if (vector.size === 0) return false;
-  const [origin, id] = key.split('.');
-  return Number(id) <= (vector.get(origin!) ?? 0);
+  const dot = key.indexOf('.');
+  return Number(key.slice(dot + 1)) <= (vector.get(key.slice(0, dot)) ?? 0);
 }
 
 /** The recent packets of all namespaces, in the order in which this server delivered them. Other servers have other orders. */
 export class PacketLog extends PacketIndex {
   firstUnexpired = 0;
-  private readonly slots = new Map<number, Slot>();
-  private readonly byKey = new Map<string, Entry>();
+  /** The entries before this are evicted. They stay in the index, without their data, until a sweep has passed them. */
+  private firstKept = 0;
+  private sweep: { readonly position: number; readonly steps: Sweep } | undefined;
+  /** When each entry was added, from `start` on. */
+  private readonly times: number[] = [];
   private readonly origins = new Map<string, Origin>();
   private bytes = 0;
   /** Since when `origins` is complete. */
@@ -51,7 +63,7 @@ export class PacketLog extends PacketIndex {
   constructor(
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
-    private readonly beforeEviction: (newStart: number) => void,
+    private readonly startSweep: (position: number) => Sweep,
   ) {
     super();
   }
@@ -59,18 +71,6 @@ export class PacketLog extends PacketIndex {
   /** For how many ms an origin that is missing from `vector()` has been silent, at least. */
   get silenceMs(): number {
     return Math.max(0, this.node.clock.now() - this.startedAt);
-  }
-
-  get(key: string): Entry | undefined {
-    return this.byKey.get(key);
-  }
-
-  /** The estimated memory for a list of entries, beyond what the log spends on them. */
-  costOfKeeping(entries: readonly Entry[]): number {
-    return entries.reduce(
-      (sum, entry) => sum + (this.get(entry.key) === entry ? 32 : sizeOf(entry) - RECORD_BYTES / 2),
-      0,
-    );
   }
 
   isActive(member: MemberId): boolean {
@@ -86,7 +86,7 @@ export class PacketLog extends PacketIndex {
   countOperation(from: MemberId, id: number, idleMs = Infinity): void {
     const [name, at] = [shorten(from), this.node.clock.now()];
     const known = this.origins.get(name);
-    const origin = known ?? { lastId: id - 1, floor: id - 1, position: -1, at };
+    const origin = known ?? { lastId: id - 1, floor: id - 1, positions: [], at };
     this.origins.set(name, origin);
     // An unknown origin's previous operation is lost only if it falls into this log's time.
     if (known ? id > known.lastId + 1 : id > 1 && at - idleMs > this.startedAt) this.add({}, from, id - 1);
@@ -100,31 +100,32 @@ export class PacketLog extends PacketIndex {
     const name = shorten(from);
     const origin = id === undefined ? undefined : this.origins.get(name);
     const entry = { key: `${name}.${id ?? `L${this.end}`}`, origin: origin && name, id, ...packet };
-    this.slots.set(this.end, { entry, at: this.node.clock.now(), previous: origin?.position ?? -1 });
-    this.byKey.set(entry.key, entry);
-    if (origin !== undefined) origin.position = this.end;
+    const size = sizeOf(entry);
+    origin?.positions.push(this.end);
+    this.times.push(this.node.clock.now());
     this.push(entry);
-    this.bytes += sizeOf(entry);
+    this.bytes += size;
     if (this.bytes > this.maxBytes) this.evict();
+    if (this.start < this.firstKept) this.continueSweep(SWEEP_STEP + size / RECORD_BYTES);
     return entry;
   }
 
-  /** The entries that another server lacked at its vector, in order. Undefined if this log lacks some of them too. */
-  beyond(vector: Vector, silenceMs: number): Entry[] | undefined {
+  /** What another server lacked at its vector. Undefined if this log lacks some of that too. */
+  beyond(vector: Vector, silenceMs: number): Lag | undefined {
     const since = this.node.clock.now() - silenceMs;
-    const positions: number[] = [];
-    for (const [name, origin] of this.origins) {
+    const firstOf = new Map<string | undefined, number>();
+    let from = this.end;
+    for (const [name, { floor, positions }] of this.origins) {
       const lastId = vector.get(name);
-      if (lastId !== undefined && lastId < origin.floor) return undefined;
-      for (let position = origin.position; position >= this.start;) {
-        const { entry, at, previous } = this.slots.get(position)!;
-        // Otherwise the packet is from before the other server's time.
-        if (lastId === undefined ? at < since : entry.id! <= lastId) break;
-        positions.push(position);
-        position = previous;
-      }
+      if (lastId !== undefined && lastId < floor) return undefined;
+      // Without an id, the older packets are from before the other server's time.
+      const first = findFirst(positions, position =>
+        lastId === undefined ? this.timeOf(position) >= since : this.at(position).id! > lastId,
+      );
+      firstOf.set(name, first);
+      from = Math.min(from, first);
     }
-    return positions.sort((a, b) => a - b).map(position => this.at(position));
+    return { from, includes: position => position >= (firstOf.get(this.at(position).origin) ?? Infinity) };
   }
 
   /** Frees the data of old packets. Their entries stay, as the offsets of clients that have got nothing since. */
@@ -132,8 +133,8 @@ export class PacketLog extends PacketIndex {
     const now = this.node.clock.now();
     if (this.node.isReady) this.startedAt = Math.min(this.startedAt, now);
     while (this.firstUnexpired < this.end) {
-      const { entry, at } = this.slots.get(this.firstUnexpired)!;
-      if (now - at <= maxAgeMs) break;
+      if (now - this.timeOf(this.firstUnexpired) <= maxAgeMs) break;
+      const entry = this.at(this.firstUnexpired);
       this.bytes -= entry.bytes?.length ?? 0;
       entry.bytes = undefined;
       this.firstUnexpired++;
@@ -150,21 +151,44 @@ export class PacketLog extends PacketIndex {
     return this.node.clock.now() - at > 2 * MAX_LAG_MS;
   }
 
+  private timeOf(position: number): number {
+    return this.times[position - this.start]!;
+  }
+
   private evict(): void {
-    let position = this.start;
-    for (; this.bytes > KEPT_SHARE * this.maxBytes; position++) {
-      this.bytes -= sizeOf(this.at(position));
-      this.slots.delete(position);
-    }
-    this.beforeEviction(position);
-    this.firstUnexpired = Math.max(this.firstUnexpired, position);
-    for (const entry of this.removeBefore(position)) {
-      this.byKey.delete(entry.key);
+    const keptBytes = this.maxBytes - Math.min(EVICTED_SHARE * this.maxBytes, MAX_EVICTED_BYTES);
+    for (; this.bytes > keptBytes; this.firstKept++) {
+      const entry = this.at(this.firstKept);
+      this.bytes -= sizeOf(entry);
       entry.bytes = undefined;
       const origin = this.origins.get(entry.origin!);
       if (origin !== undefined) origin.floor = Math.max(origin.floor, entry.id!);
     }
+    this.firstUnexpired = Math.max(this.firstUnexpired, this.firstKept);
+    for (const { positions } of this.origins.values()) positions.splice(0, countBelow(positions, this.firstKept));
   }
+
+  private continueSweep(budget: number): void {
+    const { position, steps } = (this.sweep ??= { position: this.firstKept, steps: this.startSweep(this.firstKept) });
+    for (let step = steps.next(); !step.done; step = steps.next()) {
+      budget -= step.value;
+      if (budget <= 0) return;
+    }
+    this.sweep = undefined;
+    this.times.splice(0, position - this.start);
+    this.removeBefore(position);
+  }
+}
+
+/** The first position that passes a test which all later ones pass too, or Infinity. */
+function findFirst(positions: readonly number[], test: (position: number) => boolean): number {
+  let low = 0;
+  for (let high = positions.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if (test(positions[middle]!)) high = middle;
+    else low = middle + 1;
+  }
+  return positions[low] ?? Infinity;
 }
 
 /** Clients get an origin with every packet. */
@@ -172,9 +196,11 @@ function shorten(id: MemberId): string {
   return id.slice(0, 10);
 }
 
-function sizeOf({ bytes, rooms = [], except = [] }: Entry): number {
-  return [...rooms, ...except].reduce(
-    (sum, room) => sum + 24 + String(room).length,
-    RECORD_BYTES + (bytes?.length ?? 0),
-  );
+/** The estimated memory of an entry. */
+export function sizeOf({ bytes, rooms, except }: Entry): number {
+  return RECORD_BYTES + (bytes?.length ?? 0) + sizeOfRooms(rooms) + sizeOfRooms(except);
+}
+
+function sizeOfRooms(rooms: readonly Room[] = []): number {
+  return rooms.reduce((sum, room) => sum + 24 + String(room).length, 0);
 }

@@ -3,13 +3,15 @@ import type { Room, Session } from 'socket.io-adapter';
 import { decodeEvent, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { type History, recordRoomChange, truncate } from './client-history.js';
+import { FetchedPackets } from './fetched-packets.js';
+import { LentPackets } from './lent-packets.js';
 import { type Answer, encodeMessage, type MemberId, type OperationName, recoverySelection } from './messages.js';
 import type { Entry } from './packet-index.js';
-import { covers, PacketLog } from './packet-log.js';
+import { covers, PacketLog, type Sweep } from './packet-log.js';
 import { EXPLANATIONS, type Failure, NO_ATTEMPTS } from './recovery-stats.js';
-import { applyRemoval, continuesSource, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
+import { continuesSource, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
 import { type Link, NO_NAMESPACE, SessionTransfer } from './session-transfer.js';
-import { Snapshots } from './snapshots.js';
+import { type Format, Snapshots } from './snapshots.js';
 
 const EXPIRY_INTERVAL_MS = 1_000;
 
@@ -42,21 +44,26 @@ export interface RecoverableSocket {
   _cleanup(): void;
 }
 
+type Members = ReadonlyMap<Room, ReadonlySet<string>>;
+
 interface Client extends History {
   readonly socket: RecoverableSocket;
   readonly generation: number;
+  readonly serial: number;
 }
 
 /** Connection state recovery for one server. See docs/internals/protocol/socket-io-recovery.md. */
 export class Recovery {
   readonly log: PacketLog;
   readonly stats = { ...NO_ATTEMPTS };
+  private readonly fetched: FetchedPackets;
+  private readonly lent: LentPackets;
   private readonly sessions: SessionStore;
   private readonly snapshots: Snapshots;
   private readonly transfer: SessionTransfer;
   /** Connected clients by private session id. */
   private readonly clients = new Map<string, Client>();
-  private readonly pids = new Map<string, string>();
+  private readonly clientsById = new Map<string, Client>();
   private readonly attached = new WeakSet<RecoverableSocket>();
   /** By origin, the clients that have operations of it which this server has yet to get. */
   private readonly clientsAhead = new Map<string, Set<Client>>();
@@ -65,6 +72,7 @@ export class Recovery {
   /** The clients whose middlewares are running, by socket id. Their sessions stay in the store. */
   private readonly returning = new Map<string, { nsp: RecoverableNamespace; offset: string; generation: number }>();
   private readonly failureLogs: Partial<Record<Failure, ErrorLog>> = {};
+  private connections = 0;
   private cancelTimer!: () => void;
 
   constructor(
@@ -72,20 +80,30 @@ export class Recovery {
     private readonly link: Link,
     private readonly settings: RecoverySettings,
   ) {
-    this.log = new PacketLog(node, settings.maxBytes, position => {
-      for (const client of this.clients.values()) truncate(client, this.log, position);
-      this.sessions.truncate(position);
-    });
-    this.sessions = new SessionStore(this.log, settings.maxBytes);
-    this.snapshots = new Snapshots(node, this.log, this.sessions, settings.maxBytes);
-    this.transfer = new SessionTransfer(node, link, settings.timeoutMs, snapshot =>
+    this.log = new PacketLog(node, settings.maxBytes, position => this.sweep(position));
+    this.fetched = new FetchedPackets(node, settings.maxBytes);
+    this.lent = new LentPackets(node, this.log, settings.maxBytes);
+    this.sessions = new SessionStore(this.log, this.fetched, settings.maxBytes);
+    this.snapshots = new Snapshots(node, this.log, this.sessions, this.fetched, this.lent, settings.maxBytes);
+    this.transfer = new SessionTransfer(node, link, settings.timeoutMs, this.fetched, snapshot =>
       this.snapshots.import(snapshot, pid => this.clients.has(pid)),
     );
     this.expire();
   }
 
-  /** Records an operation that is about to run here, and returns the arguments to run it with. A local one has no id. */
-  record(name: OperationName, namespace: string, args: unknown[], from: MemberId, id: number | undefined): unknown[] {
+  /**
+   * Records an operation that is about to run here, and returns the arguments to run it with. A local one has no id.
+   *
+   * @param members the ids of the namespace's sockets, by room.
+   */
+  record(
+    name: OperationName,
+    namespace: string,
+    args: unknown[],
+    from: MemberId,
+    id: number | undefined,
+    members: Members | undefined,
+  ): unknown[] {
     const selection = recoverySelection(name, args);
     if (selection === undefined) return args;
     const [rooms, except, flags] = selection;
@@ -98,18 +116,13 @@ export class Recovery {
       id,
     );
     if (packet === undefined) this.removeSessions(entry);
-    const skipped = [...except];
-    const ahead = this.clientsAhead.get(entry.origin!);
-    for (const client of ahead ?? []) {
-      if (covers(client.ahead, entry.key)) skipped.push(client.socket.id);
-      else ahead!.delete(client);
-    }
+    const skipped = [...except, ...this.socketsAhead(entry, members)];
     return [[rooms, skipped, flags], packet ? { ...packet, data: [...packet.data, entry.key] } : args[1]];
   }
 
   recordRoomChange(sid: string, room: Room): void {
-    const client = this.clients.get(this.pids.get(sid)!);
-    if (client !== undefined) recordRoomChange(client, this.log, room);
+    const client = this.clientsById.get(sid);
+    if (client !== undefined) recordRoomChange(client, this.log, room, client.serial);
   }
 
   /** Call it before a socket joins a room. The first time, it returns the data of the packets that the client missed. */
@@ -125,10 +138,10 @@ export class Recovery {
   }
 
   detach(sid: string): void {
-    const client = this.clients.get(this.pids.get(sid)!);
+    const client = this.clientsById.get(sid);
     this.returning.delete(sid);
     if (client === undefined) return;
-    this.pids.delete(sid);
+    this.clientsById.delete(sid);
     this.clients.delete(client.socket.pid);
     for (const origin of client.ahead.keys()) this.clientsAhead.get(origin)?.delete(client);
   }
@@ -136,12 +149,15 @@ export class Recovery {
   persist(session: SessionToPersist): void {
     const client = this.clients.get(session.pid);
     if (client === undefined) return;
-    const { socket, ...history } = client;
+    const { socket, namespace, earlier, position, rooms, changes, ahead, generation } = client;
     // The socket leaves its rooms next, but the session keeps them.
     this.detach(socket.id);
     const expiresAt = this.node.clock.now() + this.settings.durationMs;
-    const bytes = tryEncode([session, history.changes, history.ahead], this.settings.maxBytes)?.length ?? 0;
-    this.sessions.add({ ...history, session, expiresAt, isShared: false }, bytes);
+    const bytes = tryEncode([session, changes, ahead], this.settings.maxBytes)?.length ?? 0;
+    this.sessions.add(
+      { session, namespace, ahead, earlier, position, rooms, changes, expiresAt, generation, isShared: false },
+      bytes,
+    );
   }
 
   /** Resolves with undefined unless the session and all its packets are available. */
@@ -165,6 +181,8 @@ export class Recovery {
   run(name: OperationName, args: unknown[], from: MemberId, id: number, answer: Answer | undefined): void {
     if (name === 'restoreSession')
       return this.transfer.answer(answer!, this.share(...(args as [string, string, string])));
+    if (name === 'fetchPackets' && args[0] === this.node.id)
+      return this.transfer.answer(answer!, this.lent.encode(args[1] as string[]));
     if (name === 'handOver') this.transfer.receiveHandover(from, args);
     else if (name === 'forgetSession') this.forget(args, from, id);
     answer?.count(0);
@@ -176,14 +194,45 @@ export class Recovery {
     for (const snapshot of this.snapshots.exportAll()) this.transfer.handOver(snapshot);
   }
 
-  private removeSessions(entry: Entry): void {
-    for (const stored of this.sessions.all) {
-      const isLocalClient = entry.origin === undefined && this.returning.has(stored.session.sid);
-      if (stored.failure || (stored.source && !isLocalClient && !continuesSource(entry, stored.source))) continue;
-      applyRemoval(entry, stored);
-      // The others do not see a local operation.
-      if (stored.failure && entry.origin === undefined) this.revokeCopies(stored);
+  /** Goes by private id, because a client's history moves to the store when it disconnects. */
+  private *sweep(position: number): Sweep {
+    for (const pid of [...this.clients.keys(), ...this.sessions.pids]) {
+      const client = this.clients.get(pid);
+      const stored = this.sessions.get(pid);
+      const history = client ?? stored;
+      const cost = history ? history.rooms.size + history.changes.length : 0;
+      if (client !== undefined) truncate(client, this.log, position);
+      if (stored !== undefined) this.sessions.truncate(stored, position);
+      yield 1 + cost;
     }
+  }
+
+  /** The sockets that the entry may select, and for which an earlier server has already run it. */
+  private socketsAhead({ origin, key, rooms = [] }: Entry, members: Members | undefined): string[] {
+    const ahead = this.clientsAhead.get(origin!);
+    if (!ahead?.size) return [];
+    const candidates =
+      rooms.length === 0
+        ? ahead
+        : rooms.flatMap(room => Array.from(members?.get(room) ?? [], sid => this.clientsById.get(sid)));
+    const sids: string[] = [];
+    for (const client of candidates) {
+      if (client === undefined || !ahead.has(client)) continue;
+      if (covers(client.ahead, key)) sids.push(client.socket.id);
+      else ahead.delete(client);
+    }
+    return sids;
+  }
+
+  private removeSessions(entry: Entry): void {
+    const isLocal = entry.origin === undefined;
+    const ended = this.sessions.remove(
+      entry,
+      ({ session, source }) =>
+        !source || (isLocal && this.returning.has(session.sid)) || continuesSource(entry, source),
+    );
+    // The others do not see a local operation.
+    if (isLocal) for (const stored of ended) this.revokeCopies(stored);
   }
 
   /** Looks at the session again, because packets and removals may have come while middlewares ran. */
@@ -213,10 +262,19 @@ export class Recovery {
     const ahead = new Map<string, number>();
     for (const [origin, id] of [...(stored?.ahead ?? []), ...(stored?.source?.vector ?? [])])
       if (id > (ahead.get(origin) ?? own!.get(origin) ?? 0)) ahead.set(origin, id);
-    const history = { earlier, position: this.log.end, rooms: new Set(socket.rooms), changes: [], ahead };
-    const client = { ...history, namespace: socket.nsp.name, socket, generation: stored ? stored.generation + 1 : 0 };
+    const client: Client = {
+      socket,
+      namespace: socket.nsp.name,
+      earlier,
+      position: this.log.end,
+      rooms: new Set(socket.rooms),
+      changes: [],
+      ahead,
+      generation: stored ? stored.generation + 1 : 0,
+      serial: this.connections++,
+    };
     this.clients.set(socket.pid, client);
-    this.pids.set(socket.id, socket.pid);
+    this.clientsById.set(socket.id, client);
     for (const origin of ahead.keys())
       this.clientsAhead.set(origin, (this.clientsAhead.get(origin) ?? new Set()).add(client));
   }
@@ -269,14 +327,23 @@ export class Recovery {
     if (typeof missed === 'string') known!.failure = missed;
     const usableGeneration = (stored = this.sessions.get(pid)): number =>
       stored && !stored.failure ? stored.generation : -1;
-    await this.transfer.fetch([namespace, pid, offset, usableGeneration()], () => usableGeneration() >= 0);
+    await this.transfer.fetch([namespace, pid, offset, usableGeneration(), 'keys'], () => usableGeneration() >= 0);
   }
 
-  /** @param generation of the asker's own copy, or -1. Release 0.4.0 sends none, and does not revoke what it has fetched. */
-  private share(namespace: string, pid: string, offset: string, generation?: number): Uint8Array | undefined {
+  /**
+   * @param generation of the asker's own copy, or -1. Release 0.4.0 sends none, and does not revoke what it has fetched.
+   * @param format is sent by releases after 0.5.0.
+   */
+  private share(
+    namespace: string,
+    pid: string,
+    offset: string,
+    generation?: number,
+    format: Format = 'packets',
+  ): Uint8Array | undefined {
     const stored = this.claim(namespace, pid);
     if (stored === undefined || (stored.source && stored.generation <= (generation ?? -1))) return undefined;
-    const snapshot = this.snapshots.exportOne(stored, offset, generation === undefined);
+    const snapshot = this.snapshots.exportOne(stored, offset, generation === undefined ? 'log' : format);
     stored.isShared = true;
     if (generation === undefined) this.sessions.delete(pid);
     return snapshot;
@@ -295,6 +362,8 @@ export class Recovery {
     const now = this.node.clock.now();
     this.log.expire(this.settings.durationMs);
     this.sessions.expire(now);
+    this.fetched.expire(this.settings.durationMs);
+    this.lent.expire(this.settings.timeoutMs);
     this.transfer.dropAbandoned(from => this.log.isActive(from));
     for (const [origin, clients] of this.clientsAhead) if (clients.size === 0) this.clientsAhead.delete(origin);
     this.cancelTimer = this.node.clock.schedule(now + EXPIRY_INTERVAL_MS, () => this.node.isClosed || this.expire());

@@ -36,6 +36,8 @@ const CLOSED = 0;
 /** One namespace of this node's server. */
 interface LinkedNamespace {
   readonly nsp: { readonly name: string; readonly server: object };
+  /** The ids of its sockets, by room. */
+  readonly rooms: ReadonlyMap<string, ReadonlySet<string>>;
   /** Whether it has no clients, cannot get any, and has no listener for `serverSideEmit()`. */
   readonly onlyEmits: boolean;
   /** Applies another server's operation. Only a question has an `answer`. */
@@ -169,7 +171,7 @@ export class ServerLink {
     id?: number,
     target = this.namespaces.get(namespace),
   ): void {
-    const recorded = this.recovery?.record(name, namespace, args, this.node.id, id) ?? args;
+    const recorded = this.recovery?.record(name, namespace, args, this.node.id, id, target?.rooms) ?? args;
     target?.run(name, recorded, undefined);
   }
 
@@ -246,9 +248,9 @@ export class ServerLink {
         }
       : undefined;
     if (namespace === NO_NAMESPACE && this.recovery) return this.recovery.run(name, args, from, id, answer);
-    // Also for a dynamic namespace that does not exist here yet.
-    const recorded = this.recovery?.record(name, namespace, args, from, id) ?? args;
     const target = this.namespaces.get(namespace);
+    // Also for a dynamic namespace that does not exist here yet.
+    const recorded = this.recovery?.record(name, namespace, args, from, id, target?.rooms) ?? args;
     if (target === undefined || !this.advertiseIfNeeded()) return answer?.count(0);
     if (isQuestion) this.askers.add(from);
     target.run(name, recorded, answer);

@@ -1,8 +1,13 @@
-import type { Session } from 'socket.io-adapter';
+import type { Room, Session } from 'socket.io-adapter';
 import { entriesOf, type History, truncate } from './client-history.js';
+import type { FetchedPackets } from './fetched-packets.js';
 import type { Entry, PacketIndex } from './packet-index.js';
-import { covers, type PacketLog, RECORD_BYTES, type Vector } from './packet-log.js';
+import { covers, type PacketLog, RECORD_BYTES, sizeOf, type Vector } from './packet-log.js';
 import type { Failure } from './recovery-stats.js';
+import { RoomIndex, roomsOrAll } from './room-index.js';
+
+/** Estimated memory of a reference to an entry that is paid for elsewhere. */
+const REFERENCE_BYTES = 32;
 
 export type SessionToPersist = Omit<Session, 'missedPackets'>;
 
@@ -16,7 +21,7 @@ export interface Stored extends History {
   isShared: boolean;
   failure?: Failure;
   /** If the session came from another server, the history points into that server's log. */
-  readonly source?: Source;
+  source?: Source;
 }
 
 export interface Source {
@@ -32,6 +37,8 @@ export interface Source {
 /** Keeps the sessions of disconnected clients, and finds the packets that they missed. */
 export class SessionStore {
   private readonly byPid = new Map<string, { stored: Stored; bytes: number }>();
+  /** The sessions that a removal can still end. */
+  private readonly byRoom = new RoomIndex<Set<Stored>>();
   private bytes = 0;
   /** Oldest first. */
   private readonly replays = new Map<Entry[], { expiresAt: number; bytes: number }>();
@@ -39,11 +46,16 @@ export class SessionStore {
 
   constructor(
     private readonly log: PacketLog,
+    private readonly fetched: FetchedPackets,
     private readonly maxBytes: number,
   ) {}
 
   get all(): Stored[] {
     return Array.from(this.byPid.values(), ({ stored }) => stored);
+  }
+
+  get pids(): Iterable<string> {
+    return this.byPid.keys();
   }
 
   get(pid: string): Stored | undefined {
@@ -54,6 +66,7 @@ export class SessionStore {
     const bytes = RECORD_BYTES + encodedBytes;
     this.delete(stored.session.pid);
     this.byPid.set(stored.session.pid, { stored, bytes });
+    if (!stored.failure) this.index(stored);
     this.bytes += bytes + (stored.source?.sessions === 0 ? stored.source.bytes : 0);
     if (stored.source) stored.source.sessions++;
     if (this.bytes > this.maxBytes) for (const pid of this.byPid.keys()) if (this.delete(pid) <= this.maxBytes) break;
@@ -63,12 +76,40 @@ export class SessionStore {
   delete(pid: string): number {
     const { stored, bytes = 0 } = this.byPid.get(pid) ?? {};
     this.byPid.delete(pid);
+    if (stored !== undefined) this.unindex(stored);
     return (this.bytes -= bytes + (stored?.source && --stored.source.sessions === 0 ? stored.source.bytes : 0));
+  }
+
+  /** Applies a removal to the sessions that it selects, if `applies` agrees. Returns those that it has ended. */
+  remove(removal: Entry, applies: (stored: Stored) => boolean): Stored[] {
+    const selected = this.byRoom.getAll(removal.namespace, roomsOrAll(removal.rooms));
+    if (selected.length === 0) return [];
+    const except = new Set(removal.except);
+    const ended: Stored[] = [];
+    for (const sessions of selected) {
+      for (const stored of sessions) {
+        if (stored.failure || intersects(stored.rooms, except) || !applies(stored)) continue;
+        applyRemoval(removal, stored);
+        if (!stored.failure) continue;
+        this.unindex(stored);
+        ended.push(stored);
+      }
+    }
+    return ended;
+  }
+
+  /** The estimated memory for a list of entries, beyond what the log and the fetched packets spend on them. */
+  costOfKeeping(entries: readonly Entry[]): number {
+    const isPaidFor = (entry: Entry): boolean => this.log.get(entry.key) === entry || this.fetched.holds(entry);
+    return entries.reduce(
+      (sum, entry) => sum + (isPaidFor(entry) ? REFERENCE_BYTES : sizeOf(entry) - RECORD_BYTES / 2),
+      0,
+    );
   }
 
   /** Limits the time and memory for a history's replayed packets, which the client may fail to get again. */
   trackReplay(earlier: Entry[], expiresAt: number): void {
-    const bytes = this.log.costOfKeeping(earlier);
+    const bytes = this.costOfKeeping(earlier);
     this.replays.set(earlier, { expiresAt, bytes });
     this.replayBytes += bytes;
     this.releaseReplays(-Infinity);
@@ -79,17 +120,18 @@ export class SessionStore {
     this.releaseReplays(now);
   }
 
-  /** Makes the sessions independent of the log before the position. */
-  truncate(position: number): void {
-    for (const stored of this.all) {
-      if (stored.source === undefined) truncate(stored, this.log, position);
-      else if (!this.entriesSinceImport(stored, position).next().done) stored.failure ??= 'missingEvents';
-    }
+  /** Makes the session independent of the log before the position. */
+  truncate(stored: Stored, position: number): void {
+    if (stored.source === undefined) truncate(stored, this.log, position);
+    else if (!stored.failure && !this.entriesSinceImport(stored, position).next().done)
+      stored.failure = 'missingEvents';
   }
 
   /** The session's packets after the offset, in order. */
   missedBy(stored: Stored, offset: string): Entry[] | Failure {
     if (stored.failure) return stored.failure;
+    const isLogged = this.log.get(offset) ?? stored.source?.log.get(offset);
+    if (!isLogged && !stored.earlier.some(({ key }) => key === offset)) return 'unknownOffset';
     const missed: Entry[] = [];
     const logged = entriesOf(stored, stored.source?.log ?? this.log);
     for (const entries of [this.entriesSinceImport(stored, this.log.end), logged, stored.earlier.toReversed()]) {
@@ -103,8 +145,26 @@ export class SessionStore {
 
   private *entriesSinceImport({ source, namespace, rooms, ahead }: Stored, end: number): Generator<Entry> {
     if (source === undefined) return;
-    for (const entry of this.log.select(namespace, rooms, source.position, end))
+    for (const position of this.log.select(namespace, rooms, source.position, end)) {
+      const entry = this.log.at(position);
       if (continuesSource(entry, source) && !covers(ahead, entry.key)) yield entry;
+    }
+  }
+
+  private index(stored: Stored): void {
+    for (const room of [undefined, ...stored.rooms]) {
+      const sessions = this.byRoom.get(stored.namespace, room);
+      if (sessions === undefined) this.byRoom.set(stored.namespace, room, new Set([stored]));
+      else sessions.add(stored);
+    }
+  }
+
+  private unindex(stored: Stored): void {
+    for (const room of [undefined, ...stored.rooms]) {
+      const sessions = this.byRoom.get(stored.namespace, room);
+      sessions?.delete(stored);
+      if (sessions?.size === 0) this.byRoom.delete(stored.namespace, room);
+    }
   }
 
   private releaseReplays(now: number): void {
@@ -122,12 +182,13 @@ export function continuesSource({ origin, namespace, key }: Entry, { vector }: S
   return origin === undefined ? namespace === undefined : !covers(vector, key);
 }
 
-/** Ends the session if the entry removes it. Otherwise a client could return to a room that it was removed from. */
-export function applyRemoval(
-  { key, namespace, rooms = [], except = [], removesBelow = 0 }: Entry,
-  stored: Stored,
-): void {
-  const isIn = (room: string): boolean => stored.rooms.has(room);
-  const isSelected = namespace === stored.namespace && (rooms.length === 0 || rooms.some(isIn)) && !except.some(isIn);
-  if (isSelected && stored.generation < removesBelow && !covers(stored.ahead, key)) stored.failure = 'removed';
+/** Ends a session that the removal selects. Otherwise a client could return to a room that it was removed from. */
+export function applyRemoval({ key, removesBelow = 0 }: Entry, stored: Stored): void {
+  if (stored.generation < removesBelow && !covers(stored.ahead, key)) stored.failure = 'removed';
+}
+
+function intersects(a: ReadonlySet<Room>, b: ReadonlySet<Room>): boolean {
+  if (a.size > b.size) return intersects(b, a);
+  for (const room of a) if (b.has(room)) return true;
+  return false;
 }

@@ -1,12 +1,19 @@
-import type { GwyhNode } from '../../index.js';
+import { decodeEvent, type GwyhNode } from '../../index.js';
+import type { FetchedPackets } from './fetched-packets.js';
 import type { Answer, MemberId, OperationName } from './messages.js';
+import type { Entry } from './packet-index.js';
+import { PacketRequests } from './packet-requests.js';
 import type { QuestionObserver } from './question.js';
+import type { Imported } from './snapshots.js';
 
 /** The operations of recovery have no namespace, so that servers without recovery ignore them. */
 export const NO_NAMESPACE = '';
 
 /** Room in a message for everything but a part of a snapshot, bytes. */
 const PART_OVERHEAD = 200;
+
+/** Longer than any encoded key, bytes. */
+const KEY_BYTES = 32;
 
 /** How long a fetch waits for a later state than the copy at hand, or for the next part of a handover, ms. */
 const GRACE_MS = 1_000;
@@ -23,15 +30,19 @@ export interface Link {
 /** Carries snapshots between servers, in parts that fit a message. */
 export class SessionTransfer {
   private readonly handovers = new Map<MemberId, Uint8Array[]>();
+  private readonly packetRequests: PacketRequests;
   private lastHandoverAt = -Infinity;
 
-  /** @param onSnapshot returns whether no other server can have a later state. */
   constructor(
     private readonly node: GwyhNode,
     private readonly link: Link,
     private readonly timeoutMs: number,
-    private readonly onSnapshot: (snapshot: Uint8Array) => boolean,
-  ) {}
+    fetched: FetchedPackets,
+    private readonly onSnapshot: (snapshot: Uint8Array) => Imported,
+  ) {
+    const maxKeys = Math.floor((node.maxMessageBytes - PART_OVERHEAD) / KEY_BYTES);
+    this.packetRequests = new PacketRequests(node, fetched, maxKeys, (holder, keys) => this.fetchPackets(holder, keys));
+  }
 
   /** Asks all servers for a session. Resolves when no better answer is to be expected. */
   fetch(args: unknown[], hasCopy: () => boolean): Promise<void> {
@@ -39,20 +50,38 @@ export class SessionTransfer {
     const startedAt = clock.now();
     const answers = new Map<MemberId, Uint8Array[]>();
     let [hasLatest, hasEnded] = [false, false];
+    let incomplete = 0;
+    let failedAt = -Infinity;
     let cancelPoll: (() => void) | undefined;
     return new Promise(resolve => {
       const check = (): void => {
         const now = clock.now();
+        const hasAllAnswers = hasEnded && incomplete === 0;
+        // A server that fails to send the packets has probably closed, and its handover is on the way.
         const isDone = hasCopy()
-          ? hasEnded || now >= startedAt + GRACE_MS
-          : hasEnded && now >= this.lastHandoverAt + GRACE_MS;
+          ? hasAllAnswers || now >= startedAt + GRACE_MS
+          : hasAllAnswers && now >= Math.max(this.lastHandoverAt, failedAt) + GRACE_MS;
         cancelPoll?.();
         if (hasLatest || isDone || now >= startedAt + this.timeoutMs) resolve();
         else cancelPoll = clock.schedule(now + POLL_MS, check);
       };
+      const receive = (snapshot: Uint8Array, from: MemberId): void => {
+        const { isLatest, lacking } = this.onSnapshot(snapshot);
+        hasLatest ||= isLatest;
+        if (lacking.length === 0) return;
+        incomplete++;
+        this.packetRequests.add(from, lacking, snapshot.length, () => {
+          const second = this.onSnapshot(snapshot);
+          incomplete--;
+          hasLatest ||= second.isLatest;
+          if (second.lacking.length > 0) failedAt = clock.now();
+          check();
+        });
+      };
       this.link.ask('restoreSession', NO_NAMESPACE, args, this.timeoutMs, {
         item: (part, from) => {
-          hasLatest ||= this.receivePart(answers, from, part as Part);
+          const snapshot = assemble(answers, from, part as Part);
+          if (snapshot !== undefined && !hasLatest) receive(snapshot, from);
           check();
         },
         end() {
@@ -81,11 +110,26 @@ export class SessionTransfer {
 
   receiveHandover(from: MemberId, part: unknown[]): void {
     this.lastHandoverAt = this.node.clock.now();
-    this.receivePart(this.handovers, from, part as Part);
+    const snapshot = assemble(this.handovers, from, part as Part);
+    if (snapshot !== undefined) this.onSnapshot(snapshot);
   }
 
   dropAbandoned(isActive: (member: MemberId) => boolean): void {
     for (const from of this.handovers.keys()) if (!isActive(from)) this.handovers.delete(from);
+  }
+
+  /** Resolves with the holder's answer, without waiting for the other servers, or with nothing after a failure. */
+  private fetchPackets(holder: MemberId, keys: string[]): Promise<(Entry | null)[]> {
+    const answers = new Map<MemberId, Uint8Array[]>();
+    return new Promise(resolve => {
+      this.link.ask('fetchPackets', NO_NAMESPACE, [holder, keys], this.timeoutMs, {
+        item(part, from) {
+          const packets = assemble(answers, from, part as Part);
+          if (packets !== undefined) resolve(decodeEvent(packets).data as (Entry | null)[]);
+        },
+        end: () => resolve([]),
+      });
+    });
   }
 
   private split(snapshot: Uint8Array, chunks: Uint8Array[]): Part[] {
@@ -93,14 +137,18 @@ export class SessionTransfer {
     for (let at = 0; at < snapshot.length; at += size) chunks.push(snapshot.subarray(at, at + size));
     return chunks.map((bytes, i) => [i, chunks.length, bytes]);
   }
+}
 
-  /** Returns the result of `onSnapshot`, or false while the snapshot is incomplete. */
-  private receivePart(bySender: Map<MemberId, Uint8Array[]>, from: MemberId, [index, count, bytes]: Part): boolean {
-    const parts = (index > 0 && bySender.get(from)) || [];
-    bySender.delete(from);
-    if (parts.length !== index) return false;
-    if (parts.push(bytes) === count) return this.onSnapshot(Buffer.concat(parts));
-    bySender.set(from, parts);
-    return false;
-  }
+/** Returns the whole message once its last part has come. */
+function assemble(
+  bySender: Map<MemberId, Uint8Array[]>,
+  from: MemberId,
+  [index, count, bytes]: Part,
+): Uint8Array | undefined {
+  const parts = (index > 0 && bySender.get(from)) || [];
+  bySender.delete(from);
+  if (parts.length !== index) return undefined;
+  if (parts.push(bytes) === count) return Buffer.concat(parts);
+  bySender.set(from, parts);
+  return undefined;
 }

@@ -1,8 +1,13 @@
 import { decodeEvent, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
+import type { History } from './client-history.js';
+import type { FetchedPackets } from './fetched-packets.js';
+import type { LentPackets } from './lent-packets.js';
 import { encodeMessage } from './messages.js';
-import { countBelow, type Entry, PacketIndex } from './packet-index.js';
+import { type PackedKeys, packKeys, unpackKeys } from './packed-keys.js';
+import { type Entry, PacketIndex } from './packet-index.js';
 import type { PacketLog, Vector } from './packet-log.js';
+import { countBelow, PositionSet } from './position-set.js';
 import { applyRemoval, continuesSource, type SessionStore, type Source, type Stored } from './session-store.js';
 
 /** The share of `maxRecoveryBytes` that a handover spends on the data of packets that other servers have got too. */
@@ -16,7 +21,19 @@ type Snapshot = [
   vector: Vector,
   silenceMs: number,
   earlier?: Entry[],
+  /** Follows the `earlier` of a single session. Only for an asker that accepts keys. */
+  missed?: PackedKeys,
 ];
+
+/** What an asker understands: release 0.4.0, release 0.5.0, or a later one. */
+export type Format = 'log' | 'packets' | 'keys';
+
+export interface Imported {
+  /** Whether no other server can have a later state of the sessions. */
+  readonly isLatest: boolean;
+  /** The missed packets that this server lacks. Until it has them and imports again, the session cannot recover. */
+  readonly lacking: string[];
+}
 
 /** Release 0.4.0 knows the first two elements. */
 type SessionRecord = [
@@ -38,26 +55,33 @@ export class Snapshots {
     private readonly node: GwyhNode,
     private readonly log: PacketLog,
     private readonly sessions: SessionStore,
+    private readonly fetched: FetchedPackets,
+    private readonly lent: LentPackets,
     private readonly maxBytes: number,
   ) {
     this.errors = new ErrorLog(node, 'error', 'errors of this kind');
   }
 
   /** One session with the packets that it missed, for the server that its client has returned to. */
-  exportOne(stored: Stored, offset: string, isLegacy: boolean): Uint8Array | undefined {
+  exportOne(stored: Stored, offset: string, format: Format): Uint8Array | undefined {
     const missed = this.sessions.missedBy(stored, offset);
     const cut = { ...stored, position: 0, changes: [], earlier: [{ key: offset }] };
-    if (typeof missed === 'string') return isLegacy ? undefined : this.encode([{ ...cut, failure: missed }], []);
+    if (typeof missed === 'string')
+      return format === 'log' ? undefined : this.encode([{ ...cut, failure: missed }], []);
+    if (format === 'keys') {
+      this.lent.add(missed);
+      return this.encode([cut], [], packKeys(missed.map(({ key }) => key)));
+    }
     // Release 0.4.0 would filter the packets again, by the last rooms.
     const packets = missed.map(entry => ({ ...entry, rooms: [], except: [] }));
-    return isLegacy
+    return format === 'log'
       ? this.encode([cut], packets)
       : this.encode([{ ...cut, earlier: [...cut.earlier, ...packets] }], []);
   }
 
   /** All sessions with their whole histories, since the offsets are not known yet. One snapshot for each source. */
   *exportAll(): Iterable<Uint8Array> {
-    this.sessions.truncate(this.log.firstUnexpired);
+    for (const stored of this.sessions.all) this.sessions.truncate(stored, this.log.firstUnexpired);
     const groups = new Map<Source | undefined, Stored[]>();
     // Newest first: the clients that this shutdown has disconnected are about to return.
     for (const stored of this.sessions.all.toReversed())
@@ -84,38 +108,68 @@ export class Snapshots {
     }
   }
 
-  /** Adds the sessions that another server exported. Returns whether no other server can have a later state of them. */
-  import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): boolean {
-    const [records, items, start, vector, silenceMs, earlierItems = []] = decodeEvent(snapshot).data as Snapshot;
-    const further = this.log.beyond(vector, silenceMs);
-    const removals = further?.filter(entry => entry.removesBelow !== undefined) ?? [];
-    const entries = [...items.map(item => this.resolve(item)), ...(further ?? [])];
+  /** Adds the sessions that another server exported. */
+  import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): Imported {
+    const [records, items, start, vector, silenceMs, earlierItems = [], packed] = decodeEvent(snapshot)
+      .data as Snapshot;
+    const { found, lacking } = this.findPackets(packed ? unpackKeys(packed) : []);
+    const isComplete = lacking.length === 0;
+    const missed = isComplete ? found : [];
     const earlier = earlierItems.map(item => this.resolve(item));
-    const bytes = this.log.costOfKeeping([...entries, ...earlier]);
-    const source = { log: new PacketIndex(), vector, position: this.log.end, bytes, sessions: 0 };
-    for (const entry of entries) source.log.push(entry);
-    let isLatest = true;
-    for (const record of records) {
-      const [{ offset, ...base }, usableMs, details] = decodeEvent(record).data as SessionRecord;
-      const known = this.sessions.get(base.session.pid);
+    const lag = this.log.beyond(vector, silenceMs);
+    const sessions = records.map(record => {
+      const [{ session, namespace, position, ahead, offset }, usableMs, details] = decodeEvent(record)
+        .data as SessionRecord;
+      const known = this.sessions.get(session.pid);
+      const first = details?.earlier.map(i => earlier[i]!) ?? (offset && position >= start ? [{ key: offset }] : []);
       const stored: Stored = {
-        ...base,
-        earlier: details?.earlier.map(i => earlier[i]!) ?? (offset && base.position >= start ? [{ key: offset }] : []),
-        position: Math.max(0, base.position - start),
-        rooms: new Set(base.session.rooms),
+        session,
+        namespace,
+        ahead,
+        earlier: first.concat(missed),
+        position: Math.max(0, position - start),
+        rooms: new Set(session.rooms),
         changes: details?.changes ?? [],
         expiresAt: this.node.clock.now() + (details?.remainingMs ?? usableMs),
         generation: details?.generation ?? known?.generation ?? 0,
         isShared: true,
-        failure: details?.failure ?? (further ? undefined : 'missingEvents'),
-        source,
+        failure: details?.failure ?? (lag && isComplete ? undefined : 'missingEvents'),
+        source: undefined,
       };
-      for (const removal of removals) applyRemoval(removal, stored);
-      isLatest &&= !details?.isShared;
-      if (!isConnected(base.session.pid) && replaces(stored, known, details?.isRelayed))
-        this.sessions.add(stored, record.length);
+      for (const at of lag ? this.log.selectRemovals(namespace, stored.rooms, lag.from) : [])
+        if (lag!.includes(at)) applyRemoval(this.log.at(at), stored);
+      return { stored, details, bytes: record.length };
+    });
+    const histories = sessions.map(({ stored }) => stored);
+    const further = lag ? positionsFor(histories, this.log, lag.from).filter(lag.includes) : [];
+    const entries = [...items.map(item => this.resolve(item)), ...further.map(position => this.log.at(position))];
+    const source = this.createSource(entries, [...earlier, ...missed], vector);
+    for (const { stored, details, bytes } of sessions) {
+      const { pid } = stored.session;
+      stored.source = source;
+      if (!isConnected(pid) && replaces(stored, this.sessions.get(pid), isComplete && !details?.isRelayed))
+        this.sessions.add(stored, bytes);
     }
-    return isLatest;
+    return { isLatest: isComplete && sessions.every(({ details }) => !details?.isShared), lacking };
+  }
+
+  private createSource(entries: Entry[], earlier: Entry[], vector: Vector): Source {
+    const log = new PacketIndex();
+    for (const entry of entries) log.push(entry);
+    const bytes = this.sessions.costOfKeeping(entries) + this.sessions.costOfKeeping(earlier);
+    return { log, vector, position: this.log.end, bytes, sessions: 0 };
+  }
+
+  private findPackets(keys: string[]): { found: Entry[]; lacking: string[] } {
+    const found: Entry[] = [];
+    const lacking: string[] = [];
+    for (const key of keys) {
+      const own = this.log.get(key);
+      const entry = own?.bytes ? own : this.fetched.use(key);
+      if (entry === undefined) lacking.push(key);
+      else found.push(entry);
+    }
+    return { found, lacking };
   }
 
   /** Prefers this server's own entry, which costs no further memory. */
@@ -127,7 +181,7 @@ export class Snapshots {
   }
 
   /** The sessions must have the same source. */
-  private encode(group: Stored[], entries: Entry[]): Uint8Array {
+  private encode(group: Stored[], entries: Entry[], missed?: PackedKeys): Uint8Array {
     const vector = this.log.vector();
     // The log does not know origins from before its time, and may forget silent ones.
     group[0]!.source?.vector.forEach((id, origin) => vector.set(origin, Math.max(id, vector.get(origin) ?? 0)));
@@ -142,7 +196,7 @@ export class Snapshots {
     const records = group.flatMap(stored => this.encodeSession(stored, stored.earlier.map(indexOf)));
     return encodeMessage(
       'item',
-      [records, entries, 0, vector, this.log.silenceMs, earlier] satisfies Snapshot,
+      [records, entries, 0, vector, this.log.silenceMs, earlier, missed] satisfies Snapshot,
       Infinity,
     );
   }
@@ -168,15 +222,15 @@ export class Snapshots {
 }
 
 /** Within a generation, the client's last server knows best, but nothing undoes a removal. */
-function replaces(stored: Stored, known: Stored | undefined, isRelayed = false): boolean {
+function replaces(stored: Stored, known: Stored | undefined, isFirstHand: boolean): boolean {
   if (known?.generation !== stored.generation) return stored.generation > (known?.generation ?? -1);
-  return known.failure === undefined ? !isRelayed : known.failure !== 'removed';
+  return known.failure === undefined ? isFirstHand : known.failure !== 'removed';
 }
 
 /** The ascending positions of the entries for any room that one of the sessions has had. */
-function positionsFor(group: Stored[], log: PacketIndex, from: number): number[] {
-  const lists = group.flatMap(({ namespace, rooms, changes }) =>
-    log.listsOf(namespace, [...rooms, ...changes.map(([, room]) => room)]),
-  );
-  return [...new Set([...new Set(lists)].flatMap(list => list.slice(countBelow(list, from))))].sort((a, b) => a - b);
+function positionsFor(group: History[], log: PacketIndex, from: number): number[] {
+  const sets = new Set<PositionSet>();
+  for (const { namespace, rooms, changes } of from < log.end ? group : [])
+    for (const set of log.setsOf(namespace, [...rooms, ...changes.map(([, room]) => room)])) sets.add(set);
+  return PositionSet.union(sets, from);
 }
