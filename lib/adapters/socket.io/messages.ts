@@ -40,6 +40,8 @@ export type AnswerName = 'count' | 'item' | 'error';
 export interface Answer {
   count(count: number): void;
   item(value: unknown): void;
+  /** The whole answer, with an array of values as each item. */
+  batches(values: readonly unknown[]): void;
 }
 
 /** Whom an operation concerns in connection state recovery. Undefined if recovery ignores the operation. */

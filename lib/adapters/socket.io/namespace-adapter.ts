@@ -9,6 +9,9 @@ export interface AdapterSettings {
   readonly maxRecoveryBytes: number;
 }
 
+/** Says that the asker accepts arrays of items. Up to release 0.5.0, each item is a message. */
+const BATCHES = 'batches';
+
 const CONNECTION_EVENTS = new Set(['connect', 'connection', 'new_namespace']);
 
 /** A socket.io packet. Its data is the event's name, followed by the arguments. */
@@ -68,7 +71,7 @@ export class GwyhAdapter extends Adapter {
 
   /** Every socket joins the room of its id when it connects. */
   override addAll(id: string, rooms: Set<Room>): void {
-    const socket = this.nsp.sockets.get(id);
+    const socket = rooms.has(id) ? this.nsp.sockets.get(id) : undefined;
     if (socket?.conn !== undefined) batchWrites(socket.conn);
     // `cleanupEmptyChildNamespaces` can remove the namespace while a session is restored. The client then reconnects.
     if (socket && this.isClosed && this.link.recovery) queueMicrotask(() => socket.conn.close());
@@ -80,8 +83,9 @@ export class GwyhAdapter extends Adapter {
   }
 
   override delAll(id: string): void {
-    super.delAll(id);
+    // First, so that leaving the rooms is not recorded.
     this.link.recovery?.detach(id);
+    super.delAll(id);
   }
 
   override persistSession(session: Omit<Session, 'missedPackets'>): void {
@@ -150,13 +154,13 @@ export class GwyhAdapter extends Adapter {
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
     const local = super.fetchSockets(options);
     if (options.flags?.local) return local;
-    const remote = await this.collect('fetchSockets', [selectionOf(options)], this.timeoutOf(options));
+    const remote = await this.collect('fetchSockets', selectionOf(options), this.timeoutOf(options));
     return [...(await local), ...remote];
   }
 
   /** The rooms of this namespace on all instances. Rejects like `fetchSockets()`. */
   async allRooms(): Promise<Set<Room>> {
-    const remote = await this.collect('allRooms', [], this.requestsTimeout);
+    const remote = await this.collect('allRooms', null, this.requestsTimeout);
     return new Set([...this.rooms.keys(), ...(remote as Room[])]);
   }
 
@@ -186,9 +190,11 @@ export class GwyhAdapter extends Adapter {
       case 'disconnectSockets':
         return super.disconnectSockets(optionsOf(selection), value);
       case 'fetchSockets':
-        return void super.fetchSockets(optionsOf(selection)).then(all => answerWith(answer!, all.map(detailsOf)));
+        return void super
+          .fetchSockets(optionsOf(selection))
+          .then(all => answerWith(answer!, all.map(detailsOf), value));
       case 'allRooms':
-        return answerWith(answer!, [...this.rooms.keys()]);
+        return answerWith(answer!, [...this.rooms.keys()], value);
       case 'serverSideEmit':
       case 'serverSideEmitWithAck':
         answer?.count(1);
@@ -211,11 +217,11 @@ export class GwyhAdapter extends Adapter {
     return this.link.tell(name, this.nsp.name, args, error => this.report(error, name, event));
   }
 
-  private collect(name: OperationName, args: unknown[], timeoutMs: number): Promise<unknown[]> {
+  private collect(name: OperationName, selection: Selection | null, timeoutMs: number): Promise<unknown[]> {
     const items: unknown[] = [];
     return new Promise((resolve, reject) => {
-      this.link.ask(name, this.nsp.name, args, timeoutMs, {
-        item: item => items.push(item),
+      this.link.ask(name, this.nsp.name, [selection, BATCHES], timeoutMs, {
+        item: item => (Array.isArray(item) ? items.push(...item) : items.push(item)),
         end: error => (error === undefined ? resolve(items) : reject(error)),
       });
     });
@@ -245,7 +251,8 @@ function detailsOf({ id, handshake, rooms, data }: LocalSocket): object {
   return { id, handshake: { ...handshake, sessionStore: undefined }, rooms: [...rooms], data };
 }
 
-function answerWith(answer: Answer, items: readonly unknown[]): void {
+function answerWith(answer: Answer, items: readonly unknown[], format: unknown): void {
+  if (format === BATCHES) return answer.batches(items);
   answer.count(items.length);
   for (const item of items) answer.item(item);
 }

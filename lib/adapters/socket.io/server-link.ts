@@ -30,6 +30,9 @@ const REPEAT_MS = 250;
 
 const MAX_QUESTIONS = 100_000;
 
+/** The most sockets or rooms in one message of an answer. */
+const BATCH_ITEMS = 128;
+
 /** An answer with this id says that its server has closed. No question has it, so 0.3.0 ignores the answer. */
 const CLOSED = 0;
 
@@ -245,6 +248,7 @@ export class ServerLink {
       ? {
           count: (count: number) => this.answer(from, id, 'count', count),
           item: (value: unknown) => this.answer(from, id, 'item', value),
+          batches: (values: readonly unknown[]) => this.answerInBatches(from, id, values),
         }
       : undefined;
     if (namespace === NO_NAMESPACE && this.recovery) return this.recovery.run(name, args, from, id, answer);
@@ -261,8 +265,31 @@ export class ServerLink {
       // In an array, undefined would become null.
       this.sendTo(to, this.encode(name, value === undefined ? [id] : [id, value]));
     } catch (error) {
-      this.sendTo(to, this.encode('error', [id, (error as Error).message.slice(0, 250)]));
+      this.sendTo(to, this.encodeError(id, error as Error));
     }
+  }
+
+  private answerInBatches(to: MemberId, id: number, values: readonly unknown[]): void {
+    const payloads: Uint8Array[] = [];
+    for (let i = 0; i < values.length; i += BATCH_ITEMS)
+      payloads.push(...this.encodeBatch(id, values.slice(i, i + BATCH_ITEMS)));
+    this.answer(to, id, 'count', payloads.length);
+    for (const payload of payloads) this.sendTo(to, payload);
+  }
+
+  /** Halves a batch that cannot be encoded. A single value needs no array, so that its limits are those of any item. */
+  private encodeBatch(id: number, values: readonly unknown[]): Uint8Array[] {
+    try {
+      return [this.encode('item', [id, values.length === 1 ? values[0] : values])];
+    } catch (error) {
+      if (values.length === 1) return [this.encodeError(id, error as Error)];
+      const half = values.length >> 1;
+      return [...this.encodeBatch(id, values.slice(0, half)), ...this.encodeBatch(id, values.slice(half))];
+    }
+  }
+
+  private encodeError(id: number, { message }: Error): Uint8Array {
+    return this.encode('error', [id, message.slice(0, 250)]);
   }
 
   /** If the message is not sent, the question times out where it was asked. */

@@ -37,7 +37,7 @@ export interface Source {
 /** Keeps the sessions of disconnected clients, and finds the packets that they missed. */
 export class SessionStore {
   private readonly byPid = new Map<string, { stored: Stored; bytes: number }>();
-  /** The sessions that a removal can still end. */
+  /** A session that has failed is dropped from a room when a removal meets it there. */
   private readonly byRoom = new RoomIndex<Set<Stored>>();
   private bytes = 0;
   /** Oldest first. */
@@ -88,11 +88,11 @@ export class SessionStore {
     const ended: Stored[] = [];
     for (const sessions of selected) {
       for (const stored of sessions) {
-        if (stored.failure || intersects(stored.rooms, except) || !applies(stored)) continue;
-        applyRemoval(removal, stored);
-        if (!stored.failure) continue;
-        this.unindex(stored);
-        ended.push(stored);
+        if (!stored.failure && !intersects(stored.rooms, except) && applies(stored)) {
+          applyRemoval(removal, stored);
+          if (stored.failure) ended.push(stored);
+        }
+        if (stored.failure) sessions.delete(stored);
       }
     }
     return ended;
