@@ -191,6 +191,7 @@ export class Recovery {
   /** Hands the sessions to the other servers. */
   close(): void {
     this.cancelTimer();
+    this.transfer.finishImports();
     for (const snapshot of this.snapshots.exportAll()) this.transfer.handOver(snapshot);
   }
 

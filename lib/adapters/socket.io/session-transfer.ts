@@ -19,6 +19,8 @@ const KEY_BYTES = 32;
 const GRACE_MS = 1_000;
 const POLL_MS = 50;
 
+type Import = Iterator<void, Imported>;
+
 type Part = [index: number, count: number, bytes: Uint8Array];
 
 export interface Link {
@@ -31,6 +33,8 @@ export interface Link {
 export class SessionTransfer {
   private readonly handovers = new Map<MemberId, Uint8Array[]>();
   private readonly packetRequests: PacketRequests;
+  /** The handovers that have arrived and are being imported, oldest first. */
+  private readonly imports: Import[] = [];
   private lastHandoverAt = -Infinity;
 
   constructor(
@@ -38,7 +42,7 @@ export class SessionTransfer {
     private readonly link: Link,
     private readonly timeoutMs: number,
     fetched: FetchedPackets,
-    private readonly onSnapshot: (snapshot: Uint8Array) => Imported,
+    private readonly startImport: (snapshot: Uint8Array) => Import,
   ) {
     const maxKeys = Math.floor((node.maxMessageBytes - PART_OVERHEAD) / KEY_BYTES);
     this.packetRequests = new PacketRequests(node, fetched, maxKeys, (holder, keys) => this.fetchPackets(holder, keys));
@@ -56,7 +60,7 @@ export class SessionTransfer {
     return new Promise(resolve => {
       const check = (): void => {
         const now = clock.now();
-        const hasAllAnswers = hasEnded && incomplete === 0;
+        const hasAllAnswers = hasEnded && incomplete === 0 && this.imports.length === 0;
         // A server that fails to send the packets has probably closed, and its handover is on the way.
         const isDone = hasCopy()
           ? hasAllAnswers || now >= startedAt + GRACE_MS
@@ -66,12 +70,12 @@ export class SessionTransfer {
         else cancelPoll = clock.schedule(now + POLL_MS, check);
       };
       const receive = (snapshot: Uint8Array, from: MemberId): void => {
-        const { isLatest, lacking } = this.onSnapshot(snapshot);
+        const { isLatest, lacking } = finish(this.startImport(snapshot));
         hasLatest ||= isLatest;
         if (lacking.length === 0) return;
         incomplete++;
         this.packetRequests.add(from, lacking, snapshot.length, () => {
-          const second = this.onSnapshot(snapshot);
+          const second = finish(this.startImport(snapshot));
           incomplete--;
           hasLatest ||= second.isLatest;
           if (second.lacking.length > 0) failedAt = clock.now();
@@ -111,11 +115,24 @@ export class SessionTransfer {
   receiveHandover(from: MemberId, part: unknown[]): void {
     this.lastHandoverAt = this.node.clock.now();
     const snapshot = assemble(this.handovers, from, part as Part);
-    if (snapshot !== undefined) this.onSnapshot(snapshot);
+    if (snapshot === undefined) return;
+    this.imports.push(this.startImport(snapshot));
+    if (this.imports.length === 1) this.continueImports();
+  }
+
+  finishImports(): void {
+    for (const each of this.imports.splice(0)) finish(each);
   }
 
   dropAbandoned(isActive: (member: MemberId) => boolean): void {
     for (const from of this.handovers.keys()) if (!isActive(from)) this.handovers.delete(from);
+  }
+
+  /** One step in each turn, so that this server's own clients do not wait for a large handover. */
+  private continueImports(): void {
+    const { clock } = this.node;
+    while (this.imports[0]?.next().done) this.imports.shift();
+    if (this.imports.length > 0) clock.schedule(clock.now() + 1, () => this.continueImports());
   }
 
   /** Resolves with the holder's answer, without waiting for the other servers, or with nothing after a failure. */
@@ -137,6 +154,12 @@ export class SessionTransfer {
     for (let at = 0; at < snapshot.length; at += size) chunks.push(snapshot.subarray(at, at + size));
     return chunks.map((bytes, i) => [i, chunks.length, bytes]);
   }
+}
+
+function finish(steps: Import): Imported {
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
 }
 
 /** Returns the whole message once its last part has come. */

@@ -6,12 +6,15 @@ import type { LentPackets } from './lent-packets.js';
 import { encodeMessage } from './messages.js';
 import { type PackedKeys, packKeys, unpackKeys } from './packed-keys.js';
 import { type Entry, PacketIndex } from './packet-index.js';
-import type { PacketLog, Vector } from './packet-log.js';
+import type { Lag, PacketLog, Vector } from './packet-log.js';
 import { countBelow, PositionSet } from './position-set.js';
 import { applyRemoval, continuesSource, type SessionStore, type Source, type Stored } from './session-store.js';
 
 /** The share of `maxRecoveryBytes` that a handover spends on the data of packets that other servers have got too. */
 const HANDOVER_SHARE = 1 / 4;
+
+/** How many entries or sessions an import handles between two pauses. */
+const STEP_ITEMS = 2_000;
 
 /** Sessions with the entries that their histories point into. Release 0.4.0 sends most entries as keys, and no `earlier`. */
 type Snapshot = [
@@ -46,6 +49,13 @@ type SessionRecord = [
     isRelayed: boolean;
   },
 ];
+
+interface Decoded {
+  readonly stored: Stored;
+  readonly isRelayed: boolean | undefined;
+  readonly wasShared: boolean | undefined;
+  readonly encodedBytes: number;
+}
 
 /** Encodes sessions for other servers, and adds theirs to the store. */
 export class Snapshots {
@@ -108,56 +118,74 @@ export class Snapshots {
     }
   }
 
-  /** Adds the sessions that another server exported. */
-  import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): Imported {
+  /** Adds the sessions that another server exported. Pauses within a large snapshot, before it changes anything. */
+  *import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): Generator<void, Imported> {
     const [records, items, start, vector, silenceMs, earlierItems = [], packed] = decodeEvent(snapshot)
       .data as Snapshot;
     const { found, lacking } = this.findPackets(packed ? unpackKeys(packed) : []);
     const isComplete = lacking.length === 0;
     const missed = isComplete ? found : [];
     const earlier = earlierItems.map(item => this.resolve(item));
+    const log = new PacketIndex();
+    let bytes = this.sessions.costOfKeeping(earlier) + this.sessions.costOfKeeping(missed);
+    const append = (entries: Entry[]): void => {
+      for (const entry of entries) log.push(entry);
+      bytes += this.sessions.costOfKeeping(entries);
+    };
+    for (let i = 0; i < items.length; i += STEP_ITEMS) {
+      if (items.length > STEP_ITEMS) yield;
+      append(items.slice(i, i + STEP_ITEMS).map(item => this.resolve(item)));
+    }
+    const sessions: Decoded[] = [];
+    for (const record of records) {
+      sessions.push(this.decodeSession(record, start, earlier, missed));
+      if (sessions.length % STEP_ITEMS === 0) yield;
+    }
+
     const lag = this.log.beyond(vector, silenceMs);
-    const sessions = records.map(record => {
-      const [{ session, namespace, position, ahead, offset }, usableMs, details] = decodeEvent(record)
-        .data as SessionRecord;
-      const known = this.sessions.get(session.pid);
-      const first = details?.earlier.map(i => earlier[i]!) ?? (offset && position >= start ? [{ key: offset }] : []);
-      const stored: Stored = {
-        session,
-        namespace,
-        ahead,
-        earlier: first.concat(missed),
-        position: Math.max(0, position - start),
-        rooms: new Set(session.rooms),
-        changes: details?.changes ?? [],
-        expiresAt: this.node.clock.now() + (details?.remainingMs ?? usableMs),
-        generation: details?.generation ?? known?.generation ?? 0,
-        isShared: true,
-        failure: details?.failure ?? (lag && isComplete ? undefined : 'missingEvents'),
-        source: undefined,
-      };
-      for (const at of lag ? this.log.selectRemovals(namespace, stored.rooms, lag.from) : [])
-        if (lag!.includes(at)) applyRemoval(this.log.at(at), stored);
-      return { stored, details, bytes: record.length };
-    });
     const histories = sessions.map(({ stored }) => stored);
-    const further = lag ? positionsFor(histories, this.log, lag.from).filter(lag.includes) : [];
-    const entries = [...items.map(item => this.resolve(item)), ...further.map(position => this.log.at(position))];
-    const source = this.createSource(entries, [...earlier, ...missed], vector);
-    for (const { stored, details, bytes } of sessions) {
+    if (lag)
+      append(
+        positionsFor(histories, this.log, lag.from)
+          .filter(lag.includes)
+          .map(at => this.log.at(at)),
+      );
+    const source = { log, vector, position: this.log.end, bytes, sessions: 0 };
+    for (const { stored, isRelayed, encodedBytes } of sessions) {
       const { pid } = stored.session;
       stored.source = source;
-      if (!isConnected(pid) && replaces(stored, this.sessions.get(pid), isComplete && !details?.isRelayed))
-        this.sessions.add(stored, bytes);
+      if (lag) this.applyRemovals(lag, stored);
+      if (!lag || !isComplete) stored.failure ??= 'missingEvents';
+      if (!isConnected(pid) && replaces(stored, this.sessions.get(pid), isComplete && !isRelayed))
+        this.sessions.add(stored, encodedBytes);
     }
-    return { isLatest: isComplete && sessions.every(({ details }) => !details?.isShared), lacking };
+    return { isLatest: isComplete && sessions.every(({ wasShared }) => !wasShared), lacking };
   }
 
-  private createSource(entries: Entry[], earlier: Entry[], vector: Vector): Source {
-    const log = new PacketIndex();
-    for (const entry of entries) log.push(entry);
-    const bytes = this.sessions.costOfKeeping(entries) + this.sessions.costOfKeeping(earlier);
-    return { log, vector, position: this.log.end, bytes, sessions: 0 };
+  private decodeSession(record: Uint8Array, start: number, earlier: Entry[], missed: Entry[]): Decoded {
+    const [{ session, namespace, position, ahead, offset }, usableMs, details] = decodeEvent(record)
+      .data as SessionRecord;
+    const first = details?.earlier.map(i => earlier[i]!) ?? (offset && position >= start ? [{ key: offset }] : []);
+    const stored: Stored = {
+      session,
+      namespace,
+      ahead,
+      earlier: first.concat(missed),
+      position: Math.max(0, position - start),
+      rooms: new Set(session.rooms),
+      changes: details?.changes ?? [],
+      expiresAt: this.node.clock.now() + (details?.remainingMs ?? usableMs),
+      generation: details?.generation ?? this.sessions.get(session.pid)?.generation ?? 0,
+      isShared: true,
+      failure: details?.failure,
+      source: undefined,
+    };
+    return { stored, isRelayed: details?.isRelayed, wasShared: details?.isShared, encodedBytes: record.length };
+  }
+
+  private applyRemovals(lag: Lag, stored: Stored): void {
+    for (const position of this.log.selectRemovals(stored.namespace, stored.rooms, lag.from))
+      if (lag.includes(position)) applyRemoval(this.log.at(position), stored);
   }
 
   private findPackets(keys: string[]): { found: Entry[]; lacking: string[] } {
