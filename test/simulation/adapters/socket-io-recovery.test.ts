@@ -178,23 +178,26 @@ it('uses a session that was handed over only once', async () => {
   expect((await connect(copy, servers[2])).recovered).toBe(false);
 });
 
-it('delivers a packet once if the next server gets it after the client', async () => {
-  const { cluster, network, servers, connect } = await startRecoveryLab(2);
-  const [worker] = await cluster.add(1);
-  const client = await connect(new Client(), servers[0]);
-  const witness = await connect(new Client(), servers[1]);
-  await network.run(100);
-  network.conditions = (_from, to) => ({ loss: to.address === servers[1].node.address.address ? 1 : 0 });
-  createEmitter(worker).emit('news', 1);
-  await network.run(5);
-  client.disconnect();
-  network.conditions = () => ({});
-  await connect(client, servers[1]);
-  expect([client.news, witness.news]).toEqual([[1], []]);
-  await network.run(3_000);
-  expect(witness.news).toEqual([1]);
-  expect(client).toMatchObject({ recovered: true, news: [1] });
-});
+it.each([[[]], [['room']]])(
+  'delivers a packet for %j once if the next server gets it after the client',
+  async rooms => {
+    const { cluster, network, servers, connect } = await startRecoveryLab(2);
+    const [worker] = await cluster.add(1);
+    const client = await connect(new Client(), servers[0]);
+    const witness = await connect(new Client(), servers[1]);
+    await network.run(100);
+    network.conditions = (_from, to) => ({ loss: to.address === servers[1].node.address.address ? 1 : 0 });
+    createEmitter(worker).to(rooms).emit('news', 1);
+    await network.run(5);
+    client.disconnect();
+    network.conditions = () => ({});
+    await connect(client, servers[1]);
+    expect([client.news, witness.news]).toEqual([[1], []]);
+    await network.run(3_000);
+    expect(witness.news).toEqual([1]);
+    expect(client).toMatchObject({ recovered: true, news: [1] });
+  },
+);
 
 it.each<[string, (servers) => unknown]>([
   ['socketsLeave()', ([a]) => a.io.in('room').socketsLeave('room')],
@@ -363,4 +366,51 @@ it('does not revive an ended session from an outdated handover', async () => {
   socket.disconnect();
   await cluster.outcome(servers[0].close());
   expect((await connect(client, servers[1])).recovered).toBe(false);
+});
+
+/** A client returns to the second server, which has got its session and is asking the first for a packet. */
+async function startFetchingPackets(options = {}) {
+  const lab = await startRecoveryLab(3, options);
+  const { network, servers } = lab;
+  const client = await lab.connect(new Client(), servers[0]);
+  client.disconnect();
+  servers[0].io.local.emit('news', 1);
+  await network.run(1_000);
+  network.conditions = () => ({ latencyMs: 50 });
+  client.connect(servers[1]);
+  await network.run(125);
+  expect(client.isConnected).toBe(false);
+  return { ...lab, client };
+}
+
+it.each<[string, string, unknown[], (servers) => unknown]>([
+  ['the holder closes', 'recovered', [1], ([a]) => void a.close()],
+  ['a third server freezes', 'recovered', [1], ([, , c]) => c.freeze(10_000)],
+  ['another packet is sent', 'recovered', [1, 2], ([, b]) => b.io.emit('news', 2)],
+  ['the holder is killed', 'missingEvents', [], ([a]) => a.kill()],
+  ['the holder evicts it', 'missingEvents', [], ([a]) => flood(a.io.local, 'elsewhere')],
+  ['the client is removed from its room', 'removed', [], ([, b]) => b.io.socketsLeave('room')],
+])('while a missed packet is fetched, %s: %s', async (_title, outcome, news, action) => {
+  const { network, servers, client } = await startFetchingPackets({ adapter: { maxRecoveryBytes: 20_000 } });
+  action(servers);
+  await network.run(outcome === 'recovered' ? 500 : 5_000);
+  expect(client).toMatchObject({ isConnected: true, news });
+  expect(countsOf(servers[1])).toEqual({ [outcome]: 1 });
+});
+
+it('passes on packets that it has only from a handover or a fetch', async () => {
+  const { cluster, network, servers, addServer, connect } = await startRecoveryLab(2);
+  const client = await connect(new Client(), servers[0]);
+  client.disconnect();
+  const news = [...'abc'].map(letter => letter.repeat(400_000));
+  for (const text of news) servers[0].io.local.emit('news', text);
+  await cluster.outcome(servers[0].close());
+  const [third, fourth] = [await addServer(), await addServer()];
+  await cluster.converge();
+  client.connect(third);
+  client.hears = false;
+  await network.run(3_000);
+  expect(countsOf(third)).toEqual({ recovered: 1 });
+  await connect(client, fourth);
+  expect(client.news).toEqual(news);
 });

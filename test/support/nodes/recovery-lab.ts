@@ -76,11 +76,20 @@ export async function startRecoveryLab(
   const { network } = cluster;
   async function addServer(connectionStateRecovery: object | false = recovery) {
     const host = labNode(cluster, { serves: false, ...node });
+    const added = serveOn(host, connectionStateRecovery);
+    await host.node.start();
+    return added;
+  }
+  /** Starts a new server with recovery on the node of another. */
+  async function replaceServer(old) {
+    await old.io.close();
+    return serveOn(old, recovery);
+  }
+  function serveOn(host, connectionStateRecovery) {
     const io = new Server({ ...server, adapter: createAdapter(host.node, adapter), connectionStateRecovery });
     io.engine = { connections: [], close: () => io.engine.connections.forEach(each => each.close()) };
     io.on('connection', welcome);
     io.of(/^\/tenant-/).on('connection', welcome);
-    await host.node.start();
     return { ...host, io, close: () => io.close().then(() => host.node.close()) };
   }
   async function connect(client: Client, to) {
@@ -91,5 +100,5 @@ export async function startRecoveryLab(
   const servers = [];
   while (servers.length < size) servers.push(await addServer());
   await cluster.converge();
-  return { cluster, network, servers, addServer, connect };
+  return { cluster, network, servers, addServer, replaceServer, connect };
 }
