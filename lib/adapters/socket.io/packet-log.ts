@@ -59,11 +59,14 @@ export class PacketLog extends PacketIndex {
   private bytes = 0;
   /** Since when `origins` is complete. */
   private startedAt = Infinity;
+  private hasForgottenOrigins = false;
 
   constructor(
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
     private readonly startSweep: (position: number) => Sweep,
+    /** Gets each new origin, with the id of its last operation before this log's time. */
+    private readonly onNewOrigin: (name: string, floor: number) => void,
   ) {
     super();
   }
@@ -93,6 +96,7 @@ export class PacketLog extends PacketIndex {
     this.startedAt = Math.min(this.startedAt, at);
     origin.lastId = Math.max(origin.lastId, id);
     origin.at = at;
+    if (!known && id > 1 && !this.hasForgottenOrigins) this.onNewOrigin(name, id - 1);
   }
 
   /** Without an id, the entry is local. */
@@ -143,6 +147,7 @@ export class PacketLog extends PacketIndex {
     for (const [name, origin] of this.origins) {
       if (!this.isSilent(origin)) continue;
       this.origins.delete(name);
+      this.hasForgottenOrigins = true;
       this.startedAt = Math.max(this.startedAt, origin.at + MAX_LAG_MS);
     }
   }

@@ -80,7 +80,12 @@ export class Recovery {
     private readonly link: Link,
     private readonly settings: RecoverySettings,
   ) {
-    this.log = new PacketLog(node, settings.maxBytes, position => this.sweep(position));
+    this.log = new PacketLog(
+      node,
+      settings.maxBytes,
+      position => this.sweep(position),
+      (origin, floor) => this.endSessionsBehind(origin, floor),
+    );
     this.fetched = new FetchedPackets(node, settings.maxBytes);
     this.lent = new LentPackets(node, this.log, settings.maxBytes);
     this.sessions = new SessionStore(this.log, this.fetched, settings.maxBytes);
@@ -223,6 +228,16 @@ export class Recovery {
       else ahead.delete(client);
     }
     return sids;
+  }
+
+  /** An operation can be too late for a session's last server, and from before this one started. Only the next shows it. */
+  private endSessionsBehind(origin: string, floor: number): void {
+    for (const { socket, namespace, ahead } of this.clientsAhead.get(origin) ?? [])
+      if (ahead.get(origin)! < floor) this.claim(namespace, socket.pid);
+    for (const stored of this.sessions.all) {
+      const lastId = Math.max(stored.ahead.get(origin) ?? 0, stored.source?.vector.get(origin) ?? 0);
+      if (lastId > 0 && lastId < floor) stored.failure ??= 'missingEvents';
+    }
   }
 
   private removeSessions(entry: Entry): void {
