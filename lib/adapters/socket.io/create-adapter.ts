@@ -14,8 +14,8 @@ export interface GwyhAdapterOptions {
   /** How long `fetchSockets()` and `serverSideEmit()` wait for answers, in milliseconds. Default: 5,000. */
   readonly requestsTimeout?: number | string;
   /**
-   * With `connectionStateRecovery`, the memory for packets, and separately for sessions and for replayed packets, in
-   * bytes. Default: 33,554,432 (32 MiB).
+   * With `connectionStateRecovery`, the memory for packets, and separately for sessions, for replayed packets and for
+   * packets fetched from other instances, in bytes. Default: 33,554,432 (32 MiB).
    */
   readonly maxRecoveryBytes?: number;
 }
