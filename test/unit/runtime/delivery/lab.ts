@@ -14,7 +14,11 @@ import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/dir
 import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
 import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
 import { zoneOfChannel } from '../../../../lib/runtime/events/channel.js';
-import { decodeGroupMessage, groupService } from '../../../../lib/runtime/messaging/group-messages.js';
+import {
+  decodeGroupMessage,
+  decodeWithHeader,
+  groupService,
+} from '../../../../lib/runtime/messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
@@ -92,6 +96,8 @@ class Member {
       [Kind.eventProgress]: () => decodeProgress(body),
       [Kind.eventPositions]: () => decodePositions(body, this.lab.time),
       [Kind.groupEvent]: () => decodeGroupMessage(body),
+      [Kind.groupEventWithHeader]: () => decodeWithHeader(body),
+      [Kind.groupOffer]: () => decodeWithHeader(body),
     }[kind];
     this.inbox.push({ isGossiped: false, ...message, ...decode?.() });
   }
@@ -250,7 +256,7 @@ export class Lab extends Clock {
       requestTimeoutMs: 30_000,
       repairCache: { maxBytes: cacheBytes, maxAgeMs: 30_000 },
       logger: { log, warn: log },
-      network: { wallClock: () => this.time, endOfTurn: queueMicrotask },
+      network: { wallClock: () => this.time, endOfTurn: queueMicrotask, random: bytes => bytes.set([0, 0, 0, 128]) },
       ...options,
     };
     this.engine = createEngine(this);
@@ -296,6 +302,7 @@ export class Lab extends Clock {
         this.sequences.push(sequence);
       },
     };
+    this.router = parts.router;
     this.delivery = new Delivery(parts);
     this.sender = this.delivery.sender;
     this.listen(['a']);
@@ -392,6 +399,7 @@ function createEngine(lab) {
       lab.get(to).record({ ...message, prefix, body: Buffer.concat([prefix, body]) }),
     unicast: {
       withdraw: () => true,
+      isCongested: id => lab.get(id).hasQueue === true,
       queuedFor: id => (lab.get(id).isAcknowledged ? 0 : 1),
       busySince: id => (lab.get(id).isAcknowledged ? Infinity : 0),
       incompleteFrom: id => lab.get(id).incomplete ?? [],
@@ -405,7 +413,9 @@ const fits = ({ id, catalog }, query) =>
 /** The router takes the first member that fits. */
 function createMessaging(lab) {
   const candidatesOf = query =>
-    lab.engine.members.filter(each => fits(each, query)).map(member => ({ member, health: member }));
+    lab.engine.members
+      .filter(each => fits(each, query))
+      .map(member => ({ member, health: member, successRate: () => member.successRate ?? 1 }));
   return {
     messenger: {
       self: lab.self,
@@ -433,10 +443,14 @@ function createMessaging(lab) {
       hasMemberList: () => lab.hasMemberList,
       knowsAllMembers: () => !lab.isJoining,
     },
-    reachability: { pathOf: id => lab.get(id).path, markDraining() {} },
+    reachability: { pathOf: id => lab.get(id).path, markDraining() {}, isDraining: () => false },
     router: {
       candidatesOf,
       invalidate() {},
+      targetOf: (query, id) => candidatesOf(query).find(({ member }) => member.id === id),
+      chooseByKey(query, _key, excluded) {
+        return this.choose(query, excluded);
+      },
       choose(query, excluded) {
         const candidates = candidatesOf(query);
         const found = candidates.find(
