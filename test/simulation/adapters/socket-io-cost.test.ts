@@ -99,7 +99,15 @@ it('looks only at the sessions that a room operation selects, and at an ended on
   const seen = new Set();
   for (const [stored] of add.mock.calls) {
     let failure;
-    Object.defineProperty(stored, 'failure', { get: () => (seen.add(stored), failure), set: to => (failure = to) });
+    Object.defineProperty(stored, 'failure', {
+      get() {
+        seen.add(stored);
+        return failure;
+      },
+      set(value) {
+        failure = value;
+      },
+    });
   }
   io.in('few').except(clients[0].sid).socketsJoin('other');
   expect(seen.size).toBe(10);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FetchedPackets } from '../../../lib/adapters/socket.io/fetched-packets.js';
 import { packKeys, unpackKeys } from '../../../lib/adapters/socket.io/packed-keys.js';
@@ -19,7 +19,7 @@ it.each([0, 2 ** 31 - 100, 2 ** 40])('sets of positions from %i on agree with pl
         return set;
       };
       const union = [...new Set(included.flat())].filter(each => each >= from && each >= removed).sort((a, b) => a - b);
-      const selected = union.filter(each => each < to && !excluded.flat().includes(each)).reverse();
+      const selected = union.filter(each => each < to && !excluded.flat().includes(each)).toReversed();
       expect(PositionSet.union(included.map(setOf), base + from)).toEqual(union.map(each => base + each));
       expect([...PositionSet.select(included.map(setOf), excluded.map(setOf), base + from, base + to)]).toEqual(
         selected.map(each => base + each),
