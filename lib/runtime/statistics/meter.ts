@@ -67,7 +67,7 @@ export class Meter {
     // The end of a burst must not leave a slow trickle untimed.
     this.stride = 1;
     const { labels, count, errors, open, backlog, buckets, sumMs, broadcasts, unhandled } = this;
-    const stuck = this.countStuck();
+    const stuck = this.countRunningFor(this.stuckAfterMs);
     return {
       ...labels,
       count,
@@ -87,14 +87,15 @@ export class Meter {
     return Math.max(STUCK_MS, (STUCK_RATIO * this.sumMs) / timed);
   }
 
-  private countStuck(): number {
-    const startedBy = this.clock.now() - this.stuckAfterMs;
-    let stuck = 0;
+  /** The timed handlers that have run for this long or longer. */
+  countRunningFor(ms: number): number {
+    const startedBy = this.clock.now() - ms;
+    let count = 0;
     for (const { startedAt } of this.runs ?? []) {
       if (startedAt > startedBy) break;
-      stuck++;
+      count++;
     }
-    return stuck;
+    return count;
   }
 
   /** The sample also stands for the untimed events before it. */

@@ -1,6 +1,7 @@
 import { BadRequestException, NotFoundException } from '@nestjs/common';
 import { RpcException } from '@nestjs/microservices';
 import { describe, expect, it } from 'vitest';
+import { GwyhRecordBuilder } from '../../../lib/index.js';
 import { MemoryLogger } from '../../unit/nest/memory-logger.js';
 import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
 
@@ -147,9 +148,18 @@ describe('a group', () => {
     await cluster.pass(9_000, 250);
     expect(logger.of('warn')).toEqual([]);
     await cluster.pass(70_000, 250);
-    const stuck =
-      /"pay" in queue group "billing" are stuck: 2 are running, none has finished for \d0 s, and 5 events wait/;
+    const stuck = /"pay" in queue group "billing" are stuck: 2 of 2 have run for over 10 s, and 5 events wait/;
     expect(logger.of('warn')).toEqual([expect.stringMatching(stuck), expect.stringMatching(stuck)]);
+  });
+
+  it('says so too if the events wait at their emitter, behind one of their key', async () => {
+    const { cluster, shop, logger } = await start([QUEUE, never]);
+    for (let i = 0; i < 7; i++) shop.client.emit('pay', new GwyhRecordBuilder(i).setKey('card').build());
+    await cluster.pass(59_000, 250);
+    expect(logger.of('warn')).toEqual([]);
+    await cluster.pass(3_000, 250);
+    expect(logger.of('warn')).toEqual([expect.stringContaining('are stuck: 1 of 1 have run for over 60 s')]);
+    expect(shop.node.statistics().deliveries).toMatchObject([{ waiting: 6, oldestMs: expect.closeTo(62_000) }]);
   });
 
   it('whose handlers always take long is not stuck', async () => {

@@ -8,7 +8,9 @@ import { beforeAll, expect, inject, it, vi } from 'vitest';
 import { DIST, errors, page, screenshots, site } from './browser.js';
 
 /** The alerts wait for minutes, so Prometheus sees each second of the test as a minute. */
-const TIME_LAPSE = 60;
+const SCRAPE_MS = 1_000;
+/** Ages are stretched less, so that a stall of the machine makes no backlog look old. */
+const AGE_FACTOR = 10;
 const SCRAPES = 22;
 
 beforeAll(() => {
@@ -31,7 +33,7 @@ async function startCluster(fault) {
 async function record(instances) {
   for (let i = 0; i < SCRAPES; i++) {
     for (const { child } of instances) child.stdin.write('\n');
-    await delay(60_000 / TIME_LAPSE);
+    await delay(SCRAPE_MS);
   }
   await vi.waitUntil(() => instances.every(({ values }) => values.length > SCRAPES), 30_000);
   const samples = new Map();
@@ -40,7 +42,7 @@ async function record(instances) {
       for (const [, name, labels, value] of text.matchAll(/^(\w+)\{(.*)\} (\S+)$/gm)) {
         const series = `${name}{job="app",instance="${address}",${labels}}`;
         if (!samples.has(series)) samples.set(series, Array(SCRAPES).fill('_'));
-        samples.get(series)[scrape] = name.endsWith('_oldest_seconds') ? value * TIME_LAPSE : value;
+        samples.get(series)[scrape] = name.endsWith('_oldest_seconds') ? value * AGE_FACTOR : value;
       }
     });
   }
@@ -88,7 +90,7 @@ it.each([
     service: 'shop',
     problem: 'absent service ledger for invoice.due',
     row: /^shop +invoice\.due +ledger .* \d+ noMember$/m,
-    alerts: [AGEING, GIVEN_UP],
+    alerts: [GIVEN_UP],
   },
   {
     fault: 'misspelt',

@@ -1,7 +1,7 @@
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
-import type { GroupMessage, HandlerFailure } from '../../../runtime/messaging/group-messages.js';
+import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../../../runtime/messaging/group-messages.js';
 import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
@@ -12,6 +12,7 @@ import { KeyLocks } from './key-locks.js';
 import { KEY_HEADER, readKey } from '../../../runtime/messaging/event-key.js';
 import { withKey } from '../../codec/key-header.js';
 import { longerBackoff, type Retries } from './retries.js';
+import { StuckWarnings } from './stuck-warnings.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
@@ -41,6 +42,7 @@ export class GroupHandlers {
   /** An owner sends one event of a key at a time. These keep the events of several owners apart. */
   private readonly locks: KeyLocks;
   private readonly retries = new Map<EventRoute, Retries>();
+  private readonly stuck: StuckWarnings;
   private leave: (() => void) | undefined;
   private draining: Promise<void> | undefined;
   private isHandingBack = false;
@@ -52,6 +54,7 @@ export class GroupHandlers {
   ) {
     this.backlog = new HandlerBacklog(node, host.maxHandlerBacklogBytes, host.logger, true);
     this.locks = new KeyLocks(this.backlog, Infinity);
+    this.stuck = new StuckWarnings(node, host.logger);
   }
 
   get isServing(): boolean {
@@ -149,6 +152,7 @@ export class GroupHandlers {
     const unfinished = running.size - Number(isArriving);
     backlog.handBack(false);
     backlog.clear();
+    this.stuck.stop();
     if (unfinished === 0) return;
     this.host.logger.warn(
       `${unfinished} handlers of queue groups are still running after ${timeoutMs} ms. ` +
@@ -225,6 +229,7 @@ export class GroupHandlers {
     host.counters.eventsHandled++;
     const thrown: Thrown[] = [];
     const runRoute = async (route: EventRoute): Promise<void> => {
+      if (group !== NO_GROUP) this.stuck.watch(route.listing.meter);
       const failure = await route.runToEnd(data, context);
       if (failure !== undefined) thrown.push({ ...failure, retryIf: this.retries.get(route)?.retryIf });
     };

@@ -32,7 +32,7 @@ export class HandlerBacklog {
   constructor(
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
+    logger: Pick<GwyhLogger, 'warn'>,
     private readonly isForGroups = false,
   ) {
     this.shares = new BacklogShares(maxBytes);
@@ -146,8 +146,6 @@ export class HandlerBacklog {
     for (const queue of this.active) {
       queue.check(now);
       if (queue.length === 0) this.active.delete(queue);
-      const notice = this.isForGroups ? queue.takeStuckNotice(now) : undefined;
-      if (notice !== undefined) this.logger.warn(notice);
       if (!queue.takeOverdue(now)) continue;
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
       this.node.reportMissed({ reason: 'delayed', count: queue.length });

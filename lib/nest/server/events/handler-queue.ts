@@ -1,6 +1,5 @@
 import { Fifo } from '../../../engine/index.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
-import { describeValue } from '../../../runtime/base/errors.js';
 import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
 import { WaitingLine } from '../../../runtime/messaging/waiting-line.js';
 import type { BroadcastMeta } from '../../../runtime/index.js';
@@ -19,9 +18,6 @@ const PERIOD_MS = 1_000;
 
 /** The wait that raises `missed`, ms. Of the promised 15 s, the network may take 10 and the notification 1. */
 const MAX_WAIT_MS = 4_000;
-
-/** While a queue stays stuck, that is logged at this interval, ms. */
-const STUCK_LOG_MS = 60_000;
 
 export interface WaitingEvent {
   readonly origin: BroadcastMeta['origin'];
@@ -55,7 +51,6 @@ export class HandlerQueue {
   private periodStart = 0;
   private hasProgressed = false;
   private progressAt = 0;
-  private stuckLoggedAt = -Infinity;
   /** Arrival time of the first event that no `missed` covers. */
   private unreportedSince = Infinity;
 
@@ -157,19 +152,6 @@ export class HandlerQueue {
     if (now - since < this.maxWaitMs) return false;
     this.unreportedSince = Infinity;
     return true;
-  }
-
-  /** Describes the queue if its handlers have finished nothing for far longer than usual, and that is due to be logged. */
-  takeStuckNotice(now: number): string | undefined {
-    const { meter } = this;
-    if (meter === undefined || now - this.stuckLoggedAt < STUCK_LOG_MS || !this.isStuck(now, meter.stuckAfterMs))
-      return undefined;
-    this.stuckLoggedAt = now;
-    return (
-      `The handlers of ${describeValue(meter.labels.pattern)} in ${this.name} are stuck: ${this.running} are running, none has ` +
-      `finished for ${Math.round((now - this.progressAt) / 1_000)} s, and ${this.length} events wait. ` +
-      'Give the calls that they await a timeout, or raise "concurrency".'
-    );
   }
 
   private drain(limit = this.limit): void {

@@ -20,7 +20,7 @@ async function charge() {
 
 function emit() {
   client.emit('order.placed', {});
-  if (fault === 'absent') client.forService('ledger', { timeoutMs: 5_000 }).emit('invoice.due', {});
+  if (fault === 'absent') client.forService('ledger', { timeoutMs: 4_000 }).emit('invoice.due', {});
   else client.emit(fault === 'misspelt' ? 'invoice.deu' : 'invoice.due', {});
 }
 

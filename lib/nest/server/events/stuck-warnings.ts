@@ -1,0 +1,60 @@
+import { describeValue } from '../../../runtime/base/errors.js';
+import { type GwyhLogger, type GwyhNode, OTHER_PATTERNS } from '../../../runtime/index.js';
+import type { Meter } from '../../../runtime/statistics/meter.js';
+
+const CHECK_MS = 1_000;
+
+/** Between two warnings for one pattern and group. Also how long a handler may run while no event waits here, ms. */
+const INTERVAL_MS = 60_000;
+
+/**
+ * Warns of the handlers of queue groups that do not end. Events may wait for them out of this node's sight, such as the
+ * later ones of a key at their emitter.
+ */
+export class StuckWarnings {
+  /** The handlers that have run since the last check. */
+  private readonly active = new Set<Meter>();
+  private readonly warnedAt = new WeakMap<Meter, number>();
+  private cancelCheck: (() => void) | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly logger: Pick<GwyhLogger, 'warn'>,
+  ) {}
+
+  /** Call when a handler is about to run. */
+  watch(meter: Meter): void {
+    const { clock } = this.node;
+    this.active.add(meter);
+    this.cancelCheck ??= clock.schedule(clock.now() + CHECK_MS, () => this.check());
+  }
+
+  stop(): void {
+    this.cancelCheck?.();
+    this.cancelCheck = undefined;
+    this.active.clear();
+  }
+
+  private check(): void {
+    const meters = [...this.active].filter(({ open, backlog }) => open + backlog > 0);
+    this.stop();
+    if (this.node.isClosed) return;
+    for (const meter of meters) {
+      this.warnIfStuck(meter, this.node.clock.now());
+      this.watch(meter);
+    }
+  }
+
+  private warnIfStuck(meter: Meter, now: number): void {
+    const { labels, open, backlog } = meter;
+    const limitMs = Math.max(meter.stuckAfterMs, backlog > 0 ? 0 : INTERVAL_MS);
+    const stuck = meter.countRunningFor(limitMs);
+    if (stuck === 0 || now - (this.warnedAt.get(meter) ?? -Infinity) < INTERVAL_MS) return;
+    this.warnedAt.set(meter, now);
+    this.logger.warn(
+      `Handlers of ${describeValue(labels.pattern)} in queue group ${describeValue(labels.queue ?? OTHER_PATTERNS)} are stuck: ` +
+        `${stuck} of ${open} have run for over ${Math.floor(limitMs / 1_000)} s, and ${backlog} events wait for a ` +
+        'free slot. Give the calls that they await a timeout.',
+    );
+  }
+}
