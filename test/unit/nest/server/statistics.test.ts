@@ -97,5 +97,5 @@ it.each([false, 'mailers'])('counts events, their errors and their backlog (queu
   expect(users()).toMatchObject([{ count: 4, errors: 1, open: 0, backlog: 0 }]);
   const { buckets, sumMs } = users()[0].latency;
   expect(sumMs / buckets[LATENCY_BOUNDS_MS.indexOf(250)]).toBeCloseTo(200);
-  expect(gateway()).toMatchObject([{ kind: 'event', direction: 'sent', count: 4, errors: 0 }]);
+  expect(gateway()).toMatchObject([{ kind: 'event', direction: 'sent', count: 4, errors: queue ? 1 : 0 }]);
 });
