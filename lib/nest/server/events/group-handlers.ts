@@ -229,7 +229,7 @@ export class GroupHandlers {
     host.counters.eventsHandled++;
     const thrown: Thrown[] = [];
     const runRoute = async (route: EventRoute): Promise<void> => {
-      if (group !== NO_GROUP) this.stuck.watch(route.listing.meter);
+      if (group !== NO_GROUP) this.stuck.watch(route.listing.meter, context.getKey() !== undefined);
       const failure = await route.runToEnd(data, context);
       if (failure !== undefined) thrown.push({ ...failure, retryIf: this.retries.get(route)?.retryIf });
     };

@@ -4,16 +4,17 @@ import type { Meter } from '../../../runtime/statistics/meter.js';
 
 const CHECK_MS = 1_000;
 
-/** Between two warnings for one pattern and group. Also how long a handler may run while no event waits here, ms. */
+/** Between two warnings for one pattern and group. Also how long a handler may hold a key, ms. */
 const INTERVAL_MS = 60_000;
 
 /**
- * Warns of the handlers of queue groups that do not end. Events may wait for them out of this node's sight, such as the
- * later ones of a key at their emitter.
+ * Warns of the handlers of queue groups that do not end, and so hold up other events. The later events of a key wait at
+ * their emitter, out of this node's sight.
  */
 export class StuckWarnings {
   /** The handlers that have run since the last check. */
   private readonly active = new Set<Meter>();
+  private readonly keyed = new WeakSet<Meter>();
   private readonly warnedAt = new WeakMap<Meter, number>();
   private cancelCheck: (() => void) | undefined;
 
@@ -23,8 +24,9 @@ export class StuckWarnings {
   ) {}
 
   /** Call when a handler is about to run. */
-  watch(meter: Meter): void {
+  watch(meter: Meter, hasKey = false): void {
     const { clock } = this.node;
+    if (hasKey) this.keyed.add(meter);
     this.active.add(meter);
     this.cancelCheck ??= clock.schedule(clock.now() + CHECK_MS, () => this.check());
   }
@@ -47,6 +49,7 @@ export class StuckWarnings {
 
   private warnIfStuck(meter: Meter, now: number): void {
     const { labels, open, backlog } = meter;
+    if (backlog === 0 && !this.keyed.has(meter)) return;
     const limitMs = Math.max(meter.stuckAfterMs, backlog > 0 ? 0 : INTERVAL_MS);
     const stuck = meter.countRunningFor(limitMs);
     if (stuck === 0 || now - (this.warnedAt.get(meter) ?? -Infinity) < INTERVAL_MS) return;
