@@ -14,7 +14,7 @@ import { recovery } from './recovery/recovery.js';
 import { confirm, requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
-import { ordering, patterns } from './transports/variants.js';
+import { keys, ordering, patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
 import { crossings } from './zones/crossings.js';
@@ -25,6 +25,7 @@ const BENCHES = {
   transports,
   ordering,
   patterns,
+  keys,
   bare,
   jumbo,
   zones,

@@ -12,7 +12,7 @@ import {
   Transport,
 } from '@nestjs/microservices';
 import { EMPTY, lastValueFrom, type Observable } from 'rxjs';
-import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../../lib/index.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhRecordBuilder } from '../../../../lib/index.js';
 import {
   type Addresses,
   BENCH_PATTERN,
@@ -29,6 +29,9 @@ const CLIENT = 'BENCH_CLIENT';
 /** How many patterns take turns. Infinity gives each event its own. */
 const PATTERNS = Number(process.env.BENCH_PATTERNS ?? 1);
 const NAMES = PATTERNS === 1 ? [BENCH_PATTERN] : Array.from({ length: 8 }, (_, i) => `bench.${1_000 + i}`);
+
+/** How many ordering keys take turns. */
+const KEYS = Number(process.env.BENCH_KEYS ?? 0);
 
 /** Options of Nest's own transports, as an application would write them: address and nothing else. */
 function nestOptions(transport: Exclude<TransportName, 'gwyh' | 'pipeline'>, { host, port }: Addresses) {
@@ -81,7 +84,9 @@ function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
   let last: Observable<unknown> = EMPTY;
   return {
     emit(run, version, sentAtUs) {
-      last = client.emit(NAMES[version % PATTERNS] ?? `bench.${version}`, eventOf(run, version, sentAtUs));
+      const event = eventOf(run, version, sentAtUs);
+      const data = KEYS === 0 ? event : new GwyhRecordBuilder(event).setKey(version % KEYS).build();
+      last = client.emit(NAMES[version % PATTERNS] ?? `bench.${version}`, data);
     },
     accepted: () => lastValueFrom(last, { defaultValue: undefined }),
   };

@@ -42,6 +42,8 @@ export class Cluster {
     private readonly emitter: Worker,
     private readonly listeners: readonly Worker[],
     readonly broker: Broker | undefined,
+    /** Whether the listeners are one queue group, and so share the events. */
+    private readonly isGroup: boolean,
   ) {}
 
   /** Needs `size + 2` hosts. */
@@ -94,7 +96,7 @@ export class Cluster {
     }
     const question: EmitterQuestion = { kind: 'reaches', listeners: size };
     await until(() => emitter.ask<boolean>(question), FORMING_MS, `${size} listeners over ${transport}`);
-    return new Cluster(transport, emitter, listeners, broker);
+    return new Cluster(transport, emitter, listeners, broker, variables.GWYH_QUEUE !== undefined);
   }
 
   /** How many listeners there are. */
@@ -151,13 +153,23 @@ export class Cluster {
     return this.broker === undefined ? pids : [...pids, this.broker.pid];
   }
 
+  /** A queue group counts as one listener. */
+  private async report(): Promise<ListenerReport[]> {
+    const reports = await this.askAll<ListenerReport>({ kind: 'report' });
+    if (!this.isGroup) return reports;
+    const lastAtUs = Math.max(...reports.map(report => report.lastAtUs));
+    const latenciesUs = reports.flatMap(report => report.latenciesUs);
+    const duplicates = reports.reduce((sum, report) => sum + report.duplicates, 0);
+    return [{ received: total(reports), duplicates, lastAtUs, latenciesUs, metrics: {} }];
+  }
+
   private async untilSilent(events: number): Promise<ListenerReport[]> {
-    let reports = await this.askAll<ListenerReport>({ kind: 'report' });
+    let reports = await this.report();
     let silentSince = performance.now();
     while (total(reports) < events * reports.length && performance.now() < silentSince + SILENCE_MS) {
       await pause(50);
       const before = total(reports);
-      reports = await this.askAll<ListenerReport>({ kind: 'report' });
+      reports = await this.report();
       if (total(reports) > before) silentSince = performance.now();
     }
     return reports;

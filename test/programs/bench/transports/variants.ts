@@ -49,6 +49,19 @@ export const patterns: Bench<PatternsResult> = {
     ),
 };
 
+export const keys: Bench<Ratios> = {
+  summary: 'a queue group at full speed with 1,000 ordering keys, beside the same without keys',
+  run: options =>
+    withHosts(LISTENERS + 2, options.args, hosts =>
+      run(hosts, options, { GWYH_QUEUE: 'bench', BENCH_KEYS: '1000' }, { GWYH_QUEUE: 'bench' }),
+    ),
+  table: ({ throughput, latencyP50 }) =>
+    textTable(
+      ['with keys / without', 'median', 'lowest', 'highest'],
+      [row('events/s', throughput), row('unloaded p50', latencyP50)],
+    ),
+};
+
 type Variables = Record<string, string>;
 
 function row(name: string, ratios: readonly number[]): string[] {
