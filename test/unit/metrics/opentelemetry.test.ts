@@ -141,3 +141,9 @@ it('traces a confirmed event until its last attempt', async () => {
   expect(spans[2].attributes['messaging.gwyh.attempt']).toBe(2);
   expect(spans[2].parentSpanContext.spanId).toBe(idOf(spans[0]));
 });
+
+it('names the key of an event at both ends', async () => {
+  client.emit('user.created', new GwyhRecord('a', undefined, undefined, 7));
+  const spans = await spansOf('PRODUCER', 'CONSUMER');
+  expect(spans.map(({ attributes }) => attributes['messaging.gwyh.key'])).toEqual(['7', '7']);
+});

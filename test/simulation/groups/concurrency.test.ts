@@ -1,0 +1,35 @@
+import { MessagePattern } from '@nestjs/microservices';
+import { expect, it } from 'vitest';
+import { handler } from '../../unit/nest/applications.js';
+import { on, ServiceCluster } from '../delivery/service-cluster.js';
+
+/** Emits ten events for each handler, none of which ends. Returns how many each has started. */
+async function countStarts(extrasList, options) {
+  const cluster = new ServiceCluster();
+  const starts = extrasList.map(() => 0);
+  const hang = i => new Promise(() => starts[i]++);
+  const controllers = extrasList.map((extras, i) => on(`job.${i}`, extras, () => hang(i)));
+  await cluster.start('jobs', controllers, options);
+  const { client } = await cluster.start('shop');
+  await cluster.pass(3_000);
+  for (let n = 0; n < 10; n++) for (const i of extrasList.keys()) client.emit(`job.${i}`, n);
+  await cluster.pass(500);
+  return { starts, warnings: cluster.warnings };
+}
+
+it.each([false, 'jobs'])("a handler's concurrency replaces the module's, with the queue %j", async queue => {
+  const { starts } = await countStarts([{ concurrency: 1 }, {}, { concurrency: 6 }], { queue, concurrency: 3 });
+  expect(starts).toEqual([1, 3, 6]);
+});
+
+it.each([0, 1.5, 'many'])("the invalid concurrency %j warns, and leaves the module's", async concurrency => {
+  const { starts, warnings } = await countStarts([{ concurrency }], { concurrency: 3 });
+  expect(starts).toEqual([3]);
+  expect(warnings).toEqual([expect.stringContaining('"job.0" has no limit of its own')]);
+});
+
+it('concurrency on a request handler warns', async () => {
+  const cluster = new ServiceCluster();
+  await cluster.start('jobs', [handler(MessagePattern('ask', { concurrency: 1 }), () => 1)]);
+  expect(cluster.warnings).toContainEqual(expect.stringContaining('"concurrency" applies only to events'));
+});
