@@ -92,7 +92,8 @@ it("gives the same responses on TCP and on gwyh, except for the errors in the gu
 /** Eight users behind a load balancer, which lets a gateway's requests end before it is stopped. */
 function startLoad(first) {
   const [gateways, failures, visits, open] = [[first], [], [], new Map()];
-  let [turn, isRunning] = [0, true];
+  const stopping = new AbortController();
+  let turn = 0;
   async function visit(id, gateway) {
     const [status] = await call(gateway, `visit/${id}`, {});
     visits.push(`${id} 1970`);
@@ -101,7 +102,7 @@ function startLoad(first) {
       failures.push(reply);
   }
   async function browse() {
-    while (isRunning) {
+    while (!stopping.signal.aborted) {
       const gateway = gateways[turn % gateways.length];
       const visiting = visit(turn++, gateway).catch(error => failures.push(error));
       open.set(visiting, gateway);
@@ -122,7 +123,7 @@ function startLoad(first) {
     await old.stop();
   }
   function stop() {
-    isRunning = false;
+    stopping.abort();
     return Promise.all(users);
   }
   onTestFinished(stop);

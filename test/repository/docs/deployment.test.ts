@@ -13,6 +13,7 @@ function readKubernetes(text) {
   const objects = parseAllDocuments(text).map(document => document.toJS());
   const all = kind => objects.filter(object => object.kind === kind);
   const find = (kind, name) => all(kind).find(({ metadata }) => metadata.name === name);
+  const policies = type => all('NetworkPolicy').filter(({ spec }) => spec.policyTypes.includes(type));
   const members = all('Deployment').map(({ spec: { template } }) => {
     const [{ env, envFrom = [], volumeMounts }] = template.spec.containers;
     const shared = envFrom.map(({ configMapRef }) => find('ConfigMap', configMapRef.name).data);
@@ -27,7 +28,6 @@ function readKubernetes(text) {
     return members.filter(pod => hasLabels(pod, spec.selector));
   }
   function passes(sender, receiver, udpPort) {
-    const policies = type => all('NetworkPolicy').filter(({ spec }) => spec.policyTypes.includes(type));
     expect(policies('Egress')).toEqual([]);
     const applying = policies('Ingress').filter(({ spec }) => hasLabels(receiver, spec.podSelector.matchLabels));
     const allows = ({ from, ports }) =>

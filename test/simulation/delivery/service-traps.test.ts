@@ -17,18 +17,20 @@ async function join(...args) {
   return instance;
 }
 
+async function reasonOf(pattern, options = { service: 'billing' }) {
+  const error = await cluster.until(outcomeOf(shop.client.send(pattern, {}, options)));
+  expect(error.name).toBe('GwyhNoHandlerError');
+  return error.reason;
+}
+
+const start = client => join('gateway', [], { imports: [GwyhModule.registerClientsAsync([{ name: 'C', ...client }])] });
+
 beforeEach(async () => {
   cluster = new ServiceCluster();
   shop = await cluster.start('shop');
 });
 
 describe('a request without a handler', () => {
-  async function reasonOf(pattern, options = { service: 'billing' }) {
-    const error = await cluster.until(outcomeOf(shop.client.send(pattern, {}, options)));
-    expect(error.name).toBe('GwyhNoHandlerError');
-    return error.reason;
-  }
-
   it.each([
     ['other requests', [answer('a')], {}],
     ['only events', [listen('a')], {}],
@@ -150,8 +152,6 @@ describe('registerClientsAsync()', () => {
     }
   }
   const exporting = provider => [moduleOf({ providers: [Target, Settings], exports: [provider] })];
-  const start = client =>
-    join('gateway', [], { imports: [GwyhModule.registerClientsAsync([{ name: 'C', ...client }])] });
 
   it.each([
     ['useClass with imports', { useClass: Settings, imports: exporting(Target) }],

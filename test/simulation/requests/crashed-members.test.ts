@@ -50,24 +50,25 @@ describe('the only server, when its port is reported closed,', () => {
   });
 });
 
-describe('a server that blocks its event loop until it is down is waited for', () => {
-  function expectPatience({ network, caller, send }, server) {
-    server.freeze(12_000);
-    const first = send();
-    network.advance(10_000);
-    expect(isMember(caller, server)).toBe(false);
-    const second = send();
-    network.advance(8_000);
-    expect([first.end, second.end]).toEqual(['ok', 'ok']);
-  }
+/** The ends of a call from before the server is down, and of one from after. */
+function callWhileBlocked({ network, caller, send }, server) {
+  server.freeze(12_000);
+  const first = send();
+  network.advance(10_000);
+  expect(isMember(caller, server)).toBe(false);
+  const second = send();
+  network.advance(8_000);
+  return [first.end, second.end];
+}
 
+describe('a server that blocks its event loop until it is down is waited for', () => {
   it('although it had been reported closed, and has answered since', async () => {
     const lab = await startLab(1);
     const [server] = lab.servers;
     lab.openLoop(10, 500);
     lab.caller.reportClosedPort(server.node.address);
     lab.network.advance(500);
-    expectPatience(lab, server);
+    expect(callWhileBlocked(lab, server)).toEqual(['ok', 'ok']);
   });
 
   it('although another port of its host is closed', async () => {
@@ -76,7 +77,7 @@ describe('a server that blocks its event loop until it is down is waited for', (
     lab.network.schedule(lab.network.now() + 2_000, () =>
       lab.caller.reportClosedPort({ ...server.node.address, port: 7 }),
     );
-    expectPatience(lab, server);
+    expect(callWhileBlocked(lab, server)).toEqual(['ok', 'ok']);
   });
 
   it('although its predecessor at that port has just crashed', async () => {
@@ -88,6 +89,6 @@ describe('a server that blocks its event loop until it is down is waited for', (
     const successor = labNode(lab.cluster, { bind });
     await successor.node.start();
     await lab.network.run(3_000);
-    expectPatience(lab, successor);
+    expect(callWhileBlocked(lab, successor)).toEqual(['ok', 'ok']);
   });
 });

@@ -14,7 +14,6 @@ it("the tests run on the platform's own binaries, and on the intended socket", a
   onTestFinished(() => node.close());
   await node.start();
   const loaded = readFileSync('/proc/self/maps', 'utf8');
-  expect(loaded).toContain(sodium);
-  if (hasOffload) expect(loaded).toContain(koffi);
+  for (const binary of hasOffload ? [sodium, koffi] : [sodium]) expect(loaded).toContain(binary);
   expect(node.metrics().socketOffload).toBe(Number(hasOffload));
 });

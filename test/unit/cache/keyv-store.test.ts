@@ -215,14 +215,15 @@ describe('in CacheModule', () => {
   });
 
   it('warns once of direct writes without a TTL if it cannot know that of the module', async () => {
-    const logger = { log() {}, warn: vi.fn(), error() {} };
+    const warnings = [];
+    const logger = { log() {}, warn: line => warnings.push(line), error() {} };
     const [store] = (await startCaches(2, node => new GwyhKeyvStore(node, { logger }))).caches;
     const cache = await register({ stores: [store] });
     await cache.set('a', 1);
     await store.set('b', 1, 0);
-    expect(logger.warn).not.toHaveBeenCalled();
+    expect(warnings).toEqual([]);
     for (const key of ['c', 'd']) await store.set(key, 1);
-    expect(logger.warn.mock.calls).toEqual([[expect.stringContaining('never expires')]]);
+    expect(warnings).toEqual([expect.stringContaining('never expires')]);
   });
 
   it.each([undefined, 'shop'])('agrees with a store that Keyv 5 wraps, in namespace %s', async namespace => {

@@ -142,6 +142,12 @@ it('marks an event as routed unless only the mark exceeds the size limit', () =>
   expect(() => encode(7)).toThrow('at least 8 bytes');
 });
 
+const bytesPerElement = data => {
+  const payload = setUp('json').encoder.encodeMessage('p', data, undefined, MAX_BYTES, 'send');
+  decodeEvent(payload);
+  return Math.round(decodedBytes(payload) / data.length);
+};
+
 describe('in JSON mode', () => {
   it.each([
     ...LOSSY.map(([title, value]) => [title, value]),
@@ -164,11 +170,6 @@ describe('in JSON mode', () => {
   });
 
   it('a decoded Buffer counts as less memory than an array of other values', () => {
-    const bytesPerElement = data => {
-      const payload = setUp('json').encoder.encodeMessage('p', data, undefined, MAX_BYTES, 'send');
-      decodeEvent(payload);
-      return Math.round(decodedBytes(payload) / data.length);
-    };
     expect([Buffer.alloc(10_000, 200), Array(10_000).fill('a')].map(bytesPerElement)).toEqual([14, 34]);
   });
 

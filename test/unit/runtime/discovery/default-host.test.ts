@@ -21,16 +21,17 @@ it.each([
   expect(await network.until(needsIpv6(network, parsePeers(peers, 'peers'), own))).toBe(expected);
 });
 
+const replace = replacement => {
+  os.networkInterfaces = replacement;
+  syncBuiltinESMExports();
+};
+
 it.each([
   [[{ address: 'fd00::9', scopeid: 0 }, { address: '169.254.7.1' }], true],
   [[{ address: 'fd00::9', scopeid: 0 }, { address: '169.25.7.1' }], false],
   [[{ address: 'fe80::9', scopeid: 2 }, { address: '169.254.7.1' }], false],
 ])('without seeds and with the interface %j, binds IPv6: %s', async (eth0, expected) => {
   const { networkInterfaces } = os;
-  const replace = replacement => {
-    os.networkInterfaces = replacement;
-    syncBuiltinESMExports();
-  };
   onTestFinished(() => replace(networkInterfaces));
   replace(() => ({ eth0 }));
   const network = new VirtualNetwork();
