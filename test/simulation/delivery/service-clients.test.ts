@@ -225,14 +225,17 @@ describe('attempts', () => {
     await cluster.pass(100);
     shop.client.emit('a.1', 'good');
     await cluster.pass(5_000);
-    const steps = runs
-      .slice(1)
-      .map((run, i) => [run.attempt, run.member !== runs[i].member, Math.round((run.at - runs[i].at) / 250)]);
+    const steps = runs.slice(1).map((run, i) => [run.attempt, run.member !== runs[i].member]);
     expect(steps).toEqual([
-      [2, true, 1],
-      [3, true, 2],
-      [4, true, 4],
+      [2, true],
+      [3, true],
+      [4, true],
     ]);
+    for (const [i, usualMs] of [250, 500, 1_000].entries()) {
+      const pauseMs = runs[i + 1].at - runs[i].at;
+      expect(pauseMs).toBeGreaterThanOrEqual(0.5 * usualMs);
+      expect(pauseMs).toBeLessThanOrEqual(1.5 * usualMs + 50);
+    }
     expect(seen).toEqual([1]);
     expect(shop.undelivered).toMatchObject([
       { pattern: 'a.1', data: 'bad', headers: { tenant: 't' }, group: 'workers', reason: 'failed' },
@@ -300,10 +303,12 @@ it('stores dead letters before the shutdown hooks, and awaits those of the hooks
       shop.client.forService('absent').emit('a', 'late');
     }
   }
-  await join('billing', [on('a', { ...GROUP, attempts: 100 }, fail)]);
+  const billing = await join('billing', [on('a', { ...GROUP, attempts: 100 }, fail)]);
   shop = await join('shop', [], { providers: [Store] });
   shop.client.forService('absent').emit('a', 'waiting');
   shop.client.emit('a', 'retried');
   await cluster.until(shop.app.close());
-  expect(seen).toEqual(['waiting closed', 'retried closed', 'hook', 'late closed']);
+  expect(seen).toEqual(['waiting closed', 'hook', 'late closed']);
+  // The member has taken the other event over.
+  expect(billing.node.metrics().groupEventsPending).toBe(1);
 });

@@ -36,7 +36,8 @@ describe('an event', () => {
 
   it('that nobody handles is counted at its emitter, which warns if it is meant for a request handler', async () => {
     const hosts = new Hosts();
-    const [emitter, other] = [await hosts.add({ own: null }), await hosts.add({ 'order.paid': null })];
+    const emitter = await hosts.add({ own: null }, { service: 'shop' });
+    const other = await hosts.add({ 'order.paid': null }, { service: 'orders' });
     other.node.serveReserved('cart.get', () => undefined, { namespace: 'nest' });
     await hosts.join();
     for (const pattern of ['order.paid', 'own', 'order.payed', 'cart.get', 'cart.get']) await emitter.emit(pattern);
