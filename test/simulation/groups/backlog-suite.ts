@@ -8,6 +8,8 @@ const ATTEMPTS = { 'job.once': 1, 'job.retried': 4 };
 const WORKER_OPTIONS = { queue: 'jobs', gracePeriodMs: 8_000 };
 const STEP_MS = 100;
 
+const isBusy = ({ isGone, node }) => !isGone && node.metrics().groupEventsPending > 0;
+
 /** Grace periods follow the global timers, so these run on the virtual clock. */
 export function useVirtualTimers(network) {
   vi.stubGlobal('setTimeout', (run, ms = 0) => {
@@ -159,10 +161,8 @@ export class Backlog {
       await this.pass(this.pick([0, 300, 3_000]));
       await this.pick(steps)();
     }
-    const isBusy = ({ isGone, node }) => !isGone && node.metrics().groupEventsPending > 0;
     const hasRecentRuns = () => this.events.some(({ runs }) => runs.at(-1)?.startedAt > this.now - 25_000);
     for (let i = 0; i < 200 && (this.cluster.instances.some(isBusy) || hasRecentRuns()); i++) await this.pass(5_000);
-    expect(this.cluster.instances.filter(isBusy).map(({ service }) => service)).toEqual([]);
   }
 
   /** What holds whatever fails. */
@@ -191,10 +191,11 @@ export class Backlog {
     if (String(reasons) !== (hasFailed ? 'failed' : '')) yield `was reported as ${reasons}`;
   }
 
-  check(...finders) {
+  listProblems(...finders) {
     const describe = event =>
       finders.flatMap(find => [...find.call(this, event)].map(text => `${event.pattern} ${event.id} ${text}`));
-    expect(this.events.flatMap(describe).slice(0, 10)).toEqual([]);
+    const busy = this.cluster.instances.filter(isBusy).map(({ service }) => `${service} still has events`);
+    return [...busy, ...this.events.flatMap(describe)].slice(0, 10);
   }
 }
 
@@ -202,12 +203,12 @@ export function testBacklogs(seeds) {
   it.each(seeds)('scaling, scripts and deploys run every event of a backlog once, seed %i', async seed => {
     const backlog = new Backlog(seed, { failEvery: seed % 2 === 0 ? 5 : undefined });
     await backlog.run(Object.values(backlog.orderly));
-    backlog.check(backlog.findViolations, backlog.findDisorder);
+    expect(backlog.listProblems(backlog.findViolations, backlog.findDisorder)).toEqual([]);
   });
 
   it.each(seeds)('crashes and partitions repeat only safe events, and lose none silently, seed %i', async seed => {
     const backlog = new Backlog(seed, { failEvery: 10 });
     await backlog.run([...Object.values(backlog.orderly), ...Object.values(backlog.faults)]);
-    backlog.check(backlog.findViolations);
+    expect(backlog.listProblems(backlog.findViolations)).toEqual([]);
   });
 }

@@ -1,4 +1,4 @@
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
 import { Backlog } from './backlog-suite.js';
 
 /** Each run of an event must start after all runs of the earlier events of its emitter and key have ended. */
@@ -16,13 +16,13 @@ export function testKeys(seeds) {
   it.each(seeds)('keys keep their order through failures, scaling, scripts and deploys, seed %i', async seed => {
     const backlog = new Backlog(seed, { failEvery: 6, keys: 12 });
     await backlog.run(Object.values(backlog.orderly));
-    backlog.check(backlog.findViolations, backlog.findDisorder, findOvertaking);
+    expect(backlog.listProblems(backlog.findViolations, backlog.findDisorder, findOvertaking)).toEqual([]);
   });
 
   it.each(seeds)('keys keep their order through crashes, seed %i', async seed => {
     const backlog = new Backlog(seed, { failEvery: 10, keys: 12 });
     const { crashWorker, crashEmitter } = backlog.faults;
     await backlog.run([...Object.values(backlog.orderly), crashWorker, crashWorker, crashEmitter]);
-    backlog.check(backlog.findViolations, findOvertaking);
+    expect(backlog.listProblems(backlog.findViolations, findOvertaking)).toEqual([]);
   });
 }

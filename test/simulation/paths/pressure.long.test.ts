@@ -27,14 +27,14 @@ function addBottleneck(mesh, rate, bufferMs) {
   return link;
 }
 
-describe.each(seedsUpTo(1))('a shared link, seed %i', seed => {
-  /** The odd members emit 100 events a second for member 0. Returns the bytes per ms that are offered to the link. */
-  async function load(mesh, link, seconds, bytes) {
-    link.offered = 0;
-    for (let i = 0; i < 100 * seconds; i++) await mesh.stream(1 + 2 * (i % 4), 1, 10, bytes);
-    return link.offered / (1_000 * seconds);
-  }
+/** The odd members emit 100 events a second for member 0. Returns the bytes per ms that are offered to the link. */
+async function load(mesh, link, seconds, bytes) {
+  link.offered = 0;
+  for (let i = 0; i < 100 * seconds; i++) await mesh.stream(1 + 2 * (i % 4), 1, 10, bytes);
+  return link.offered / (1_000 * seconds);
+}
 
+describe.each(seedsUpTo(1))('a shared link, seed %i', seed => {
   it.each([
     [100, 20],
     [800, 20],
@@ -54,15 +54,18 @@ describe.each(seedsUpTo(1))('a shared link, seed %i', seed => {
     expect(quantile(mesh.takeDelays(), 0.99)).toBeLessThan(100);
   });
 
-  it.each([20, 150])('is offered less than twice what it carries in an overload, with %i ms of buffer', async bufferMs => {
-    const mesh = await startMesh(seed, 8, 'metro', 1);
-    const link = addBottleneck(mesh, Infinity, bufferMs);
-    link.rate = (await load(mesh, link, 5, 500)) / 1.3;
-    expect(await load(mesh, link, 8, 500)).toBeLessThan(2 * link.rate);
-    link.rate *= 10;
-    await mesh.pass(10_000);
-    expect(mesh.takeDelays()).toHaveLength(1_300);
-  });
+  it.each([20, 150])(
+    'is offered less than twice what it carries in an overload, with %i ms of buffer',
+    async bufferMs => {
+      const mesh = await startMesh(seed, 8, 'metro', 1);
+      const link = addBottleneck(mesh, Infinity, bufferMs);
+      link.rate = (await load(mesh, link, 5, 500)) / 1.3;
+      expect(await load(mesh, link, 8, 500)).toBeLessThan(2 * link.rate);
+      link.rate *= 10;
+      await mesh.pass(10_000);
+      expect(mesh.takeDelays()).toHaveLength(1_300);
+    },
+  );
 });
 
 it.each([30, 90])('a listener that pauses for about %i ms at a time starts almost no search', async pauseMs => {
@@ -78,33 +81,33 @@ it.each([30, 90])('a listener that pauses for about %i ms at a time starts almos
   expect(relayed.length).toBeLessThan(10);
 });
 
-describe('calls', () => {
-  /** Member 0 serves `kind`. Returns a function with which member 1 calls it, and the delays of the calls that ran. */
-  async function serve(mesh, kind) {
-    const [{ node }, caller] = mesh.members;
-    const delays = [];
-    const handle = ({ at, text }) => (delays.push(mesh.network.now() - at), text);
-    const server = new GwyhServer(node, { logger });
-    server.addHandler('call', async data => handle(data), true, kind === 'group' ? { queue: 'q' } : {});
-    node.serve('call', request => request.end(Buffer.from(handle(JSON.parse(Buffer.from(request.payload).toString())))));
-    server.listen(() => undefined);
-    await mesh.pass(3_000);
-    const service = 'service-0';
-    const client = kind === 'service' ? caller.client.forService(service) : caller.client;
-    const call = zones => {
-      const data = { at: mesh.network.now(), text: 'x'.repeat(900) };
-      const builder = new GwyhRecordBuilder(data);
-      if (kind === 'request') void caller.node.request('call', Buffer.from(JSON.stringify(data)), { zones });
-      else client.emit('call', (zones ? builder.setZones(zones) : builder).build());
-    };
-    const repeat = async (count, zones = undefined) => {
-      for (let i = 0; i < count; i++) await (call(zones), mesh.pass(200));
-      await mesh.pass(1_000);
-      return delays.splice(0);
-    };
-    return repeat;
-  }
+/** Member 0 serves `kind`. Returns a function with which member 1 calls it, and the delays of the calls that ran. */
+async function serve(mesh, kind) {
+  const [{ node }, caller] = mesh.members;
+  const delays = [];
+  const handle = ({ at, text }) => (delays.push(mesh.network.now() - at), text);
+  const server = new GwyhServer(node, { logger });
+  server.addHandler('call', async data => handle(data), true, kind === 'group' ? { queue: 'q' } : {});
+  node.serve('call', request => request.end(Buffer.from(handle(JSON.parse(Buffer.from(request.payload).toString())))));
+  server.listen(() => undefined);
+  await mesh.pass(3_000);
+  const service = 'service-0';
+  const client = kind === 'service' ? caller.client.forService(service) : caller.client;
+  const call = zones => {
+    const data = { at: mesh.network.now(), text: 'x'.repeat(900) };
+    const builder = new GwyhRecordBuilder(data);
+    if (kind === 'request') void caller.node.request('call', Buffer.from(JSON.stringify(data)), { zones });
+    else client.emit('call', (zones ? builder.setZones(zones) : builder).build());
+  };
+  const repeat = async (count, zones = undefined) => {
+    for (let i = 0; i < count; i++) await (call(zones), mesh.pass(200));
+    await mesh.pass(1_000);
+    return delays.splice(0);
+  };
+  return repeat;
+}
 
+describe('calls', () => {
   describe.each(['group', 'service', 'request'])('of the kind "%s"', kind => {
     it('find a relay on a cut path, and leave it when the path has healed', async () => {
       const mesh = await startMesh(1, 4, 'metro', 0);

@@ -57,7 +57,8 @@ export class RouteTable {
     const { group, pattern, header: { zones, service } = {} } = message;
     const known = this.known.find(pattern, zones, service).find(each => each.group === group);
     const routeKey = `adopted ${known?.routeKey ?? JSON.stringify([group, pattern, zones, service])}`;
-    const accepts: Destination['accepts'] = ({ handling }) => handling.adopts === true;
-    return this.of({ routeKey, group, pattern, zones, application: service, accepts });
+    return this.of({ routeKey, group, pattern, zones, application: service, accepts: adopts });
   }
 }
+
+const adopts: Destination['accepts'] = ({ handling }) => handling.adopts === true;
