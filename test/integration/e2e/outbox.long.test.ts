@@ -55,7 +55,8 @@ async function installRecipe(folder) {
   return blocks.filter(({ lang }) => lang === 'sql').map(({ value }) => value);
 }
 
-it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes and a minute without workers", async () => {
+/** Creates the recipe's tables in a new database. `start` runs "orders" or "billing" on one of four addresses. */
+async function setUpRecipe() {
   const folder = makeFolder(join(ROOT, 'dist/outbox-'));
   const [host, [schema, revive]] = await Promise.all([startPostgres(), installRecipe(folder)]);
   const { Pool } = createRequire(join(folder, 'main.js'))('pg');
@@ -65,7 +66,7 @@ it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes a
   const count = async rows => Number((await db.query(`SELECT count(*) FROM ${rows}`)).rows[0].count);
   const drained = () => vi.waitUntil(async () => (await count('outbox')) === 0, { timeout: 120_000, interval: 250 });
 
-  const addresses = (await freePorts(3)).map(port => `127.0.0.1:${port}`);
+  const addresses = (await freePorts(4)).map(port => `127.0.0.1:${port}`);
   const start = async (service, slot) => {
     const env = { ...process.env, PGHOST: host, PGUSER: 'postgres' };
     const child = fork(join(folder, 'main.js'), [service, addresses[slot], addresses.join()], { env, execArgv: [] });
@@ -73,6 +74,11 @@ it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes a
     await once(child, 'message');
     return Object.assign(child, { signal: once(child, 'exit').then(([, signal]) => signal) });
   };
+  return { folder, db, revive, count, drained, start };
+}
+
+it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes and a minute without workers", async () => {
+  const { folder, db, revive, count, drained, start } = await setUpRecipe();
   const orders = new (await import(join(folder, 'outbox.js'))).Orders(db);
   let lastId = 0;
   const commit500 = async () => {
@@ -127,4 +133,43 @@ it("the guide's outbox pays each of 2,000 orders once, despite errors, crashes a
   await db.query(revive);
   await drained();
   expect(await count('payments')).toBe(2_451);
+});
+
+it("the guide's outbox keeps the order of each key with two relays and throwing handlers", async () => {
+  const { db, count, start } = await setUpRecipe();
+  await db.query('ALTER TABLE payments ADD COLUMN position serial');
+  const processes = await Promise.all(['orders', 'orders', 'billing', 'billing'].map(start));
+  const [relays, workers] = [processes.slice(0, 2), processes.slice(2)];
+  const activeRelays = new Set();
+  for (const relay of relays) relay.on('message', () => activeRelays.add(relay));
+  for (const worker of workers) worker.send('throw');
+
+  // Key 0 begins with a dead row, and key 20 with a row that is not due. Only the second holds up its key.
+  await db.query(
+    `INSERT INTO outbox (key, pattern, data, is_dead, due_at)
+     VALUES ('0', 'order.lost', '{}', true, now()), ('20', 'order.lost', '{}', false, now() + interval '1 day')`,
+  );
+  const ids = Array.from({ length: 21 * 25 }, (_, id) => id);
+  const insert = `INSERT INTO outbox (key, pattern, data) VALUES ($1, 'order.created', $2)`;
+  for (const orderId of ids) await db.query(insert, [orderId % 21, { orderId }]);
+
+  async function retryUntilPaid(payments) {
+    // Skips the pause after a failed attempt.
+    const retry = 'UPDATE outbox SET due_at = now(), last_error = NULL WHERE last_error IS NOT NULL';
+    const isPaid = () => db.query(retry).then(async () => (await count('payments')) >= payments);
+    await vi.waitUntil(isPaid, { timeout: 120_000, interval: 250 });
+  }
+  await retryUntilPaid(20 * 25);
+  const heldUp = await count(`outbox WHERE key = '20' AND attempts = 0`);
+  await db.query(`DELETE FROM outbox WHERE pattern = 'order.lost' AND key = '20'`);
+  await retryUntilPaid(ids.length);
+
+  const paid = (await db.query('SELECT order_id FROM payments ORDER BY position')).rows.map(row => row.order_id);
+  for (let key = 0; key < 21; key++) {
+    const hasKey = id => id % 21 === key;
+    expect(paid.filter(hasKey), `key ${key}`).toEqual(ids.filter(hasKey));
+  }
+  expect(heldUp).toBe(1 + 25);
+  expect(await count('runs WHERE threw')).toBeGreaterThan(50);
+  expect(activeRelays.size).toBe(2);
 });
