@@ -79,3 +79,34 @@ it.skipIf(process.platform === 'win32')(
     expect(new Set(runs.map(run => run.worker))).toEqual(new Set(names));
   },
 );
+
+it.skipIf(process.platform === 'win32')('shares a backlog with three new workers, and runs each job once', async () => {
+  // 40 s for one worker, whose handler has a concurrency of 2.
+  const [count, durationMs, concurrency] = [400, 200, 2];
+  const newNames = ['new 1', 'new 2', 'new 3'];
+  const { processes, waitForRuns, finish } = await loadProcesses(['emitter', 'first', ...newNames]);
+  const [emitter, first, ...newWorkers] = processes;
+  const { address } = await emitter.ask('start', []);
+  await first.ask('start', [address]);
+
+  const jobs = range(count).map(id => ({ id, durationMs }));
+  const emittedAt = await emitter.ask('emitJobs', jobs);
+  await waitForRuns(10);
+  const started = await Promise.all(newWorkers.map(worker => worker.ask('start', [address])));
+  await waitForRuns(count);
+  const runs = await finish();
+
+  // Ideally, each worker is busy from when it is ready, and all end together.
+  const absentMs = started.reduce((sum, { readyAt }) => sum + readyAt - emittedAt, 0);
+  const idealMs = Math.round(((count * durationMs) / concurrency + absentMs) / (1 + newWorkers.length));
+  const realMs = Math.max(...runs.map(run => run.at)) - emittedAt;
+  const shares = newNames.map(name => runs.filter(run => run.worker === name).length);
+  console.log(
+    `The backlog took ${realMs} ms, ${(realMs / idealMs).toFixed(2)} times the ideal ${idealMs} ms. ` +
+      `The new workers ran ${shares.join(', ')} of ${count} jobs.`,
+  );
+
+  expect(runs.map(run => run.id).toSorted((a, b) => a - b)).toEqual(range(count));
+  // Half of an equal share.
+  expect(Math.min(...shares)).toBeGreaterThanOrEqual(count / 8);
+});
