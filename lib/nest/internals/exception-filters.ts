@@ -1,5 +1,5 @@
 import { RpcExceptionsHandler } from '@nestjs/microservices/exceptions/rpc-exceptions-handler.js';
-import { from, isObservable, observable, type Observable, of } from 'rxjs';
+import { from, isObservable, type Observable, of } from 'rxjs';
 import { mergeMap, tap } from 'rxjs/operators';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import { expectMethods } from './expect-of-nest.js';
@@ -64,5 +64,7 @@ function runFilter(filter: () => unknown, runDefaultFilter: () => unknown, onErr
 /** Nest awaits a filter's promise, except within a stream. There RxJS would emit the Observable in it as a value. */
 function withFlatStream(result: Promise<unknown>): Promise<unknown> {
   const stream = from(result).pipe(mergeMap(value => (isObservable(value) ? value : of(value))));
-  return Object.assign(result, { [observable]: () => stream });
+  // RxJS looks for the symbol only if a polyfill had defined it when RxJS was loaded.
+  const keys = ['@@observable', Symbol.observable ?? '@@observable'];
+  return Object.assign(result, Object.fromEntries(keys.map(key => [key, () => stream])));
 }

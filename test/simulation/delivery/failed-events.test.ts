@@ -7,6 +7,7 @@ import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
 
 const QUEUE = { queue: 'billing' };
 const never = () => new Promise(() => undefined);
+const longJob = (data, cluster) => cluster.sleep(data === 0 ? 8_000 : 20_000);
 const fail = (error: unknown = new RangeError('No funds.')) => Promise.reject(error);
 
 /** A shop, and one worker with the handlers `[extras, work, pattern?]`. */
@@ -163,8 +164,7 @@ describe('a group', () => {
   });
 
   it('whose handlers always take long is not stuck', async () => {
-    const slow = (data, cluster) => cluster.sleep(data === 0 ? 8_000 : 20_000);
-    const { cluster, shop, billing, logger } = await start([{ ...QUEUE, concurrency: 1 }, slow]);
+    const { cluster, shop, billing, logger } = await start([{ ...QUEUE, concurrency: 1 }, longJob]);
     for (let i = 0; i < 5; i++) shop.client.emit('pay', i);
     await cluster.pass(45_000, 250);
     expect(logger.of('warn')).toEqual([]);

@@ -67,6 +67,21 @@ function expectAlerts(series, alerts) {
   execFileSync('promtool', ['test', 'rules', file], { stdio: 'pipe' });
 }
 
+/** Runs a cluster with the fault, checks its alerts, and selects the service in the dashboard. Returns what `services` prints. */
+async function observe(fault, service, alerts) {
+  const { env, instances } = await startCluster(fault);
+  await page.goto(await site.cli(['dashboard', '--port', '0', '--timeout', '60s'], env).prints(/http:\S+/));
+  expectAlerts(await record(instances), alerts);
+  const [plain, json] = await Promise.all(
+    [[], ['--json']].map(flags => site.cli(['services', '--timeout', '30s', ...flags], env).ended),
+  );
+  await page.click(`#boxes [data-key=${service}]`);
+  await screenshots(`fault-${fault}`);
+  return { table: plain.stdout, services: json.values[0].services };
+}
+
+const shownProblems = () => page.locator('#service-problems li').allTextContents();
+
 const AGEING = ['GwyhBacklogAgeing', 'invoice.due'];
 const GIVEN_UP = ['GwyhEventsGivenUp', 'invoice.due'];
 
@@ -106,32 +121,24 @@ it.each([
     row: /^shop +invoice\.due +- +billing +\d{3,} +\d\ds /m,
     alerts: [AGEING],
   },
-  { fault: 'none', service: 'billing', row: /handles invoice\.due/, alerts: [] },
 ])(
-  'shows the fault "$fault" in services, the dashboard and the alerts',
+  'shows the fault $fault in services, the dashboard and the alerts',
   async ({ fault, service, problem, row, alerts }) => {
-    const { env, instances } = await startCluster(fault);
-    await page.goto(await site.cli(['dashboard', '--port', '0', '--timeout', '60s'], env).prints(/http:\S+/));
-    expectAlerts(await record(instances), alerts);
-
-    const [plain, json] = await Promise.all(
-      [[], ['--json']].map(flags => site.cli(['services', '--timeout', '30s', ...flags], env).ended),
-    );
-    expect(plain.stdout).toMatch(row);
-    const { services } = json.values[0];
-    await page.click(`#boxes [data-key=${service}]`);
-    await screenshots(`fault-${fault}`);
-    const shown = () => page.locator('#service-problems li').allTextContents();
-    if (problem === undefined) {
-      expect(services).toMatchObject([{ problems: [] }, { problems: [] }]);
-      expect(await page.locator('#boxes [data-level=ok]').count()).toBe(2);
-      expect(await shown()).toEqual([]);
-    } else {
-      expect(plain.stdout).toMatch(new RegExp(`^${service} .*${problem}`, 'm'));
-      expect(services.find(({ name }) => name === service).problems[0].text).toBe(problem);
-      await expect.poll(shown).toContain(problem);
-      expect(await page.textContent('#deliveries')).toContain(problem.split(' ').at(-1));
-    }
+    const { table, services } = await observe(fault, service, alerts);
+    expect(table).toMatch(row);
+    expect(table).toMatch(new RegExp(`^${service} .*${problem}`, 'm'));
+    expect(services.find(({ name }) => name === service).problems[0].text).toBe(problem);
+    await expect.poll(shownProblems).toContain(problem);
+    expect(await page.textContent('#deliveries')).toContain(problem.split(' ').at(-1));
     expect(errors).toEqual([]);
   },
 );
+
+it('shows nothing for a healthy cluster', async () => {
+  const { table, services } = await observe('none', 'billing', []);
+  expect(table).toContain('handles invoice.due');
+  expect(services).toMatchObject([{ problems: [] }, { problems: [] }]);
+  expect(await page.locator('#boxes [data-level=ok]').count()).toBe(2);
+  expect(await shownProblems()).toEqual([]);
+  expect(errors).toEqual([]);
+});

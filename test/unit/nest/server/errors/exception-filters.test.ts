@@ -88,7 +88,7 @@ describe.each([
   });
 
   it.each(Object.entries(FAILING_FILTERS))('that %s does not hide the error from retryIf', async (_name, filter) => {
-    const retryIf = vi.fn(() => false);
+    const retryIf = vi.fn<(error) => boolean>(() => false);
     const { client, names } = await start(wrap(filter), { attempts: 3, retryIf });
     for (const name of names) {
       const error = { name: 'RpcException', message: 'declined' };
