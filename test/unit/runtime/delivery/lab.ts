@@ -303,7 +303,7 @@ export class Lab extends Clock {
         leftBehind: () => this.leftBehind.push('self'),
       },
       undelivered: { add() {} },
-      unhandled: { add: pattern => this.unhandled.push(pattern) },
+      unhandled: { add: pattern => this.unhandled.push(pattern), warnOfRequestHandler() {} },
       backpressure: { add: (_since, _now, describe) => this.waits.push(describe()) },
       handlerLoad: () => this.load && { waiting: 0, utilization: 0, room: Infinity, ...this.load },
       messageLost: loss => this.losses.push(loss),
