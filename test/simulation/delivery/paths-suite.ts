@@ -88,16 +88,17 @@ export function testPaths(seeds: number[]) {
     const joined = newcomer.missed.length > 0 ? [] : sorted(newcomer.ids());
     expect(joined, `${label}`).toEqual(all.slice(joined[0] ?? Infinity));
     // Handlers start in order, with ascending sequences. A concurrency limit keeps the order for each handler only.
-    for (const { got } of [...listeners, ...workers, newcomer]) {
+    const findLate = ({ got }) => {
       const events = got.filter(({ id }) => !isLimited || isWide(id));
       const late = events.filter(
         ({ id, sequence }, i) => id <= events[i - 1]?.id || sequence <= events[i - 1]?.sequence,
       );
-      expect(
-        late.map(({ id }) => id),
-        `${label}`,
-      ).toEqual([]);
-    }
+      return late.map(({ id }) => id);
+    };
+    expect([...listeners, newcomer].flatMap(findLate), `${label}`).toEqual([]);
+    // An event that moves from one worker's backlog to another loses its place.
+    const moved = isLimited ? emitter.node.metrics().groupEventsRerouted : 0;
+    expect(workers.flatMap(findLate).length, `${label}`).toBeLessThanOrEqual(moved);
     // Nobody reports a loss, and no emit waits for more than a second.
     expect(
       [...listeners, ...workers, ...bystanders].flatMap(({ missed }) => missed),
