@@ -29,13 +29,14 @@ const RELAY_HOPS = 2;
  * - `cold`: the direct path needs a handshake, or a NAT may have closed it.
  * - `loss`: the path has just lost a frame at random.
  * - `overdue`: a prompt ack is overdue for the `count`th time.
- * - `silence`: nothing has been acknowledged for `ms`.
+ * - `silence`: nothing has been acknowledged for `ms`. Its first copy may be free.
  * - `shortcut`: the round trip of `ms` is long, and another path may be quicker.
  */
 export type Occasion =
   | { readonly name: 'cold' | 'loss' }
   | { readonly name: 'overdue'; readonly count: number }
-  | { readonly name: 'silence' | 'shortcut'; readonly ms: number };
+  | { readonly name: 'silence'; readonly ms: number; readonly hasFreeCopy: boolean }
+  | { readonly name: 'shortcut'; readonly ms: number };
 
 /** Sends copies of a frame for one member through this node's links. Times are monotonic ms. */
 export class RelaySearch {
@@ -88,7 +89,7 @@ export class RelaySearch {
           now,
         );
       case 'silence':
-        return this.seekWay(data, links, occasion.ms, now);
+        return this.seekWay(data, links, occasion.ms, occasion.hasFreeCopy, now);
       case 'shortcut':
         return this.seekShortcut(data, links, occasion.ms, now);
     }
@@ -108,14 +109,13 @@ export class RelaySearch {
     }
   }
 
-  private seekWay(data: UnicastData, candidates: Peer[], silentMs: number, now: number): void {
+  private seekWay(data: UnicastData, candidates: Peer[], silentMs: number, hasFreeCopy: boolean, now: number): void {
     const isFirst = this.silenceAt < now - silentMs;
     this.silenceAt = now;
     // Each link leads two searches in a row: one to dial the member, and one to reach it.
     const links = this.rotate(candidates, Math.floor(silentMs / (2 * DIAL_MS)));
     for (const [index, link] of links.slice(0, FEW_LINKS).entries()) {
-      // An empty budget must not keep a cut path from its relay. One copy a second is less than the retransmissions.
-      const isFree = index === 0 && silentMs >= DIAL_MS;
+      const isFree = index === 0 && hasFreeCopy;
       if (isFree || this.budget.pay(data.bytes.length, RELAY_HOPS, 'urgent', now))
         this.relays.sendData(link, this.id, RelayFlag.dial, data);
     }

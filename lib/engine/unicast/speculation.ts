@@ -81,7 +81,11 @@ export class Speculation {
     if (silentMs < SILENCE_MS) {
       // One late ack is mostly a pause, or a single loss that the probe repairs.
       if (isUrgent && count > 1) this.plan({ name: 'overdue', count });
-    } else if (this.search.isSilenceDue(silentMs, now)) this.plan({ name: 'silence', ms: silentMs });
+    } else if (this.search.isSilenceDue(silentMs, now)) {
+      // An empty budget must not keep a cut or lossy path from its relay. These copies are as rare as retransmissions.
+      const hasFreeCopy = silentMs >= DIAL_MS || this.lateAcks.hasRandomLoss(now);
+      this.plan({ name: 'silence', ms: silentMs, hasFreeCopy });
+    }
   }
 
   cancelSearch(): void {

@@ -34,9 +34,9 @@ describe('a relay search', () => {
     [{ name: 'silence', ms: 100 }, RESERVE, via(dial, 2, 3)],
     [{ name: 'silence', ms: 100 }, 1_199, via(dial, 2)],
     [{ name: 'silence', ms: 999 }, 0, []],
-    [{ name: 'silence', ms: 1_000 }, 0, via(dial, 2)],
-    [{ name: 'silence', ms: 1_999 }, 0, via(dial, 2)],
-    [{ name: 'silence', ms: 2_000 }, 0, via(dial, 3)],
+    [{ name: 'silence', ms: 1_000, hasFreeCopy: true }, 0, via(dial, 2)],
+    [{ name: 'silence', ms: 1_999, hasFreeCopy: true }, 0, via(dial, 2)],
+    [{ name: 'silence', ms: 2_000, hasFreeCopy: true }, 0, via(dial, 3)],
     [{ name: 'shortcut', ms: 40 }, RESERVE + 1_200, via(dial, 2, 3)],
     [{ name: 'shortcut', ms: 40 }, RESERVE + 1_199, []],
   ])('for %j with a budget of %i bytes sends %j', (occasion, bytes, copies) => {

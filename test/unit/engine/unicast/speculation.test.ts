@@ -151,6 +151,17 @@ describe('an overdue ack', () => {
   });
 
   it.each([
+    [999, false, false],
+    [1_000, false, true],
+    [100, true, true],
+  ])('after %i ms, on a lossy path (%s), gets a free copy: %s', (ms, isLossy, hasFreeCopy) => {
+    const { speculation, lateAcks, send } = createSpeculation();
+    if (isLossy) lateAcks.recordLoss(0);
+    speculation.planAfterTimeout(1, ms, false, 0);
+    expect(send()).toMatchObject({ name: 'silence', hasFreeCopy });
+  });
+
+  it.each([
     ['a pause of 160 ms', ({ lateAcks }) => lateAcks.recordPause(160, 0), 200],
     ...PRESSURES.map(row => [...row, 1_000]),
   ])('starts a search later after %s', (_, prepare, ms) => {
