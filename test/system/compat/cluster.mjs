@@ -21,6 +21,9 @@ const ERROR_METRICS = [
 /** Tells of a busy machine, and loses nothing. */
 const BACKPRESSURE_WARNING = /logged: Backpressure delays emits/;
 
+/** The applications of a scenario have different handlers, and all take the name of one package.json. */
+const SHARED_NAME_WARNING = /Different applications seem to share the service name/;
+
 /** Retries until the assertions in `check` hold. */
 export async function eventually(check) {
   const deadline = performance.now() + TIMEOUT_MS;
@@ -170,7 +173,9 @@ export class Cluster {
     instance.child.disconnect();
     for (const name of ERROR_METRICS) assert.equal(metrics[name], 0, `${name} is ${metrics[name]} on ${instance.name}`);
     assert.deepEqual(instance.duplicates, [], `${instance.name} handled messages twice: ${instance.duplicates}`);
-    const warnings = instance.warnings.filter(line => !BACKPRESSURE_WARNING.test(line));
+    const warnings = instance.warnings.filter(
+      line => !BACKPRESSURE_WARNING.test(line) && !SHARED_NAME_WARNING.test(line),
+    );
     assert.deepEqual(warnings, [], `${instance.name} logged warnings`);
   }
 
