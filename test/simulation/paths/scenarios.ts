@@ -65,7 +65,12 @@ export async function startMesh(seed, size, layout, listeners = size) {
     const log = line => void logs.push(line);
     const logger = { log, warn: log, error: log };
     const options = { network, logger, keys: [`hex:${'5e0c91d7'.repeat(8)}`], zone: zoneOf?.(to) };
-    const node = new GwyhNode({ ...options, service: `service-${to}`, bind: `${address}:6969`, peers: ['10.0.0.1:6969'] });
+    const node = new GwyhNode({
+      ...options,
+      service: `service-${to}`,
+      bind: `${address}:6969`,
+      peers: ['10.0.0.1:6969'],
+    });
     const server = new GwyhServer(node, { logger });
     const handle = ({ from, at }, context) =>
       void mesh.deliveries.push({ from, to, ms: network.now() - at, hops: context.getHops() });

@@ -196,7 +196,9 @@ export class ReplicaOutcomes {
       if (events.size === 0 || messenger.queuedInLane(id, 0) > 0) continue;
       // A replica that has stopped listening cannot tell how far the events go.
       const hasArrived = messenger.queuedInLane(id, EVENT_LANE) === 0;
-      const last = hasArrived ? [...events.values()].findLast(({ entry }) => entry.members.get(id) === 'sent') : undefined;
+      const last = hasArrived
+        ? [...events.values()].findLast(({ entry }) => entry.members.get(id) === 'sent')
+        : undefined;
       messenger.send(id, Kind.eventCheck, last?.id ?? 0, NO_BYTES, 0);
     }
     if (this.size > 0) this.scheduleCheck();
