@@ -79,7 +79,8 @@ export function testPaths(seeds: number[], isFull: boolean) {
           const { early, late, bestMs } = await delaysOnBadRoute(seed, size, layout, fault, gapMs, isInUse);
           expect(early.length + late.length).toBe(5_000 / gapMs + 200);
           expect(Math.max(...early, ...late) - bestMs).toBeLessThanOrEqual(500);
-          expect(quantile(late, 0.5)).toBeLessThanOrEqual(1.5 * bestMs);
+          // Many events of a lossy route take a relay, which is twice as far.
+          expect(quantile(late, 0.5)).toBeLessThanOrEqual((fault === 'lossy' ? 2.5 : 1.5) * bestMs);
         }
       },
     );
