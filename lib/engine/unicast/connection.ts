@@ -23,7 +23,7 @@ import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
 import { ACK_DELAY_MS, PATIENT_ACK_DELAY_MS, PATIENT_BYTES, ReceiveStream } from './receive-stream.js';
 import { maxRelayedBytes } from './relays.js';
-import { Route, type RouteHost } from './route.js';
+import { PathSelector, type PathSelectorHost } from './path-selector.js';
 import { SendStream } from './send-stream.js';
 import { Speculation, type SpeculationHost } from './speculation.js';
 
@@ -104,7 +104,7 @@ export interface UnicastMessage {
 }
 
 /** What a connection needs from the table of all connections. */
-export interface ConnectionHost extends RouteHost, SpeculationHost {
+export interface ConnectionHost extends PathSelectorHost, SpeculationHost {
   /** The sum over all connections. */
   queuedBytes: number;
   readonly transmits: Pick<Transmits, 'sendAlone'>;
@@ -123,7 +123,7 @@ export class Connection {
   /** When `queuedBytes` was last 0. */
   busySince = 0;
   readonly path: PathMonitor;
-  readonly route: Route;
+  readonly selector: PathSelector;
   readonly parser: MessageParser;
   readonly incoming: ReceiveStream;
   readonly lateAcks = new LateAcks();
@@ -170,12 +170,12 @@ export class Connection {
   ) {
     const { events, options } = context;
     this.parser = new MessageParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) => {
-      if (kind === CONFINE_KIND) this.route.confine();
+      if (kind === CONFINE_KIND) this.selector.confine();
       else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
     });
     this.incoming = new ReceiveStream(this.parser);
-    this.route = new Route(id, context, peers, host);
-    this.speculation = new Speculation(id, context, peers, host, this.route, this.lateAcks);
+    this.selector = new PathSelector(id, context, peers, host);
+    this.speculation = new Speculation(id, context, peers, host, this.selector, this.lateAcks);
     this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
   }
 
@@ -197,7 +197,7 @@ export class Connection {
     const isEvent = content === 'event' || content === 'urgentEvent';
     const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
     // A relayed frame is always acknowledged at once.
-    const isCalm = !this.lateAcks.hasRecentLoss(now) && this.route.name === 'direct';
+    const isCalm = !this.lateAcks.hasRecentLoss(now) && this.selector.name === 'direct';
     const isUrgent = isLight && this.isUrgent(content, now);
     const mayWait = isPatient === true && isLight && isCalm && !(isUrgent && content === 'urgentEvent');
     const stream = this.openStream(now, mayWait);
@@ -248,7 +248,7 @@ export class Connection {
     this.outgoing = this.queue = this.bulkWriter = undefined;
     this.directNumber = this.skippedNumber = 0;
     this.hasSentConfine = false;
-    this.route.reset();
+    this.selector.reset();
     this.speculation.cancelSearch();
     this.speculation.search.reset();
     this.recount();
@@ -259,7 +259,7 @@ export class Connection {
     if (this.outgoing === undefined) return;
     this.outgoing.probe(this.queuedBytes < PATIENT_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
-    this.route.connected(peer);
+    this.selector.connected(peer);
     this.restartTimers();
     this.host.activate(this);
   }
@@ -298,7 +298,7 @@ export class Connection {
     if (isRelayed) this.recordRelayedAck(peer, ack, now);
     else this.recordDirectAck(ack, now);
     const roundTripMs = stream.measure(ack, isRelayed, now);
-    const isFormerRelay = isRelayed && this.route.name === 'direct';
+    const isFormerRelay = isRelayed && this.selector.name === 'direct';
     if (roundTripMs !== undefined && !isFormerRelay) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       if (this.lateAcks.isCongested(now)) this.host.budget.drain(now);
@@ -315,13 +315,13 @@ export class Connection {
 
   /** Tops up the peer's outbox. Returns false if data still waits for space there. */
   transmit(now: number): boolean {
-    const { id, outgoing, route } = this;
+    const { id, outgoing, selector } = this;
     const peer = this.peers.get(id);
     let isDone = true;
     if (outgoing !== undefined && this.queuedBytes > 0) {
       // Earlier releases take a prompt frame for a patient one.
       if (peer?.supports(Capability.relay) === false) outgoing.promptBefore((this.urgentUntil = 0));
-      const { relay } = route;
+      const { relay } = selector;
       if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
       else if (peer === undefined) this.sendAround(outgoing, now);
       else if (peer.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
@@ -356,7 +356,7 @@ export class Connection {
   }
 
   private confine(stream: SendStream, isBothWays: boolean): void {
-    this.route.confine();
+    this.selector.confine();
     if (!isBothWays || this.hasSentConfine) return;
     this.hasSentConfine = true;
     stream.write(CONFINE_KIND, 0, NO_BYTES);
@@ -364,15 +364,15 @@ export class Connection {
 
   /** Call before a message of the application. Returns whether its ack should measure the round trip. */
   private reviewPath(peer: Peer | undefined, now: number): boolean {
-    const { route } = this;
+    const { selector } = this;
     const heartbeats = peer?.roundTrip;
-    route.reportsCut = true;
-    if (route.directDelay.usualMs === undefined && heartbeats?.smoothedMs !== undefined) {
+    selector.reportsCut = true;
+    if (selector.directDelay.usualMs === undefined && heartbeats?.smoothedMs !== undefined) {
       // The lower of the two, because the last heartbeat may have waited for a pause.
-      route.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs), heartbeats.lastAt);
+      selector.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs), heartbeats.lastAt);
     }
     this.speculation.planShortcut(now);
-    return route.delay.requestSample(now);
+    return selector.delay.requestSample(now);
   }
 
   private recordDirectAck({ number, lag = 0, hasLost, ranges }: UnicastAck, now: number): void {
@@ -380,16 +380,16 @@ export class Connection {
     else if (this.overdueSince < now && ranges.length === 0) this.lateAcks.recordPause(now - this.overdueSince, now);
     this.directNumber = number - lag;
     if (ranges.length === 0 && this.directNumber > this.skippedNumber) this.skippedNumber = 0;
-    this.route.ackedDirectly(this.directNumber, now);
+    this.selector.ackedDirectly(this.directNumber, now);
   }
 
   private recordRelayedAck(relay: Peer, { number }: UnicastAck, now: number): void {
-    this.route.ackedVia(relay, number, now);
-    this.speculation.search.lastRelay = this.route.relay?.id ?? relay.id;
+    this.selector.ackedVia(relay, number, now);
+    this.speculation.search.lastRelay = this.selector.relay?.id ?? relay.id;
   }
 
   private recordRoundTrip(ms: number, now: number): void {
-    const { delay } = this.route;
+    const { delay } = this.selector;
     delay.sample(ms, now);
     if (delay.hasQueue) this.lateAcks.recordQueue(now);
   }
@@ -403,7 +403,7 @@ export class Connection {
   private slowDownIfCongested(lostNumber: number, now: number): void {
     if (!this.lateAcks.isCongested(now)) return;
     // A stream that its link has had to pace is not light. The link's controller copes better with random loss.
-    const limitedAt = (this.route.relay ?? this.peers.get(this.id))?.flow.limitedAt ?? -Infinity;
+    const limitedAt = (this.selector.relay ?? this.peers.get(this.id))?.flow.limitedAt ?? -Infinity;
     if (now - limitedAt >= PACED_MS) this.outgoing?.slowDown(lostNumber);
   }
 
@@ -447,11 +447,11 @@ export class Connection {
     for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
       // Other streams share the lane, so a light one does not wait for it.
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
-      const mayProbe = peer !== undefined && this.route.isProbeDue(now);
+      const mayProbe = peer !== undefined && this.selector.isProbeDue(now);
       const directBytes = mayProbe ? peer.datagramSize.frameBytes - UNICAST_OVERHEAD : Infinity;
       const data = this.nextData(stream, Math.min(maxRelayedBytes(relay), directBytes), now);
       relays.sendData(relay, this.id, RelayFlag.dial, data);
-      this.route.recordRelayed(data.number);
+      this.selector.recordRelayed(data.number);
       if (mayProbe && this.speculation.payDirectProbe(data.bytes.length, now))
         transmits.sendAlone(peer, this.encode(data), now);
       else this.skippedNumber = data.number;
@@ -556,7 +556,7 @@ export class Connection {
     this.retryAt = Infinity;
     // A handshake in progress is not silence.
     if (!peer?.isSessionCertain(now) && host.isAnswering(id, now - this.retryMs(outgoing, undefined, now))) return;
-    path.timedOut(peer !== undefined || this.route.relay !== undefined);
+    path.timedOut(peer !== undefined || this.selector.relay !== undefined);
     if (path.state === 'responsive') return;
     // Queued messages stay out of the stream of a silent member, so something else must draw its ack.
     if (outgoing.queuedBytes === 0) this.writeProbe(outgoing);
@@ -574,7 +574,7 @@ export class Connection {
   /** Sends a tail loss probe, or retransmits after the timeout. */
   private retransmit(stream: SendStream, peer: Peer | undefined, now: number): void {
     const { speculation } = this;
-    const { relay } = this.route;
+    const { relay } = this.selector;
     const next = relay ?? peer;
     const silentSince = Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
     this.lossProbes++;
@@ -594,7 +594,7 @@ export class Connection {
 
   /** The wait for a prompt ack. @param next the member or the relay; undefined without a session. */
   private lossProbeMs(next: Peer | undefined, now: number): number {
-    const { roundTripMs, delay } = this.route;
+    const { roundTripMs, delay } = this.selector;
     // A handshake takes two round trips.
     const roundTrips = next === undefined ? 2.5 : 1.25;
     const expectedMs = roundTrips * Math.max(roundTripMs, delay.lastMs) + 1.5;
@@ -603,7 +603,7 @@ export class Connection {
 
   /** The retransmission timeout, with exponential backoff. */
   private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
-    if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.route.roundTripMs);
+    if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.selector.roundTripMs);
     const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
     // The ack's delay has run since the oldest frame.
     const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;

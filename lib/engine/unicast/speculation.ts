@@ -7,7 +7,7 @@ import type { EarlyData } from './early-data.js';
 import type { LateAcks } from './late-acks.js';
 import { DIAL_MS, FAR_MS, NEAR_MS, type Occasion, RelaySearch } from './relay-search.js';
 import type { Relays } from './relays.js';
-import type { Route } from './route.js';
+import type { PathSelector } from './path-selector.js';
 import type { SpeculationBudget } from './speculation-budget.js';
 
 /** After a random loss, prompt frames are raced for this long, ms. */
@@ -42,7 +42,7 @@ export class Speculation {
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
     private readonly host: SpeculationHost,
-    private readonly route: Route,
+    private readonly selector: PathSelector,
     private readonly lateAcks: LateAcks,
   ) {
     this.search = new RelaySearch(id, host.relays, host.budget);
@@ -55,7 +55,7 @@ export class Speculation {
   /** Call before an event that fits one frame. */
   planCold(now: number): void {
     const peer = this.peers.get(this.id);
-    if (peer?.isLink || this.route.relay !== undefined || this.route.roundTripMs <= FAR_MS) return;
+    if (peer?.isLink || this.selector.relay !== undefined || this.selector.roundTripMs <= FAR_MS) return;
     if (peer?.isSessionCertain(now)) {
       const idleMs = now - peer.lastReceivedAt;
       if (idleMs <= this.safeIdleMs || this.testedIdleMs > 0) return;
@@ -66,9 +66,9 @@ export class Speculation {
 
   /** Call before a message of the application. */
   planShortcut(now: number): void {
-    const { route } = this;
-    if (this.isSearching || route.isUnsettled || this.isUnderPressure(now)) return;
-    const ms = route.delay.usualMs;
+    const { selector } = this;
+    if (this.isSearching || selector.isUnsettled || this.isUnderPressure(now)) return;
+    const ms = selector.delay.usualMs;
     if (ms !== undefined && this.search.isShortcutDue(ms, now)) this.plan({ name: 'shortcut', ms });
   }
 
@@ -77,7 +77,7 @@ export class Speculation {
     this.testedIdleMs = 0;
     // Under pressure, only a long silence says that another path could do better.
     if (silentMs < (this.isUnderPressure(now) ? DIAL_MS : this.lateAcks.allowanceMs(now))) return;
-    if (silentMs >= DIAL_MS) this.route.liftConfinement();
+    if (silentMs >= DIAL_MS) this.selector.liftConfinement();
     if (silentMs < SILENCE_MS) {
       // One late ack is mostly a pause, or a single loss that the probe repairs.
       if (isUrgent && count > 1) this.plan({ name: 'overdue', count });
@@ -106,8 +106,8 @@ export class Speculation {
 
   /** Returns whether a relayed frame of that size should try the direct path too. */
   payDirectProbe(bytes: number, now: number): boolean {
-    if (!this.route.isProbeDue(now) || !this.host.budget.pay(bytes, 1, 'urgent', now)) return false;
-    this.route.recordProbe(now);
+    if (!this.selector.isProbeDue(now) || !this.host.budget.pay(bytes, 1, 'urgent', now)) return false;
+    this.selector.recordProbe(now);
     return true;
   }
 
@@ -115,34 +115,34 @@ export class Speculation {
   usesEarlyData(now: number): boolean {
     const { early, budget } = this.host;
     if (this.peers.get(this.id)?.isSessionCertain(now) || !early.canSend(this.id)) return false;
-    return this.route.roundTripMs > NEAR_MS && budget.canPay(MAX_FRAME_BYTES, 1, 'urgent', now);
+    return this.selector.roundTripMs > NEAR_MS && budget.canPay(MAX_FRAME_BYTES, 1, 'urgent', now);
   }
 
   /** Call for each frame. */
   sendCopies(data: UnicastData, now: number): void {
-    const { route } = this;
+    const { selector } = this;
     const { early, budget, relays } = this.host;
     if (this.usesEarlyData(now) && budget.pay(data.bytes.length, 1, 'urgent', now)) early.send(this.id, data, now);
     const occasion = this.planned ?? (this.isRaced(data, now) ? { name: 'loss' } : undefined);
     if (occasion === undefined) return;
     this.planned = undefined;
     // The links are chosen only now, because a restricted message may have joined the frame since the plan was made.
-    const links = relays.candidatesFor(this.id, route.isConfined).filter(link => link !== route.relay);
-    this.search.send(occasion, data, links, route.isConfined, now);
+    const links = relays.candidatesFor(this.id, selector.isConfined).filter(link => link !== selector.relay);
+    this.search.send(occasion, data, links, selector.isConfined, now);
   }
 
   /** Whether frames are waiting somewhere, in a queue or for the CPU. Copies would wait behind them. */
   isUnderPressure(now: number): boolean {
-    return this.lateAcks.isCongested(now) || this.context.overload.isBehind(now) || this.route.delay.isRising;
+    return this.lateAcks.isCongested(now) || this.context.overload.isBehind(now) || this.selector.delay.isRising;
   }
 
   private isRaced({ isPrompt }: UnicastData, now: number): boolean {
-    if (!isPrompt || this.route.name !== 'direct' || this.isUnderPressure(now)) return false;
-    return this.lateAcks.hasRandomLoss(now, RACE_MS) && this.route.roundTripMs > NEAR_MS;
+    if (!isPrompt || this.selector.name !== 'direct' || this.isUnderPressure(now)) return false;
+    return this.lateAcks.hasRandomLoss(now, RACE_MS) && this.selector.roundTripMs > NEAR_MS;
   }
 
   private plan(occasion: Occasion): void {
     // A search without links would take frames from the stream that then go nowhere.
-    if (this.host.relays.candidatesFor(this.id, this.route.isConfined).length > 0) this.planned = occasion;
+    if (this.host.relays.candidatesFor(this.id, this.selector.isConfined).length > 0) this.planned = occasion;
   }
 }

@@ -95,7 +95,7 @@ export class Unicast implements ConnectionHost {
 
   /** Whether a relay carries the stream to the member, and the direct path has not answered since. */
   isRelayed(id: NodeId): boolean {
-    return this.connections.get(id)?.route.name === 'bypassed';
+    return this.connections.get(id)?.selector.name === 'bypassed';
   }
 
   /** Whether the stream to the member has lately lost frames beside a queue. */
@@ -238,7 +238,7 @@ export class Unicast implements ConnectionHost {
       connection = new Connection(id, this.context, this.peers, this, this.bases);
       this.connections.set(id, connection);
       const { strategy, zone } = this.context.options;
-      if (usesBridges(strategy) || this.members.get(id)?.zone === zone) connection.route.confine();
+      if (usesBridges(strategy) || this.members.get(id)?.zone === zone) connection.selector.confine();
       const peer = this.peers.get(id);
       // The member derives its early keys only if it still has the session.
       if (peer?.isSessionCertain(now)) this.early.renew(peer);

@@ -54,7 +54,7 @@ describe('a connection', () => {
     send();
     expect(wait(99).relayed).toEqual([]);
     ack(relay, wait(200).relayed[0]);
-    expect([connection.route.relay, connection.queuedBytes]).toEqual([relay, 0]);
+    expect([connection.selector.relay, connection.queuedBytes]).toEqual([relay, 0]);
   });
 
   it('sends one frame in a burst on the direct path too while a relay carries the stream', () => {
@@ -115,7 +115,7 @@ describe('a connection', () => {
     const other = new SendStream(1);
     other.write(CONFINE_KIND, 0, new Uint8Array(0));
     connection.receiveData(member, other.next(50, 0), 0);
-    expect(connection.route.isConfined).toBe(true);
+    expect(connection.selector.isConfined).toBe(true);
   });
 
   it.each([
@@ -145,7 +145,7 @@ describe('a connection', () => {
     connection.abandon();
     send();
     ack(relay, old);
-    expect([connection.route.name, connection.queuedBytes]).toEqual(['direct', 21]);
+    expect([connection.selector.name, connection.queuedBytes]).toEqual(['direct', 21]);
   });
 });
 
@@ -157,7 +157,7 @@ it('stays on the direct path when the frames that took only the relay are acknow
   ack(member, direct[0], { hasLost: true });
   wait(15);
   ack(relay, relayed.at(-1));
-  expect([connection.route.name, connection.route.directDelay.lastMs]).toEqual(['direct', 2]);
+  expect([connection.selector.name, connection.selector.directDelay.lastMs]).toEqual(['direct', 2]);
   expect(send(3_000).relayed).toEqual([]);
 });
 
@@ -166,7 +166,7 @@ it('dials the member when the session has ended while a quicker relay carried th
   const frame = bypass();
   wait(30);
   ack(member, frame);
-  expect(connection.route.name).toBe('relayed');
+  expect(connection.selector.name).toBe('relayed');
   wait(60_000);
   lab.peers.remove(member);
   for (let i = 0; i < 10; i++) {

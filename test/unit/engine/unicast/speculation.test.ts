@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LateAcks } from '../../../../lib/engine/unicast/late-acks.js';
-import { Route } from '../../../../lib/engine/unicast/route.js';
+import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
 import { Speculation } from '../../../../lib/engine/unicast/speculation.js';
 import { frameOf, MEMBER, numberOf, UnicastLab } from '../../../support/engine/unicast-lab.js';
 
@@ -13,9 +13,9 @@ function createSpeculation({ hasSession = true, isLink = false, hasKeys = false,
   // The session stays certain for a minute.
   if (member !== undefined) member.unicastAt = 0;
   const links = [lab.link(2), lab.link(3, { zone: 'third' })];
-  const route = new Route(MEMBER, lab.context, lab.peers, lab);
+  const selector = new PathSelector(MEMBER, lab.context, lab.peers, lab);
   const lateAcks = new LateAcks();
-  const speculation = new Speculation(MEMBER, lab.context, lab.peers, lab, route, lateAcks);
+  const speculation = new Speculation(MEMBER, lab.context, lab.peers, lab, selector, lateAcks);
   const searches = [];
   speculation.search.send = (occasion, _, peers) => searches.push({ ...occasion, links: peers.map(numberOf) });
   /** The search that a frame makes. */
@@ -23,18 +23,18 @@ function createSpeculation({ hasSession = true, isLink = false, hasKeys = false,
     speculation.sendCopies(frameOf(100, isPrompt), now);
     return searches.pop();
   };
-  const bypass = () => route.ackedVia(links[0], 2, 0);
+  const bypass = () => selector.ackedVia(links[0], 2, 0);
   const cold = now => {
     speculation.planCold(now);
     return send(now)?.name === 'cold';
   };
-  return { lab, links, route, lateAcks, speculation, send, bypass, cold };
+  return { lab, links, selector, lateAcks, speculation, send, bypass, cold };
 }
 
 const PRESSURES = [
   ['congestion', ({ lateAcks }) => [lateAcks.recordQueue(0), lateAcks.recordLoss(0)]],
   ['an overload of this node', ({ lab }) => (lab.context.overload.isBehind = () => true)],
-  ['a rising round trip', ({ route }) => [40, 80].map(ms => route.delay.sample(ms, 0))],
+  ['a rising round trip', ({ selector }) => [40, 80].map(ms => selector.delay.sample(ms, 0))],
 ];
 
 describe('a planned search', () => {
@@ -55,9 +55,9 @@ describe('a planned search', () => {
   });
 
   it('avoids a third zone if the stream was confined since the plan', () => {
-    const { route, speculation, send } = createSpeculation({ hasSession: false });
+    const { selector, speculation, send } = createSpeculation({ hasSession: false });
     speculation.planCold(0);
-    route.confine();
+    selector.confine();
     expect(send().links).toEqual([2]);
   });
 
@@ -132,7 +132,7 @@ describe('a shortcut', () => {
   ])('is sought %s', (_, ms, prepare, name) => {
     const created = createSpeculation();
     prepare(created);
-    if (ms !== undefined && !created.route.delay.isRising) created.route.delay.sample(ms, 0);
+    if (ms !== undefined && !created.selector.delay.isRising) created.selector.delay.sample(ms, 0);
     created.speculation.planShortcut(0);
     expect(created.send()?.name).toBe(name);
   });
@@ -184,8 +184,8 @@ describe('an overdue ack', () => {
     [999, [2]],
     [1_000, [2, 3]],
   ])('of a confined stream after %i ms takes the links %j', (ms, links) => {
-    const { route, speculation, send } = createSpeculation();
-    route.confine();
+    const { selector, speculation, send } = createSpeculation();
+    selector.confine();
     speculation.planAfterTimeout(1, ms, false, 0);
     expect(send().links).toEqual(links);
   });

@@ -19,7 +19,7 @@ const CUT_PROBES = 16;
 const CHECK_AFTER_MS = 500;
 const CHECK_MS = 150;
 
-export interface RouteHost {
+export interface PathSelectorHost {
   readonly relays: Relays;
   expectedRoundTripMs(id: NodeId): number;
   /** Makes sure that the member has something to acknowledge. */
@@ -53,7 +53,7 @@ const DIRECT: State = { name: 'direct' };
  * Chooses the one path that carries the stream to a member: the one whose ack of a frame comes first. A pause of either
  * process delays both acks alike, and so changes nothing. Times are monotonic ms.
  */
-export class Route {
+export class PathSelector {
   /** Whether a cut path is worth a warning: the stream has carried a message of the application. */
   reportsCut = false;
   readonly directDelay = new PathDelay();
@@ -71,7 +71,7 @@ export class Route {
     private readonly id: NodeId,
     private readonly context: EngineContext,
     private readonly peers: PeerTable,
-    private readonly host: RouteHost,
+    private readonly host: PathSelectorHost,
   ) {}
 
   get name(): State['name'] {
