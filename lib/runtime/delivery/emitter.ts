@@ -4,7 +4,7 @@ import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { channelOf, zoneOfChannel } from '../events/channel.js';
 import { QUIET_MS, SMALL_BYTES } from '../pump/engine-pump.js';
-import type { Route } from './direct/audiences.js';
+import type { Addressing } from './direct/audiences.js';
 import type { DirectSender } from './direct/direct-sender.js';
 import type { GossipSender } from './gossip/gossip-sender.js';
 import type { GroupEmitter } from './groups/group-emitter.js';
@@ -42,8 +42,8 @@ export class Emitter {
   emit(payload: Uint8Array, zones: Zones, pattern?: string, routedAs?: string): Promise<void> {
     const { direct, groups, parts } = this;
     const now = parts.pump.timeOfMessage();
-    const route = this.findRoute(zones, routedAs, now);
-    const { topic, audience } = route;
+    const addressing = this.address(zones, routedAs, now);
+    const { topic, audience } = addressing;
     const groupPattern = routedAs === undefined ? undefined : pattern;
     const isGossiped = payload.length >= audience.gossipFromBytes;
     let wait: Promise<void> | undefined;
@@ -51,14 +51,14 @@ export class Emitter {
       parts.queue.throwIfFull(audience.lane.name, payload);
       this.gossip.sendFence(audience.lane, now);
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
-      wait = this.gossip.send(route, payload, zones, now);
+      wait = this.gossip.send(addressing, payload, zones, now);
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern, now);
       this.deliverToSelf(payload, zones, sequence);
-    } else this.deliverToSelf(payload, zones, this.sendDirectly(route, payload, groupPattern, now));
+    } else this.deliverToSelf(payload, zones, this.sendDirectly(addressing, payload, groupPattern, now));
     if (pattern !== undefined) parts.meters.emitted(pattern).countBroadcast();
     if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
       this.countUnwanted(groupPattern, routedAs, zones);
-    wait = afterBoth(wait, this.checkListeners(route, isGossiped, payload.length, now));
+    wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
     if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
     const accepted = parts.queue.accepted(payload.length);
     return wait ?? accepted;
@@ -67,13 +67,13 @@ export class Emitter {
   /** The rest of an event whose broadcast was left to an overridden `broadcast()`. */
   emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
     const { now } = this.parts.engine;
-    const { topic, audience } = this.findRoute(zones, routedAs, now);
+    const { topic, audience } = this.address(zones, routedAs, now);
     this.direct.batcher.add(audience, topic, payload, 0, pattern, now);
     if (!audience.isWanted) this.countUnwanted(pattern, routedAs, zones);
     return this.groups.emit(pattern, topic, payload);
   }
 
-  private findRoute(zones: Zones, pattern: string | undefined, now: number): Route {
+  private address(zones: Zones, pattern: string | undefined, now: number): Addressing {
     const { audiences } = this.direct;
     const lane = channelOf(zones) ?? APPLICATION_LANE;
     if (lane !== APPLICATION_LANE) zones = undefined;
@@ -84,7 +84,7 @@ export class Emitter {
 
   /** Returns the event's sequence. */
   private sendDirectly(
-    { topic, audience }: Route,
+    { topic, audience }: Addressing,
     payload: Uint8Array,
     groupPattern: string | undefined,
     now: number,
@@ -106,11 +106,11 @@ export class Emitter {
     return sequence;
   }
 
-  private checkListeners(route: Route, isGossiped: boolean, bytes: number, now: number): Promise<void> | undefined {
-    const { topic, audience } = route;
+  private checkListeners(addressing: Addressing, isGossiped: boolean, bytes: number, now: number): Promise<void> | undefined {
+    const { topic, audience } = addressing;
     const isBatched = ++audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
     if (isBatched) return undefined;
-    const listeners = isGossiped ? this.gossip.listenersOf(route) : audience.listeners;
+    const listeners = isGossiped ? this.gossip.listenersOf(addressing) : audience.listeners;
     for (const listener of listeners) listener.countOffered(audience.unchecked, now);
     audience.unchecked = 0;
     const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);

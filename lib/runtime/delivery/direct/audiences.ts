@@ -46,7 +46,8 @@ export interface Audience {
   unchecked: number;
 }
 
-export interface Route {
+/** An event's topic, and who gets it. */
+export interface Addressing {
   readonly topic: Topic;
   readonly audience: Audience;
 }
@@ -71,7 +72,7 @@ export class Audiences {
   private readonly unknown = new Set<Member>();
   /** Whether the interest of all members was known once. Members that come up later are newcomers. */
   private hasMatched = false;
-  private readonly routes = new LookupCache<string, Route>();
+  private readonly addressings = new LookupCache<string, Addressing>();
   /** By lane, zones, and which of the `interests` match. Replicas share their interest. */
   private readonly audiences = new Map<string, Audience>();
   /** By service, so that patterns with ids do not walk all members. */
@@ -80,32 +81,32 @@ export class Audiences {
 
   constructor(private readonly host: AudiencesHost) {}
 
-  find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Route {
+  find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Addressing {
     if (this.down.size > 0) this.forgetDown(now);
     // A plain pattern or a lane is its own key, unless it could be mistaken for another.
     const name = pattern ?? lane;
     const isPlain = zones === undefined && (pattern === undefined || name.charCodeAt(0) > 32);
     const key = isPlain ? name : ` ${JSON.stringify([pattern, zones])}`;
-    const known = this.routes.get(key);
+    const known = this.addressings.get(key);
     if (known !== undefined) return known;
     const topic = new Topic(lane, pattern, zones?.slice());
-    const route = { topic, audience: this.audienceOf(topic) };
-    return topic.pattern === pattern ? this.routes.offer(key, route) : route;
+    const addressing = { topic, audience: this.audienceOf(topic) };
+    return topic.pattern === pattern ? this.addressings.offer(key, addressing) : addressing;
   }
 
-  /** The route of an event for one service. Members whose interest is not known yet catch up on it. */
-  findService({ service, pattern, zones }: ServiceAddress, now: number): Route {
+  /** The addressing of an event for one service. Members whose interest is not known yet catch up on it. */
+  findService({ service, pattern, zones }: ServiceAddress, now: number): Addressing {
     if (this.down.size > 0) this.forgetDown(now);
     const key = ` ${JSON.stringify([pattern, zones, service])}`;
-    const known = this.routes.get(key);
+    const known = this.addressings.get(key);
     if (known !== undefined) return known;
     const topic = new Topic(APPLICATION_LANE, pattern, zones, service);
-    const route = { topic, audience: this.matchService(topic) };
-    return topic.pattern === pattern ? this.routes.offer(key, route) : route;
+    const addressing = { topic, audience: this.matchService(topic) };
+    return topic.pattern === pattern ? this.addressings.offer(key, addressing) : addressing;
   }
 
-  /** The route of an event that is gossiped whoever listens. */
-  toEveryone(name: string, pattern?: string, zones?: readonly string[]): Route {
+  /** The addressing of an event that is gossiped whoever listens. */
+  toEveryone(name: string, pattern?: string, zones?: readonly string[]): Addressing {
     const topic = new Topic(name, pattern, zones?.slice());
     return { topic, audience: this.cache(JSON.stringify([name, zones]), () => this.gossiped(topic, new Set())) };
   }
@@ -227,7 +228,7 @@ export class Audiences {
   }
 
   private invalidate(): void {
-    this.routes.clear();
+    this.addressings.clear();
     this.audiences.clear();
     this.replicas.clear();
     this.interests = undefined;

@@ -2,7 +2,7 @@ import { BYSTANDER_POSITION, type GossipProgress, type NodeId, NOTICE_ZONE, Time
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { channelOf } from '../../events/channel.js';
 import { Kind } from '../../messaging/messages.js';
-import type { Route } from '../direct/audiences.js';
+import type { Addressing } from '../direct/audiences.js';
 import type { DirectSender } from '../direct/direct-sender.js';
 import type { Recipient } from '../direct/listener-sender.js';
 import type { GossipRun } from '../log/gossip-order.js';
@@ -44,7 +44,7 @@ export class GossipSender {
 
   /** Copies the payload. Returns a promise if the emit should wait for the links. */
   send(
-    { topic, audience }: Route,
+    { topic, audience }: Addressing,
     payload: Uint8Array,
     zones: readonly string[] | undefined,
     now: number,
@@ -72,7 +72,7 @@ export class GossipSender {
     this.recordSent(lane, lane.runFor(undefined, bystanders), bytes);
   }
 
-  listenersOf({ topic, audience }: Route): GossipListener[] {
+  listenersOf({ topic, audience }: Addressing): GossipListener[] {
     return [...this.laneOf(audience.lane).listeners.values()].filter(
       ({ member }) =>
         topic.zones?.includes(member.zone) !== false &&

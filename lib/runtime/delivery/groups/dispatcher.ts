@@ -1,7 +1,7 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import type { Target } from '../../load-balancing/router.js';
-import type { OutgoingEvent, Route } from './outgoing-event.js';
+import type { OutgoingEvent, OutgoingRoute } from './outgoing-event.js';
 import type { Registrations } from './registrations.js';
 
 /** Interval at which routes are reviewed while events wait for a member, ms. */
@@ -20,7 +20,7 @@ export interface DispatcherHost {
 
 /** The routes of one group that have queued events. Their events leave in the order of their emits. */
 interface Backlog {
-  readonly routes: Set<Route>;
+  readonly routes: Set<OutgoingRoute>;
   /** Whether a member is about to become available. Later events of the group then wait too. */
   isHeld: boolean;
   /** Whether a member may have become available since the last flush. */
@@ -34,7 +34,7 @@ type Choice = Target | 'soon' | undefined;
 export class Dispatcher {
   private readonly backlogs = new Map<string, Backlog>();
   /** The routes in which a member has refused events. */
-  private readonly limited = new Set<Route>();
+  private readonly limited = new Set<OutgoingRoute>();
   private readonly reviewTimer = new Timer(now => this.review(now));
   private readonly flushTimer = new Timer(now => this.flushDue(now));
 
@@ -47,7 +47,7 @@ export class Dispatcher {
     return this.backlogs.size === 0;
   }
 
-  *routes(): Iterable<Route> {
+  *routes(): Iterable<OutgoingRoute> {
     for (const { routes } of this.backlogs.values()) yield* routes;
   }
 
@@ -79,13 +79,13 @@ export class Dispatcher {
   }
 
   /** A member has refused an event of the route. */
-  limit(route: Route): void {
+  limit(route: OutgoingRoute): void {
     this.limited.add(route);
     this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 
   /** A member may have become available, for that route or for any. */
-  wake(route?: Route): void {
+  wake(route?: OutgoingRoute): void {
     const backlogs = route === undefined ? this.backlogs.values() : [this.backlogs.get(orderOf(route))];
     for (const backlog of backlogs) {
       if (backlog === undefined) continue;
@@ -110,7 +110,7 @@ export class Dispatcher {
     return backlog;
   }
 
-  private dequeue(route: Route): OutgoingEvent {
+  private dequeue(route: OutgoingRoute): OutgoingEvent {
     const event = route.peek()!;
     this.remove(event);
     // No longer `queued`. Its next state follows at once.
@@ -118,7 +118,7 @@ export class Dispatcher {
     return event;
   }
 
-  private forgetIfEmpty(route: Route): void {
+  private forgetIfEmpty(route: OutgoingRoute): void {
     if (route.queued > 0) return;
     const order = orderOf(route);
     const backlog = this.backlogs.get(order)!;
@@ -203,12 +203,12 @@ export class Dispatcher {
 }
 
 /** Routes with the same value send their events in one order. */
-function orderOf({ group, destination: { application, member } }: Route): string {
+function orderOf({ group, destination: { application, member } }: OutgoingRoute): string {
   return member === undefined ? group : `\0${application}`;
 }
 
 /** Keeps the routes in descending order of their first events. */
-function insertSorted(routes: Route[], route: Route): void {
+function insertSorted(routes: OutgoingRoute[], route: OutgoingRoute): void {
   const { sequence } = route.peek()!;
   let low = 0;
   let high = routes.length;

@@ -21,7 +21,7 @@ import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from './group-receiver.js';
 import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
-import type { GroupEvent, OutgoingEvent, Route } from './outgoing-event.js';
+import type { GroupEvent, OutgoingEvent, OutgoingRoute } from './outgoing-event.js';
 import { OwnedEvents } from './owned-events.js';
 import { Rebalancer } from './rebalancer.js';
 import { Registrations } from './registrations.js';
@@ -377,7 +377,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
    * order, and reports each start. So of those that it held, only the oldest can have ended its process unreported.
    */
   private assess(member: NodeId): [attempt: Attempt<OutgoingEvent>, isFree: boolean][] {
-    const withBacklog = new Set<Route>();
+    const withBacklog = new Set<OutgoingRoute>();
     return [...this.to(member)].map(attempt => {
       const event = attempt.call;
       const isBehind = withBacklog.has(event.route);

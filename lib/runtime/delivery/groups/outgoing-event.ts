@@ -48,7 +48,7 @@ export interface EventOwner {
   settle(failure?: Failure): void;
 }
 
-export type Route = GroupRoute<OutgoingEvent>;
+export type OutgoingRoute = GroupRoute<OutgoingEvent>;
 
 /** An event for one group that this node answers for. Times are monotonic ms. */
 export class OutgoingEvent {
@@ -78,7 +78,7 @@ export class OutgoingEvent {
   orderId: string | undefined;
 
   constructor(
-    public route: Route,
+    public route: OutgoingRoute,
     message: GroupMessage,
     readonly owner: EventOwner | undefined,
     readonly admittedAt: number,

@@ -3,7 +3,7 @@ import { AVOIDED_FAILURES } from '../../load-balancing/load-balancer.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
-import type { OutgoingEvent, Route } from './outgoing-event.js';
+import type { OutgoingEvent, OutgoingRoute } from './outgoing-event.js';
 import type { Registrations } from './registrations.js';
 
 /** An event is moved only after it has waited this long, ms. Moving changes the order, and a burst ends by itself. */
@@ -40,10 +40,10 @@ interface Backlog {
  */
 export class Rebalancer {
   /** These outlast their events, so that an event does not go back and forth between members that other owners keep busy. */
-  private readonly backlogs = new WeakMap<Route, Backlog>();
+  private readonly backlogs = new WeakMap<OutgoingRoute, Backlog>();
   private readonly fullLines = new Map<NodeId, Set<number>>();
   /** The routes that may have `waiting` events. */
-  private readonly active = new Set<Route>();
+  private readonly active = new Set<OutgoingRoute>();
   /** The `waiting` events with a key. They move only when their key does. */
   private readonly keyed = new Set<OutgoingEvent>();
   private readonly roundTimer = new Timer(now => this.rebalance(now));
@@ -97,12 +97,12 @@ export class Rebalancer {
   }
 
   /** The stream to the member was discarded, perhaps with its report of room. */
-  abandoned(id: NodeId, routes: Iterable<Route>): void {
+  abandoned(id: NodeId, routes: Iterable<OutgoingRoute>): void {
     this.fullLines.delete(id);
     for (const route of routes) this.backlogs.get(route)?.shares.delete(id);
   }
 
-  private shareOf(route: Route, id: NodeId): Share {
+  private shareOf(route: OutgoingRoute, id: NodeId): Share {
     if (!this.backlogs.has(route))
       this.backlogs.set(route, { shares: new Map(), recalls: 0, recalledAt: 0, settledAt: 0 });
     const { shares } = this.backlogs.get(route)!;
@@ -114,7 +114,7 @@ export class Rebalancer {
     else this.shareOf(event.route, event.attempt!.member.id).events.delete(event);
   }
 
-  private endRecall(route: Route): void {
+  private endRecall(route: OutgoingRoute): void {
     const backlog = this.backlogs.get(route)!;
     const now = this.parts.scheduler.now();
     backlog.recalls--;
@@ -142,7 +142,7 @@ export class Rebalancer {
   }
 
   /** The members that have room, those of this node's zone first. */
-  private findTakers(route: Route, now: number): NodeId[] {
+  private findTakers(route: OutgoingRoute, now: number): NodeId[] {
     const { router, directory } = this.parts;
     const { shares } = this.backlogs.get(route)!;
     const takers: NodeId[] = [];
@@ -162,7 +162,7 @@ export class Rebalancer {
   }
 
   /** Takes up to half of the longest backlog. */
-  private moveTo(taker: NodeId, route: Route, donors: [NodeId, Share][], now: number): void {
+  private moveTo(taker: NodeId, route: OutgoingRoute, donors: [NodeId, Share][], now: number): void {
     let longest: Set<OutgoingEvent> | undefined;
     for (const [id, { events }] of donors) {
       const [oldest] = events;

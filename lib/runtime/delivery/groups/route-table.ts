@@ -5,7 +5,7 @@ import type { GroupMessage } from '../../messaging/group-messages.js';
 import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { GroupRoute } from './group-route.js';
 import type { Destination, KnownGroups } from './known-groups.js';
-import type { Route } from './outgoing-event.js';
+import type { OutgoingRoute } from './outgoing-event.js';
 
 /** Idle routes are kept for their next event until there are this many. */
 const MAX_ROUTES = 256;
@@ -14,7 +14,7 @@ const RETRY = 'retry ';
 
 /** The routes of this node's unfinished events. */
 export class RouteTable {
-  private readonly routes = new Map<string, Route>();
+  private readonly routes = new Map<string, OutgoingRoute>();
   /** Grows with the busy routes, so that the sweeps take constant time for each route. */
   private sweepAt = MAX_ROUTES;
 
@@ -25,11 +25,11 @@ export class RouteTable {
     private readonly known: KnownGroups,
   ) {}
 
-  all(): Iterable<Route> {
+  all(): Iterable<OutgoingRoute> {
     return this.routes.values();
   }
 
-  of(destination: Destination): Route {
+  of(destination: Destination): OutgoingRoute {
     const { routes } = this;
     const route = routes.get(destination.routeKey);
     if (route !== undefined) return route;
@@ -44,7 +44,7 @@ export class RouteTable {
    * Repeated events have a route of their own, so that they hold up no new one. During a deployment, the handlers of some
    * members may not be safe to repeat.
    */
-  forRetries(route: Route): Route {
+  forRetries(route: OutgoingRoute): OutgoingRoute {
     const to = route.destination;
     if (to.routeKey.startsWith(RETRY)) return route;
     const accepts: Destination['accepts'] = catalog =>
@@ -53,7 +53,7 @@ export class RouteTable {
   }
 
   /** A member of an earlier release would take this node for the emitter, and so give the event another's id. */
-  forAdopted(message: GroupMessage): Route {
+  forAdopted(message: GroupMessage): OutgoingRoute {
     const { group, pattern, header: { zones, service } = {} } = message;
     const known = this.known.find(pattern, zones, service).find(each => each.group === group);
     const routeKey = `adopted ${known?.routeKey ?? JSON.stringify([group, pattern, zones, service])}`;
