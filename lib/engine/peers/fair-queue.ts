@@ -14,7 +14,7 @@ export type QueuedFrames = Pick<Fifo<Uint8Array>, 'length' | 'peek' | 'peekLast'
 const NO_FRAMES: QueuedFrames = new Fifo();
 
 /** The frames of the origins that share a lane. */
-class Lane {
+class OutboxLane {
   readonly frames = new Fifo<Uint8Array>();
   bytes = 0;
   /** What is left of its turn, bytes. */
@@ -30,10 +30,10 @@ export class FairQueue {
   frames = 0;
   bytes = 0;
   /** Non-empty lanes in service order. */
-  private readonly turns = new Fifo<Lane>();
-  private readonly lanes: (Lane | undefined)[] = [];
+  private readonly turns = new Fifo<OutboxLane>();
+  private readonly lanes: (OutboxLane | undefined)[] = [];
   /** A closed lane kept for reuse, since a queue usually opens and closes a single lane. */
-  private spare: Lane | undefined;
+  private spare: OutboxLane | undefined;
 
   push(number: number, frame: Uint8Array): void {
     this.append(this.lanes[number] ?? this.open(number), frame);
@@ -105,14 +105,14 @@ export class FairQueue {
     this.lanes.length = 0;
   }
 
-  private append(lane: Lane, frame: Uint8Array): void {
+  private append(lane: OutboxLane, frame: Uint8Array): void {
     lane.frames.push(frame);
     lane.bytes += frame.length;
     this.bytes += frame.length;
     this.frames++;
   }
 
-  private take(lane: Lane): Uint8Array {
+  private take(lane: OutboxLane): Uint8Array {
     const frame = lane.frames.shift()!;
     lane.bytes -= frame.length;
     this.bytes -= frame.length;
@@ -120,8 +120,8 @@ export class FairQueue {
     return frame;
   }
 
-  private open(number: number): Lane {
-    const lane = this.spare ?? new Lane();
+  private open(number: number): OutboxLane {
+    const lane = this.spare ?? new OutboxLane();
     this.spare = undefined;
     lane.number = number;
     lane.deficit = this.turns.length === 0 ? LANE_QUANTUM_BYTES : 0;
@@ -131,7 +131,7 @@ export class FairQueue {
   }
 
   /** Removes an empty lane from any position in the service order. */
-  private close(lane: Lane): void {
+  private close(lane: OutboxLane): void {
     const wasFirst = this.turns.peek() === lane;
     for (let i = wasFirst ? 1 : this.turns.length; i > 0; i--) {
       const other = this.turns.shift()!;

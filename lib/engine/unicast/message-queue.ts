@@ -25,14 +25,14 @@ interface Message extends QueuedMessage {
   state: QueuedMessage['state'];
   readonly kind: number;
   readonly id: number;
-  readonly lane: Lane;
+  readonly lane: UnicastLane;
   readonly prefix: Uint8Array | undefined;
   /** The part of the body that is not yet in the stream. */
   rest: Uint8Array;
   next: Message | undefined;
 }
 
-interface Lane {
+interface UnicastLane {
   readonly key: number;
   first: Message | undefined;
   last: Message | undefined;
@@ -46,12 +46,12 @@ interface Lane {
 export class MessageQueue {
   /** Memory of the queued messages. */
   bytes = 0;
-  private readonly lanes = new Map<number, Lane>();
+  private readonly lanes = new Map<number, UnicastLane>();
   /** Each lane is in the class of its first message. `served` is the class's virtual time in bytes. */
-  private readonly classes = Array.from({ length: SIZE_CLASSES }, () => ({ lanes: new Fifo<Lane>(), served: 0 }));
+  private readonly classes = Array.from({ length: SIZE_CLASSES }, () => ({ lanes: new Fifo<UnicastLane>(), served: 0 }));
 
   /** Lanes that have not had a turn yet, because they follow a message of another lane. */
-  private readonly following = new Fifo<{ lane: Lane; leader: Message; until: number }>();
+  private readonly following = new Fifo<{ lane: UnicastLane; leader: Message; until: number }>();
 
   get isEmpty(): boolean {
     return this.lanes.size === 0;
@@ -136,7 +136,7 @@ export class MessageQueue {
     else this.schedule(lane);
   }
 
-  private schedule(lane: Lane): void {
+  private schedule(lane: UnicastLane): void {
     this.classes[sizeClassOf(lane.first!.rest.length)]!.lanes.push(lane);
   }
 
@@ -151,7 +151,7 @@ export class MessageQueue {
     return next;
   }
 
-  private count(lane: Lane, bytes: number): void {
+  private count(lane: UnicastLane, bytes: number): void {
     lane.bytes += bytes;
     this.bytes += bytes;
   }
