@@ -320,7 +320,7 @@ export class GwyhEngine {
     this.coordinator.reconciliation.expectFrom(origin, sequence, this.now);
   }
 
-  /** Bytes that wait for the pacers of the links, or to be drained. */
+  /** Bytes that wait for the token buckets of the links, or to be drained. */
   get waitingBytes(): number {
     return this.coordinator.peers.waitingBytes;
   }

@@ -1,7 +1,7 @@
 import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import { BURST_WINDOW_MS, BurstWindow } from './burst-window.js';
 import { CongestionController, IDLE_HALVING_MS, INITIAL_ROUND_BYTES, MIN_ROUND_MS } from './congestion-controller.js';
-import { Pacer } from './pacer.js';
+import { TokenBucket } from './token-bucket.js';
 import { PathMeasurement, type Report } from './path-measurement.js';
 import type { RoundTrip } from './round-trip.js';
 
@@ -15,7 +15,7 @@ export const MIN_BURST_BYTES = 12_000;
 const BURST_MS = 4;
 
 /**
- * A run that the pacer has let begin may get this far ahead of the rate, ms, as in Linux's TCP. Otherwise a link that is
+ * A run that the token bucket has let begin may get this far ahead of the rate, ms, as in Linux's TCP. Otherwise a link that is
  * held back would send a few datagrams at a time.
  */
 const RUN_AHEAD_MS = 2;
@@ -102,9 +102,9 @@ export class Flow {
   private dueAt = -Infinity;
 
   private readonly burst = new BurstWindow();
-  /** When the burst window last let data pass that the pacer would have held. */
+  /** When the burst window last let data pass that the token bucket would have held. */
   private burstAt = -Infinity;
-  private readonly pacer = new Pacer(0, MIN_BURST_BYTES);
+  private readonly bucket = new TokenBucket(0, MIN_BURST_BYTES);
   /** When data was sent last. */
   private sentAt = -Infinity;
   /** Times of the latest report request and of the first unanswered one. */
@@ -176,7 +176,7 @@ export class Flow {
       return Math.max(now + 1, this.retryRequestAt);
     }
     if (!this.isPaced) return now;
-    const readyAt = this.pacer.readyAt(now, aheadMs);
+    const readyAt = this.bucket.readyAt(now, aheadMs);
     if (readyAt > now) {
       if (this.mayBurst && this.burst.allows(this.path.bytesInFlight, now)) {
         this.burstAt = now;
@@ -197,14 +197,14 @@ export class Flow {
     this.sentAt = now;
     this.bytesSinceRequest += bytes;
     this.costSinceRequest += costOf(bytes, 1);
-    if (this.isPaced && this.burstAt !== now) this.pacer.take(bytes);
+    if (this.isPaced && this.burstAt !== now) this.bucket.take(bytes);
   }
 
   /**
    * Returns whether to request a report now, and if so records the request. Call after `readyAt` while data is queued,
    * and after the last data was sent.
    *
-   * The request waits for the pacer, because a full buffer would drop it right behind a burst. It waits less than one
+   * The request waits for the token bucket, because a full buffer would drop it right behind a burst. It waits less than one
    * round, or a slow link would detect its queue too late.
    *
    * @param isLast whether no data is left. On loopback the request then usually piggybacks on later data.
@@ -358,7 +358,7 @@ export class Flow {
 
   private applyRate(now: number): void {
     const { rate } = this.control;
-    this.pacer.setRate(rate, Math.max(MIN_BURST_BYTES, rate * BURST_MS), now);
+    this.bucket.setRate(rate, Math.max(MIN_BURST_BYTES, rate * BURST_MS), now);
   }
 }
 

@@ -31,7 +31,7 @@ export class Packer {
   constructor(private readonly context: EngineContext) {}
 
   /**
-   * The next datagram for the peer; undefined when nothing waits or the pacer holds it back.
+   * The next datagram for the peer; undefined when nothing waits or the token bucket holds it back.
    * @param run its place in a run. It is then padded to the size of the peer's recent datagrams if more data waits.
    */
   pack(peer: Peer, now: number, run?: 'first' | 'next'): Uint8Array | undefined {

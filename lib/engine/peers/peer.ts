@@ -76,7 +76,7 @@ export class Peer {
     now: number,
     /** Fires for heartbeats, rekeying and the idle timeout. */
     readonly service: Timer,
-    /** Fires when the pacer allows more data. */
+    /** Fires when the token bucket allows more data. */
     readonly paced: Timer,
     maxMessageBytes: number,
     readonly datagramSize: DatagramSize,

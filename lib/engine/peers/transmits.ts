@@ -56,7 +56,7 @@ export class Transmits {
     return undefined;
   }
 
-  /** Seals a frame as a datagram, past the outbox and the pacer. Requires that the peer `isQuiet`. */
+  /** Seals a frame as a datagram, past the outbox and the token bucket. Requires that the peer `isQuiet`. */
   sendAlone(peer: Peer, frame: Uint8Array, now: number): void {
     const datagram = this.packer.seal(peer, frame, now);
     if (datagram === undefined) return;
@@ -86,7 +86,7 @@ export class Transmits {
     return datagram && { to: peer.endpoint, datagram, segmentBytes: undefined };
   }
 
-  /** Packs what the pacer releases, and cuts it into runs at a change of size or at the limit. Returns the first. */
+  /** Packs what the token bucket releases, and cuts it into runs at a change of size or at the limit. Returns the first. */
   private packRuns(peer: Peer, now: number): Transmit | undefined {
     const { runs } = this;
     const { runLimit, current } = peer;

@@ -78,7 +78,7 @@ export class OriginStream {
   scopes: ScopeLog | undefined = undefined;
   /** How many sequences markers have stood in for. */
   skipped = 0;
-  /** Its newest segment belongs to a large message, and so waits for the pacers of the links. */
+  /** Its newest segment belongs to a large message, and so waits for the token buckets of the links. */
   isBulk = false;
   /** The peer that brought the newest segment first, and so the way towards the origin. */
   upstream: Peer | undefined = undefined;

@@ -50,7 +50,7 @@ describe('cutting a message into segments', () => {
   });
 });
 
-describe('a large message that the pacer sends bit by bit', () => {
+describe('a large message that the token bucket sends bit by bit', () => {
   it('is not NACKed while in flight', () => {
     const { cluster, first, second } = startPair({ checkEvery: 100 });
     first.broadcast(new Uint8Array(1_048_576));

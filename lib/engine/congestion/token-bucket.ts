@@ -1,11 +1,11 @@
 /**
- * Max timer lateness that the pacer makes up in a burst, ms. A lower value idles the link whenever the event loop is
+ * Max timer lateness that the token bucket makes up in a burst, ms. A lower value idles the link whenever the event loop is
  * busy; a higher one overflows the path's buffer.
  */
 export const CATCH_UP_MS = 20;
 
-/** A token bucket. The balance may go negative by one datagram, so that any size eventually passes. */
-export class Pacer {
+/** Spreads the datagrams for one peer over time. The balance may go negative by one datagram, so that any size eventually passes. */
+export class TokenBucket {
   private tokens: number;
   /** Whether something waits for the rate. */
   private isHolding = false;
