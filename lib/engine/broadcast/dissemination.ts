@@ -24,7 +24,7 @@ import {
 } from '../wire/segment-frame.js';
 import { OfferKind, readStreamControl } from '../wire/stream-control-frames.js';
 import { Backpressure } from './backpressure.js';
-import { Delivery } from './message/delivery.js';
+import { BroadcastReceiver } from './message/broadcast-receiver.js';
 import { type EarlyMessage, EarlyMessages } from './message/early-messages.js';
 import { Handover, NOTICE_ZONE } from './message/handover.js';
 import { Segmentation } from './message/segmentation.js';
@@ -61,7 +61,7 @@ export class Dissemination {
   private readonly early: EarlyMessages;
   readonly streams: Streams;
   readonly cache: SegmentCache;
-  private readonly delivery: Delivery;
+  private readonly receiver: BroadcastReceiver;
   readonly retransmission: Retransmission;
   readonly cacheServer: CacheServer;
   readonly backfill: Backfill;
@@ -98,7 +98,7 @@ export class Dissemination {
     const { table } = this.streams;
     this.cache = new SegmentCache(context.options.repairCache);
     this.segmentation = new Segmentation(context, own, peers, this.cache);
-    this.delivery = new Delivery(context, peers, this.streams, this.cache);
+    this.receiver = new BroadcastReceiver(context, peers, this.streams, this.cache);
     this.retransmission = new Retransmission(context, peers);
     this.cacheServer = new CacheServer(context, peers, table, this.cache);
     this.failover = new BridgeFailover(context, peers, (stream, sequence, at) => this.expect(stream, sequence, at));
@@ -111,7 +111,7 @@ export class Dissemination {
       this.cache,
       this.cacheServer,
       this.retransmission,
-      this.delivery.ordering,
+      this.receiver.ordering,
       this.ihaves,
     );
     this.streamStarts = new StreamStarts(context, peers, own);
@@ -269,12 +269,12 @@ export class Dissemination {
   /** `[19, origin, boot, before, count]` */
   onBackfillReply(reader: MessagePackReader, now: number): void {
     const stream = this.backfill.onReply(reader, now);
-    if (stream !== undefined) this.delivery.ordering.touch(stream);
+    if (stream !== undefined) this.receiver.ordering.touch(stream);
   }
 
   /** Call after the last frame of a datagram. */
   datagramRead(peer: Peer, now: number): void {
-    this.delivery.datagramRead(peer, now);
+    this.receiver.datagramRead(peer, now);
   }
 
   /** Deduplicates a segment or batch, forwards it without re-encoding, then delivers the complete messages. */
@@ -330,13 +330,13 @@ export class Dissemination {
     this.recordSegment(segment, plaintext, start, end, stream, now);
     if (segment.hops >= MAX_HOPS) counters.drop('hop_limit', span);
     else if (this.forwarder.forward(plaintext, start, end, segment, peer, stream, now))
-      this.delivery.isForwarded = true;
+      this.receiver.isForwarded = true;
     const wasRetransmitted = this.retransmission.arrived(stream, peer, sequence, wasKnown, now);
     if (isDetour && wasRetransmitted) this.failover.repaired(link, now);
     if (stream.scopes !== undefined) this.cacheServer.renewRelay(stream, peer, sequence, now);
     if (isLarge) link.countFirstCopies(1);
     else this.tree.arrived(stream, link, last, wasRetransmitted, now, span);
-    this.delivery.arrived(stream, segment, peer, plaintext, start, end, now);
+    this.receiver.arrived(stream, segment, peer, plaintext, start, end, now);
   }
 
   /** Receives the segments of a batch one by one, because only some of them are new. */
@@ -437,9 +437,9 @@ export class Dissemination {
       broadcastsUnconfirmed: this.handover.unconfirmed,
       cachedSegments: this.cache.length,
       cachedBytes: this.cache.bytes,
-      incompleteMessages: this.delivery.reassembly.pending,
-      incompleteBytes: this.delivery.reassembly.bytes,
-      eventsHeldBytes: this.delivery.ordering.bytes,
+      incompleteMessages: this.receiver.reassembly.pending,
+      incompleteBytes: this.receiver.reassembly.bytes,
+      eventsHeldBytes: this.receiver.ordering.bytes,
       streamsWithGaps: this.retransmission.pending,
     };
   }
@@ -452,7 +452,7 @@ export class Dissemination {
   }
 
   private forget(stream: OriginStream): void {
-    this.delivery.ordering.forget(stream);
+    this.receiver.ordering.forget(stream);
     this.retransmission.forget(stream);
     this.backfill.forget(stream);
     this.ihaves.forget(stream);
@@ -485,7 +485,7 @@ export class Dissemination {
     this.flush(now);
     this.cache.noteSendDelay(sendDelayMs(this.peers.broadcastLinks, this.streams.table, this.cache, now), now);
     this.cache.trim(now);
-    this.delivery.reassembly.expire(now, this.context.options.repairCache.maxAgeMs);
+    this.receiver.reassembly.expire(now, this.context.options.repairCache.maxAgeMs);
     if (this.hasJoined) this.handover.expire(this.streams.own.position.evicted, now);
     else this.expireEarly(now);
     this.streams.removeIdle(now);

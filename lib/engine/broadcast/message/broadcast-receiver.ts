@@ -12,7 +12,7 @@ import { Ordering } from './ordering.js';
 import { type IncompleteMessage, Reassembly } from './reassembly.js';
 
 /** Raises events for complete and lost messages that are addressed to this node. */
-export class Delivery {
+export class BroadcastReceiver {
   readonly reassembly: Reassembly;
   readonly ordering: Ordering;
   private readonly run = new MessageRun();
