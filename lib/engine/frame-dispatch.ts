@@ -85,8 +85,8 @@ export class FrameDispatch {
           dissemination.onMarker(peer, reader, length, now);
           continue;
         case Frame.nack:
-        case Frame.relayRequest: {
-          const expired = dissemination.cacheServer.onNack(peer, reader, length, type === Frame.relayRequest, now);
+        case Frame.transitRequest: {
+          const expired = dissemination.cacheServer.onNack(peer, reader, length, type === Frame.transitRequest, now);
           if (expired !== undefined) reconciliation.retransmissionFailed(peer, expired, now);
           continue;
         }

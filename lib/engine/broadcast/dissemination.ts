@@ -311,7 +311,7 @@ export class Dissemination {
       if (stream.scopes !== undefined && this.cache.isSkipped(stream, sequence)) {
         const frame = plaintext.slice(start, end);
         this.cache.add(stream, sequence, now, frame, 0, frame.length, span);
-        return this.forwarder.relay(frame, segment, peer, stream, now);
+        return this.forwarder.forwardInTransit(frame, segment, peer, stream, now);
       }
       counters.segmentsDuplicate += span;
       if (peer.isBorder || (!isLarge && link.isOrigin)) link.brought(last);
@@ -333,7 +333,7 @@ export class Dissemination {
       this.receiver.isForwarded = true;
     const wasRetransmitted = this.retransmission.arrived(stream, peer, sequence, wasKnown, now);
     if (isDetour && wasRetransmitted) this.failover.repaired(link, now);
-    if (stream.scopes !== undefined) this.cacheServer.renewRelay(stream, peer, sequence, now);
+    if (stream.scopes !== undefined) this.cacheServer.renewTransit(stream, peer, sequence, now);
     if (isLarge) link.countFirstCopies(1);
     else this.tree.arrived(stream, link, last, wasRetransmitted, now, span);
     this.receiver.arrived(stream, segment, peer, plaintext, start, end, now);

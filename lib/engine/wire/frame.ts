@@ -60,7 +60,7 @@ export const Frame = {
   /** `[26, hops, origin, boot, sequence, span, zones]`: stands for messages that are restricted to other zones. */
   marker: 26,
   /** `[27, hops, origin, boot, first, length, ...]`: a NACK for restricted segments, which the receiver may have to fetch. */
-  relayRequest: 27,
+  transitRequest: 27,
   /** `[28, from, to, flags, frame]`: unicast data or an ack, on its way through another member. */
   relayed: 28,
   /** `[40, hops, origin, boot, sequence, payloads, zones]`: consecutive single-segment messages with one header. */
@@ -125,7 +125,7 @@ export const BROADCAST_FRAMES: ReadonlySet<number> = new Set([
   Frame.poll,
   Frame.progress,
   Frame.marker,
-  Frame.relayRequest,
+  Frame.transitRequest,
 ]);
 
 /** What the receiving side of a link wants of a stream. */

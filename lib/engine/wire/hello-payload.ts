@@ -16,7 +16,7 @@ export const Capability = {
   fragments: 64,
   /** The node passes on polls and progress reports. */
   flow: 128,
-  /** The node takes markers in place of messages for other zones, and answers relay requests. */
+  /** The node takes markers in place of messages for other zones, and answers transit requests. */
   markers: 256,
   /** The node's strategy exchanges broadcasts with other zones over bridges only. */
   bridges: 512,

@@ -15,14 +15,14 @@ export function fittingRanges(ranges: readonly number[], highest: number, frameB
   return ranges.slice(0, 2 * Math.floor((frameBytes - HEADER_BYTES) / rangeBytes));
 }
 
-/** `[8, origin, boot, first, length, ...]`, or with `hops` the relay request `[27, hops, origin, boot, ...]`. */
+/** `[8, origin, boot, first, length, ...]`, or with `hops` the transit request `[27, hops, origin, boot, ...]`. */
 export function writeNack(
   writer: MessagePackWriter,
   { idBytes, boot }: StreamName,
   ranges: readonly number[],
   hops?: number,
 ): Uint8Array {
-  const head = hops === undefined ? [Frame.nack] : [Frame.relayRequest, hops];
+  const head = hops === undefined ? [Frame.nack] : [Frame.transitRequest, hops];
   return writer.frame([...head, idBytes, boot, ...ranges]);
 }
 
@@ -30,13 +30,13 @@ export function writeNack(
 export function readNack(
   reader: MessagePackReader,
   length: number,
-  isRelay: boolean,
+  isTransit: boolean,
 ): (StreamName & { hops: number; ranges: number[] }) | undefined {
-  const hops = isRelay ? reader.uint() : 0;
+  const hops = isTransit ? reader.uint() : 0;
   const idBytes = reader.bytesOf(NODE_ID_BYTES);
   const boot = reader.uint();
   const ranges: number[] = [];
-  let left = length - (isRelay ? 4 : 3);
+  let left = length - (isTransit ? 4 : 3);
   for (; left >= 2 && !reader.failed; left -= 2) ranges.push(reader.uint(), reader.uint());
   if (left > 0) reader.skip();
   return reader.failed ? undefined : { idBytes, boot, hops, ranges };

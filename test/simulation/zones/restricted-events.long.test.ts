@@ -57,7 +57,7 @@ describe.each([
     expect(await missedAfterOutage(options)).toMatchObject([{ reason: 'lost' }]);
   });
 
-  it.each([100, 500])('a third zone relays an event every %i ms while it is the only path', async intervalMs => {
+  it.each([100, 500])('a third zone forwards an event every %i ms while it is the only path', async intervalMs => {
     const deployment = await ZonedDeployment.start([2, 2, 2], options);
     deployment.sever(deployment.inZone('a'), deployment.inZone('b'));
     const [origin] = deployment.inZone('a');
@@ -71,7 +71,7 @@ describe.each([
     expect(deployment.worstLatencyMs).toBeLessThan(20);
   });
 
-  it('a third zone stops relaying soon after a short cut', async () => {
+  it('a third zone ends its transit soon after a short cut', async () => {
     const deployment = await ZonedDeployment.start([3, 3, 3], options);
     const stream = (events: number) => deployment.stream(deployment.inZone('a')[0], { events, zones: ['b'] });
     deployment.sever(deployment.inZone('a'), deployment.inZone('b'));

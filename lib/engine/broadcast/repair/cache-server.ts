@@ -12,13 +12,13 @@ import type { OriginStream } from '../stream/origin-stream.js';
 import type { OriginTable } from '../stream/origin-table.js';
 import { queuedFor, queuedRepairsOf } from '../stream/queued-segments.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
-import { isRelayedTo, isWithheld, RELAY_LEASE_MS } from '../stream/send-mode.js';
+import { hasTransit, isWithheld, TRANSIT_LEASE_MS } from '../stream/send-mode.js';
 import { mayHold } from './holder-selection.js';
 
-/** Max links that a relay request crosses in search of a node that holds the segments. */
-const MAX_RELAY_HOPS = 8;
+/** Max links that a transit request crosses in search of a node that holds the segments. */
+const MAX_TRANSIT_HOPS = 8;
 
-/** Answers peers' NACKs, relay requests and grafts from the cache. */
+/** Answers peers' NACKs, transit requests and grafts from the cache. */
 export class CacheServer {
   constructor(
     private readonly context: EngineContext,
@@ -27,33 +27,33 @@ export class CacheServer {
     private readonly cache: SegmentCache,
   ) {}
 
-  /** Serves a NACK or a relay request. Returns the stream if some segments have expired. */
+  /** Serves a NACK or a transit request. Returns the stream if some segments have expired. */
   onNack(
     peer: Peer,
     reader: MessagePackReader,
     length: number,
-    isRelay: boolean,
+    isTransit: boolean,
     now: number,
   ): OriginStream | undefined {
-    const nack = readNack(reader, length, isRelay);
+    const nack = readNack(reader, length, isTransit);
     const stream = nack && this.origins.findBoot(nack);
     if (nack === undefined || stream === undefined) return undefined;
     const { hops, ranges } = nack;
-    if (isRelay) stream.link(peer).relay(now + RELAY_LEASE_MS);
-    const isRenewal = isRelay && ranges.length === 0;
-    if (isRenewal && !stream.isLocal && stream.upstream !== peer && hops < MAX_RELAY_HOPS)
+    if (isTransit) stream.link(peer).grantTransit(now + TRANSIT_LEASE_MS);
+    const isRenewal = isTransit && ranges.length === 0;
+    if (isRenewal && !stream.isLocal && stream.upstream !== peer && hops < MAX_TRANSIT_HOPS)
       this.sendRenewal(stream, stream.upstream, hops + 1);
     const skipped = this.retransmit(stream, peer, ranges, now);
-    // Earlier releases cannot skip a sequence, so their NACKs count as relay requests.
-    if (skipped.length > 0 && (isRelayedTo(stream, peer, now) || !peer.supports(Capability.markers)))
+    // Earlier releases cannot skip a sequence, so their NACKs count as transit requests.
+    if (skipped.length > 0 && (hasTransit(stream, peer, now) || !peer.supports(Capability.markers)))
       this.fetch(stream, peer, skipped, hops + 1, now);
     return ranges.some((first, i) => i % 2 === 0 && first <= stream.position.expired) ? stream : undefined;
   }
 
-  /** Call for the first copy of a segment. A relay stays open for as long as it is the quickest way into this zone. */
-  renewRelay(stream: OriginStream, from: Peer, sequence: number, now: number): void {
+  /** Call for the first copy of a segment. A transit stays open for as long as it is the quickest way into this zone. */
+  renewTransit(stream: OriginStream, from: Peer, sequence: number, now: number): void {
     const scopes = stream.scopes!;
-    if (!from.isRemote || now - scopes.renewedAt < RELAY_LEASE_MS / 4) return;
+    if (!from.isRemote || now - scopes.renewedAt < TRANSIT_LEASE_MS / 4) return;
     const zones = scopes.find(sequence)?.zones;
     if (zones?.includes(this.context.options.zone) !== true || mayHold(stream, from, zones)) return;
     scopes.renewedAt = now;
@@ -117,7 +117,7 @@ export class CacheServer {
 
   /** Asks a link nearer to the origin for segments that this node skipped. They are passed on when they arrive. */
   private fetch(stream: OriginStream, requester: Peer, ranges: readonly number[], hops: number, now: number): void {
-    if (hops > MAX_RELAY_HOPS) return this.context.counters.drop('hop_limit');
+    if (hops > MAX_TRANSIT_HOPS) return this.context.counters.drop('hop_limit');
     const { zones } = stream.scopes!.find(ranges[0]!)!;
     const others = this.peers.broadcastLinks.filter(peer => peer !== requester && !peer.isUnresponsive);
     const holders = others.filter(peer => peer.zone !== requester.zone && mayHold(stream, peer, zones));
@@ -125,7 +125,7 @@ export class CacheServer {
     const choices = [holders, upstream, others].find(each => each.length > 0);
     if (choices === undefined) return;
     const peer = choices[randomUint32(this.context.options.random) % choices.length]!;
-    if (!requester.supports(Capability.markers)) stream.link(requester).relay(now + RELAY_LEASE_MS);
+    if (!requester.supports(Capability.markers)) stream.link(requester).grantTransit(now + TRANSIT_LEASE_MS);
     const fitting = fittingRanges(ranges, stream.window.highest, peer.datagramSize.frameBytes);
     const frame = writeNack(this.context.writer, stream, fitting, peer.supports(Capability.markers) ? hops : undefined);
     this.peers.send(peer, Priority.control, frame);

@@ -40,8 +40,8 @@ const PROGRESS_MS = 5_000;
 const DETOUR_MS = 250;
 const DETOUR_ROUND_TRIPS = 4;
 
-/** The same for a relay request, after which restricted messages flow through the other zone for a while. */
-const RELAY_MS = 1_000;
+/** The same for a transit request, after which restricted messages flow through the other zone for a while. */
+const TRANSIT_MS = 1_000;
 
 /** How long a peer needs to send one segment, ms: at the pace of a link and full segments. */
 const REPAIR_SEGMENT_MS = 0.3;
@@ -220,12 +220,12 @@ export class Retransmission {
     const upTo = first + ranges[1]! - 1;
     const sole = soleHolderOf(stream, request, zones, now);
     const isOverdue =
-      sole === undefined && this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : RELAY_MS, now);
+      sole === undefined && this.isOverdue(stream, request, zones === undefined ? DETOUR_MS : TRANSIT_MS, now);
     const peer = sole ?? chooseHolder(this.peers.broadcastLinks, stream, { upTo, zones, isOverdue }, request.attempts);
     if (peer !== undefined) {
       wanted = fittingRanges(wanted, window.highest, peer.datagramSize.frameBytes);
-      const isRelay = isOverdue && zones !== undefined && peer.supports(Capability.markers);
-      this.peers.send(peer, Priority.control, writeNack(this.context.writer, stream, wanted, isRelay ? 1 : undefined));
+      const isTransit = isOverdue && zones !== undefined && peer.supports(Capability.markers);
+      this.peers.send(peer, Priority.control, writeNack(this.context.writer, stream, wanted, isTransit ? 1 : undefined));
       this.context.counters.repairsRequested++;
     }
     const roundTrips = peer === undefined ? 0 : REPAIR_RETRY_ROUND_TRIPS * roundTripMs(peer);

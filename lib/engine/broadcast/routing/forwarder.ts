@@ -8,7 +8,7 @@ import { Capability } from '../../wire/hello-payload.js';
 import type { Segment } from '../../wire/segment-frame.js';
 import { FLOOD_SEGMENTS } from '../stream/large-message.js';
 import type { OriginStream } from '../stream/origin-stream.js';
-import { isRelayedTo, isWithheld, sendModeOf } from '../stream/send-mode.js';
+import { hasTransit, isWithheld, sendModeOf } from '../stream/send-mode.js';
 import { isFlooded } from './flooding.js';
 import type { IhaveSender } from './ihave-sender.js';
 import type { LargeMessages } from './large-messages.js';
@@ -45,8 +45,8 @@ export class Forwarder {
       const peer = links[i]!;
       if (from !== undefined && (peer === from || peer.id === stream.id)) continue;
       if (isWithheld(stream, peer, zones, now)) continue;
-      const isRelayed = zones !== undefined && isRelayedTo(stream, peer, now);
-      const mode = isRelayed ? ForwardingMode.eager : sendModeOf(stream, peer, now);
+      const isTransit = zones !== undefined && hasTransit(stream, peer, now);
+      const mode = isTransit ? ForwardingMode.eager : sendModeOf(stream, peer, now);
       // Fewer links carry a restricted message, so it floods each of them in both directions.
       const floods =
         mode === ForwardingMode.unset &&
@@ -67,9 +67,9 @@ export class Forwarder {
   }
 
   /** Sends a restricted segment that this node had skipped to the links that it was fetched for. */
-  relay(frame: Uint8Array, segment: Segment, from: Peer, stream: OriginStream, now: number): void {
+  forwardInTransit(frame: Uint8Array, segment: Segment, from: Peer, stream: OriginStream, now: number): void {
     for (const peer of this.peers.broadcastLinks) {
-      if (peer === from || !isRelayedTo(stream, peer, now)) continue;
+      if (peer === from || !hasTransit(stream, peer, now)) continue;
       const isWhole = segment.span === 1 || takesBatch(peer, frame);
       for (const part of isWhole ? [frame] : splitBatch(frame))
         this.send(peer, part, segment, isWhole ? segment.span : 1, stream);

@@ -212,7 +212,7 @@ export class StreamLink {
   isLeasedEager = false;
   leasedUntil = 0;
   /** Until when the peer gets the restricted messages whatever their zones. */
-  relayedUntil = 0;
+  transitUntil = 0;
   /** Saves comparing two ids for each segment. */
   readonly isOrigin: boolean;
 
@@ -238,8 +238,8 @@ export class StreamLink {
     this.leasedUntil = Math.ceil(until);
   }
 
-  relay(until: number): void {
-    this.relayedUntil = Math.max(this.relayedUntil, Math.ceil(until));
+  grantTransit(until: number): void {
+    this.transitUntil = Math.max(this.transitUntil, Math.ceil(until));
   }
 
   provedToHold(sequence: number): void {

@@ -19,7 +19,7 @@ export class ScopeBudget {
 export class ScopeLog {
   /** The last sequence of the markers that this node has passed on. */
   markedUpTo = 0;
-  /** When this node last renewed a relay of the stream. */
+  /** When this node last renewed a transit of the stream. */
   renewedAt = -Infinity;
   /** In order and disjoint, from `start` on. */
   private readonly scopes: { first: number; last: number; zones: readonly string[] }[] = [];

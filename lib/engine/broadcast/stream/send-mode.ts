@@ -8,8 +8,8 @@ import type { OriginStream } from './origin-stream.js';
  */
 export const LEASE_MS = 30_000;
 
-/** A relay lasts this long, ms, unless the receiver renews it. */
-export const RELAY_LEASE_MS = 5_000;
+/** A transit lasts this long, ms, unless the receiver renews it. */
+export const TRANSIT_LEASE_MS = 5_000;
 
 /** How the stream is sent to the peer. On a border link this follows from the bridges, unless the peer asked otherwise. */
 export function sendModeOf(stream: OriginStream, peer: Peer, now: number): ForwardingMode {
@@ -30,7 +30,7 @@ export function isWithheld(
   zones: readonly string[] | undefined,
   now: number,
 ): boolean {
-  return zones !== undefined && peer.getsMarkers && !zones.includes(peer.zone) && !isRelayedTo(stream, peer, now);
+  return zones !== undefined && peer.getsMarkers && !zones.includes(peer.zone) && !hasTransit(stream, peer, now);
 }
 
 /** The zones to which all sequences from `first` to `last` are restricted; undefined if they differ or are not. */
@@ -40,6 +40,6 @@ export function commonZones(stream: OriginStream, first: number, last: number): 
 }
 
 /** Whether the peer has asked for the stream's restricted messages, whatever their zones. */
-export function isRelayedTo(stream: OriginStream, peer: Peer, now: number): boolean {
-  return now < (stream.links.get(peer)?.relayedUntil ?? -Infinity);
+export function hasTransit(stream: OriginStream, peer: Peer, now: number): boolean {
+  return now < (stream.links.get(peer)?.transitUntil ?? -Infinity);
 }

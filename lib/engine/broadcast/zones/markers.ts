@@ -23,7 +23,7 @@ import type { IhaveSender } from '../routing/ihave-sender.js';
 import type { OriginStream } from '../stream/origin-stream.js';
 import { ScopeBudget, ScopeLog } from '../stream/scope-log.js';
 import type { SegmentCache } from '../stream/segment-cache.js';
-import { isWithheld, RELAY_LEASE_MS, sendModeOf } from '../stream/send-mode.js';
+import { isWithheld, TRANSIT_LEASE_MS, sendModeOf } from '../stream/send-mode.js';
 import type { Streams } from '../stream/streams.js';
 
 /**
@@ -111,7 +111,7 @@ export class Markers {
     const { own } = this.streams;
     const withheld = this.firstWithheld(peer, first, own.newest, now);
     if (withheld === Infinity) return false;
-    own.link(peer).relay(now + RELAY_LEASE_MS);
+    own.link(peer).grantTransit(now + TRANSIT_LEASE_MS);
     this.cacheServer.sendFrom(own, peer, withheld, now);
     return true;
   }
@@ -121,7 +121,7 @@ export class Markers {
     const links = this.peers.broadcastLinks;
     // A job that has just joined may have no link to its own zone or to those addressed.
     if (this.hasAudience(scope) && links.every(peer => peer.isUnresponsive || isWithheld(own, peer, scope.zones, now)))
-      for (const peer of links) own.link(peer).relay(now + RELAY_LEASE_MS);
+      for (const peer of links) own.link(peer).grantTransit(now + TRANSIT_LEASE_MS);
     if (this.unmarked !== undefined && scope.last - this.unmarked.first >= MAX_MARKER_SPAN) this.flush(now);
     if (this.unmarked !== undefined) this.unmarked.last = scope.last;
     else {
