@@ -29,7 +29,7 @@ import type { Arrival } from './receiving/inbox.js';
 import { Notices } from './messages/notices.js';
 import type { WaitingDelivery } from '../statistics/delivery-table.js';
 
-const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRelayed];
+const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair];
 
 /** Connects the parts that deliver events on a running node, and passes them their messages. */
 export class Delivery {
@@ -228,10 +228,10 @@ export class Delivery {
       const message = decodePositions(body, now);
       if (message?.lacks !== undefined) return this.failedEmitters.repair(from, message, now);
       if (message !== undefined) return this.receiver.receivePositions(from, message, isDetoured, now);
-    } else if (kind === Kind.eventsRelayed) {
+    } else if (kind === Kind.eventsRepair) {
       const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
       const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
-      if (message !== undefined) return this.receiver.receiveRelayed(origin, message, from, now);
+      if (message !== undefined) return this.receiver.receiveRepair(origin, message, from, now);
     } else return;
     engine.context.counters.drop('malformed');
   }

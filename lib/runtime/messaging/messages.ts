@@ -39,7 +39,7 @@ export const Kind = {
   events: 48,
   eventProgress: 49,
   eventPositions: 50,
-  eventsRelayed: 51,
+  eventsRepair: 51,
   groupWaiting: 52,
   groupStarted: 53,
   groupRoom: 54,

@@ -8,7 +8,7 @@ import { Deployment } from '../../support/nodes/deployment.js';
 import type { Instance } from '../../support/nodes/instance.js';
 
 const SEED = 1;
-const KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRelayed];
+const KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair];
 const LANES = ['', '', '', '\0gwyh:cache', NOTICE_ZONE, 'unknown'];
 const ODD_VALUES = [undefined, null, true, -1, 0.5, 2 ** 53, 1e308, '', 'text', [], [[]], [null], {}];
 const MAX_MESSAGE_BYTES = 16_384;
@@ -62,7 +62,7 @@ class FaultyMember {
 
   private bodyOf(kind: number): Buffer {
     if (kind === Kind.events) return this.events();
-    if (kind === Kind.eventsRelayed) return Buffer.concat([Buffer.from(this.origin(), 'hex'), this.events()]);
+    if (kind === Kind.eventsRepair) return Buffer.concat([Buffer.from(this.origin(), 'hex'), this.events()]);
     const number = () => this.pick([undefined, -1, 1e308, this.sequence()]);
     const position = () => [this.topic().key, this.sequence(), number() ?? 0].map(value => this.orOdd(value));
     const fields =

@@ -173,7 +173,7 @@ export class DirectReceiver {
   }
 
   /** Takes an event from another listener, if it continues what this node has. */
-  receiveRelayed(origin: NodeId, message: EventsMessage, via: NodeId, now: number): void {
+  receiveRepair(origin: NodeId, message: EventsMessage, via: NodeId, now: number): void {
     const source = this.sources.get(origin)?.get(message.topic.lane);
     if (source === undefined || message.previous > source.received || message.last <= source.received) return;
     if (message.last > source.owed) return;

@@ -81,7 +81,7 @@ export class FailedEmitters {
       const isHidden = message.topic.service !== undefined && message.topic.service !== service;
       const events = encodeEvents(isHidden ? { ...copy, count: 0, payloads: NO_BYTES } : copy);
       const body = Buffer.concat([Buffer.from(origin, 'hex'), events]);
-      messenger.send(to, Kind.eventsRelayed, message.last, body, 0);
+      messenger.send(to, Kind.eventsRepair, message.last, body, 0);
     });
   }
 

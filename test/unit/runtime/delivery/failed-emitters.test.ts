@@ -14,7 +14,7 @@ const told = (member = other) => member.take('eventPositions').map(({ positions 
 
 function askFor(lacks, member = other) {
   member.sendPositions({}, { origin: emitter.id, lacks });
-  return member.take('eventsRelayed').map(({ last }) => last);
+  return member.take('eventsRepair').map(({ last }) => last);
 }
 
 describe('other listeners', () => {
@@ -103,7 +103,7 @@ it('a listener asks for the events that it lacks, and takes just those, in order
   expect([other.take('eventPositions'), emitter.inbox]).toMatchObject([[{ lacks: 3 }], []]);
   for (const last of [3, 5, 4, 5, 6])
     for (const { id } of [emitter, lab.self])
-      other.send('eventsRelayed', last, Buffer.concat([Buffer.from(id, 'hex'), encodeEvent(last)]));
+      other.send('eventsRepair', last, Buffer.concat([Buffer.from(id, 'hex'), encodeEvent(last)]));
   expect(lab.delivered).toEqual(['d1', 'd2', 'd3', 'd4', 'd5']);
 });
 

@@ -93,7 +93,7 @@ class Member {
     const { kind, id, body } = message;
     const decode = {
       [Kind.events]: () => new EventsDecoder().decode(id, body),
-      [Kind.eventsRelayed]: () => new EventsDecoder().decode(id, body.subarray(16)),
+      [Kind.eventsRepair]: () => new EventsDecoder().decode(id, body.subarray(16)),
       [Kind.eventProgress]: () => decodeProgress(body),
       [Kind.eventPositions]: () => decodePositions(body, this.lab.time),
       [Kind.groupEvent]: () => decodeGroupMessage(body),

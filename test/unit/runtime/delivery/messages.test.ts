@@ -94,7 +94,7 @@ describe('a positions message', () => {
   });
 });
 
-it.each(['events', 'eventProgress', 'eventPositions', 'eventsRelayed'])('a bad %s message is counted', name => {
+it.each(['events', 'eventProgress', 'eventPositions', 'eventsRepair'])('a bad %s message is counted', name => {
   const lab = new Lab();
   const member = lab.add();
   member.send(name, 1, json('?'));
