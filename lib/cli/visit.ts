@@ -15,7 +15,7 @@ const ANY_SIZE: GwyhNodeOptionsInput = { maxMessageBytes: '64MiB', repairCache: 
 /** For short commands: they are over before they could suspect a member that only they cannot reach. */
 export const BRIEF: GwyhNodeOptionsInput = { ...ANY_SIZE, heartbeat: { missed: 100 } };
 
-/** For commands that stay and need events: they relay little. */
+/** For commands that stay and need events: they forward little. */
 export const LASTING: GwyhNodeOptionsInput = { ...ANY_SIZE, subscriptions: 1 };
 
 /** For commands that need no events. The second feed keeps the member list current if the first fails. */

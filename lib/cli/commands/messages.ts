@@ -124,7 +124,7 @@ function toRecord(data: unknown, { zones, header, key }: MessageFlags): GwyhReco
   return builder.build();
 }
 
-/** Any member confirms an event, even one that it only relays. */
+/** Any member confirms an event, even one that it only forwards. */
 function checkZones(node: GwyhNode, zones: readonly string[] | undefined): void {
   if (zones === undefined || node.members().some(({ zone }) => zones.includes(zone))) return;
   const fix = 'Use a zone from "nestjs-gwyh members".';

@@ -51,7 +51,7 @@ export interface BroadcastMeta {
   readonly sequence: number;
   /** Links crossed by the first copy to arrive; 0 for a node's own broadcast. */
   readonly hops: number;
-  /** The peer that brought it: the origin, or a relay. */
+  /** The peer that brought it: the origin, or a forwarder. */
   readonly receivedFrom: NodeId;
 }
 

@@ -81,7 +81,7 @@ export class ProgressReporter {
       watch.leftBehindAt = now;
       this.context.events.push({ type: 'left_behind', origin });
     }
-    // A node that only relays the poll lacks the marker, and would seem to be behind.
+    // A node that only forwards the poll lacks the marker, and would seem to be behind.
     if (poll.zones?.includes(this.context.options.zone) === false && stream?.isLocal !== true) return;
     const progress = this.sample(origin, watch, now);
     progress?.polled(poll.sequence);

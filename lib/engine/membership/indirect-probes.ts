@@ -10,12 +10,12 @@ import type { LocalHealth } from './local-health.js';
 import { readProbeResult, writeProbeRequest, writeProbeResult } from '../wire/probe-frames.js';
 
 /** Max concurrent probes for other nodes. Further requests are dropped: the requester has other helpers. */
-export const MAX_RELAYED_PROBES = 64;
+export const MAX_INDIRECT_PROBES = 64;
 
 /** Max requesters per probe. All links of a failed member may ask at once. */
 export const MAX_REQUESTERS = 32;
 
-interface RelayedProbe {
+interface IndirectProbe {
   /** Time of the first request. */
   readonly since: number;
   readonly requesters: Set<Peer>;
@@ -24,7 +24,7 @@ interface RelayedProbe {
 
 /** Probes members on behalf of other nodes and reports the result (SWIM's ping-req, with Lifeguard's nack). */
 export class IndirectProbes {
-  private readonly relayed = new Map<NodeId, RelayedProbe>();
+  private readonly running = new Map<NodeId, IndirectProbe>();
 
   constructor(
     private readonly context: EngineContext,
@@ -34,7 +34,7 @@ export class IndirectProbes {
   ) {}
 
   get size(): number {
-    return this.relayed.size;
+    return this.running.size;
   }
 
   /** Asks the peer to reach the member. */
@@ -46,19 +46,19 @@ export class IndirectProbes {
     const id = reader.nodeId();
     if (reader.failed) return;
     if (id === this.context.options.id) return this.answer(requester, id, true);
-    const known = this.relayed.get(id);
+    const known = this.running.get(id);
     if (known !== undefined) {
       if (known.requesters.size < MAX_REQUESTERS) known.requesters.add(requester);
       return;
     }
-    if (this.relayed.size >= MAX_RELAYED_PROBES) return this.context.counters.drop('probe_refused');
+    if (this.running.size >= MAX_INDIRECT_PROBES) return this.context.counters.drop('probe_refused');
     const peer = this.peers.get(id);
     if (peer !== undefined) {
       peer.isProbed = true;
       this.host.ping(peer, now);
     } else if (!this.host.dial(id, now)) return this.context.counters.drop('probe_refused');
     const timer = new Timer(at => this.failed(id, at));
-    this.relayed.set(id, { since: now, requesters: new Set([requester]), timer });
+    this.running.set(id, { since: now, requesters: new Set([requester]), timer });
     this.context.timers.set(timer, now + INDIRECT_PROBE_RATIO * detectionMs(this.context.options.heartbeat));
   }
 
@@ -69,21 +69,21 @@ export class IndirectProbes {
 
   /** Acks the pending probe of a member that has responded. */
   reached(id: NodeId): void {
-    const probe = this.relayed.get(id);
+    const probe = this.running.get(id);
     if (probe === undefined) return;
     this.context.timers.cancel(probe.timer);
     this.conclude(id, probe, true);
   }
 
   private failed(id: NodeId, now: number): void {
-    const probe = this.relayed.get(id)!;
+    const probe = this.running.get(id)!;
     // After a local stall the reply may still be unread, so send no result.
     if (now < this.health.graceUntil) probe.requesters.clear();
     this.conclude(id, probe, this.host.isAnswering(id, probe.since));
   }
 
-  private conclude(id: NodeId, { requesters }: RelayedProbe, isReached: boolean): void {
-    this.relayed.delete(id);
+  private conclude(id: NodeId, { requesters }: IndirectProbe, isReached: boolean): void {
+    this.running.delete(id);
     const peer = this.peers.get(id);
     if (peer !== undefined) peer.isProbed = false;
     for (const requester of requesters)

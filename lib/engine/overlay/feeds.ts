@@ -176,13 +176,13 @@ export class Feeds {
   }
 
   /** The live members that are not known to be observers. */
-  private relays(): readonly Member[] {
+  private forwarders(): readonly Member[] {
     return this.table.live.filter(member => !member.history.isObserver);
   }
 
   private select(now: number): void {
     const { id: self, zone, strategy, subscriptions: count } = this.context.options;
-    const live = this.relays();
+    const live = this.forwarders();
     for (const member of live) if (member.score < 0) member.score = rendezvousScore(self, member.id);
     let candidates = live;
     let forSlots = live;
@@ -262,7 +262,7 @@ export class Feeds {
     if (this.peers.subscriberCount > 0) this.unwantedSince = Infinity;
     else this.unwantedSince = Math.min(this.unwantedSince, now);
     if (now - this.unwantedSince >= UNWANTED_MS) {
-      const successor = ringSuccessor(this.context.options.id, this.relays());
+      const successor = ringSuccessor(this.context.options.id, this.forwarders());
       if (successor !== undefined) this.dialer.dial(now, successor.endpoint, successor.id);
     }
     return this.unwantedSince === Infinity;

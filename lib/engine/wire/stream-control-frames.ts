@@ -24,8 +24,8 @@ export function readStreamControl(reader: MessagePackReader): [stream: StreamNam
 /** An offer's optional last element. Releases before 0.4.0 skip it, and take every offer for a plain one. */
 export const OfferKind = {
   plain: 0,
-  /** The origin serves the message only if no relay offers it in time. */
+  /** The origin serves the message only if no forwarder offers it in time. */
   standby: 1,
-  /** A relay now has the whole message. */
+  /** A forwarder now has the whole message. */
   complete: 2,
 } as const;

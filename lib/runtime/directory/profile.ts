@@ -27,7 +27,7 @@ export class Catalog {
   private readonly names: ReadonlySet<string>;
   private readonly patterns: readonly ((service: ServiceName) => boolean)[];
 
-  /** @param json The encoded form. A relay passes it on unchanged, with any fields of a later version. */
+  /** @param json The encoded form. Members pass it on unchanged, with any fields of a later version. */
   constructor(
     names: readonly string[],
     private readonly patternKeys: readonly string[],

@@ -35,7 +35,7 @@ export interface GwyhChannelOptions {
   readonly onMissed?: (info: MissedInfo) => void;
 }
 
-/** A channel is a zone that no node is in, so versions without channels relay its messages and do not deliver them. */
+/** A channel is a zone that no node is in, so versions without channels forward its messages and do not deliver them. */
 const PREFIX = '\0gwyh:';
 
 export function zoneOfChannel(name: string): string {

@@ -11,7 +11,7 @@ import type { MemberInfo } from '../members/member-info.js';
  * @publicApi
  */
 export interface BroadcastOptions {
-  /** 1 to 8 zones whose nodes handle the message. Other nodes at most relay it. Default: all zones. */
+  /** 1 to 8 zones whose nodes handle the message. Other nodes at most forward it. Default: all zones. */
   readonly zones?: readonly string[];
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MAX_SUSPECTERS } from '../../../lib/engine/base/member.js';
 import { MAX_ORIGINS } from '../../../lib/engine/broadcast/stream/origin-table.js';
 import { CACHE_SEGMENTS } from '../../../lib/engine/broadcast/stream/segment-cache.js';
-import { MAX_RELAYED_PROBES } from '../../../lib/engine/membership/indirect-probes.js';
+import { MAX_INDIRECT_PROBES } from '../../../lib/engine/membership/indirect-probes.js';
 import { ForwardingMode, Frame, Role } from '../../../lib/engine/wire/frame.js';
 import { MessagePackWriter } from '../../../lib/engine/wire/message-pack-writer.js';
 import { MAX_SEGMENT_COUNT } from '../../../lib/engine/wire/segment-frame.js';
@@ -377,7 +377,7 @@ function sendRequests(insider: Insider, ids: readonly Uint8Array[]): void {
 }
 
 describe('a member that requests indirect probes', () => {
-  it('cannot exceed the limit on relayed probes, and the excess is counted', () => {
+  it('cannot exceed the limit on indirect probes, and the excess is counted', () => {
     const { cluster, insider, target } = clusterWithInsider(71);
     const writer = new MessagePackWriter(500);
     // A thousand members that are nowhere.
@@ -401,7 +401,7 @@ describe('a member that requests indirect probes', () => {
         Array.from({ length: 1_000 }, (_, i) => madeUp(i)),
       );
       cluster.advance(100);
-      expect(target.engine.metrics().favours).toBeLessThanOrEqual(MAX_RELAYED_PROBES);
+      expect(target.engine.metrics().favours).toBeLessThanOrEqual(MAX_INDIRECT_PROBES);
       checkEngine(target.engine);
     }
     expect(target.engine.metrics()['drop.probe_refused']).toBeGreaterThan(10_000);

@@ -89,10 +89,10 @@ export function checkDetector(detector: FailureDetector): void {
 }
 
 export function checkProbes(probes: IndirectProbes): void {
-  const relayed = probes['relayed'];
-  for (const { timer } of relayed.values()) if (!timer.isSet) throw new Error('a relayed probe has no timer');
+  const running = probes['running'];
+  for (const { timer } of running.values()) if (!timer.isSet) throw new Error('an indirect probe has no timer');
   for (const peer of probes['peers'].all()) {
-    if (peer.isProbed && !relayed.has(peer.id)) throw new Error('a probed peer has no relayed probe');
+    if (peer.isProbed && !running.has(peer.id)) throw new Error('a probed peer has no indirect probe');
   }
 }
 

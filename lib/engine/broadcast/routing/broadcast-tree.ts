@@ -58,7 +58,7 @@ const BURST_INTERVAL_MS = 1;
 const BURST_DUPLICATES = 32;
 
 /**
- * A burst that comes straight from an origin within this round trip needs no relay, ms. A relay could only seem faster
+ * A burst that comes straight from an origin within this round trip needs no forwarder, ms. A forwarder could only seem faster
  * because the origin serves its links in turn.
  */
 export const NEAR_ORIGIN_MS = 5;

@@ -32,7 +32,7 @@ export const MAX_EXCESS_DUPLICATES = 4;
 export const CLAIM_MS = 1_000;
 
 /** An origin uploads a message of this many segments to `TAKERS` links only. A shorter one is not worth another hop. */
-const RELAYED_SEGMENTS = 64;
+const FORWARDED_SEGMENTS = 64;
 const TAKERS = 2;
 
 /** A node changes its source if it lacks half of a message this long after another link had all of it, ms. */
@@ -60,7 +60,7 @@ export class LargeMessages {
   forwarded(stream: OriginStream, segment: Segment, from: Peer | undefined, now: number): void {
     const first = segment.sequence - segment.index;
     const message = this.messageOf(stream, first, segment.count);
-    if (segment.index === segment.count - 1 && segment.count >= RELAYED_SEGMENTS && !stream.isOwn)
+    if (segment.index === segment.count - 1 && segment.count >= FORWARDED_SEGMENTS && !stream.isOwn)
       this.offer(stream, first, segment.count, from, now, OfferKind.complete);
     if (message === undefined) {
       stream.large!.queuedAt = now;
@@ -127,9 +127,9 @@ export class LargeMessages {
     const isGrafted = (eager === link && message !== undefined) || (eager === undefined && !isStandby);
     if (isGrafted) this.tree.graft(link, now, first);
     if (message === undefined || (message.timer.isSet && !isGrafted)) return;
-    // A relay's offer follows the origin's by its graft, its first segment and its own way here.
-    const relayMs = isStandby ? 2 * roundTripMs(peer) : 0;
-    this.context.timers.set(message.timer, now + relayMs + this.stallTimeoutMs(stream));
+    // A forwarder's offer follows the origin's by its graft, its first segment and its own way here.
+    const forwarderMs = isStandby ? 2 * roundTripMs(peer) : 0;
+    this.context.timers.set(message.timer, now + forwarderMs + this.stallTimeoutMs(stream));
   }
 
   /** Whether this segment belongs to a message that is being received, so that it will come by itself. */
@@ -159,7 +159,7 @@ export class LargeMessages {
       return peer !== from && peer.id !== stream.id && !isHeld && link?.sendMode !== ForwardingMode.eager;
     });
     let plain = Infinity;
-    if (stream.isOwn && count >= RELAYED_SEGMENTS) {
+    if (stream.isOwn && count >= FORWARDED_SEGMENTS) {
       plain = TAKERS - (links.length - lacking.length);
       lacking.sort((a, b) => Number(a.isUnresponsive) - Number(b.isUnresponsive) || roundTripMs(a) - roundTripMs(b));
     }

@@ -114,9 +114,9 @@ describe('a received batch', () => {
 
 function isExpected(roundTripMs: number, afterMs: number): boolean {
   const lab = new BroadcastLab();
-  const [origin, relay] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
+  const [origin, forwarder] = [link(lab, 0x77, roundTripMs), link(lab, 2)];
   receive(lab, origin, 1, 50);
-  lab.ihave(relay, 500, afterMs);
+  lab.ihave(forwarder, 500, afterMs);
   return lab.stream()!.window.hasGap;
 }
 
@@ -127,10 +127,10 @@ describe("an IHAVE that is ahead of the origin's burst", () => {
 
   it("opens one when the origin's link stays behind", () => {
     const lab = new BroadcastLab();
-    const [origin, relay] = [link(lab, 0x77, 1), link(lab, 2)];
+    const [origin, forwarder] = [link(lab, 0x77, 1), link(lab, 2)];
     const gaps = range(0, MAX_DIRECT_LAG_MS / 10).map(step => {
       receive(lab, origin, 50 * step + 1, 50 * step + 50, 10 * step);
-      lab.ihave(relay, 10_000 + step, 10 * step);
+      lab.ihave(forwarder, 10_000 + step, 10 * step);
       return lab.stream()!.window.hasGap;
     });
     expect(gaps.indexOf(true)).toBe(MAX_DIRECT_LAG_MS / 10);

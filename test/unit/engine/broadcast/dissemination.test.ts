@@ -136,7 +136,7 @@ describe('a segment from a peer', () => {
 });
 
 /** A node with two links that passes a stream from the one on to the other. */
-function relay() {
+function createForwarder() {
   const lab = new BroadcastLab();
   const feed = lab.link(1);
   const subscriber = lab.link(2);
@@ -146,7 +146,7 @@ function relay() {
 }
 
 /** A node with a subscriber, and a feed that did not subscribe to it, gets small messages from a link that is both. */
-function relayed({ options = {}, sequences = [1], lostShare = 0 } = {}) {
+function forwarded({ options = {}, sequences = [1], lostShare = 0 } = {}) {
   const lab = new BroadcastLab(options);
   const [from, subscriber, feed] = [lab.link(1), lab.link(2), lab.feed(3)];
   from.roles.isFeed = true;
@@ -157,7 +157,7 @@ function relayed({ options = {}, sequences = [1], lostShare = 0 } = {}) {
 
 describe('a small message of a quiet stream', () => {
   it('is forwarded to subscribers', () => {
-    expect(relayed()).toMatchObject({ toSubscriber: [1], toFeed: [] });
+    expect(forwarded()).toMatchObject({ toSubscriber: [1], toFeed: [] });
   });
 
   it('is passed on to all when a subscriber brought it before any feed did, unless that is its origin', () => {
@@ -171,7 +171,7 @@ describe('a small message of a quiet stream', () => {
   });
 
   it('goes to a feed that sent no copy, but only with the first IHAVEs', () => {
-    const { lab, feed } = relayed();
+    const { lab, feed } = forwarded();
     lab.advanceTo(100);
     expect(takeFrom(feed)).toMatchObject({ segments: [1], ihaves: [{ newest: 1 }] });
     lab.advanceTo(900);
@@ -189,21 +189,21 @@ describe('a small message of a quiet stream', () => {
 
   it('is passed on to all when nodes have few feeds', () => {
     const options = { subscriptions: FEW_SUBSCRIPTIONS };
-    expect(relayed({ options })).toMatchObject({ toSubscriber: [1], toFeed: [1] });
+    expect(forwarded({ options })).toMatchObject({ toSubscriber: [1], toFeed: [1] });
   });
 
   it('is passed on over a link that loses much, to a feed, too', () => {
-    expect(relayed({ lostShare: LOSSY_RATIO })).toMatchObject({ toFeed: [] });
-    expect(relayed({ lostShare: 2 * LOSSY_RATIO })).toMatchObject({ toFeed: [1] });
+    expect(forwarded({ lostShare: LOSSY_RATIO })).toMatchObject({ toFeed: [] });
+    expect(forwarded({ lostShare: 2 * LOSSY_RATIO })).toMatchObject({ toFeed: [1] });
   });
 
   it('is passed on to all once the stream is busy: each compares all its links', () => {
-    const { toFeed } = relayed({ sequences: [1, 2, 3, 4, 5, 6, 7] });
+    const { toFeed } = forwarded({ sequences: [1, 2, 3, 4, 5, 6, 7] });
     expect(toFeed).toEqual([6, 7]);
   });
 
   it('is acknowledged to a first sender that expects a copy', () => {
-    const { lab, from, feed } = relayed();
+    const { lab, from, feed } = forwarded();
     lab.segment(feed, 1, 5);
     lab.advanceTo(60_000);
     expect([from, feed].map(peer => takeFrom(peer).ihaves)).toMatchObject([[{ newest: 1 }], []]);
@@ -228,7 +228,7 @@ describe('a small message of a quiet stream', () => {
   });
 
   it('is acknowledged when a feed repeats its IHAVE', () => {
-    const { lab, feed } = relayed();
+    const { lab, feed } = forwarded();
     lab.segment(feed, 1, 5);
     lab.advanceTo(100);
     takeFrom(feed);
@@ -240,7 +240,7 @@ describe('a small message of a quiet stream', () => {
 
 describe('a link that prunes a stream', () => {
   it('has the queued segments of only that stream retracted', () => {
-    const { lab, subscriber } = relay();
+    const { lab, subscriber } = createForwarder();
     lab.requestMode(subscriber, ForwardingMode.silent, 0, 10);
     expect(lab.context.counters.segmentsRetracted).toBe(5);
     lab.advanceTo(30);
@@ -248,14 +248,14 @@ describe('a link that prunes a stream', () => {
   });
 
   it('gets an IHAVE if it is lazy', () => {
-    const { lab, subscriber } = relay();
+    const { lab, subscriber } = createForwarder();
     lab.requestMode(subscriber, ForwardingMode.lazy, 0, 10);
     lab.advanceTo(30);
     expect(takeFrom(subscriber)).toMatchObject({ segments: [1], ihaves: [{ newest: 5 }] });
   });
 
   it('still gets its retransmissions', () => {
-    const { lab, subscriber } = relay();
+    const { lab, subscriber } = createForwarder();
     lab.requestMode(subscriber, ForwardingMode.eager, 3, 10);
     takeFrom(subscriber);
     lab.peers.send(

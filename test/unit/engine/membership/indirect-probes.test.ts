@@ -3,7 +3,7 @@ import { INDIRECT_PROBE_RATIO } from '../../../../lib/engine/membership/failure-
 import {
   IndirectProbes,
   MAX_REQUESTERS,
-  MAX_RELAYED_PROBES,
+  MAX_INDIRECT_PROBES,
 } from '../../../../lib/engine/membership/indirect-probes.js';
 import { LATE_TIMER_MS, LocalHealth } from '../../../../lib/engine/membership/local-health.js';
 import { nodeIdToBytes } from '../../../../lib/engine/base/node-id.js';
@@ -160,16 +160,16 @@ describe('a helper', () => {
   });
 
   it('limits concurrent probes, and counts refusals', () => {
-    for (let number = 0x100; number < 0x100 + MAX_RELAYED_PROBES; number++) {
+    for (let number = 0x100; number < 0x100 + MAX_INDIRECT_PROBES; number++) {
       known.add(idOf(number));
       request(asker, number);
     }
     known.add(idOf(9));
     request(asker, 9);
-    expect([probes.size, refused()]).toEqual([MAX_RELAYED_PROBES, 1]);
+    expect([probes.size, refused()]).toEqual([MAX_INDIRECT_PROBES, 1]);
     probes.reached(idOf(0x100));
     request(asker, 9);
-    expect([probes.size, refused()]).toEqual([MAX_RELAYED_PROBES, 1]);
+    expect([probes.size, refused()]).toEqual([MAX_INDIRECT_PROBES, 1]);
   });
 
   it('limits the requesters per probe', () => {
