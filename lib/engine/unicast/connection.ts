@@ -21,7 +21,7 @@ import { LateAcks } from './late-acks.js';
 import { CONFINE_KIND, FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
-import { ACK_DELAY_MS, PATIENT_ACK_DELAY_MS, PATIENT_BYTES, ReceiveStream } from './receive-stream.js';
+import { ACK_DELAY_MS, DELAYED_ACK_MS, DELAYED_ACK_BYTES, ReceiveStream } from './receive-stream.js';
 import { maxRelayedBytes } from './relays.js';
 import { PathSelector, type PathSelectorHost } from './path-selector.js';
 import { SendStream } from './send-stream.js';
@@ -34,7 +34,7 @@ export const UNICAST_EXTRA_BYTES = 131_072;
 export const UNREACHABLE_MS = 20_000;
 
 /**
- * An event is lone if a patient ack would save little: it comes this many ms after the last, or after the ack's delay
+ * An event is lone if a delayed ack would save little: it comes this many ms after the last, or after the ack's delay
  * while the member sends no data that could carry the ack.
  */
 const LONE_MS = 900;
@@ -46,7 +46,7 @@ const LOSS_PROBES = 3;
 const REPEATED_FRAMES = 12;
 
 /**
- * A message is sparse if it comes this long after the last and finds nothing in flight, or if it is patient. That keeps
+ * A message is sparse if it comes this long after the last and finds nothing in flight, or if its ack may wait. That keeps
  * the stream within TCP's initial window, so one that fits a datagram needs no pacing.
  */
 const SPARSE_MS = 5;
@@ -91,7 +91,7 @@ export interface UnicastMessage {
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
   /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
-  readonly isPatient?: boolean | undefined;
+  readonly allowsDelayedAck?: boolean | undefined;
   /**
    * Set for the application's messages, which seek the quickest path. A `call` is answered, or is an answer. An `event`
    * is not, so its loss shows only in the acks. The loss of an `urgentEvent` is always noticed at once.
@@ -147,8 +147,8 @@ export class Connection {
   private hasSentConfine = false;
   /** The stream offsets up to which data gets tail loss probes, and up to which its acks must not wait long. */
   private urgentUntil = 0;
-  private impatientUntil = 0;
-  private isPatient = false;
+  private timelyAckUntil = 0;
+  private allowsDelayedAck = false;
   /** When an event was last sent, and data received. */
   private eventAt = -Infinity;
   private receivedAt = -Infinity;
@@ -190,16 +190,16 @@ export class Connection {
 
   /** Returns the message if it has to wait. */
   send(
-    { lane, kind, id, body, prefix, isStable, isPatient, content, isRestricted, behind }: UnicastMessage,
+    { lane, kind, id, body, prefix, isStable, allowsDelayedAck, content, isRestricted, behind }: UnicastMessage,
     now: number,
   ): QueuedMessage | undefined {
     const peer = this.peers.get(this.id);
     const isEvent = content === 'event' || content === 'urgentEvent';
-    const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
+    const isLight = this.queuedBytes + body.length < DELAYED_ACK_BYTES;
     // A relayed frame is always acknowledged at once.
     const isCalm = !this.lateAcks.hasRecentLoss(now) && this.selector.name === 'direct';
     const isUrgent = isLight && this.isUrgent(content, now);
-    const mayWait = isPatient === true && isLight && isCalm && !(isUrgent && content === 'urgentEvent');
+    const mayWait = allowsDelayedAck === true && isLight && isCalm && !(isUrgent && content === 'urgentEvent');
     const stream = this.openStream(now, mayWait);
     if (isRestricted) this.confine(stream, content === 'call');
     if (isEvent) this.eventAt = now;
@@ -220,7 +220,7 @@ export class Connection {
     }
     this.recount();
     const end = stream.acked + this.queuedBytes;
-    if (!mayWait) this.impatientUntil = end;
+    if (!mayWait) this.timelyAckUntil = end;
     if (isUrgent || isTimed) stream.promptBefore(end);
     if (isUrgent) this.urgentUntil = end;
     return queued;
@@ -228,7 +228,7 @@ export class Connection {
 
   /** Makes sure that the member has something to acknowledge. */
   probe(now: number): void {
-    if (this.queuedBytes === 0 || this.isPatient) this.writeProbe(this.openStream(now, false));
+    if (this.queuedBytes === 0 || this.allowsDelayedAck) this.writeProbe(this.openStream(now, false));
   }
 
   withdraw(message: QueuedMessage): boolean {
@@ -257,7 +257,7 @@ export class Connection {
   /** A new session is established. */
   resume(peer: Peer): void {
     if (this.outgoing === undefined) return;
-    this.outgoing.probe(this.queuedBytes < PATIENT_BYTES ? REPEATED_FRAMES : 1);
+    this.outgoing.probe(this.queuedBytes < DELAYED_ACK_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
     this.selector.connected(peer);
     this.restartTimers();
@@ -319,7 +319,7 @@ export class Connection {
     const peer = this.peers.get(id);
     let isDone = true;
     if (outgoing !== undefined && this.queuedBytes > 0) {
-      // Earlier releases take a prompt frame for a patient one.
+      // Earlier releases take a prompt frame for one whose ack may be delayed.
       if (peer?.supports(Capability.relay) === false) outgoing.promptBefore((this.urgentUntil = 0));
       const { relay } = selector;
       if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
@@ -351,7 +351,7 @@ export class Connection {
     if (!isLossy && !this.host.budget.canPay(0, 1, 'optional', now)) return false;
     if (content === 'urgentEvent') return true;
     if (content !== 'event') return isLossy && this.queuedBytes === 0 && now - this.busySince >= SPARSE_MS;
-    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS;
+    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : DELAYED_ACK_MS;
     return isLossy || now - this.eventAt > loneMs;
   }
 
@@ -408,16 +408,16 @@ export class Connection {
   }
 
   /** Prepares for another message. */
-  private openStream(now: number, isPatient: boolean): SendStream {
+  private openStream(now: number, allowsDelayedAck: boolean): SendStream {
     const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.recordOvertaken));
-    const wasPatient = this.isPatient;
+    const allowedDelayedAck = this.allowsDelayedAck;
     if (this.queuedBytes === 0) {
-      this.urgentUntil = this.impatientUntil = 0;
+      this.urgentUntil = this.timelyAckUntil = 0;
       stream.promptBefore(0);
     }
-    this.isPatient = isPatient && stream.acked >= this.impatientUntil;
-    if (wasPatient && !this.isPatient) this.retryAt = Infinity;
-    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.isPatient;
+    this.allowsDelayedAck = allowsDelayedAck && stream.acked >= this.timelyAckUntil;
+    if (allowedDelayedAck && !this.allowsDelayedAck) this.retryAt = Infinity;
+    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.allowsDelayedAck;
     if (this.queuedBytes === 0) {
       this.path.restart(now);
       this.busySince = now;
@@ -512,10 +512,10 @@ export class Connection {
     const { hasLost } = stream;
     if (hasLost) {
       this.context.counters.unicastRetransmissions++;
-      this.isPatient = false;
-      this.impatientUntil = Math.max(this.impatientUntil, stream.sent);
+      this.allowsDelayedAck = false;
+      this.timelyAckUntil = Math.max(this.timelyAckUntil, stream.sent);
     }
-    const data = stream.next(maxBytes, now, this.isPatient);
+    const data = stream.next(maxBytes, now, this.allowsDelayedAck);
     this.speculation.sendCopies(data, now);
     return data;
   }
@@ -534,7 +534,7 @@ export class Connection {
 
   private writeProbe(stream: SendStream): void {
     stream.write(PROBE_KIND, 0, NO_BYTES);
-    this.impatientUntil = Math.max(this.impatientUntil, stream.end);
+    this.timelyAckUntil = Math.max(this.timelyAckUntil, stream.end);
     this.recount();
   }
 
@@ -606,8 +606,8 @@ export class Connection {
     if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.selector.roundTripMs);
     const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
     // The ack's delay has run since the oldest frame.
-    const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;
-    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs, now);
+    const ackDelayMs = this.allowsDelayedAck ? Math.max(0, (oldestSentAt ?? now) + 1.1 * DELAYED_ACK_MS - now) : 0;
+    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + ackDelayMs, now);
   }
 
   private recount(): void {
@@ -628,7 +628,7 @@ export class Connection {
 
   /** When the buffers of a large message are freed, if there are any. */
   private get releaseAt(): number {
-    const isLarge = this.bulkWriter !== undefined || (this.outgoing?.bufferBytes ?? 0) > PATIENT_BYTES;
+    const isLarge = this.bulkWriter !== undefined || (this.outgoing?.bufferBytes ?? 0) > DELAYED_ACK_BYTES;
     return isLarge ? this.busySince + KEEP_BUFFERS_MS : Infinity;
   }
 

@@ -13,8 +13,8 @@ const ACK_BYTES = 32_768;
  * At a low rate, an ack for each message would double the packets. If no message is urgent, little is in flight and
  * nothing was lost for a while, the sender therefore lets acks wait this long. A lost last packet then costs as much as in TCP.
  */
-export const PATIENT_ACK_DELAY_MS = 200;
-export const PATIENT_BYTES = 16_384;
+export const DELAYED_ACK_MS = 200;
+export const DELAYED_ACK_BYTES = 16_384;
 
 /** A prompt ack lets the handlers go first. */
 const PROMPT_ACK_DELAY_MS = 0.25;
@@ -71,9 +71,9 @@ export class ReceiveStream {
   }
 
   /** Returns whether the frame needs its ack at once. */
-  scheduleAck({ isPatient, isPrompt }: UnicastData, isInOrder: boolean, now: number): boolean {
-    const isDue = !isInOrder || this.unackedBytes >= (isPatient ? PATIENT_BYTES / 2 : ACK_BYTES);
-    const delayMs = isPrompt ? PROMPT_ACK_DELAY_MS : isPatient ? PATIENT_ACK_DELAY_MS : ACK_DELAY_MS;
+  scheduleAck({ allowsDelayedAck, isPrompt }: UnicastData, isInOrder: boolean, now: number): boolean {
+    const isDue = !isInOrder || this.unackedBytes >= (allowsDelayedAck ? DELAYED_ACK_BYTES / 2 : ACK_BYTES);
+    const delayMs = isPrompt ? PROMPT_ACK_DELAY_MS : allowsDelayedAck ? DELAYED_ACK_MS : ACK_DELAY_MS;
     this.ackAt = isDue ? now : Math.min(this.ackAt, now + delayMs);
     return isDue;
   }

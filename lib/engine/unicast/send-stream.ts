@@ -20,7 +20,7 @@ interface Transmission {
   number: number;
   sentAt: number;
   /** Its ack may have been held back, and so says nothing about the round trip. */
-  isPatient: boolean;
+  allowsDelayedAck: boolean;
   isPrompt: boolean;
 }
 
@@ -111,16 +111,16 @@ export class SendStream {
   }
 
   /** The next transmission, lost data first. Requires `canSend`. The bytes are valid until the next `write`. */
-  next(maxBytes: number, now: number, isPatient = false): UnicastData {
+  next(maxBytes: number, now: number, allowsDelayedAck = false): UnicastData {
     const chunk = this.hasLost ? this.takeLost(maxBytes) : this.takeNew(maxBytes, now);
     this.isProbing = false;
     chunk.number = ++this.lastNumber;
     chunk.sentAt = now;
     const isPrompt = chunk.start < this.promptUntil;
     chunk.isPrompt = isPrompt;
-    chunk.isPatient = isPatient && !isPrompt;
+    chunk.allowsDelayedAck = allowsDelayedAck && !isPrompt;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);
-    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, isPatient: chunk.isPatient, isPrompt };
+    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, allowsDelayedAck: chunk.allowsDelayedAck, isPrompt };
   }
 
   /**
@@ -153,7 +153,7 @@ export class SendStream {
       while (range < ranges.length && ranges[range + 1]! < chunk.end) range += 2;
       if (chunk.state === 'received' || (chunk.end > offset && chunk.start < ranges[range]!)) continue;
       const transmission = transmissionOf(chunk, number);
-      if (transmission?.isPatient === false) this.sample(now - transmission.sentAt, linkMs);
+      if (transmission?.allowsDelayedAck === false) this.sample(now - transmission.sentAt, linkMs);
       this.setState(chunk, 'received');
       this.window.acknowledge();
       isProgress = true;
@@ -215,7 +215,7 @@ export class SendStream {
       end: this.sent,
       number: 0,
       sentAt: now,
-      isPatient: false,
+      allowsDelayedAck: false,
       isPrompt: false,
       state: 'in_flight',
       first: undefined,
@@ -228,8 +228,8 @@ export class SendStream {
   private takeLost(maxBytes: number): Chunk {
     const index = this.chunks.findIndex(({ state }) => state === 'lost');
     const chunk = this.chunks[index]!;
-    const { number, sentAt, isPatient, isPrompt } = chunk;
-    chunk.first ??= { number, sentAt, isPatient, isPrompt };
+    const { number, sentAt, allowsDelayedAck, isPrompt } = chunk;
+    chunk.first ??= { number, sentAt, allowsDelayedAck, isPrompt };
     // The path MTU may have dropped since the first transmission.
     if (chunk.end - chunk.start > maxBytes) {
       this.chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });

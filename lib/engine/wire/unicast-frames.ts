@@ -32,7 +32,7 @@ export interface UnicastData {
   readonly offset: number;
   readonly bytes: Uint8Array;
   /** Whether the sender lets the ack wait longer. */
-  readonly isPatient?: boolean;
+  readonly allowsDelayedAck?: boolean;
   /** Whether it wants the ack at once. */
   readonly isPrompt?: boolean;
 }
@@ -52,15 +52,15 @@ export interface UnicastAck {
 
 export function writeUnicastData(
   writer: MessagePackWriter,
-  { number, base, offset, bytes, isPatient, isPrompt }: UnicastData,
+  { number, base, offset, bytes, allowsDelayedAck, isPrompt }: UnicastData,
 ): void {
-  writer.array(isPatient || isPrompt ? 6 : 5);
+  writer.array(allowsDelayedAck || isPrompt ? 6 : 5);
   writer.uint(Frame.unicastData);
   writer.uint(number);
   writer.uint(base);
   writer.uint(offset - base);
   writer.bytes(bytes);
-  if (isPatient || isPrompt) writer.uint(isPrompt ? 2 : 1);
+  if (allowsDelayedAck || isPrompt) writer.uint(isPrompt ? 2 : 1);
 }
 
 /** Returns the frame alone. */
@@ -78,7 +78,7 @@ export function readUnicastData(reader: MessagePackReader, length = 5): UnicastD
   const bytes = reader.bytes();
   if (bytes.length === 0 || !Number.isSafeInteger(offset + bytes.length)) reader.fail();
   const mode = readOptional(reader, length - 5);
-  return reader.failed ? undefined : { number, base, offset, bytes, isPatient: mode === 1, isPrompt: mode === 2 };
+  return reader.failed ? undefined : { number, base, offset, bytes, allowsDelayedAck: mode === 1, isPrompt: mode === 2 };
 }
 
 export function writeUnicastAck(

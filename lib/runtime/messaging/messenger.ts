@@ -119,7 +119,7 @@ export class Messenger {
       id,
       body,
       isStable: kind === Kind.request || isGroupEvent,
-      isPatient: kind === Kind.groupDone || kind === Kind.eventOutcome || kind === Kind.eventProgress,
+      allowsDelayedAck: kind === Kind.groupDone || kind === Kind.eventOutcome || kind === Kind.eventProgress,
       content: CALL_KINDS.has(kind) ? 'call' : undefined,
       isRestricted,
       behind: kind === Kind.request ? EVENT_LANE : undefined,

@@ -345,7 +345,7 @@ export class ListenerSender extends PacedListener {
   private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, topic?: Topic): void {
     const { parts, notices, isFlushing, isClosing } = this.host;
     if (this.isDetoured) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
-    const isPatient = kind === Kind.events && !isClosing;
+    const allowsDelayedAck = kind === Kind.events && !isClosing;
     const content = topic && (topic.isUrgent ? 'urgentEvent' : 'event');
     const isRestricted = topic?.zones !== undefined;
     const message: UnicastMessage = {
@@ -355,7 +355,7 @@ export class ListenerSender extends PacedListener {
       body,
       prefix,
       isStable: true,
-      isPatient,
+      allowsDelayedAck,
       content,
       isRestricted,
       behind: undefined,

@@ -38,9 +38,9 @@ describe('the window', () => {
     listener.confirm(0, { room: -1 });
     lab.emit();
     listener.confirm(0, { room: -1, wish: 'gap' });
-    expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, isPatient: true })));
+    expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, allowsDelayedAck: true })));
     lab.sender.beginClose(lab.time);
-    expect(listener.take()).toMatchObject([{ last: 2, isPatient: false }, { count: 0 }]);
+    expect(listener.take()).toMatchObject([{ last: 2, allowsDelayedAck: false }, { count: 0 }]);
   });
 });
 
@@ -442,7 +442,7 @@ describe('a new listener', () => {
     const late = lab.add();
     lab.emit();
     late.confirm(0);
-    expect(late.inbox).toMatchObject([{ greeting: [-1, lab.time, 0], isPatient: false }]);
+    expect(late.inbox).toMatchObject([{ greeting: [-1, lab.time, 0], allowsDelayedAck: false }]);
     late.confirm(0, { epoch: 0, since: lab.time });
     late.confirm(0, { epoch: 0, since: 0 });
     expect(late.takeEvents()).toEqual([2, 4]);
