@@ -76,7 +76,7 @@ export class Coordinator {
       sessionEstablished: this.sessionEstablished.bind(this),
       isMember: endpoint => members.hasEndpoint(endpoint),
       isPeer: id => peers.isResponsive(id, clock.now),
-      isVouchedFor: (id, endpoint) => this.seeds.has(endpoint) || membership.knows(id),
+      isKnownNode: (id, endpoint) => this.seeds.has(endpoint) || membership.knows(id),
       strangerAnswered: (id, endpoint) => this.unicast.failReplaced(id, endpoint),
       peerAnswered: (id, endpoint, now) => {
         this.seeds.answered(endpoint, id, now);

@@ -10,14 +10,14 @@ import type { Session } from '../crypto/session.js';
 import { decodeHelloPayload, encodeHelloPayload, type HelloPayload } from '../wire/hello-payload.js';
 
 /** Receives the outcomes of handshakes. */
-export interface ConnectionSetupListener extends Required<Pick<HandshakeOptions, 'isPeer' | 'isVouchedFor'>> {
+export interface ConnectionSetupListener extends Required<Pick<HandshakeOptions, 'isPeer' | 'isKnownNode'>> {
   /** This node's handshake payload. */
   hello(): HelloPayload;
   /** Both sides hold the session and know it. */
   sessionEstablished(session: Session, endpoint: Endpoint, hello: HelloPayload, now: number): void;
   /** Whether a current or recent member has this address. */
   isMember(endpoint: Endpoint): boolean;
-  /** A node that nobody vouches for has answered at the endpoint, and gets no session. */
+  /** A node that is neither a seed nor a member has answered at the endpoint, and gets no session. */
   strangerAnswered(id: NodeId, endpoint: Endpoint): void;
   /** A peer has answered at this endpoint, too. */
   peerAnswered(id: NodeId, endpoint: Endpoint, now: number): void;
@@ -50,7 +50,7 @@ export class ConnectionSetup {
       timeLockMs,
       payload: () => encodeHelloPayload(listener.hello()),
       isPeer: id => listener.isPeer(id),
-      isVouchedFor: (id, endpoint) => listener.isVouchedFor(id, endpoint),
+      isKnownNode: (id, endpoint) => listener.isKnownNode(id, endpoint),
     });
   }
 
@@ -147,7 +147,7 @@ export class ConnectionSetup {
    * the same key, and one session would merge the two.
    */
   private otherAnswered(id: NodeId, endpoint: Endpoint, expectedId: NodeId | undefined, now: number): void {
-    if (this.listener.isVouchedFor(id, endpoint)) return void this.handshakes.dial(now, endpoint);
+    if (this.listener.isKnownNode(id, endpoint)) return void this.handshakes.dial(now, endpoint);
     this.listener.strangerAnswered(id, endpoint);
     if (expectedId !== undefined) this.listener.dialFailed(expectedId, now);
     this.listener.addressProbed(endpoint, id);

@@ -19,7 +19,7 @@ export const CUT_MS = 3_000;
 export const CUT_WITHOUT_SESSION_MS = 10_000;
 
 /** A member that others have only just reached again, after a stall or a partition, gets this long to answer, ms. */
-const VOUCHED_MS = 1_500;
+const CONFIRMED_ALIVE_MS = 1_500;
 
 /** Judges by its acks whether a member can be reached. Times are monotonic ms. */
 export class PathMonitor {
@@ -31,7 +31,7 @@ export class PathMonitor {
   private cutAfterMs = CUT_MS;
   private askedAt = -Infinity;
   /** Since when all indirect probes of this silence have reached the member. */
-  private vouchedSince = Infinity;
+  private confirmedAliveSince = Infinity;
 
   constructor(private readonly onChange: (state: PathState) => void) {}
 
@@ -65,7 +65,7 @@ export class PathMonitor {
   fallSilent(hasSession: boolean): void {
     if (this.state !== 'responsive') return;
     this.cutAfterMs = hasSession ? CUT_MS : CUT_WITHOUT_SESSION_MS;
-    this.vouchedSince = Infinity;
+    this.confirmedAliveSince = Infinity;
     this.change('silent');
   }
 
@@ -78,8 +78,8 @@ export class PathMonitor {
 
   probedIndirectly(isReached: boolean, now: number): void {
     if (this.state !== 'silent') return;
-    this.vouchedSince = isReached ? Math.min(this.vouchedSince, now) : Infinity;
-    if (now - this.vouchedSince >= VOUCHED_MS && now - this.progressAt >= this.cutAfterMs) this.change('cut');
+    this.confirmedAliveSince = isReached ? Math.min(this.confirmedAliveSince, now) : Infinity;
+    if (now - this.confirmedAliveSince >= CONFIRMED_ALIVE_MS && now - this.progressAt >= this.cutAfterMs) this.change('cut');
   }
 
   /** Ends the monitoring of a member that has departed, or has no unicast. */

@@ -19,7 +19,7 @@ export interface HandshakeOptions {
   /** Whether the node is already a peer, which ends a dial without an expected id. Default: false. */
   readonly isPeer?: (id: NodeId) => boolean;
   /** Whether a dial without an expected id may connect to this node at this endpoint. Default: true. */
-  readonly isVouchedFor?: (id: NodeId, endpoint: Endpoint) => boolean;
+  readonly isKnownNode?: (id: NodeId, endpoint: Endpoint) => boolean;
 }
 
 /** Why a datagram that matched no session was dropped. Each has a counter in `Handshakes.drops`. */
@@ -49,7 +49,7 @@ export const HANDSHAKE_DROPS = [
   'unexpected',
   /** The envelope's key differs from the handshake's. */
   'wrong_key',
-  /** The responder is not the node that was dialled, or nobody vouches for it. */
+  /** The responder is not the node that was dialled, or is neither a seed nor a member. */
   'wrong_id',
   /** A public key of low order. */
   'low_order',

@@ -208,7 +208,7 @@ export class Initiator {
   }
 
   private accepts({ expectedId, to }: PendingHandshake, id: NodeId): boolean {
-    return expectedId === undefined ? (this.options.isVouchedFor?.(id, to) ?? true) : id === expectedId;
+    return expectedId === undefined ? (this.options.isKnownNode?.(id, to) ?? true) : id === expectedId;
   }
 
   /**

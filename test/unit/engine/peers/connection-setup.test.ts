@@ -35,7 +35,7 @@ class Side {
       isPeer: id => this.peers.includes(id),
       peerAnswered: (id, endpoint) => this.metAgain.push({ id, endpoint }),
       isMember: endpoint => this.members.some(member => sameEndpoint(member, endpoint)),
-      isVouchedFor: () => true,
+      isKnownNode: () => true,
       strangerAnswered: () => {},
       selfDialled: endpoint => this.ourselves.push(endpoint),
       dialFailed: expected => this.failed.push(expected),
