@@ -306,8 +306,8 @@ export class GwyhEngine {
     if (stream === undefined) return Math.max(baseline, retired) >= sequence;
     const { order, window, isBackfilling } = stream;
     if (order.passed >= sequence || order.isHolding) return order.passed >= sequence;
-    const arrived = order.passed >= 0 ? window.firstUnexcused - 1 : 0;
-    return Math.max(arrived, window.excused, retired, isBackfilling ? 0 : baseline) >= sequence;
+    const arrived = order.passed >= 0 ? window.firstUnaccounted - 1 : 0;
+    return Math.max(arrived, window.accountedUpTo, retired, isBackfilling ? 0 : baseline) >= sequence;
   }
 
   /** The origin's last sequence that is known to precede this node's join. */

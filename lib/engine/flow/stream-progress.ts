@@ -63,7 +63,7 @@ export class StreamProgress {
   }
 
   get settled(): number {
-    return this.stream.window.firstUnexcused - 1;
+    return this.stream.window.firstUnaccounted - 1;
   }
 
   /** Call after `sample()`. */
@@ -121,7 +121,7 @@ export class StreamProgress {
   /** The position that the stream would have without its gaps. */
   private countArrived(): number {
     const { window } = this.stream;
-    const highest = Math.max(window.highest, window.excused);
-    return window.hasGap ? highest - window.countUnexcused(highest) : highest;
+    const highest = Math.max(window.highest, window.accountedUpTo);
+    return window.hasGap ? highest - window.countUnaccounted(highest) : highest;
   }
 }

@@ -66,9 +66,9 @@ export class LossDetector {
     const window = this.streams.table.get(position.id)?.window;
     const start = startOf(position);
     if (window === undefined) return start;
-    window.excuse(start);
-    const isStartMissing = hasStart(position) && window.expectedFrom > window.excused + 1;
-    return isStartMissing ? window.excused : window.firstUnexcused - 1;
+    window.accountFor(start);
+    const isStartMissing = hasStart(position) && window.expectedFrom > window.accountedUpTo + 1;
+    return isStartMissing ? window.accountedUpTo : window.firstUnaccounted - 1;
   }
 
   /** @param onCaughtUp called for each stream whose gap has closed after links may have heard of it. */
@@ -107,11 +107,11 @@ export class LossDetector {
   /** The stream may have begun here later than its baseline. */
   private expectStart(stream: OriginStream, now: number): void {
     const { window, position } = stream;
-    window.excuse(startOf(position));
-    this.dissemination.retransmission.expectFrom(stream, window.excused + 1, now);
+    window.accountFor(startOf(position));
+    this.dissemination.retransmission.expectFrom(stream, window.accountedUpTo + 1, now);
     // What lies behind the dedupe window cannot be accepted any more.
-    this.streams.reportMissed('lost', stream, window.expectedFrom - 1 - window.excused);
-    window.excuse(window.expectedFrom - 1);
+    this.streams.reportMissed('lost', stream, window.expectedFrom - 1 - window.accountedUpTo);
+    window.accountFor(window.expectedFrom - 1);
   }
 
   private reportExpired(stream: OriginStream, watch: Watch): void {
@@ -121,14 +121,14 @@ export class LossDetector {
     watch.settled = settled;
     if (watch.expiredTicks < EXPIRED_TICKS) return;
     // Only reported: a node with a larger cache may still retransmit some of it.
-    this.streams.reportMissed('lost', stream, window.countUnexcused(position.expired));
-    window.excuse(position.expired);
+    this.streams.reportMissed('lost', stream, window.countUnaccounted(position.expired));
+    window.accountFor(position.expired);
   }
 
   private reportDelayed(stream: OriginStream, { marks }: Watch, highest: number): void {
     if (marks.push(highest) <= DELAYED_TICKS || marks.shift()! <= this.settledOf(stream.position)) return;
-    this.streams.reportMissed('delayed', stream, stream.window.countUnexcused(highest));
-    stream.window.excuse(highest);
+    this.streams.reportMissed('delayed', stream, stream.window.countUnaccounted(highest));
+    stream.window.accountFor(highest);
   }
 
   /** Time does not count against a segment while all that hold it are cut off: a short cut is repaired in full. */

@@ -163,7 +163,7 @@ export class Reconciliation implements PositionSource {
     if (position === undefined || baseline < sequence) return;
     const window = this.streams.table.get(position.id)?.window;
     // Beyond the baseline, a loss was reported.
-    if (window !== undefined && window.excused <= baseline) window.excused = Math.min(window.excused, sequence - 1);
+    if (window !== undefined && window.accountedUpTo <= baseline) window.accountedUpTo = Math.min(window.accountedUpTo, sequence - 1);
     this.detector.watch(position);
     this.tickSoon(now);
   }
@@ -228,7 +228,7 @@ export class Reconciliation implements PositionSource {
     if (!isExact && position.baseline === undefined) {
       if (!isTracked) return false;
       // No link could give the baseline when the stream began here, so backfill has decided where it starts.
-      if (stream?.beganUnreconciled === true) stream.window.excuse(stream.window.expectedFrom - 1);
+      if (stream?.beganUnreconciled === true) stream.window.accountFor(stream.window.expectedFrom - 1);
     }
     return position.raiseBaseline(baseline, isExact, Math.min(now, this.joinedAt));
   }

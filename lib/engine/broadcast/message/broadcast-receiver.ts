@@ -136,7 +136,7 @@ export class BroadcastReceiver {
     const zones = received ?? stream.scopes?.find(message.sequence)?.zones;
     if (!this.isAddressed(zones)) return;
     events.push({ type: 'message_lost', message: { origin: this.streams.originOf(stream), ...message } });
-    if (message.sequence <= stream.window.excused) return;
+    if (message.sequence <= stream.window.accountedUpTo) return;
     this.missed(message.reason === 'stalled' ? 'lost' : 'overload', stream, zones);
   }
 

@@ -103,7 +103,7 @@ export class Ordering {
       if (hold === undefined || !isStartKnown(stream, hold)) return;
       const promised = Math.max(stream.position.baseline ?? 0, stream.position.retired);
       // A start that was reported as lost is a gap like any other, so that `missed` comes first.
-      order.passed = Math.min(window.expectedFrom - 1, window.excused > promised ? promised : Infinity);
+      order.passed = Math.min(window.expectedFrom - 1, window.accountedUpTo > promised ? promised : Infinity);
       order.start = order.passed;
     }
     const before = order.passed;
@@ -143,7 +143,7 @@ export class Ordering {
     for (const [stream, hold] of this.holds) {
       const { order, window } = stream;
       hold.connectedTicks = isConnected ? hold.connectedTicks + 1 : 0;
-      if (isConnected && ++hold.stalledTicks === OVERDUE_TICKS) this.excuse(stream, hold, 'delayed');
+      if (isConnected && ++hold.stalledTicks === OVERDUE_TICKS) this.reportMissed(stream, hold, 'delayed');
       // A gap that is being filled, as on a slow link, is not skipped.
       if (hold.graceTicks > 0 && --hold.graceTicks === 0 && order.passed === hold.passed) {
         // A message from before the join makes the host expect the later ones, so their gaps stay.
@@ -152,7 +152,7 @@ export class Ordering {
         this.advance(stream, isEarly ? Math.min(first, hold.skipTo) : hold.skipTo);
         if (isEarly) continue;
       }
-      const settled = Math.max(window.settled, window.excused);
+      const settled = Math.max(window.settled, window.accountedUpTo);
       if (hold.graceTicks > 0 || order.passed < 0 || settled <= order.passed) continue;
       hold.passed = order.passed;
       hold.skipTo = settled;
@@ -163,18 +163,18 @@ export class Ordering {
 
   private overflow(): void {
     const [stream, hold] = [...this.holds].reduce((a, b) => (b[1].messages.bytes > a[1].messages.bytes ? b : a));
-    this.excuse(stream, hold, 'overload');
+    this.reportMissed(stream, hold, 'overload');
     this.context.events.push({ type: 'gap_skipped' });
     this.advance(stream, hold.messages.highest);
   }
 
-  private excuse(stream: OriginStream, { messages }: Hold, reason: MissedReason): void {
+  private reportMissed(stream: OriginStream, { messages }: Hold, reason: MissedReason): void {
     const { window } = stream;
     // Sequences before a start that is still unknown may have been promised too.
     const before = stream.order.passed < 0 ? Math.max(0, window.expectedFrom - 1 - knownStartOf(stream)) : 0;
-    const count = before + window.countUnexcused(messages.highest);
+    const count = before + window.countUnaccounted(messages.highest);
     this.streams.reportMissed(reason, stream, count);
-    window.excuse(messages.highest);
+    window.accountFor(messages.highest);
   }
 }
 
@@ -189,7 +189,7 @@ function isStartKnown(stream: OriginStream, { connectedTicks }: Hold): boolean {
   return position.baseline === undefined && !isBackfilling && (stream.beganUnreconciled || hasTimedOut);
 }
 
-/** Nothing up to this sequence is owed to this node. */
+/** Nothing up to this sequence is expected by this node. */
 function knownStartOf({ position, window }: OriginStream): number {
-  return Math.max(position.baseline ?? 0, position.retired, window.excused);
+  return Math.max(position.baseline ?? 0, position.retired, window.accountedUpTo);
 }

@@ -34,8 +34,8 @@ export class DedupeWindow {
   /** Expected sequences that were abandoned, including any that arrived later. */
   lost = 0;
   /** Sequences up to here need no `missed` event: they precede the join, or one was raised. They are still accepted. */
-  excused = 0;
-  /** Lost sequences that are not excused. */
+  accountedUpTo = 0;
+  /** Lost sequences that are not accounted for. */
   private unreported = 0;
   /** No sequence above this one was abandoned. */
   private lostUpTo = 0;
@@ -134,8 +134,8 @@ export class DedupeWindow {
     this.lowest = sequence;
   }
 
-  excuse(upTo: number): void {
-    if (upTo > this.excused) this.excused = upTo;
+  accountFor(upTo: number): void {
+    if (upTo > this.accountedUpTo) this.accountedUpTo = upTo;
   }
 
   /** The end of the run of arrived sequences that follows this one. */
@@ -144,17 +144,17 @@ export class DedupeWindow {
     return isHoleBehind ? sequence : Math.max(sequence, this.nextMissing(sequence) - 1);
   }
 
-  /** The lowest missing sequence that is not excused; above `highest` if there is none. */
-  get firstUnexcused(): number {
-    return Math.max(this.excused + 1, this.nextMissing(Math.max(this.settled, this.excused)));
+  /** The lowest missing sequence that is not accounted for; above `highest` if there is none. */
+  get firstUnaccounted(): number {
+    return Math.max(this.accountedUpTo + 1, this.nextMissing(Math.max(this.settled, this.accountedUpTo)));
   }
 
-  /** How many sequences up to here are missing and not excused. */
-  countUnexcused(upTo: number): number {
-    return this.countMissingOf(this.excused, upTo) + Math.max(0, upTo - Math.max(this.highest, this.excused));
+  /** How many sequences up to here are missing and not accounted for. */
+  countUnaccounted(upTo: number): number {
+    return this.countMissingOf(this.accountedUpTo, upTo) + Math.max(0, upTo - Math.max(this.highest, this.accountedUpTo));
   }
 
-  /** How many sequences were lost without being excused since the last call. */
+  /** How many sequences were lost without being accounted for since the last call. */
   takeUnreported(): number {
     const { unreported } = this;
     this.unreported = 0;
@@ -166,7 +166,7 @@ export class DedupeWindow {
     if (upTo <= this.settled) return;
     const known = Math.min(upTo, this.highest);
     this.lostUpTo = Math.max(this.lostUpTo, upTo);
-    this.unreported += this.countUnexcused(upTo);
+    this.unreported += this.countUnaccounted(upTo);
     this.lost += this.countMissing(Math.max(this.settled, this.floor) + 1, known);
     this.lost += upTo - Math.max(known, this.settled);
     this.settled = upTo < this.highest ? this.nextMissing(upTo) - 1 : upTo;
