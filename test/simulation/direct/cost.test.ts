@@ -25,7 +25,7 @@ it('an acknowledged event of 50 kB leaves no timer to wake its emitter', async (
 });
 
 it.each([false, true])(
-  'a lone event and its ack bypass the outbox and the pacer (queue group: %s)',
+  'a lone event and its ack bypass the outbox and the token bucket (queue group: %s)',
   async isGrouped => {
     const { measure } = await startServices(3, 2, isGrouped);
     await measure(2_000, 10);

@@ -99,7 +99,7 @@ export function checkProbes(probes: IndirectProbes): void {
 export function checkDissemination(dissemination: Dissemination): void {
   checkRepair(dissemination.retransmission);
   checkCache(dissemination.cache);
-  checkReassembly(dissemination['delivery'].reassembly);
+  checkReassembly(dissemination['receiver'].reassembly);
 }
 
 export function checkRepair(retransmission: Retransmission): void {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
 import { MEMBER, UnicastLab } from '../../../support/engine/unicast-lab.js';
 
-/** A route in that state since time 0. The relay has acknowledged frame 2, unless the state is `direct`. */
+/** A selector in that state since time 0. The relay has acknowledged frame 2, unless the state is `direct`. */
 function createSelector(state = 'direct', { hasSession = true, zone = 'here' } = {}) {
   const lab = new UnicastLab();
   const member = hasSession ? lab.connect() : undefined;
@@ -20,7 +20,7 @@ function probe(selector, count, now = 0) {
   for (let i = 0; i < count; i++) selector.recordProbe(now);
 }
 
-describe('a direct route', () => {
+describe('a direct path', () => {
   it('needs no probes', () => {
     const { selector } = createSelector();
     probe(selector, 1);
@@ -59,7 +59,7 @@ describe('a direct route', () => {
   });
 });
 
-describe('a route through a relay', () => {
+describe('a path through a relay', () => {
   it.each([
     [3, 100, 'direct'],
     [2, 11, 'direct'],
@@ -123,14 +123,14 @@ describe('probes of the direct path', () => {
     ['bypassed', 8_000, 1_229],
     ['bypassed', 60_000, 2_000],
     ['relayed', 0, 2_000],
-  ])('of a %s selector, after one at %i ms, wait %i ms', (state, at, ms) => {
+  ])('of a %s path, after one at %i ms, wait %i ms', (state, at, ms) => {
     const { selector } = createSelector(state);
     expect(selector.isProbeDue(at)).toBe(true);
     selector.recordProbe(at);
     expect([selector.isProbeDue(at + ms - 1), selector.isProbeDue(at + ms)]).toEqual([false, true]);
   });
 
-  it('make a relayed route bypassed when one stays unanswered', () => {
+  it('make a relayed path bypassed when one stays unanswered', () => {
     const { selector } = createSelector('relayed');
     selector.recordProbe(0);
     selector.ackedDirectly(1, 50);
@@ -202,7 +202,7 @@ describe('a cut path', () => {
   });
 });
 
-describe('a confined route', () => {
+describe('a confined path', () => {
   it.each([
     ['here', 'bypassed'],
     ['there', 'bypassed'],

@@ -87,7 +87,7 @@ it('patterns with the same listeners share a batch', () => {
   expect(member.take()).toMatchObject([{ count: 2 }]);
 });
 
-it('routes are cached, up to 1,024 with patterns of up to 1,024 characters', () => {
+it('audiences are cached, up to 1,024 with patterns of up to 1,024 characters', () => {
   const member = lab.add();
   const find = (pattern, zones) => lab.sender.audiences.find('', pattern, zones, lab.time);
   const first = find('a');
