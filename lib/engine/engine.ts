@@ -110,7 +110,7 @@ export class GwyhEngine {
 
   /**
    * Sends a copy of the payload to the cluster, or to the nodes in the given zones.
-   * @param isForced whether it is owed its share of the links, and so does not wait for them.
+   * @param isForced whether it is entitled to its share of the links, and so does not wait for them.
    */
   broadcast(now: number, payload: Uint8Array, zones?: readonly string[], isForced = false): BroadcastResult {
     const { dissemination, poller } = this.coordinator;

@@ -42,7 +42,7 @@ export class Reachability {
   /** A member is down after `detectionTimeMs` of silence at least. */
   private readonly lingerMs: number;
 
-  /** @param onGone called when a member has left, or has lingered in vain. */
+  /** @param onGone called when a member has left, or has not returned in time. */
   constructor(
     settings: NodeSettings,
     private readonly logger: Pick<GwyhLogger, 'log' | 'warn'>,

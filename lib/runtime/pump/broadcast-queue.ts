@@ -39,7 +39,7 @@ class QueueLane {
   readonly waiting = new Fifo<Waiting>();
   /** Estimated memory of the waiting broadcasts. */
   memory = 0;
-  /** Bytes sent, as virtual time: a lane that is behind another is owed its share. */
+  /** Bytes sent, as virtual time: a lane that is behind another is entitled to its share. */
   sent = 0;
 }
 
@@ -150,7 +150,7 @@ export class BroadcastQueue {
     return this.lanes.get(channel) ?? put(this.lanes, channel, new QueueLane());
   }
 
-  /** A lane that another has outrun does not wait for room: with one broadcast at a time, it would never get its share. */
+  /** A lane that has sent less than another does not wait for room: with one broadcast at a time, it would never get its share. */
   private sendIn(lane: QueueLane, payload: Uint8Array, zones: readonly string[] | undefined): boolean {
     const sent = Math.max(lane.sent, this.leadingSent - MAX_OWED_BYTES) + payload.length + HEADER_BYTES;
     if (this.send(payload, zones, sent <= this.leadingSent) === 'queue_full') return false;

@@ -224,7 +224,7 @@ export class DirectSender {
     const limit = this.parts.settings.maxSendQueueBytes;
     while (this.log.waitingMemory + bytes > limit) {
       const unpaced = [...this.active].filter(
-        each => each.backlog.waitingMemory > 0 && (each.isOutrun || each.isAbandoned(now)),
+        each => each.backlog.waitingMemory > 0 && (each.isOverloaded || each.isAbandoned(now)),
       );
       if (unpaced.length === 0) {
         const held = Math.max(0, ...listeners.map(({ backlog }) => backlog.waitingMemory));

@@ -17,7 +17,7 @@ import type { Place, Topic } from '../log/topic.js';
 const WINDOW_EVENTS = 16_384;
 
 /** A report is requested this often within a backlog's mark, after this many events, or with the first batch after this many ms. */
-const REPORTS_PER_MARK = 4;
+const REPORTS_PER_WINDOW = 4;
 const REPORT_EVENTS = 2_048;
 const REPORT_MS = 2_000;
 
@@ -283,7 +283,7 @@ export class ListenerSender extends PacedListener {
   private hasWindow(now: number): boolean {
     const { bytesInFlight, eventsInFlight } = this.backlog;
     if ((this.room < 0 && !this.host.isClosing) || eventsInFlight >= WINDOW_EVENTS) return false;
-    return bytesInFlight < INITIAL_BYTES || bytesInFlight < this.markAt(now);
+    return bytesInFlight < INITIAL_BYTES || bytesInFlight < this.highWaterMarkAt(now);
   }
 
   /** A listener of release 0.4.0 cannot let direct events pass gossiped ones. */
@@ -308,7 +308,7 @@ export class ListenerSender extends PacedListener {
     this.request.bytes += payloads.length;
     this.request.events += count;
     const isAsking =
-      this.request.bytes >= this.markAt(now) / REPORTS_PER_MARK ||
+      this.request.bytes >= this.highWaterMarkAt(now) / REPORTS_PER_WINDOW ||
       this.request.events >= REPORT_EVENTS ||
       now - this.request.at >= REPORT_MS;
     if (isAsking) this.recordRequest(now);

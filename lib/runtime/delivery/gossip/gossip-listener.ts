@@ -3,7 +3,7 @@ import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { Recipient } from '../direct/listener-sender.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type HandlerReport, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
-import { PATIENCE_RATIO } from '../pacing/patience.js';
+import { WAIT_RATIO } from '../pacing/wait-budget.js';
 import type { Ledger } from './ledger.js';
 
 /** A full link also carries duplicates, so its listener looks this much slower than it is. */
@@ -32,7 +32,7 @@ export class GossipListener extends PacedListener {
   /** The highest sequence that has arrived, and the ledger's totals there. */
   private confirmed = 0;
   private totals = { events: 0, bytes: 0 };
-  /** The time in which it was polled in vain. A stall of this node, or one lost report, does not count. */
+  /** How long its polls have gone unanswered, ms. A stall of this node, or one lost report, does not count. */
   private silentMs = 0;
   private polledAt = Infinity;
   /** Since when its reports have shown that it keeps up. */
@@ -80,7 +80,7 @@ export class GossipListener extends PacedListener {
     this.reportedAt = now;
     [this.silentMs, this.polledAt] = [0, Infinity];
     this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
-    this.patience.ratio = PATIENCE_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
+    this.waitBudget.ratio = WAIT_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
     if (this.settled < this.parts.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');
     const isBehind = this.isBehind(1, 0, now) || this.room < Infinity;
     this.caughtUpAt = isBehind ? Infinity : Math.min(this.caughtUpAt, now);
@@ -95,8 +95,8 @@ export class GossipListener extends PacedListener {
   }
 
   /** Its reports come only with the polls, so its backlog looks larger than it is. */
-  protected override markAt(now: number): number {
-    return 1.5 * super.markAt(now);
+  protected override highWaterMarkAt(now: number): number {
+    return 1.5 * super.highWaterMarkAt(now);
   }
 
   override isBehind(share: number, unsent: number, now: number): boolean {

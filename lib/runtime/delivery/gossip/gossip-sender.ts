@@ -82,7 +82,7 @@ export class GossipSender {
 
   /**
    * Whether a message may be sent now. Only a burst is held back, and only when a followed listener's backlog is
-   * full. A steady stream that outruns a listener leaves it behind instead, or its delay would grow without end.
+   * full. A steady stream that is too fast for a listener leaves it behind instead, or its delay would grow without end.
    */
   admits(zones: readonly string[] | undefined, now: number): boolean {
     const { engine, queue } = this.parts;
@@ -104,7 +104,7 @@ export class GossipSender {
           this.pacer.hold((this.heldFor = listener), [...listeners.values()], now);
           return false;
         }
-        if (listener.isOutrun && listener.areHandlersFull) listener.leaveBehind('slow');
+        if (listener.isOverloaded && listener.areHandlersFull) listener.leaveBehind('slow');
       }
     }
     this.limit = limit;

@@ -108,7 +108,7 @@ export class OwnedEvents {
     this.report(event, reason, member);
   }
 
-  /** Ends the event without a report. @param hasNoMember whether the next one of its key has waited in vain too. */
+  /** Ends the event without a report. @param hasNoMember whether the next one of its key has timed out too. */
   finish(event: OutgoingEvent, hasNoMember = false): void {
     const next = this.keys.remove(event);
     event.owner?.copies.delete(event);
@@ -129,7 +129,7 @@ export class OwnedEvents {
   private charge({ route, bytes }: OutgoingEvent, now: number): void {
     if (route.bytes === 0) {
       route.progressAt = now;
-      route.allowed = 0;
+      route.raisedLimit = 0;
     }
     this.budget.charge(route, bytes);
     this.size++;

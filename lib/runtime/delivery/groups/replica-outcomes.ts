@@ -115,7 +115,7 @@ export class ReplicaOutcomes {
     if (!budget.admits(replica, event.bytes)) return void this.skip(event, id, 'full');
     if (replica.events.size === 0) {
       replica.progressAt = now;
-      replica.allowed = 0;
+      replica.raisedLimit = 0;
     }
     budget.charge(replica, event.bytes);
     replica.events.set(event.id, event);

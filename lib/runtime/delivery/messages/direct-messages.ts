@@ -153,13 +153,13 @@ export interface PositionsMessage {
   readonly offset?: number | undefined;
   /** Asks since when the listener wants events: the epoch that the emitter knew, the time on its clock, and `after`. */
   readonly greeting?: readonly [epoch: number, at: number, after?: number] | undefined;
-  /** In a farewell: the members that have confirmed everything, each as `markOf()` gives it. */
+  /** In a farewell: the members that have confirmed everything, each as `settledKeyOf()` gives it. */
   readonly settled?: readonly string[] | undefined;
   /** Asks another listener for the events after this sequence. */
   readonly lacks?: number | undefined;
 }
 
-export function markOf(member: NodeId, epoch: number): string {
+export function settledKeyOf(member: NodeId, epoch: number): string {
   return member.slice(0, 12) + (epoch || '');
 }
 

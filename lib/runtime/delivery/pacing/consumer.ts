@@ -1,5 +1,5 @@
 import type { LeftBehindReason } from '../../warnings/left-behind-warnings.js';
-import { Patience } from './patience.js';
+import { WaitBudget } from './wait-budget.js';
 
 /** While half of the send queue is in use, a consumer that holds more than this part of it is short of memory. */
 export const MEMORY_SHARE = 1 / 32;
@@ -10,13 +10,13 @@ const HALF_LIFE_MS = 5_000;
 /** What an emit may wait for: a listener, a queue group, or the links that carry gossip. */
 export abstract class Consumer {
   /** Emits do not wait while no more than this is pending. */
-  allowed = 0;
+  raisedLimit = 0;
   /** How long emits have waited at that level, ms, and whether memory was short when it was set. */
-  levelMs = 0;
+  waitedAtLimitMs = 0;
   wasMemoryShort = false;
   /** Whether callers keep coming, so that waiting cannot bound the backlog. */
-  isOutrun = false;
-  readonly patience = new Patience();
+  isOverloaded = false;
+  readonly waitBudget = new WaitBudget();
   /** Its recent events. */
   offered = 0;
   private period = 0;
@@ -40,10 +40,10 @@ export abstract class Consumer {
     this.period = period;
   }
 
-  allow(pending: number, isOutrun = false): void {
-    this.allowed = pending;
-    this.isOutrun = isOutrun;
-    this.levelMs = 0;
+  allow(pending: number, isOverloaded = false): void {
+    this.raisedLimit = pending;
+    this.isOverloaded = isOverloaded;
+    this.waitedAtLimitMs = 0;
     this.wasMemoryShort = this.isMemoryShort;
   }
 

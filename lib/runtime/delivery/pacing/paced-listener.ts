@@ -7,8 +7,8 @@ import { Consumer } from './consumer.js';
 export const SILENT_MS = 1_500;
 
 /** The high-water mark of a backlog is what the listener took in the last second, within these bounds. */
-const MIN_MARK_BYTES = 65_536;
-const MAX_MARK_BYTES = 4_194_304;
+const MIN_HIGH_WATER_BYTES = 65_536;
+const MAX_HIGH_WATER_BYTES = 4_194_304;
 const HALF_SECOND_MS = 500;
 
 /** What an idle listener may be sent in the first half second, before it has shown its rate. */
@@ -60,8 +60,8 @@ export abstract class PacedListener extends Consumer {
     if (this.pending + unsent > share * (this.waiting + this.room)) return true;
     // One event does not put a listener behind, however large it is.
     const bytes = this.backlog.bytes - this.backlog.newestBytes;
-    const minBytes = now - this.idleAt < HALF_SECOND_MS ? INITIAL_BYTES : MIN_MARK_BYTES;
-    return bytes > share * minBytes && bytes > share * this.markAt(now);
+    const minBytes = now - this.idleAt < HALF_SECOND_MS ? INITIAL_BYTES : MIN_HIGH_WATER_BYTES;
+    return bytes > share * minBytes && bytes > share * this.highWaterMarkAt(now);
   }
 
   isFollowed(now: number): boolean {
@@ -95,7 +95,7 @@ export abstract class PacedListener extends Consumer {
     this.waiting = report.waiting ?? 0;
     this.room = report.room ?? Infinity;
     this.isBusy = report.isBusy === true;
-    this.markAt(now);
+    this.highWaterMarkAt(now);
     this.recentBytes += confirmedBytes;
     if (this.leftBehind !== 'silent') return;
     this.leftBehind = undefined;
@@ -104,13 +104,13 @@ export abstract class PacedListener extends Consumer {
   }
 
   /** The high-water mark, bytes. */
-  protected markAt(now: number): number {
+  protected highWaterMarkAt(now: number): number {
     const periods = Math.floor((now - this.periodStart) / HALF_SECOND_MS);
     if (periods > 0) {
       this.earlierBytes = periods === 1 ? this.recentBytes : 0;
       this.recentBytes = 0;
       this.periodStart = now;
     }
-    return Math.min(MAX_MARK_BYTES, Math.max(MIN_MARK_BYTES, this.recentBytes + this.earlierBytes));
+    return Math.min(MAX_HIGH_WATER_BYTES, Math.max(MIN_HIGH_WATER_BYTES, this.recentBytes + this.earlierBytes));
   }
 }

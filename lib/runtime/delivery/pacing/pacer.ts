@@ -29,7 +29,7 @@ interface Wait {
   topic?: Topic;
   callers: number;
   /** Whether callers have kept coming. Loops would all have been waiting by then; HTTP routes come regardless. */
-  isOutrun: boolean;
+  isOverloaded: boolean;
   readonly beganAt: number;
   progressAt: number;
   /** What was pending at the start, and at the last call or timeout. */
@@ -71,7 +71,7 @@ export class Pacer {
         continue;
       }
       if (wait === undefined) {
-        const isLevel = consumer.allowed > 0;
+        const isLevel = consumer.raisedLimit > 0;
         if (isLevel) consumer.poll(now);
         wait = this.begin(consumer, isLevel ? undefined : (survey ??= new Survey(consumer, consumers, now)), now);
         // Polling has sent them.
@@ -79,7 +79,7 @@ export class Pacer {
       }
       wait.topic = topic;
       wait.callers++;
-      wait.isOutrun = now - wait.beganAt >= MAX_WAIT_MS / 2;
+      wait.isOverloaded = now - wait.beganAt >= MAX_WAIT_MS / 2;
       wait.lastPending = pending;
       (waits ??= []).push(wait);
     }
@@ -93,10 +93,10 @@ export class Pacer {
 
   /** Call when a consumer's backlog has shrunk, or its state has changed. */
   update(consumer: Consumer, now: number): void {
-    if (this.waits.size === 0 && consumer.allowed === 0) return;
+    if (this.waits.size === 0 && consumer.raisedLimit === 0) return;
     for (const { survey } of this.waits.values()) survey?.update(consumer, now);
     const hasCaughtUp = !consumer.isBehind(RELEASE_SHARE, 0, now);
-    const isAtLevel = this.waits.get(consumer)?.survey === undefined && consumer.pending <= consumer.allowed;
+    const isAtLevel = this.waits.get(consumer)?.survey === undefined && consumer.pending <= consumer.raisedLimit;
     if (hasCaughtUp || isAtLevel || !consumer.isFollowed(now)) this.release(consumer, now);
     if (hasCaughtUp) consumer.allow(0);
   }
@@ -107,7 +107,7 @@ export class Pacer {
     this.waits.delete(consumer);
     this.scheduler.cancel(wait.timer);
     this.charge(consumer, wait, now, remainingMs);
-    if (wait.survey === undefined && (consumer.levelMs += now - wait.since) >= LEVEL_MS) consumer.allow(0);
+    if (wait.survey === undefined && (consumer.waitedAtLimitMs += now - wait.since) >= LEVEL_MS) consumer.allow(0);
     wait.resolve();
   }
 
@@ -126,8 +126,8 @@ export class Pacer {
   private mustWait(consumer: Consumer, unsent: number, now: number): boolean {
     if (!consumer.isBehind(1, unsent, now) || !consumer.isFollowed(now)) return false;
     // Near the memory limit a loop would lose events, so waiting gets another try.
-    if (consumer.isMemoryShort && !consumer.wasMemoryShort) consumer.allowed = 0;
-    return consumer.pending + unsent > consumer.allowed;
+    if (consumer.isMemoryShort && !consumer.wasMemoryShort) consumer.raisedLimit = 0;
+    return consumer.pending + unsent > consumer.raisedLimit;
   }
 
   private begin(consumer: Consumer, survey: Survey | undefined, since: number): Wait {
@@ -135,7 +135,7 @@ export class Pacer {
     const promise = new Promise<void>(settle => (resolve = settle));
     const timer = new Timer(now => this.timeOut(consumer, wait, now));
     const start = { firstPending: consumer.pending, lastPending: consumer.pending, beganAt: since, progressAt: since };
-    const wait: Wait = { promise, resolve, timer, survey, since, callers: 0, isOutrun: false, ...start };
+    const wait: Wait = { promise, resolve, timer, survey, since, callers: 0, isOverloaded: false, ...start };
     this.waits.set(consumer, wait);
     this.scheduler.at(timer, since + MAX_WAIT_MS);
     return wait;
@@ -145,23 +145,23 @@ export class Pacer {
     if (wait.callers === 0) return this.release(consumer, now, 0);
     const { pending, isMemoryShort } = consumer;
     const hasProgressed = pending < wait.lastPending;
-    const { isOutrun, callers } = wait;
+    const { isOverloaded, callers } = wait;
     if (hasProgressed) wait.progressAt = now;
     // Handlers may wait for each other. Near the memory limit that takes more evidence.
-    const isInVain =
-      isOutrun ||
+    const isIneffective =
+      isOverloaded ||
       (!hasProgressed && (isMemoryShort ? callers > 1 && consumer.isBlockedBy(callers) : this.isHandling()));
     // A loop that emits more at a time than the consumer takes in a second would fill the memory.
-    if (isMemoryShort && !isInVain && pending >= wait.firstPending && now - wait.progressAt < STUCK_MS) {
+    if (isMemoryShort && !isIneffective && pending >= wait.firstPending && now - wait.progressAt < STUCK_MS) {
       this.charge(consumer, wait, now, 0);
       if (!consumer.isFollowed(now)) return this.release(consumer, (wait.since = now));
       [wait.since, wait.lastPending] = [now, pending];
       return this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
     }
     // Half of what the rate of this one second suggests.
-    const remainingMs = hasProgressed && !isOutrun ? (MAX_WAIT_MS * pending) / (wait.lastPending - pending) / 2 : 0;
+    const remainingMs = hasProgressed && !isOverloaded ? (MAX_WAIT_MS * pending) / (wait.lastPending - pending) / 2 : 0;
     this.release(consumer, now, remainingMs);
-    if (isInVain) consumer.allow(2 * pending, isOutrun);
+    if (isIneffective) consumer.allow(2 * pending, isOverloaded);
     else if (wait.survey !== undefined) consumer.allow(pending);
   }
 
@@ -170,7 +170,7 @@ export class Pacer {
       this.warnings.add(since, now, () => `${topic.describe()} for ${consumer.describe!()}`);
     // A pause says nothing about its rate.
     const aloneSince = consumer.isPaused(now) ? undefined : survey?.aloneSince;
-    if (!consumer.patience.charge(since, aloneSince, now, remainingMs)) consumer.leaveBehind('slow');
+    if (!consumer.waitBudget.charge(since, aloneSince, now, remainingMs)) consumer.leaveBehind('slow');
   }
 }
 

@@ -15,7 +15,7 @@ import {
   encodeProgress,
   type EventsMessage,
   Flag,
-  markOf,
+  settledKeyOf,
   peekTopic,
   type PositionsMessage,
   type Progress,
@@ -202,7 +202,7 @@ export class DirectReceiver {
     if (from === origin && settled !== undefined) {
       // A farewell: the emitter holds nothing back that it does not name or repeat.
       source.isOpen = false;
-      if (settled.includes(markOf(messenger.self.id, interest.of(lane)!.epoch))) owed = 0;
+      if (settled.includes(settledKeyOf(messenger.self.id, interest.of(lane)!.epoch))) owed = 0;
       source.beforeFarewell = owed;
     }
     // The wait for it starts now.

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Flag, markOf } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { Flag, settledKeyOf } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { CHANNEL, Lab, times, TOOL } from './lab.js';
 
 let lab, listener, bystander;
@@ -100,7 +100,7 @@ describe('a farewell', () => {
     lab.add({ names: null });
     lab.emit();
     sayFarewell();
-    expect(listener.take('eventPositions')[0].settled).toEqual([markOf(bystander.id, 0)]);
+    expect(listener.take('eventPositions')[0].settled).toEqual([settledKeyOf(bystander.id, 0)]);
   });
 
   it('delivers the events before queued gossip, and raises missed for those behind it', () => {

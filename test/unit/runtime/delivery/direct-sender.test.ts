@@ -299,7 +299,7 @@ describe('a full send queue', () => {
   it.each([
     ['down', [], () => listener.become('down')],
     ['silent', ['silent'], () => [burst(1), listener.setPath('silent'), lab.pass(1_500)]],
-    ['outrun', ['slow'], () => times(2, () => [burst(5), lab.pass(500)])],
+    ['overloaded', ['slow'], () => times(2, () => [burst(5), lab.pass(500)])],
   ])('drops the oldest events of a listener that is %s', (_, reasons, act) => {
     lab.add({ names: ['c'] }).become('down');
     lab.emit('c');

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
 import { Consumer } from '../../../../lib/runtime/delivery/pacing/consumer.js';
 import { afterBoth, Pacer } from '../../../../lib/runtime/delivery/pacing/pacer.js';
-import { Patience } from '../../../../lib/runtime/delivery/pacing/patience.js';
+import { WaitBudget } from '../../../../lib/runtime/delivery/pacing/wait-budget.js';
 import { Clock, isPending, times } from './lab.js';
 
 class Worker extends Consumer {
@@ -174,42 +174,42 @@ it.each([
   ['fewer have finished', undefined, { finished: 1 }],
   ['it has nearly finished', undefined, { left: 60 }],
   ['it has finished nothing', undefined, { left: 1_000 }],
-  ['callers keep coming', undefined, { isOutrun: true }],
+  ['callers keep coming', undefined, { isOverloaded: true }],
   ['it has paused', undefined, { slow: { isPaused: () => true } }],
   ['it gets far more events', undefined, { slow: { offered: 1 } }],
   ['the only other yardstick has finished', 'slow', { finished: 1, rest: { watch: () => undefined } }],
 ])(
   'the verdict on a listener after one second, if %s, is %s',
-  (_, verdict, { finished = 2, left = 990, slow, rest, isOutrun }) => {
+  (_, verdict, { finished = 2, left = 990, slow, rest, isOverloaded }) => {
     Object.assign(worker, slow);
     others = times(3, i => Object.assign(new Worker(), i > 0 && rest));
     emit(1_000);
     clock.pass(50);
     others.forEach((each, i) => report(i < finished ? 0 : 1, each));
     clock.pass(500);
-    if (isOutrun) emit(1_000);
+    if (isOverloaded) emit(1_000);
     report(left);
     clock.pass(450);
     expect(worker.leftBehind).toBe(verdict);
   },
 );
 
-describe('patience', () => {
+describe('the wait budget', () => {
   it.each([
     [400, true],
     [1_000, false],
   ])('for bursts that take the others 100 ms and a listener %i ms lasts: %s', (ms, lasts) => {
-    const patience = new Patience();
-    expect(times(20, i => patience.charge(i * ms, i * ms + 100, (i + 1) * ms)).at(-1)).toBe(lasts);
+    const waitBudget = new WaitBudget();
+    expect(times(20, i => waitBudget.charge(i * ms, i * ms + 100, (i + 1) * ms)).at(-1)).toBe(lasts);
   });
 
   it.each([
     [undefined, false],
     [1e6, true],
   ])('exceeds a second only within a burst (%s ms remain)', (remainingMs, lasts) => {
-    const patience = new Patience();
-    expect(patience.charge(0, Infinity, 1_000, remainingMs)).toBe(true);
-    expect(patience.charge(1_000, 0, 3_000)).toBe(lasts);
+    const waitBudget = new WaitBudget();
+    expect(waitBudget.charge(0, Infinity, 1_000, remainingMs)).toBe(true);
+    expect(waitBudget.charge(1_000, 0, 3_000)).toBe(lasts);
   });
 });
 

@@ -2,15 +2,15 @@
  * For each ms in which the emitter or the median listener works, emits may wait this long for a slower one alone. A
  * listener with a quarter of the median rate needs 3; the rest covers the error of the measurement.
  */
-export const PATIENCE_RATIO = 4.5;
+export const WAIT_RATIO = 4.5;
 
 /** What a listener can save up, ms: in general, and within one burst. */
 const MAX_SAVED_MS = 1_000;
 const MAX_BURST_MS = 30_000;
 
 /** How much longer emits may wait for one listener alone. */
-export class Patience {
-  ratio = PATIENCE_RATIO;
+export class WaitBudget {
+  ratio = WAIT_RATIO;
   private ms = MAX_SAVED_MS;
   private chargedAt = -Infinity;
 
