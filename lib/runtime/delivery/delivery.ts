@@ -211,7 +211,7 @@ export class Delivery {
     id: number,
     body: Uint8Array | undefined,
     arrival: Arrival,
-    isDetoured: boolean,
+    isByNotice: boolean,
   ): void {
     const { engine, scheduler } = this.parts;
     if (body === undefined) return engine.context.counters.drop('message_refused');
@@ -220,14 +220,14 @@ export class Delivery {
       const message = this.decoder.decode(id, body);
       if (message !== undefined && !(message.flags & Flag.farewell))
         this.failedEmitters.heard(from, message.count > 0, now);
-      if (message !== undefined) return this.receiver.receiveEvents(from, message, arrival, isDetoured, now);
+      if (message !== undefined) return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
     } else if (kind === Kind.eventProgress) {
       const progress = decodeProgress(body);
       if (progress !== undefined) return this.sender.receive(from, progress, now);
     } else if (kind === Kind.eventPositions) {
       const message = decodePositions(body, now);
       if (message?.lacks !== undefined) return this.failedEmitters.repair(from, message, now);
-      if (message !== undefined) return this.receiver.receivePositions(from, message, isDetoured, now);
+      if (message !== undefined) return this.receiver.receivePositions(from, message, isByNotice, now);
     } else if (kind === Kind.eventsRepair) {
       const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
       const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');

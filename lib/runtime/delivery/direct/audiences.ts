@@ -174,7 +174,7 @@ export class Audiences {
     if (member === undefined || member.isDown) return;
     member.silentSince = isSilent === false ? Infinity : Math.min(member.silentSince, now);
     for (const listener of member.listeners.values())
-      if (isSilent === undefined || (!isSilent && listener.isDetoured)) listener.resume(isSilent === undefined, now);
+      if (isSilent === undefined || (!isSilent && listener.usesNotices)) listener.resume(isSilent === undefined, now);
   }
 
   private add(id: NodeId, zone: string, now: number): Member {

@@ -18,7 +18,7 @@ import { Batcher } from '../log/batcher.js';
 import { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
 import { gossipFarewell } from './farewell.js';
-import { DETOUR_MS, type ListenerSender } from './listener-sender.js';
+import { FALLBACK_MS, type ListenerSender } from './listener-sender.js';
 import type { Notices } from '../messages/notices.js';
 
 const REVIEW_MS = 1_000;
@@ -139,7 +139,7 @@ export class DirectSender {
     this.wasHeardWhileClosing ||= hasHeardLink;
     let count = hasHeardLink ? 0 : this.log.unconfirmed;
     for (const listener of this.active) {
-      if (listener.isSettled || listener.isAbandoned(now) || listener.isUnreachable(DETOUR_MS, now)) continue;
+      if (listener.isSettled || listener.isAbandoned(now) || listener.isUnreachable(FALLBACK_MS, now)) continue;
       count = Math.max(count, 1, this.wasHeardWhileClosing ? listener.backlog.events : 0);
       listener.pollUnlessAsked(now);
     }
@@ -239,7 +239,7 @@ export class DirectSender {
 
   private drop(listener: ListenerSender, test: (batch: Batch) => boolean, now: number): void {
     listener.backlog.removeWhile(test, listener.member.isVisitor ? 'unwanted' : 'dropped');
-    if (!listener.member.isDown) listener.leaveBehind(listener.isUnreachable(DETOUR_MS, now) ? 'silent' : 'slow');
+    if (!listener.member.isDown) listener.leaveBehind(listener.isUnreachable(FALLBACK_MS, now) ? 'silent' : 'slow');
     this.pacer.release(listener, now);
     listener.transmit(now);
   }

@@ -25,9 +25,9 @@ const REPORT_MS = 2_000;
 const POLL_MS = 2_500;
 
 /** A listener that is silent for this long gets its events by gossip, ms. Shorter silences are mostly pauses. */
-export const DETOUR_MS = 1_000;
+export const FALLBACK_MS = 1_000;
 
-/** The detour carries this much until the listener answers, so that a dead one costs the cluster little. */
+/** Notices carry this much until the listener answers, so that a dead one costs the cluster little. */
 const PROBE_BYTES = 16_384;
 const PROBE_INTERVAL_MS = 5_000;
 
@@ -181,7 +181,7 @@ export class ListenerSender extends PacedListener {
     if (!this.isSettled && !this.transmit(now)) this.poll(now);
   }
 
-  get isDetoured(): boolean {
+  get usesNotices(): boolean {
     return this.path.state !== 'direct';
   }
 
@@ -194,7 +194,7 @@ export class ListenerSender extends PacedListener {
     const hasFailed =
       path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
     // Gossip would cross a full link many times over.
-    const isSilent = now - member.silentSince >= DETOUR_MS && !unicast.isCongested(member.id, now);
+    const isSilent = now - member.silentSince >= FALLBACK_MS && !unicast.isCongested(member.id, now);
     if (hasFailed && (member.isDown || isSilent)) {
       this.path = { state: 'probing', probedAt: -Infinity, wasCutOff: false };
     }
@@ -211,7 +211,7 @@ export class ListenerSender extends PacedListener {
       this.path.wasCutOff = !canGossip;
       return;
     }
-    if (now - this.request.at >= (path.state === 'gossip' && !this.request.isOpen ? DETOUR_MS : POLL_MS))
+    if (now - this.request.at >= (path.state === 'gossip' && !this.request.isOpen ? FALLBACK_MS : POLL_MS))
       this.poll(now);
     const { oldest } = backlog;
     if (oldest === undefined || now < Math.max(oldest.at + LATE_MS, this.lateAt)) return;
@@ -344,7 +344,7 @@ export class ListenerSender extends PacedListener {
   /** Keeps the body and the prefix. */
   private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, topic?: Topic): void {
     const { parts, notices, isFlushing, isClosing } = this.host;
-    if (this.isDetoured) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
+    if (this.usesNotices) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
     const allowsDelayedAck = kind === Kind.events && !isClosing;
     const content = topic && (topic.isUrgent ? 'urgentEvent' : 'event');
     const isRestricted = topic?.zones !== undefined;

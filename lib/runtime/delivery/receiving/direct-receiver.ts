@@ -56,7 +56,7 @@ const MAX_DEPARTED = 4_096;
 /** An inbox, and the state of its reports. */
 class Source extends Inbox {
   /** Whether the emitter's last message came by gossip, so that reports must take that way too. */
-  isDetoured = false;
+  isByNotice = false;
   reported = 0;
   /** What had arrived when the emitter last asked for a report. It may be waiting for that to be delivered. */
   askedAbout = 0;
@@ -135,8 +135,8 @@ export class DirectReceiver {
     this.changed(source);
   }
 
-  /** @param isDetoured whether the message came by gossip. */
-  receiveEvents(from: NodeId, message: EventsMessage, arrival: Arrival, isDetoured: boolean, now: number): void {
+  /** @param isByNotice whether the message came by gossip. */
+  receiveEvents(from: NodeId, message: EventsMessage, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { flags, topic, previous, last, count } = message;
     const interest = this.parts.interest.of(topic.lane);
     if (interest === undefined) return this.refuse(from, message);
@@ -148,7 +148,7 @@ export class DirectReceiver {
       source.addBatch({ ...message, previous: source.beforeFarewell }, arrival, now);
       return this.changed(source);
     }
-    source.isDetoured = isDetoured;
+    source.isByNotice = isByNotice;
     if (flags & Flag.behind) this.parts.leftBehind.leftBehind(from);
     const isStale = message.epoch < interest.epoch;
     const hasGap = previous > source.received && !(flags & Flag.first);
@@ -186,7 +186,7 @@ export class DirectReceiver {
     this.changed(source);
   }
 
-  receivePositions(from: NodeId, message: PositionsMessage, isDetoured: boolean, now: number): void {
+  receivePositions(from: NodeId, message: PositionsMessage, isByNotice: boolean, now: number): void {
     const { origin, lane, positions, offset, greeting, settled } = message;
     const { interest, messenger } = this.parts;
     if (origin === messenger.self.id || interest.of(lane) === undefined) return;
@@ -218,8 +218,8 @@ export class DirectReceiver {
       const [knownEpoch, at, after = 0] = greeting;
       // A repeated greeting is answered at once.
       source.greeting = { knownEpoch, clockOffset: at - now, after: source.greeting === undefined ? after : 0 };
-      source.isDetoured = isDetoured;
-      source.isOpen ||= isDetoured;
+      source.isByNotice = isByNotice;
+      source.isOpen ||= isByNotice;
     }
     this.changed(source);
   }
@@ -364,7 +364,7 @@ export class DirectReceiver {
     source.isLimiting = load.room !== undefined;
     if (!load.isBusy) source.busyTicks = 0;
     const body = encodeProgress({ lane, last: delivered, ...load, ...more });
-    if (source.isDetoured) this.notices.send(id, Kind.eventProgress, 0, body);
+    if (source.isByNotice) this.notices.send(id, Kind.eventProgress, 0, body);
     else this.parts.messenger.send(id, Kind.eventProgress, 0, body);
     if (!source.isLimiting) return;
     this.watched.add(source);

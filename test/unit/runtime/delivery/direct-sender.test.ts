@@ -351,7 +351,7 @@ it('the confirmation of a tool does not count', () => {
   expect(lab.sender.discardUnconfirmed()).toBe(1);
 });
 
-const detoured = () =>
+const takeNotices = () =>
   listener
     .take()
     .filter(({ isGossiped }) => isGossiped)
@@ -365,7 +365,7 @@ describe('around a silent path', () => {
   });
 
   it('gossip carries 16 KiB after a second, and again every 5 s', () => {
-    expect([500, 1_000, 4_000, 1_000].map(ms => (lab.pass(ms), burst(1), detoured()))).toEqual([
+    expect([500, 1_000, 4_000, 1_000].map(ms => (lab.pass(ms), burst(1), takeNotices()))).toEqual([
       [],
       [1, 'poll'],
       [],
@@ -376,20 +376,20 @@ describe('around a silent path', () => {
   it('gossip carries nothing while the path is congested', () => {
     listener.hasQueue = true;
     lab.pass(4_000);
-    expect(detoured()).toEqual([]);
+    expect(takeNotices()).toEqual([]);
     listener.hasQueue = false;
     lab.pass(1_000);
-    expect(detoured()).toEqual([1, 'poll']);
+    expect(takeNotices()).toEqual([1, 'poll']);
   });
 
   it('gossip carries the rest while the listener answers', async () => {
     lab.pass(1_500);
-    detoured();
+    takeNotices();
     listener.confirm(1);
-    expect(detoured()).toEqual([2, 3]);
+    expect(takeNotices()).toEqual([2, 3]);
     listener.confirm(2);
     listener.discardStream();
-    expect(times(3, () => (lab.pass(1_000), detoured()))).toEqual([['poll'], [], [3, 'poll']]);
+    expect(times(3, () => (lab.pass(1_000), takeNotices()))).toEqual([['poll'], [], [3, 'poll']]);
     listener.confirm(3);
     expect(await isPending(burst(4))).toBe(true);
   });
@@ -415,7 +415,7 @@ describe('around a silent path', () => {
   it('a member that is down is probed once', () => {
     listener.become('down');
     lab.pass(500);
-    expect(detoured()).toEqual([1, 'poll']);
+    expect(takeNotices()).toEqual([1, 'poll']);
     listener.confirm(0);
     listener.setPath('responsive');
     lab.pass(60_000);
@@ -428,7 +428,7 @@ describe('around a silent path', () => {
     bystander.setPath('silent');
     lab.pass(3_500);
     bystander.setPath('responsive');
-    expect(times(2, () => (lab.pass(1_000), detoured()))).toEqual([[], [1, 'poll']]);
+    expect(times(2, () => (lab.pass(1_000), takeNotices()))).toEqual([[], [1, 'poll']]);
   });
 });
 

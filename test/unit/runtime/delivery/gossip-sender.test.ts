@@ -182,7 +182,7 @@ describe('the send queue', () => {
     burst(120);
     listener.reportGossip(10);
     lab.queue.retry();
-    bystander.isDetoured = true;
+    bystander.isByNotice = true;
     bystander.sendEvent(1, { flags: Flag.report });
     expect([lab.queue.length, bystander.take('eventProgress').length]).toEqual([20, 1]);
     listener.reportGossip(60);

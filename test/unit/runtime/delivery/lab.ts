@@ -164,7 +164,7 @@ class Member {
   send(name, id = 0, body = NO_BYTES) {
     const { delivery } = this.lab;
     const message = { from: this.id, kind: Kind[name], id, body, length: body.length };
-    if (!this.isDetoured) return this.lab.receive(message);
+    if (!this.isByNotice) return this.lab.receive(message);
     const notify = payload => delivery.receiveGossiped(NOTICE_ZONE, { origin: this, payload });
     return new Notices(this.id, { notify }).send(undefined, message.kind, id, body);
   }

@@ -104,7 +104,7 @@ it.each(['events', 'eventProgress', 'eventPositions', 'eventsRepair'])('a bad %s
 
 it('messages of other kinds are left alone', () => {
   const lab = new Lab();
-  lab.add({}, { isDetoured: true }).send('reply', 1, json('?'));
+  lab.add({}, { isByNotice: true }).send('reply', 1, json('?'));
   expect([lab.handlers.has(200), lab.drops]).toEqual([false, []]);
 });
 

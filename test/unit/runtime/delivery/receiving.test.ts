@@ -34,7 +34,7 @@ describe('direct events', () => {
   });
 
   it('are confirmed by gossip if they came that way', () => {
-    emitter.isDetoured = true;
+    emitter.isByNotice = true;
     poll(0);
     expect(reports()).toMatchObject([{ isGossiped: true }]);
   });
@@ -101,7 +101,7 @@ describe('missed', () => {
     [
       'a greeting by gossip',
       'delayed after 25 s',
-      () => [(emitter.isDetoured = true), emitter.sendPositions({}, { greeting: [-1, 0] })],
+      () => [(emitter.isByNotice = true), emitter.sendPositions({}, { greeting: [-1, 0] })],
     ],
     ['the notice of a delay', 'delayed after 0 s', () => poll(1, { flags: Flag.late })],
     [
