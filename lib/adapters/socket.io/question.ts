@@ -12,9 +12,9 @@ export interface QuestionObserver {
 
 /** Collects the other servers' answers to one operation, until each has answered or is gone. */
 export class Question {
-  /** The number of items that each member still owes. Infinity until it has sent its count. */
-  private readonly owed = new Map<MemberId, number>();
-  /** Members that owe something. */
+  /** The number of items that each member has yet to send. Infinity until it has sent its count. */
+  private readonly remaining = new Map<MemberId, number>();
+  /** Members that have items left. */
   private readonly awaited = new Set<MemberId>();
   private knowsServers = false;
   private total = 0;
@@ -36,22 +36,22 @@ export class Question {
 
   /** Answers may arrive before the servers are known, and from others than these. */
   expect(servers: readonly MemberId[]): void {
-    for (const id of servers) if (!this.owed.has(id)) this.setOwed(id, Infinity);
+    for (const id of servers) if (!this.remaining.has(id)) this.setRemaining(id, Infinity);
     this.knowsServers = true;
     this.endIfComplete();
   }
 
   hasCountOf(id: MemberId): boolean {
-    return (this.owed.get(id) ?? Infinity) < Infinity;
+    return (this.remaining.get(id) ?? Infinity) < Infinity;
   }
 
   receive(from: MemberId, name: AnswerName, value: unknown): void {
-    const owed = this.owed.get(from) ?? Infinity;
-    if (name === 'count' && owed === Infinity) {
+    const remaining = this.remaining.get(from) ?? Infinity;
+    if (name === 'count' && remaining === Infinity) {
       this.total += value as number;
-      this.setOwed(from, value as number);
-    } else if (name !== 'count' && owed > 0) {
-      this.setOwed(from, owed - 1);
+      this.setRemaining(from, value as number);
+    } else if (name !== 'count' && remaining > 0) {
+      this.setRemaining(from, remaining - 1);
       if (name === 'item') this.observer.item(value, from);
       else this.error ??= new GwyhRemoteError(this.name, from, String(value));
     }
@@ -59,8 +59,8 @@ export class Question {
   }
 
   giveUp(id: MemberId): void {
-    if (this.hasCountOf(id)) this.total -= this.owed.get(id)!;
-    this.setOwed(id, 0);
+    if (this.hasCountOf(id)) this.total -= this.remaining.get(id)!;
+    this.setRemaining(id, 0);
     this.endIfComplete();
   }
 
@@ -71,8 +71,8 @@ export class Question {
     this.observer.end(error, this.total);
   }
 
-  private setOwed(id: MemberId, count: number): void {
-    this.owed.set(id, count);
+  private setRemaining(id: MemberId, count: number): void {
+    this.remaining.set(id, count);
     if (count > 0) this.awaited.add(id);
     else this.awaited.delete(id);
   }

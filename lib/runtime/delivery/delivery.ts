@@ -119,9 +119,9 @@ export class Delivery {
   }
 
   /** Call before a request to the member, so that it does not overtake earlier events. */
-  precede(to: NodeId): void {
-    this.sender.precede(to);
-    this.groupSender.precede(to);
+  flushBeforeRequest(to: NodeId): void {
+    this.sender.flushBeforeRequest(to);
+    this.groupSender.flushBeforeRequest(to);
   }
 
   beginDrain(): void {
@@ -172,7 +172,7 @@ export class Delivery {
   profileChanged(id: NodeId): void {
     this.sender.flush();
     this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
-    this.failedEmitters.tell(id);
+    this.failedEmitters.sendPositions(id);
     this.updateGroups(id);
   }
 
@@ -189,7 +189,7 @@ export class Delivery {
   abandoned(id: NodeId): void {
     this.sender.flush();
     this.sender.audiences.pathChanged(id, undefined, this.parts.scheduler.now());
-    if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.tell(id);
+    if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.sendPositions(id);
     this.groupReceiver.abandoned(id);
     this.groupSender.abandoned(id);
     this.serviceReceiver.abandoned(id);

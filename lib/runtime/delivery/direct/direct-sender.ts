@@ -41,7 +41,7 @@ export class DirectSender {
   private closingSince = Infinity;
   private wasHeardWhileClosing = false;
   hasSaidFarewell = false;
-  private toldAt = -Infinity;
+  private gapSignalledAt = -Infinity;
   /** The listeners that have something to confirm. */
   private readonly active = new Set<ListenerSender>();
   private readonly reviewTimer = new Timer(now => this.review(now));
@@ -91,13 +91,13 @@ export class DirectSender {
   }
 
   /** Call before a request to the member, so that it does not overtake the application's events. */
-  precede(to: NodeId): void {
+  flushBeforeRequest(to: NodeId): void {
     this.flush();
     const { now } = this.parts.engine;
     const lane = this.log.lanes.get(APPLICATION_LANE);
     const hasGossiped = lane !== undefined && now - lane.gossipedAt < RECENT_MS;
     if (hasGossiped || this.log.waiting > 0)
-      this.audiences.listenerOf(to, APPLICATION_LANE)?.precedeRequest(hasGossiped, now);
+      this.audiences.listenerOf(to, APPLICATION_LANE)?.announceBeforeRequest(hasGossiped, now);
   }
 
   receive(from: NodeId, progress: Progress, now: number): void {
@@ -115,7 +115,7 @@ export class DirectSender {
     const { id } = event.member;
     this.flush();
     this.audiences.forgetDown(now);
-    if (event.type === 'up' && !this.audiences.get(id)) this.tellEarlierRelease(event.member, now);
+    if (event.type === 'up' && !this.audiences.get(id)) this.signalGapToOldMember(event.member, now);
     this.audiences.memberChanged(event, now);
     // A newcomer needs the offset, so the next gossiped event gets a fence.
     for (const lane of this.log.lanes.values()) lane.fence.offset = 0;
@@ -184,15 +184,15 @@ export class DirectSender {
   }
 
   /** A member of an earlier release cannot catch up on direct events. A gap in the broadcast stream makes it raise `missed`. */
-  private tellEarlierRelease({ id, incarnation }: MemberEvent['member'], now: number): void {
+  private signalGapToOldMember({ id, incarnation }: MemberEvent['member'], now: number): void {
     // An incarnation begins as the time of the start.
     const uptimeMs = this.parts.settings.network.wallClock() - incarnation;
     // A node that has just joined may have got its list from a link that had not heard of the member yet.
     const isInTime = uptimeMs < NOTICED_MS && !this.parts.join.isJoining(now);
     if (announcesInterest(id) || isObserverId(id) || isInTime) return;
-    const since = Math.max(now - uptimeMs, this.toldAt);
+    const since = Math.max(now - uptimeMs, this.gapSignalledAt);
     if (![...this.log.lanes.values()].some(({ positions }) => positions.all.some(({ at }) => at > since))) return;
-    this.toldAt = now;
+    this.gapSignalledAt = now;
     this.parts.engine.skipSequence(now);
     this.parts.pump.drainSoon();
   }

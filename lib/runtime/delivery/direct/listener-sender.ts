@@ -230,7 +230,7 @@ export class ListenerSender extends PacedListener {
   }
 
   /** Tells the listener of events that are not in its unicast stream, so that it holds the next request for them. */
-  precedeRequest(hasGossiped: boolean, now: number): void {
+  announceBeforeRequest(hasGossiped: boolean, now: number): void {
     const latest = this.backlog.next ?? (hasGossiped ? this.lastGossiped : this.announced);
     if (latest !== this.announced) this.poll(now);
     this.announced = latest;
@@ -387,13 +387,13 @@ export class ListenerSender extends PacedListener {
       backlog.removeWhile(({ last, count }) => last - count < sequence, 'dropped');
       backlog.base = Math.max(backlog.base, sequence);
     }
-    const isOwed = ({ topic, topics, last, at, after, broadcastSequence, entry }: Batch): boolean =>
+    const isExpected = ({ topic, topics, last, at, after, broadcastSequence, entry }: Batch): boolean =>
       last > backlog.base &&
       topic.lane === lane.name &&
       ((at >= since && broadcastSequence >= baseline) ||
         after.last(member.zone) >= gossiped ||
-        entry?.isOwedTo(member.id) === true) &&
+        entry?.isExpectedBy(member.id) === true) &&
       (topics ?? [topic]).some(each => each.isFor(interest, member));
-    backlog.merge(this.host.log.filter(isOwed));
+    backlog.merge(this.host.log.filter(isExpected));
   }
 }

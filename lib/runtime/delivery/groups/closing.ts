@@ -15,7 +15,7 @@ interface Sender {
   takeId(): number;
   end(attempt: Attempt<OutgoingEvent>, outcome: Outcome): void;
   move(attempt: Attempt<OutgoingEvent>): boolean;
-  tell(attempt: Attempt<OutgoingEvent>, kind: number): void;
+  sendAbout(attempt: Attempt<OutgoingEvent>, kind: number): void;
   countAttempts(event: OutgoingEvent, member: NodeId): number;
 }
 
@@ -70,7 +70,7 @@ export class Closing implements HandOverHost {
     } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
       // Such a member runs the event, but would make no further attempt.
       this.released.add(attempt);
-      this.sender.tell(attempt, Kind.groupRelease);
+      this.sender.sendAbout(attempt, Kind.groupRelease);
     }
   }
 

@@ -56,8 +56,8 @@ interface AskedMember {
 export class GroupEmitter {
   /** Called when a member has told since when it is in its groups. */
   onAge: ((id: NodeId, since: number) => void) | undefined;
-  /** The members that were told of the vacant groups, and of how many. */
-  private readonly told = new Map<NodeId, number>();
+  /** How many vacant groups each member was sent. */
+  private readonly vacanciesSent = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
   private forgottenAt = -Infinity;
   private readonly asked = new Map<NodeId, AskedMember>();
@@ -125,7 +125,7 @@ export class GroupEmitter {
     const { zone } = messenger.identify(id);
     const { catalog } = messenger.isLive(id) ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
-    if (catalog === EMPTY_PROFILE.catalog) this.told.delete(id);
+    if (catalog === EMPTY_PROFILE.catalog) this.vacanciesSent.delete(id);
     const service = directory.nameOf(id)?.service;
     if (service !== undefined) this.known.update(id, zone, catalog, now, service);
     if (this.asked.has(id)) return;
@@ -157,7 +157,7 @@ export class GroupEmitter {
       this.onAge?.(id, since);
       // The age was rounded up to a whole millisecond.
       const joinedBy = now - ageMs + 1;
-      if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);
+      if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.catchUpStart(since), joinedBy);
       else [asked.since, asked.joinedBy] = [since, joinedBy];
     }
     if (asked === undefined) return;
@@ -171,8 +171,8 @@ export class GroupEmitter {
   sendVacancies(to: NodeId): void {
     const { engine, messenger } = this.parts;
     const vacancies = this.known.listVacancies((engine.member(to)?.changedAt ?? Infinity) + JOIN_MS, engine.now);
-    if (vacancies.length === (this.told.get(to) ?? 0)) return;
-    if (engine.member(to) !== undefined) this.told.set(to, vacancies.length);
+    if (vacancies.length === (this.vacanciesSent.get(to) ?? 0)) return;
+    if (engine.member(to) !== undefined) this.vacanciesSent.set(to, vacancies.length);
     while (vacancies.length > 0)
       messenger.send(to, Kind.groupsVacant, 0, Buffer.from(JSON.stringify(vacancies.splice(0, VACANCIES_PER_MESSAGE))));
   }
@@ -180,7 +180,7 @@ export class GroupEmitter {
   learnVacancies(vacancies: readonly Vacancy[], now: number): void {
     // The margin keeps members from reminding each other of a group that they are about to forget.
     const recent = vacancies.filter(each => each[3] < FORGET_MS - JOIN_MS);
-    this.catchUp(this.known.addVacancies(recent, now), this.owedSince(now));
+    this.catchUp(this.known.addVacancies(recent, now), this.catchUpStart(now));
     this.forget(now);
   }
 
@@ -231,7 +231,7 @@ export class GroupEmitter {
     for (const { id, zone, catalog, since, joinedBy } of members.sort((a, b) => a.since - b.since)) {
       this.asked.delete(id);
       this.known.update(id, zone, catalog, now);
-      this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);
+      this.catchUp(this.known.subscriptionsOf(id), this.catchUpStart(since), joinedBy);
     }
     for (const { id } of members) this.memberChanged(id);
   }
@@ -247,7 +247,7 @@ export class GroupEmitter {
   }
 
   /** A member from the time of the survey may have replaced one that this node never saw. */
-  private owedSince(joinedAt: number): number {
+  private catchUpStart(joinedAt: number): number {
     return this.isNew(joinedAt) ? -Infinity : joinedAt;
   }
 

@@ -156,7 +156,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   }
 
   /** Events need not wait for the registration at a member that is trusted with a request. */
-  precede(to: NodeId): void {
+  flushBeforeRequest(to: NodeId): void {
     if (this.events.dispatcher.isEmpty || this.registrations.has(to)) return;
     this.registrations.confirm(to);
     this.events.dispatcher.flushAll(this.parts.scheduler.now());
@@ -338,7 +338,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   protected confirm(attempts: readonly Attempt<OutgoingEvent>[]): void {
     // The checks of one round must have left before the next, or they would pile up.
     const idle = attempts.filter(({ member }) => this.parts.messenger.queuedInLane(member.id, EVENT_LANE) === 0);
-    for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
+    for (const attempt of idle) this.sendAbout(attempt, Kind.groupCheck);
   }
 
   private receiveDone(
@@ -387,7 +387,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     });
   }
 
-  tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
+  sendAbout({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
     this.parts.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
   }
 
@@ -401,7 +401,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   /** The member skips the event unless its handlers have started. */
   private revoke(attempt: Attempt<OutgoingEvent>): void {
     this.end(attempt, 'unanswered');
-    this.tell(attempt, Kind.groupWithdraw);
+    this.sendAbout(attempt, Kind.groupWithdraw);
   }
 
   /** The event had not started when its member was last heard. */

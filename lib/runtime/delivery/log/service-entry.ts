@@ -36,7 +36,7 @@ export class ServiceEntry {
     return this.wasRepeated || [...this.members.values()].includes('sent');
   }
 
-  isOwedTo(id: NodeId): boolean {
+  isExpectedBy(id: NodeId): boolean {
     return this.state === 'reserved' || this.members.get(id) === 'awaited';
   }
 

@@ -36,7 +36,7 @@ export class FailedEmitters {
     }
     this.deadlines.delete(id);
     this.failed.delete(id);
-    if (type === 'up') this.tell(id);
+    if (type === 'up') this.sendPositions(id);
     else for (const inbox of this.receiver.inboxesOf(id)) inbox.forgetKept();
   }
 
@@ -48,7 +48,7 @@ export class FailedEmitters {
   }
 
   /** Call when a member has become reachable, or its interest is learned. */
-  tell(to: NodeId, origins: Iterable<NodeId> = this.failed): void {
+  sendPositions(to: NodeId, origins: Iterable<NodeId> = this.failed): void {
     const { engine, directory, messenger, scheduler } = this.parts;
     const member = engine.member(to);
     if (this.failed.size === 0 || member === undefined) return;
@@ -107,6 +107,6 @@ export class FailedEmitters {
       failed.delete(oldest);
       for (const inbox of this.receiver.inboxesOf(oldest)) inbox.forgetKept();
     }
-    for (const { id } of this.parts.engine.members) this.tell(id, [origin]);
+    for (const { id } of this.parts.engine.members) this.sendPositions(id, [origin]);
   }
 }

@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 
 const poll = () => emitter.sendEvent(3, { count: 0 });
-const told = (member = other) => member.take('eventPositions').map(({ positions }) => positions[0].sequence);
+const takePositions = (member = other) => member.take('eventPositions').map(({ positions }) => positions[0].sequence);
 
 function askFor(lacks, member = other) {
   member.sendPositions({}, { origin: emitter.id, lacks });
@@ -25,12 +25,12 @@ describe('other listeners', () => {
   ])('are told once of an emitter that %s, after %i ms', (_, ms, act) => {
     act();
     lab.pass(ms - 1);
-    expect(told()).toEqual([]);
+    expect(takePositions()).toEqual([]);
     lab.pass(1);
-    expect([told(), told(emitter)]).toEqual([[3], []]);
+    expect([takePositions(), takePositions(emitter)]).toEqual([[3], []]);
     poll();
     emitter.become('down');
-    expect(told()).toEqual([]);
+    expect(takePositions()).toEqual([]);
   });
 
   it.each([
@@ -40,7 +40,7 @@ describe('other listeners', () => {
   ])('are not told of an emitter that %s', (_, act) => {
     act();
     lab.pass(10_000);
-    expect(told()).toEqual([]);
+    expect(takePositions()).toEqual([]);
   });
 
   it('are told when they join or lose their stream, until the emitter is back', () => {
@@ -50,9 +50,9 @@ describe('other listeners', () => {
     other.become('down');
     other.discardStream();
     lab.delivery.profileChanged('unknown');
-    expect([told(), told(lab.add()), told(lab.add({ names: ['b'] }))]).toEqual([[3, 3], [3], []]);
+    expect([takePositions(), takePositions(lab.add()), takePositions(lab.add({ names: ['b'] }))]).toEqual([[3, 3], [3], []]);
     emitter.sendEvent(4);
-    expect(told(lab.add())).toEqual([]);
+    expect(takePositions(lab.add())).toEqual([]);
   });
 
   it.each([

@@ -282,7 +282,7 @@ describe('a registration', () => {
   });
 
   it('is not awaited before a request', () => {
-    lab.delivery.precede(first.id);
+    lab.delivery.flushBeforeRequest(first.id);
     expect(got(first)).toEqual([2]);
   });
 

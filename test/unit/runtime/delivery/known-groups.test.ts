@@ -113,7 +113,7 @@ describe('a new emitter', () => {
     lab = new Lab({ isReady: false });
   });
 
-  it('owes all its events to the groups that it finds', () => {
+  it('sends all its events to the groups that it finds', () => {
     lab.emit();
     lab.pass(40_000);
     lab.emit();
@@ -124,7 +124,7 @@ describe('a new emitter', () => {
   it.each([
     [1_500, [1]],
     [500, []],
-  ])('a second after its join, owes a group with an age of %i ms the events %j', (ageMs, events) => {
+  ])('a second after its join, sends a group with an age of %i ms the events %j', (ageMs, events) => {
     emitEachSecond(1);
     lab.ready();
     lab.pass(1_000);
@@ -204,15 +204,15 @@ describe('a group without members', () => {
     lab.pass(5_000);
     join().become('left');
     const young = lab.add();
-    const tell = () =>
+    const sendVacancies = () =>
       [old, young].map(each => (lab.delivery.groups.sendVacancies(each.id), each.take('groupsVacant').length));
-    expect([tell(), young.become('up') ?? tell()]).toEqual([
+    expect([sendVacancies(), young.become('up') ?? sendVacancies()]).toEqual([
       [0, 1],
       [0, 0],
     ]);
     young.become('down');
     young.become('up');
-    expect(tell()).toEqual([0, 1]);
+    expect(sendVacancies()).toEqual([0, 1]);
   });
 
   it('is forgotten early beyond 4,096 patterns', () => {
