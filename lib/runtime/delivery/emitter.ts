@@ -111,7 +111,7 @@ export class Emitter {
     const isBatched = ++audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
     if (isBatched) return undefined;
     const listeners = isGossiped ? this.gossip.listenersOf(addressing) : audience.listeners;
-    for (const listener of listeners) listener.countOffered(audience.unchecked, now);
+    for (const listener of listeners) listener.countEvents(audience.unchecked, now);
     audience.unchecked = 0;
     const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);
     audience.checkedAt = wait === undefined ? now : -Infinity;

@@ -4,50 +4,58 @@ import { WaitBudget } from './wait-budget.js';
 /** While half of the send queue is in use, a consumer that holds more than this part of it is short of memory. */
 export const MEMORY_SHARE = 1 / 32;
 
+/** Emits do not wait for a consumer that has finished nothing for this long, ms. */
+export const STUCK_MS = 5_000;
+
 /** The count of recent events halves in this time, ms. */
 const HALF_LIFE_MS = 5_000;
 
-/** What an emit may wait for: a listener, a queue group, or the links that carry gossip. */
+/** What an emit may wait for: a listener, a queue group, a replica, or the links that carry gossip. */
 export abstract class Consumer {
-  /** Emits do not wait while no more than this is pending. */
+  /** Emits do not wait while no more than this is pending, although the consumer is behind. 0 if the normal limit applies. */
   raisedLimit = 0;
-  /** How long emits have waited at that level, ms, and whether memory was short when it was set. */
+  /** How long emits have waited at the raised limit, ms. */
   waitedAtLimitMs = 0;
+  /** Whether memory was short when the limit was last set. */
   wasMemoryShort = false;
-  /** Whether callers keep coming, so that waiting cannot bound the backlog. */
+  /** Whether the limit was raised because waiting cannot bound the backlog. Its oldest events may then be dropped. */
   isOverloaded = false;
   readonly waitBudget = new WaitBudget();
-  /** Its recent events. */
-  offered = 0;
+  /** A decaying count of the events that it was sent. */
+  recentEvents = 0;
   private period = 0;
 
   /** The size of its backlog, in any unit. */
   abstract readonly pending: number;
   abstract readonly isMemoryShort: boolean;
 
-  /** Whether the backlog, with `unsent` more events, exceeds this share of what the consumer should have. */
+  /** Whether the backlog, with `unsent` more events, exceeds this share of what the consumer should have at most. */
   abstract isBehind(share: number, unsent: number, now: number): boolean;
 
-  /** Whether to wait for it, given that it is behind. */
+  /** Whether emits wait for the consumer when it is behind. */
   abstract isFollowed(now: number): boolean;
 
   /** Its name in the log. Without one, waits are neither logged nor counted. */
   describe?(): string;
 
-  countOffered(events: number, now: number): void {
+  countEvents(events: number, now: number): void {
     const period = Math.floor(now / HALF_LIFE_MS);
-    this.offered = events + this.offered / 2 ** (period - this.period);
+    this.recentEvents = events + this.recentEvents / 2 ** (period - this.period);
     this.period = period;
   }
 
-  allow(pending: number, isOverloaded = false): void {
+  raiseLimit(pending: number, isOverloaded = false): void {
     this.raisedLimit = pending;
     this.isOverloaded = isOverloaded;
     this.waitedAtLimitMs = 0;
     this.wasMemoryShort = this.isMemoryShort;
   }
 
-  /** Whether so many callers may be all the handlers that could make room. */
+  resetLimit(): void {
+    this.raiseLimit(0);
+  }
+
+  /** Whether that many waiting emits may come from all the handlers that could make room, which would be a deadlock. */
   isBlockedBy(_callers: number): boolean {
     return false;
   }
@@ -60,7 +68,7 @@ export abstract class Consumer {
   /** Requests a progress report. */
   poll(_now: number): void {}
 
-  /** Returns a test of whether it has finished its present events. Undefined if its rate is no yardstick for others. */
+  /** Returns a test of whether it has finished its present events. Undefined if others must not be compared with it. */
   watch(_now: number): ((now: number) => boolean) | undefined {
     return undefined;
   }

@@ -35,9 +35,11 @@ export abstract class PacedListener extends Consumer {
   abstract readonly backlog: Readonly<Record<'events' | 'bytes' | 'newestBytes' | 'confirmed', number>>;
   /** The sequence of the last event. */
   protected abstract readonly head: number;
+  /** How many more events its handlers take. Negative if their backlog is short of memory. */
   protected room = Infinity;
   /** When its backlog was last empty. */
   protected idleAt = -Infinity;
+  /** From the last `HandlerReport`. */
   private waiting = 0;
   private isBusy = false;
   /** Bytes confirmed in the current half second, and in the one before. */
@@ -85,7 +87,7 @@ export abstract class PacedListener extends Consumer {
   override leaveBehind(reason: LeftBehindReason): void {
     if (this.leftBehind !== undefined) return;
     this.leftBehind = reason;
-    // A tool says so itself, and must not set off the application's alerts.
+    // A tool such as `watch` prints its own warning, and must not set off the application's alerts.
     if (this.member.isVisitor) return;
     this.pacing.parts.engine.context.counters.listenersLeftBehind++;
     this.pacing.parts.leftBehind.listenerLeftBehind(this.member.id, reason);
@@ -95,22 +97,25 @@ export abstract class PacedListener extends Consumer {
     this.waiting = report.waiting ?? 0;
     this.room = report.room ?? Infinity;
     this.isBusy = report.isBusy === true;
-    this.highWaterMarkAt(now);
+    this.advancePeriod(now);
     this.recentBytes += confirmedBytes;
     if (this.leftBehind !== 'silent') return;
     this.leftBehind = undefined;
     // What piled up during the silence is no reason to wait.
-    this.allow(2 * this.pending, true);
+    this.raiseLimit(2 * this.pending, true);
   }
 
-  /** The high-water mark, bytes. */
+  /** In bytes. */
   protected highWaterMarkAt(now: number): number {
-    const periods = Math.floor((now - this.periodStart) / HALF_SECOND_MS);
-    if (periods > 0) {
-      this.earlierBytes = periods === 1 ? this.recentBytes : 0;
-      this.recentBytes = 0;
-      this.periodStart = now;
-    }
+    this.advancePeriod(now);
     return Math.min(MAX_HIGH_WATER_BYTES, Math.max(MIN_HIGH_WATER_BYTES, this.recentBytes + this.earlierBytes));
+  }
+
+  private advancePeriod(now: number): void {
+    const periods = Math.floor((now - this.periodStart) / HALF_SECOND_MS);
+    if (periods <= 0) return;
+    this.earlierBytes = periods === 1 ? this.recentBytes : 0;
+    this.recentBytes = 0;
+    this.periodStart = now;
   }
 }

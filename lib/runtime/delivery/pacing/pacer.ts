@@ -1,47 +1,34 @@
-import { Timer } from '../../../engine/index.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
 import type { BackpressureWarnings } from '../../warnings/backpressure-warnings.js';
 import type { Topic } from '../log/topic.js';
-import type { Consumer } from './consumer.js';
+import { type Consumer, STUCK_MS } from './consumer.js';
 import { Survey } from './survey.js';
+import { MAX_WAIT_MS, Wait, type WaitState } from './wait.js';
 
-/** The longest time for which an emit waits, unless memory is short, ms. */
-export const MAX_WAIT_MS = 1_000;
-
-/** Emits do not wait for a consumer that has finished nothing for this long, ms. */
-export const STUCK_MS = 5_000;
-
-/** Waiting ends at this share of where it began. The burst that follows shows how fast the other listeners are. */
+/** A wait ends when the backlog is down to this share of its limit. The burst that follows lets listeners be compared. */
 const RELEASE_SHARE = 1 / 2;
 
-/** Callers that have waited this long at an allowed level are what keeps the backlog there, and let it drain, ms. */
-const LEVEL_MS = 500;
+/** After emits have waited this long at a raised limit, the normal limit applies again, ms. */
+const RAISED_LIMIT_MS = 500;
 
-/** Shared by the emits that wait for one consumer. */
-interface Wait {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly timer: Timer;
-  /** Undefined for a wait at an allowed level, which is too short to compare listeners. */
-  readonly survey: Survey | undefined;
-  since: number;
-  /** Of the last caller. Undefined while only a carrier waits. */
-  topic?: Topic;
-  callers: number;
-  /** Whether callers have kept coming. Loops would all have been waiting by then; HTTP routes come regardless. */
-  isOverloaded: boolean;
-  readonly beganAt: number;
-  progressAt: number;
-  /** What was pending at the start, and at the last call or timeout. */
-  readonly firstPending: number;
-  lastPending: number;
-}
+/**
+ * What the timeout of a wait shows.
+ *
+ * - `ineffective`: waiting does not shrink the backlog. The limit is raised to twice the backlog.
+ * - `memoryShort`: to let the emits go on would lose events. The wait is extended.
+ * - `slow`: the consumer needs longer than emits may wait. The limit is raised to the backlog.
+ */
+type Verdict = 'ineffective' | 'memoryShort' | 'slow';
 
-/** Decides when the promise of an emit waits, on every path. See docs/internals/protocol/flow-control.md. */
+/**
+ * Decides when the promise of an emit waits: while one of the event's consumers is behind, is still followed, and has more
+ * pending than its raised limit. `WaitState` says when a wait ends. See docs/internals/protocol/flow-control.md.
+ */
 export class Pacer {
   private readonly waits = new Map<Consumer, Wait>();
-  /** The last result, which the emits of a burst share. */
+  /** The last result of `check()`, which the emits of a burst share. */
   private joined: { readonly waits: readonly Wait[]; readonly promise: Promise<void> } | undefined;
+  private readonly onTimeout = (wait: Wait, now: number): void => this.timeOut(wait, now);
 
   /** @param isHandling whether this node's handlers are busy, and so may be the callers. */
   constructor(
@@ -63,32 +50,36 @@ export class Pacer {
     let survey: Survey | undefined;
     for (const consumer of consumers) {
       let wait = this.waits.get(consumer);
-      if (wait?.topic === undefined && !this.mustWait(consumer, unsent, now)) continue;
+      const callers = wait?.callers ?? 0;
+      if (callers === 0 && !this.mustWait(consumer, unsent, now)) continue;
       const pending = consumer.pending + unsent;
-      if (consumer.isBlockedBy((wait?.callers ?? 0) + 1) && !consumer.isMemoryShort) {
+      if (consumer.isBlockedBy(callers + 1) && !consumer.isMemoryShort) {
+        // With this caller, every handler that could make room would be waiting.
         this.release(consumer, now);
-        consumer.allow(2 * pending);
+        consumer.raiseLimit(2 * pending);
         continue;
       }
       if (wait === undefined) {
-        const isLevel = consumer.raisedLimit > 0;
-        if (isLevel) consumer.poll(now);
-        wait = this.begin(consumer, isLevel ? undefined : (survey ??= new Survey(consumer, consumers, now)), now);
-        // Polling has sent them.
+        if (consumer.raisedLimit > 0) {
+          consumer.poll(now);
+          wait = this.begin('capping', consumer, undefined, now);
+        } else {
+          survey ??= new Survey(consumer, consumers, now);
+          wait = this.begin('draining', consumer, survey, now);
+        }
+        // Both have polled, which moves the unsent events into the backlogs.
         unsent = 0;
       }
-      wait.topic = topic;
-      wait.callers++;
-      wait.isOverloaded = now - wait.beganAt >= MAX_WAIT_MS / 2;
-      wait.lastPending = pending;
-      (waits ??= []).push(wait);
+      wait.addCaller(topic, pending, now);
+      waits ??= [];
+      waits.push(wait);
     }
     return waits && this.join(waits);
   }
 
-  /** A carrier holds events back for one of their consumers, for as long as `isWaiting(consumer)`. */
+  /** Begins a wait without an emit. Gossip stays in the send queue for as long as `isWaiting(consumer)`. */
   hold(consumer: Consumer, all: readonly Consumer[], now: number): void {
-    if (!this.waits.has(consumer)) this.begin(consumer, new Survey(consumer, all, now), now);
+    if (!this.waits.has(consumer)) this.begin('holding', consumer, new Survey(consumer, all, now), now);
   }
 
   /** Call when a consumer's backlog has shrunk, or its state has changed. */
@@ -96,19 +87,25 @@ export class Pacer {
     if (this.waits.size === 0 && consumer.raisedLimit === 0) return;
     for (const { survey } of this.waits.values()) survey?.update(consumer, now);
     const hasCaughtUp = !consumer.isBehind(RELEASE_SHARE, 0, now);
-    const isAtLevel = this.waits.get(consumer)?.survey === undefined && consumer.pending <= consumer.raisedLimit;
-    if (hasCaughtUp || isAtLevel || !consumer.isFollowed(now)) this.release(consumer, now);
-    if (hasCaughtUp) consumer.allow(0);
+    const state = this.waits.get(consumer)?.state;
+    const mustDrain = state === 'holding' || state === 'draining';
+    const isWithinLimit = !mustDrain && consumer.pending <= consumer.raisedLimit;
+    if (hasCaughtUp || isWithinLimit || !consumer.isFollowed(now)) this.release(consumer, now);
+    if (hasCaughtUp) consumer.resetLimit();
   }
 
+  /** Ends the wait for the consumer, if there is one. @param remainingMs as in `WaitBudget.charge()`. */
   release(consumer: Consumer, now: number, remainingMs?: number): void {
     const wait = this.waits.get(consumer);
     if (wait === undefined) return;
     this.waits.delete(consumer);
     this.scheduler.cancel(wait.timer);
-    this.charge(consumer, wait, now, remainingMs);
-    if (wait.survey === undefined && (consumer.waitedAtLimitMs += now - wait.since) >= LEVEL_MS) consumer.allow(0);
-    wait.resolve();
+    this.charge(wait, now, remainingMs);
+    if (wait.state === 'capping') {
+      consumer.waitedAtLimitMs += now - wait.chargedUntil;
+      if (consumer.waitedAtLimitMs >= RAISED_LIMIT_MS) consumer.resetLimit();
+    }
+    wait.end();
   }
 
   releaseAll(now: number): void {
@@ -125,52 +122,63 @@ export class Pacer {
 
   private mustWait(consumer: Consumer, unsent: number, now: number): boolean {
     if (!consumer.isBehind(1, unsent, now) || !consumer.isFollowed(now)) return false;
-    // Near the memory limit a loop would lose events, so waiting gets another try.
+    // A limit that was raised while memory was plentiful no longer applies, or a loop of emits would lose events.
     if (consumer.isMemoryShort && !consumer.wasMemoryShort) consumer.raisedLimit = 0;
     return consumer.pending + unsent > consumer.raisedLimit;
   }
 
-  private begin(consumer: Consumer, survey: Survey | undefined, since: number): Wait {
-    let resolve!: () => void;
-    const promise = new Promise<void>(settle => (resolve = settle));
-    const timer = new Timer(now => this.timeOut(consumer, wait, now));
-    const start = { firstPending: consumer.pending, lastPending: consumer.pending, beganAt: since, progressAt: since };
-    const wait: Wait = { promise, resolve, timer, survey, since, callers: 0, isOverloaded: false, ...start };
+  private begin(state: WaitState, consumer: Consumer, survey: Survey | undefined, now: number): Wait {
+    const wait = new Wait(state, consumer, survey, now, this.onTimeout);
     this.waits.set(consumer, wait);
-    this.scheduler.at(timer, since + MAX_WAIT_MS);
+    this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
     return wait;
   }
 
-  private timeOut(consumer: Consumer, wait: Wait, now: number): void {
-    if (wait.callers === 0) return this.release(consumer, now, 0);
-    const { pending, isMemoryShort } = consumer;
-    const hasProgressed = pending < wait.lastPending;
-    const { isOverloaded, callers } = wait;
+  private timeOut(wait: Wait, now: number): void {
+    const { consumer, state, isOverloaded } = wait;
+    if (state === 'holding') return this.release(consumer, now, 0);
+    const { pending } = consumer;
+    const finished = wait.lastPending - pending;
+    const hasProgressed = finished > 0;
     if (hasProgressed) wait.progressAt = now;
-    // Handlers may wait for each other. Near the memory limit that takes more evidence.
-    const isIneffective =
-      isOverloaded ||
-      (!hasProgressed && (isMemoryShort ? callers > 1 && consumer.isBlockedBy(callers) : this.isHandling()));
-    // A loop that emits more at a time than the consumer takes in a second would fill the memory.
-    if (isMemoryShort && !isIneffective && pending >= wait.firstPending && now - wait.progressAt < STUCK_MS) {
-      this.charge(consumer, wait, now, 0);
-      if (!consumer.isFollowed(now)) return this.release(consumer, (wait.since = now));
-      [wait.since, wait.lastPending] = [now, pending];
-      return this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
-    }
-    // Half of what the rate of this one second suggests.
-    const remainingMs = hasProgressed && !isOverloaded ? (MAX_WAIT_MS * pending) / (wait.lastPending - pending) / 2 : 0;
+    const verdict = this.judge(wait, hasProgressed, now);
+    if (verdict === 'memoryShort') return this.extend(wait, pending, now);
+    // The rate of a single second is uncertain, so only half of the time that it suggests counts.
+    const remainingMs = hasProgressed && !isOverloaded ? (MAX_WAIT_MS * pending) / finished / 2 : 0;
     this.release(consumer, now, remainingMs);
-    if (isIneffective) consumer.allow(2 * pending, isOverloaded);
-    else if (wait.survey !== undefined) consumer.allow(pending);
+    if (verdict === 'ineffective') consumer.raiseLimit(2 * pending, isOverloaded);
+    else if (state === 'draining') consumer.raiseLimit(pending);
   }
 
-  private charge(consumer: Consumer, { since, survey, topic }: Wait, now: number, remainingMs?: number): void {
+  private judge(wait: Wait, hasProgressed: boolean, now: number): Verdict {
+    if (wait.isOverloaded || (!hasProgressed && this.mayBeDeadlocked(wait))) return 'ineffective';
+    // Such a loop emits more between two waits than the consumer finishes during one.
+    const isGrowing = wait.consumer.pending >= wait.firstPending;
+    const isStuck = now - wait.progressAt >= STUCK_MS;
+    return wait.consumer.isMemoryShort && isGrowing && !isStuck ? 'memoryShort' : 'slow';
+  }
+
+  /** Handlers that emit may wait for each other. While memory is short a wrong guess loses events, so it takes more evidence. */
+  private mayBeDeadlocked({ consumer, callers }: Wait): boolean {
+    return consumer.isMemoryShort ? callers > 1 && consumer.isBlockedBy(callers) : this.isHandling();
+  }
+
+  private extend(wait: Wait, pending: number, now: number): void {
+    this.charge(wait, now, 0);
+    wait.chargedUntil = now;
+    wait.lastPending = pending;
+    if (wait.consumer.isFollowed(now)) this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
+    else this.release(wait.consumer, now);
+  }
+
+  /** Logs the time waited, and leaves the consumer behind if that has used up its wait budget. */
+  private charge({ consumer, chargedUntil, survey, topic }: Wait, now: number, remainingMs?: number): void {
     if (topic !== undefined && consumer.describe !== undefined)
-      this.warnings.add(since, now, () => `${topic.describe()} for ${consumer.describe!()}`);
-    // A pause says nothing about its rate.
+      this.warnings.add(chargedUntil, now, () => `${topic.describe()} for ${consumer.describe!()}`);
+    // A pause says nothing about the consumer's rate.
     const aloneSince = consumer.isPaused(now) ? undefined : survey?.aloneSince;
-    if (!consumer.waitBudget.charge(since, aloneSince, now, remainingMs)) consumer.leaveBehind('slow');
+    const isWithinBudget = consumer.waitBudget.charge(chargedUntil, aloneSince, now, remainingMs);
+    if (!isWithinBudget) consumer.leaveBehind('slow');
   }
 }
 

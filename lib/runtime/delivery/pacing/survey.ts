@@ -2,6 +2,7 @@ import type { Consumer } from './consumer.js';
 
 /** Finds out when half of an event's listeners have finished all that was emitted so far. */
 export class Survey {
+  /** From then on, emits have been waiting for the slow listener alone. */
   aloneSince = Infinity;
   private readonly working = new Map<Consumer, (now: number) => boolean>();
   private readonly half: number;
@@ -10,7 +11,7 @@ export class Survey {
     for (const listener of listeners) {
       listener.poll(now);
       // One that gets far fewer events finishes sooner without being faster.
-      const hasFinished = 2 * listener.offered < slow.offered ? undefined : listener.watch(now);
+      const hasFinished = 2 * listener.recentEvents < slow.recentEvents ? undefined : listener.watch(now);
       if (hasFinished !== undefined) this.working.set(listener, hasFinished);
     }
     this.half = this.working.size / 2;

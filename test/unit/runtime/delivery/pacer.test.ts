@@ -86,7 +86,7 @@ describe('an emit', () => {
 });
 
 describe('after a second of waiting', () => {
-  it('emits keep the backlog at its level, until the consumer has caught up', () => {
+  it('the limit is raised to the backlog, until the consumer has caught up', () => {
     emit(200);
     clock.pass(1_000);
     expect([waits(200), waits(201), worker.polls]).toEqual([false, true, 2]);
@@ -102,7 +102,7 @@ describe('after a second of waiting', () => {
     [499, false],
     [500, true],
     [1_000, true],
-  ])('%i ms of waits at that level let the backlog drain: %s', (ms, drains) => {
+  ])('%i ms of waits at the raised limit restore the normal one: %s', (ms, drains) => {
     emit(200);
     clock.pass(1_000);
     emit(201);
@@ -141,7 +141,7 @@ describe('after a second of waiting', () => {
     expect(waits(200)).toBe(true);
   });
 
-  it('a carrier is released without a log line or a new level', () => {
+  it('held gossip is released without a log line or a raised limit', () => {
     worker.pending = 200;
     times(2, () => {
       pacer.hold(worker, [worker], clock.time);
@@ -176,8 +176,8 @@ it.each([
   ['it has finished nothing', undefined, { left: 1_000 }],
   ['callers keep coming', undefined, { isOverloaded: true }],
   ['it has paused', undefined, { slow: { isPaused: () => true } }],
-  ['it gets far more events', undefined, { slow: { offered: 1 } }],
-  ['the only other yardstick has finished', 'slow', { finished: 1, rest: { watch: () => undefined } }],
+  ['it gets far more events', undefined, { slow: { recentEvents: 1 } }],
+  ['the only comparable listener has finished', 'slow', { finished: 1, rest: { watch: () => undefined } }],
 ])(
   'the verdict on a listener after one second, if %s, is %s',
   (_, verdict, { finished = 2, left = 990, slow, rest, isOverloaded }) => {
@@ -213,7 +213,7 @@ describe('the wait budget', () => {
   });
 });
 
-it('the hold of a carrier neither ends at the allowed level, nor resets it', () => {
+it('holding back gossip does not end at a raised backlog limit, and leaves that limit unchanged', () => {
   emit(200);
   clock.pass(1_000);
   pacer.hold(worker, [worker], clock.time);
