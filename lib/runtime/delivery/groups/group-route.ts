@@ -1,17 +1,12 @@
 import { type NodeId, put } from '../../../engine/index.js';
-import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
+import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../load-balancing/router.js';
 import { groupService } from '../../messaging/group-messages.js';
 import { describeValue } from '../../base/errors.js';
-import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
 import type { Destination } from './known-groups.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
-import { STUCK_MS } from '../pacing/pacer.js';
 import { SequenceHeap } from './sequence-heap.js';
-
-/** An emitter is slowed while this many of its events, or their bytes, are unfinished at a member. */
-const WINDOW_EVENTS = 1_024;
-const WINDOW_BYTES = 4_194_304;
+import { WindowedConsumer } from './windowed-consumer.js';
 
 /** After a refusal, the number of events that a member gets at a time grows by this much with each finished one. */
 const LIMIT_GAIN = 1 / 8;
@@ -31,32 +26,30 @@ interface Load {
 }
 
 /** The unfinished events of one destination. Times are monotonic ms. */
-export class GroupRoute<Event extends RoutedEvent> extends Consumer implements Account {
-  bytes = 0;
+export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
   readonly group: string;
   readonly query: RouteQuery & { startedAt: number };
   /** Events that were sent and have not ended. */
   open = 0;
   /** Events that wait for an earlier one of their key. */
   blocked = 0;
-  /** When an event last ended, or the first one after a pause was emitted. */
-  progressAt = 0;
   /** Whether a member has refused events of late. */
   hasLimits = false;
   /** The member that has last got or finished an event, and so would probably get the next. */
   member: NodeId | undefined;
   /** The events that have no member. */
   readonly queue = new SequenceHeap<Event>();
+  /** The member that the log names as the cause of a wait. */
   private awaited = '';
   private readonly loads = new Map<NodeId, Load>();
 
   constructor(
     readonly destination: Destination,
-    private readonly parts: MessagingParts,
-    private readonly budget: MemoryBudget,
+    parts: MessagingParts,
+    budget: MemoryBudget,
     private readonly receiver: { countRunning(group: string): number },
   ) {
-    super();
+    super(parts, budget);
     const { group, pattern, member } = destination;
     this.group = group;
     this.query = { ...destination, service: groupService(group, pattern), startedAt: 0, mustAdvertise: !member };
@@ -105,30 +98,18 @@ export class GroupRoute<Event extends RoutedEvent> extends Consumer implements A
     this.hasLimits &&= [...this.loads.values()].some(({ limit }) => limit < Infinity);
   }
 
-  get pending(): number {
-    return this.bytes;
-  }
-
-  get isMemoryShort(): boolean {
-    const { maxBytes } = this.parts.messenger;
-    return this.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(this, maxBytes / 2);
-  }
-
-  /** If memory is short, the window is one event. */
   isBehind(): boolean {
     const load = this.queued > 0 ? { events: this.queued, bytes: this.bytes } : this.loads.get(this.member!);
     if (load === undefined || load.events === 0) return this.blocked > 0 && this.isMemoryShort;
-    return load.events >= WINDOW_EVENTS || load.bytes >= WINDOW_BYTES || this.isMemoryShort;
+    return this.fillsWindow(load.events, load.bytes);
   }
 
   isFollowed(now: number): boolean {
-    const { settings, reachability, router } = this.parts;
-    const { query, isMemoryShort } = this;
-    // Near the memory limit, a group that only pauses gets more time, or a loop would lose events.
-    if (now - this.progressAt >= Math.min(settings.requestTimeoutMs, isMemoryShort ? Infinity : STUCK_MS)) return false;
-    const isAwaited = (id: NodeId): boolean => isMemoryShort || reachability.pathOf(id) === 'responsive';
-    if (query.member !== undefined) return isAwaited(query.member);
-    const worker = this.member ?? router.candidatesOf(query).find(({ member }) => isAwaited(member.id))?.member.id;
+    const { query } = this;
+    if (this.isStuck(now)) return false;
+    if (query.member !== undefined) return this.isWorthWaitingFor(query.member);
+    const worker =
+      this.member ?? this.parts.router.candidatesOf(query).find(({ member }) => this.isWorthWaitingFor(member.id))?.member.id;
     this.awaited = worker ?? this.awaited;
     return worker !== undefined;
   }
@@ -138,7 +119,7 @@ export class GroupRoute<Event extends RoutedEvent> extends Consumer implements A
     return `queue group ${describeValue(this.group)} at ${this.parts.labels.nameOf(this.awaited)}`;
   }
 
-  /** An emit does not tell who called it. Tracking that with AsyncLocalStorage would slow every promise up to Node.js 22. */
+  /** Assumes that the callers are the group's handlers. Finding out with AsyncLocalStorage would slow every promise up to Node.js 22. */
   override isBlockedBy(callers: number): boolean {
     const running = this.receiver.countRunning(this.group);
     return running > 0 && callers >= running;

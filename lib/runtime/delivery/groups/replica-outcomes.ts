@@ -1,18 +1,15 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { decodeFailure, EVENT_LANE, type HandlerError } from '../../messaging/group-messages.js';
-import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
+import type { MemoryBudget } from '../../messaging/memory-budget.js';
 import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { GwyhUndeliveredReason } from './delivery-error.js';
 import type { ServiceEntry } from '../log/service-entry.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { decodeOutcome, decodeStatus, type Outcome, type Status } from '../messages/outcome-messages.js';
-import { Consumer, MEMORY_SHARE } from '../pacing/consumer.js';
-import { STUCK_MS, type Pacer } from '../pacing/pacer.js';
+import type { Consumer } from '../pacing/consumer.js';
+import type { Pacer } from '../pacing/pacer.js';
 import type { ServiceReceiver } from '../receiving/service-receiver.js';
-
-/** An emitter is slowed while this many of its events, or their bytes, are unfinished at a replica. */
-const WINDOW_EVENTS = 1_024;
-const WINDOW_BYTES = 4_194_304;
+import { WindowedConsumer } from './windowed-consumer.js';
 
 /** A closing emitter asks its replicas at this interval which events they have, ms. */
 const CLOSING_CHECK_MS = 10;
@@ -35,41 +32,25 @@ export interface LoggedEvent {
   };
 }
 
-/** The unfinished events at one replica. Times are monotonic ms. */
-class Replica extends Consumer implements Account {
-  bytes = 0;
+/** The unfinished events at one replica. */
+class Replica extends WindowedConsumer {
   readonly events = new Map<number, LoggedEvent>();
-  /** When an event last ended, or the first one after a pause was emitted. */
-  progressAt = 0;
 
   constructor(
     readonly id: NodeId,
-    private readonly parts: DeliveryParts,
-    private readonly budget: MemoryBudget,
+    parts: DeliveryParts,
+    budget: MemoryBudget,
     private readonly receiver: ServiceReceiver,
   ) {
-    super();
-  }
-
-  get pending(): number {
-    return this.bytes;
-  }
-
-  get isMemoryShort(): boolean {
-    const { maxBytes } = this.parts.messenger;
-    return this.bytes > MEMORY_SHARE * maxBytes && !this.budget.admits(this, maxBytes / 2);
+    super(parts, budget);
   }
 
   isBehind(): boolean {
-    return this.events.size >= WINDOW_EVENTS || this.bytes >= WINDOW_BYTES || this.isMemoryShort;
+    return this.fillsWindow(this.events.size, this.bytes);
   }
 
-  /** Near the memory limit, a replica that only pauses gets more time, or a loop would lose events. */
   isFollowed(now: number): boolean {
-    const { settings, reachability } = this.parts;
-    const idleMs = now - this.progressAt;
-    if (idleMs >= settings.requestTimeoutMs) return false;
-    return this.isMemoryShort || (idleMs < STUCK_MS && reachability.pathOf(this.id) === 'responsive');
+    return !this.isStuck(now) && this.isWorthWaitingFor(this.id);
   }
 
   override describe(): string {
