@@ -17,7 +17,8 @@ import { KnownGroups } from './groups/known-groups.js';
 import { type LossListener, LostEvents } from './groups/lost-events.js';
 import { ServiceEmitter } from './groups/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
-import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
+import { decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
+import { decodePositions } from './messages/positions-messages.js';
 import type { DeliveryParts } from './messages/delivery-parts.js';
 import { DirectReceiver } from './receiving/direct-receiver.js';
 import { DirectSender } from './direct/direct-sender.js';
@@ -216,23 +217,34 @@ export class Delivery {
     const { engine, scheduler } = this.parts;
     if (body === undefined) return engine.context.counters.drop('message_refused');
     const now = scheduler.now();
-    if (kind === Kind.events) {
-      const message = this.decoder.decode(id, body);
-      if (message !== undefined && !(message.flags & Flag.farewell))
-        this.failedEmitters.heard(from, message.count > 0, now);
-      if (message !== undefined) return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
-    } else if (kind === Kind.eventProgress) {
-      const progress = decodeProgress(body);
-      if (progress !== undefined) return this.sender.receive(from, progress, now);
-    } else if (kind === Kind.eventPositions) {
-      const message = decodePositions(body, now);
-      if (message?.lacks !== undefined) return this.failedEmitters.repair(from, message, now);
-      if (message !== undefined) return this.receiver.receivePositions(from, message, isByNotice, now);
-    } else if (kind === Kind.eventsRepair) {
-      const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
-      const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
-      if (message !== undefined) return this.receiver.receiveRepair(origin, message, from, now);
-    } else return;
-    engine.context.counters.drop('malformed');
+    switch (kind) {
+      case Kind.events: {
+        const message = this.decoder.decode(id, body);
+        if (message === undefined) return this.dropMalformed();
+        if (!(message.flags & Flag.farewell)) this.failedEmitters.heard(from, message.count > 0, now);
+        return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
+      }
+      case Kind.eventProgress: {
+        const progress = decodeProgress(body);
+        if (progress === undefined) return this.dropMalformed();
+        return this.sender.receive(from, progress, now);
+      }
+      case Kind.eventPositions: {
+        const message = decodePositions(from, body, now);
+        if (message === undefined) return this.dropMalformed();
+        if (message.type === 'repairRequest') return this.failedEmitters.sendRepair(from, message, now);
+        return this.receiver.receivePositions(from, message, isByNotice, now);
+      }
+      case Kind.eventsRepair: {
+        const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
+        if (message === undefined) return this.dropMalformed();
+        const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
+        return this.receiver.receiveRepair(origin, message, from, now);
+      }
+    }
+  }
+
+  private dropMalformed(): void {
+    this.parts.engine.context.counters.drop('malformed');
   }
 }

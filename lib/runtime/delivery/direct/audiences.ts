@@ -3,7 +3,7 @@ import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, type Interest, LaneInterest } from '../../directory/interest.js';
 import { isVisitor } from '../../members/visitor.js';
-import { settledKeyOf } from '../messages/direct-messages.js';
+import { settledKeyOf } from '../messages/positions-messages.js';
 import type { Lane } from '../log/lane.js';
 import { ListenerSender, type ListenerHost, type Recipient } from './listener-sender.js';
 import { loggedServiceOf, type ServiceAddress, Topic } from '../log/topic.js';

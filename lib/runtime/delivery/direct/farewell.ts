@@ -1,5 +1,6 @@
 import { Kind } from '../../messaging/messages.js';
-import { encodeEvents, encodePositions, Flag } from '../messages/direct-messages.js';
+import { encodeEvents, Flag } from '../messages/direct-messages.js';
+import { encodePositions } from '../messages/positions-messages.js';
 import { type Batch, contentOf, forEachTopic, splitBatch } from '../log/batch.js';
 import type { Lane } from '../log/lane.js';
 import type { ListenerHost } from './listener-sender.js';
@@ -25,7 +26,7 @@ export function gossipFarewell(host: ListenerHost, lane: Lane, settled: readonly
     const table = new Positions();
     for (const { topic, sequence, at } of expired) table.record(topic, sequence, at);
     for (const batch of named) forEachTopic(batch, (topic, last) => table.record(topic, last, batch.at));
-    const body = encodePositions({ origin, lane: lane.name, positions: table.all, settled }, now);
+    const body = encodePositions({ type: 'farewell', origin, lane: lane.name, positions: table.all, settled }, now);
     notices.send(undefined, Kind.eventPositions, 0, body);
   };
   const batches = log.filter(({ topic, last }) => last > 0 && topic.lane === lane.name);

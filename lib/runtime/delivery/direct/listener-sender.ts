@@ -2,7 +2,8 @@ import type { NodeId, UnicastMessage } from '../../../engine/index.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
-import { encodeEventsHeader, encodePositions, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
+import { encodeEventsHeader, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
+import { encodePositions, type Greeting } from '../messages/positions-messages.js';
 import { type Batch, contentOf, isTooLong } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
 import type { GossipOrder } from '../log/gossip-order.js';
@@ -86,7 +87,7 @@ export class ListenerSender extends PacedListener {
   private polledBase = 0;
   private isPolled = true;
   /** The last request for a report, and what was sent after it. */
-  private readonly request = { at: -Infinity, isOpen: false, bytes: 0, events: 0 };
+  private readonly reportRequest = { at: -Infinity, isOpen: false, bytes: 0, events: 0 };
   /** When the listener may next be told that its events are overdue. */
   private lateAt = -Infinity;
   private announced: number | Batch | undefined;
@@ -142,7 +143,7 @@ export class ListenerSender extends PacedListener {
 
   push(batch: Batch, now: number): void {
     if (this.backlog.events === 0) this.idleAt = now;
-    if (this.backlog.events === 0 && !this.request.isOpen) this.request.at = now;
+    if (this.backlog.events === 0 && !this.reportRequest.isOpen) this.reportRequest.at = now;
     this.backlog.push(batch);
     this.transmit(now);
   }
@@ -155,19 +156,19 @@ export class ListenerSender extends PacedListener {
   }
 
   receive(progress: Progress, now: number): void {
-    const { last, wish, epoch } = progress;
+    const { last, request, epoch } = progress;
     const { backlog, lane } = this;
     const { bytes } = backlog;
     backlog.confirm(Math.min(last, lane.last), this.member.isVisitor ? 'unwanted' : 'confirmed');
     this.recordReport(progress, bytes - backlog.bytes, now);
     if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
-    this.request.isOpen = false;
+    this.reportRequest.isOpen = false;
     if (this.path.state === 'probing' && !this.member.isDown) this.path = { state: 'gossip' };
     if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
-    else if (wish === 'gap') backlog.rewind();
+    else if (request === 'gap') backlog.rewind();
     const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
     this.polledBase = backlog.base;
-    if (!this.transmit(now) && (wish !== undefined || hasNewGap)) this.poll(now);
+    if (!this.transmit(now) && (request !== undefined || hasNewGap)) this.poll(now);
   }
 
   /** The direct path works again, or its stream was discarded. */
@@ -192,7 +193,7 @@ export class ListenerSender extends PacedListener {
     const isAcknowledged = unicast.queuedFor(member.id) === 0;
     if (!member.isDown && !member.isVisitor && isAcknowledged) backlog.markArrived(this.inStream);
     const hasFailed =
-      path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
+      path.state === 'gossip' ? this.reportRequest.isOpen && now - this.reportRequest.at >= REPORT_MS : path.state === 'direct';
     // Gossip would cross a full link many times over.
     const isSilent = now - member.silentSince >= FALLBACK_MS && !unicast.isCongested(member.id, now);
     if (hasFailed && (member.isDown || isSilent)) {
@@ -211,7 +212,7 @@ export class ListenerSender extends PacedListener {
       this.path.wasCutOff = !canGossip;
       return;
     }
-    if (now - this.request.at >= (path.state === 'gossip' && !this.request.isOpen ? FALLBACK_MS : POLL_MS))
+    if (now - this.reportRequest.at >= (path.state === 'gossip' && !this.reportRequest.isOpen ? FALLBACK_MS : POLL_MS))
       this.poll(now);
     const { oldest } = backlog;
     if (oldest === undefined || now < Math.max(oldest.at + LATE_MS, this.lateAt)) return;
@@ -226,7 +227,7 @@ export class ListenerSender extends PacedListener {
   }
 
   pollUnlessAsked(now: number): void {
-    if (!this.request.isOpen) this.poll(now);
+    if (!this.reportRequest.isOpen) this.poll(now);
   }
 
   /** Tells the listener of events that are not in its unicast stream, so that it holds the next request for them. */
@@ -247,8 +248,8 @@ export class ListenerSender extends PacedListener {
     const positions = lane.positions.for(this.interest, this.member);
     const { engine, messenger } = this.host.parts;
     const after = Math.min(this.lastWanted(lane.gossiped), engine.lastSequence);
-    const message = { origin: messenger.self.id, lane: lane.name, positions };
-    this.send(0, Kind.eventPositions, 0, encodePositions({ ...message, greeting: [greeting, now, after] }, now));
+    const message: Greeting = { type: 'greeting', origin: messenger.self.id, lane: lane.name, positions, knownEpoch: greeting, sentAt: now, after };
+    this.send(0, Kind.eventPositions, 0, encodePositions(message, now));
   }
 
   private probe(now: number): void {
@@ -305,12 +306,12 @@ export class ListenerSender extends PacedListener {
     backlog.advance();
     this.isPolled = false;
     if (this.path.state === 'direct') this.inStream = last;
-    this.request.bytes += payloads.length;
-    this.request.events += count;
+    this.reportRequest.bytes += payloads.length;
+    this.reportRequest.events += count;
     const isAsking =
-      this.request.bytes >= this.highWaterMarkAt(now) / REPORTS_PER_WINDOW ||
-      this.request.events >= REPORT_EVENTS ||
-      now - this.request.at >= REPORT_MS;
+      this.reportRequest.bytes >= this.highWaterMarkAt(now) / REPORTS_PER_WINDOW ||
+      this.reportRequest.events >= REPORT_EVENTS ||
+      now - this.reportRequest.at >= REPORT_MS;
     if (isAsking) this.recordRequest(now);
     // A longer event is alone in its batch.
     const isTooLarge = count === 1 && isTooLong(topic, payloads, member.interest?.maxBytes ?? Infinity);
@@ -370,9 +371,9 @@ export class ListenerSender extends PacedListener {
   }
 
   private recordRequest(now: number): void {
-    if (!this.request.isOpen || this.path.state !== 'gossip') this.request.at = now;
-    this.request.isOpen = true;
-    this.request.bytes = this.request.events = 0;
+    if (!this.reportRequest.isOpen || this.path.state !== 'gossip') this.reportRequest.at = now;
+    this.reportRequest.isOpen = true;
+    this.reportRequest.bytes = this.reportRequest.events = 0;
   }
 
   /** Adds the events that were emitted since that time or gossiped event. Those that have left the log become a gap. */

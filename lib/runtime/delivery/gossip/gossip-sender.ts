@@ -8,7 +8,7 @@ import type { Recipient } from '../direct/listener-sender.js';
 import type { GossipRun } from '../log/gossip-order.js';
 import type { Lane } from '../log/lane.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
-import { encodePositions } from '../messages/direct-messages.js';
+import { encodePositions } from '../messages/positions-messages.js';
 import type { Notices } from '../messages/notices.js';
 import type { Pacer } from '../pacing/pacer.js';
 import { GossipLane } from './gossip-lane.js';
@@ -147,7 +147,7 @@ export class GossipSender {
     if (lane.fence.offset === offset) return;
     this.direct.flush();
     const positions = lane.positions.all.filter(({ sequence }) => sequence > lane.fence.last);
-    const body = encodePositions({ origin: this.direct.self, lane: lane.name, positions, offset }, now);
+    const body = encodePositions({ type: 'fence', origin: this.direct.self, lane: lane.name, positions, offset }, now);
     this.notices.send(undefined, Kind.eventPositions, 0, body, lane.name);
     lane.fence = { last: lane.last, offset };
   }

@@ -1,28 +1,27 @@
-import { type NodeId, readUint, writeUint } from '../../../engine/index.js';
+import { readUint, writeUint } from '../../../engine/index.js';
 import { LookupCache } from '../../base/lookup-cache.js';
 import { parseJson } from '../../base/parse-json.js';
-import { isStrings } from '../../directory/interest.js';
 import { LENGTH_BYTES } from '../log/batch.js';
-import { type Position, Topic } from '../log/topic.js';
+import { Topic } from '../log/topic.js';
 import type { HandlerReport } from '../pacing/paced-listener.js';
 
 /** Flags of an `events` message. See docs/internals/protocol/direct-events.md. */
 export const Flag = {
   /** The emitter has nothing earlier to retransmit. */
   first: 1,
-  /** It holds further events back, or may do so. */
+  /** The emitter holds further events back, or may do so. */
   more: 2,
-  /** It asks for a progress report. */
+  /** The emitter asks for a progress report. */
   report: 4,
-  /** It no longer waits for this listener. */
+  /** The emitter no longer waits for this listener. */
   behind: 8,
   /** The event exceeds the listener's limit, and is left out. */
   tooLarge: 16,
   /** The events up to `previous` are overdue. The message says nothing else. */
   late: 32,
-  /** A closing emitter repeats it for all members. Each takes it if it wants it, and lacks it. */
+  /** A closing emitter repeats these events for all members. A member takes those that it wants and lacks. */
   farewell: 64,
-  /** `passes` follows the topic. Only for a listener of revision 1 or later. */
+  /** `passes` follows the topic. Only for a listener that `Supports.passingGossip`. */
   passes: 128,
 } as const;
 
@@ -31,9 +30,6 @@ const HEADER_BYTES = 24;
 
 /** As `passes`: gossiped events that have no sequence yet. */
 export const QUEUED = 2 ** 48 - 1;
-
-/** Of the topics in one `positions` message, so that it fits any member's limit. */
-const MAX_KEY_BYTES = 32_768;
 
 const MAX_UINT32 = 2 ** 32 - 1;
 
@@ -134,89 +130,38 @@ export interface Progress extends HandlerReport {
   /** Nothing up to this sequence is awaited any more. */
   readonly last: number;
   /** `gap`: retransmit from `last` on. `idle`: the listener expects events that do not come. */
-  readonly wish?: 'gap' | 'idle' | undefined;
-  /** Answers a greeting: its `at`, less the time for which the listener had then wanted more than the emitter knew. */
+  readonly request?: 'gap' | 'idle' | undefined;
+  /** These four answer a greeting. Since when the listener has wanted more than the emitter knew, on the emitter's clock. */
   readonly since?: number | undefined;
   readonly epoch?: number | undefined;
-  /** Also answers it: the first gossiped event that a joining listener has got, or will get. It needs all later events. */
+  /** The first gossiped event that a joining listener has got, or will get. It needs all later events. */
   readonly gossiped?: number | undefined;
-  /** Gossip up to this sequence precedes its join. A direct event before that would be followed by a gap. */
+  /** The last gossiped event before the listener's join. It is sent no earlier direct event, since a gap would follow. */
   readonly baseline?: number | undefined;
 }
 
-/** How far an emitter's topics go. From the emitter, or from a listener after the emitter has failed. */
-export interface PositionsMessage {
-  readonly origin: NodeId;
-  readonly lane: string;
-  readonly positions: readonly Position[];
-  /** Precedes a gossiped event: how many events of the lane were sent directly. */
-  readonly offset?: number | undefined;
-  /** Asks since when the listener wants events: the epoch that the emitter knew, the time on its clock, and `after`. */
-  readonly greeting?: readonly [epoch: number, at: number, after?: number] | undefined;
-  /** In a farewell: the members that have confirmed everything, each as `settledKeyOf()` gives it. */
-  readonly settled?: readonly string[] | undefined;
-  /** Asks another listener for the events after this sequence. */
-  readonly lacks?: number | undefined;
-}
-
-export function settledKeyOf(member: NodeId, epoch: number): string {
-  return member.slice(0, 12) + (epoch || '');
-}
-
+/** On the wire, `request` is called "wish". */
 export function encodeProgress(progress: Progress): Uint8Array {
-  return Buffer.from(JSON.stringify(progress));
+  const { request } = progress;
+  const fields = request === undefined ? progress : { ...progress, request: undefined, wish: request };
+  return Buffer.from(JSON.stringify(fields));
 }
 
 /** Undefined if malformed. */
 export function decodeProgress(body: Uint8Array): Progress | undefined {
-  const fields = parse(body);
+  const fields = parseObject(body);
   const { lane, last, waiting, room, since, epoch, gossiped, baseline } = fields;
   const numbers = [waiting, room, since, epoch, gossiped, baseline].filter(value => value !== undefined);
   const isValid = typeof lane === 'string' && isSequence(last) && numbers.every(Number.isFinite);
-  return isValid ? (fields as unknown as Progress) : undefined;
+  if (!isValid) return undefined;
+  fields.request = fields.wish;
+  return fields as unknown as Progress;
 }
 
-export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
-  const newestFirst = message.positions.toSorted((a, b) => b.sequence - a.sequence);
-  const positions: unknown[] = [];
-  let bytes = 0;
-  for (const { topic, sequence, at } of newestFirst) {
-    const isFull = (bytes += topic.bytes.length) > MAX_KEY_BYTES;
-    positions.push([isFull ? new Topic(topic.lane).key : topic.key, sequence, Math.floor(now - at)]);
-    if (isFull) break;
-  }
-  return Buffer.from(JSON.stringify({ ...message, positions }));
-}
-
-/** Undefined if malformed. */
-export function decodePositions(body: Uint8Array, now: number): PositionsMessage | undefined {
-  const { origin, lane, positions: entries, offset, greeting, settled, lacks } = parse(body);
-  if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
-  if (!Array.isArray(entries) || (offset !== undefined && !isSequence(offset))) return undefined;
-  const [epoch, at, after] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
-  const positions: Position[] = [];
-  for (const entry of entries as unknown[]) {
-    const [key, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
-    const topic = typeof key === 'string' ? Topic.parse(key) : undefined;
-    if (topic === undefined || !isSequence(sequence) || typeof ageMs !== 'number') return undefined;
-    positions.push({ topic, sequence, at: now - ageMs });
-  }
-  const isGreeting = typeof epoch === 'number' && typeof at === 'number';
-  return {
-    origin,
-    lane,
-    positions,
-    offset,
-    greeting: isGreeting ? [epoch, at, isSequence(after) ? after : 0] : undefined,
-    settled: isStrings(settled) ? settled : undefined,
-    lacks: isSequence(lacks) ? lacks : undefined,
-  };
-}
-
-function parse(body: Uint8Array): Record<string, unknown> {
+export function parseObject(body: Uint8Array): Record<string, unknown> {
   return Object(parseJson(Buffer.from(body.buffer, body.byteOffset, body.length).toString()));
 }
 
-function isSequence(value: unknown): value is number {
+export function isSequence(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 48;
 }

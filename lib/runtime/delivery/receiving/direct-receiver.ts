@@ -11,15 +11,13 @@ import {
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import {
-  encodePositions,
   encodeProgress,
   type EventsMessage,
   Flag,
-  settledKeyOf,
   peekTopic,
-  type PositionsMessage,
   type Progress,
 } from '../messages/direct-messages.js';
+import { encodePositions, type PositionsMessage, type RepairRequest, settledKeyOf } from '../messages/positions-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type Arrival, Inbox } from './inbox.js';
 import type { Notices } from '../messages/notices.js';
@@ -159,7 +157,7 @@ export class DirectReceiver {
       if (source.toldEpoch < interest.epoch) this.parts.directory.sendOwnProfile(from);
       source.toldEpoch = interest.epoch;
     } else if (hasGap) {
-      if (source.toldGap < source.received || count === 0) this.report(source, { wish: 'gap' });
+      if (source.toldGap < source.received || count === 0) this.report(source, { request: 'gap' });
       source.toldGap = source.received;
     } else {
       if (last > source.received || count === 0) source.addBatch(message, arrival, now);
@@ -186,23 +184,23 @@ export class DirectReceiver {
     this.changed(source);
   }
 
-  receivePositions(from: NodeId, message: PositionsMessage, isByNotice: boolean, now: number): void {
-    const { origin, lane, positions, offset, greeting, settled } = message;
+  receivePositions(from: NodeId, message: Exclude<PositionsMessage, RepairRequest>, isByNotice: boolean, now: number): void {
+    const { origin, lane, positions } = message;
     const { interest, messenger } = this.parts;
     if (origin === messenger.self.id || interest.of(lane) === undefined) return;
     const source = this.sourceOf(origin, lane);
     let owed = 0;
     // Events after one that this node has got are promised to it, even if it was not ready then.
-    const followsGossip = offset !== undefined && source.firstGossiped !== undefined && this.parts.isOrdered(lane);
+    const followsGossip = message.type === 'fence' && source.firstGossiped !== undefined && this.parts.isOrdered(lane);
     for (const { topic, sequence, at } of positions) {
       if (!this.wanted(topic, at, followsGossip)) continue;
       owed = Math.max(owed, sequence);
       if (topic.service !== undefined) source.expectForService(sequence);
     }
-    if (from === origin && settled !== undefined) {
+    if (message.type === 'farewell') {
       // A farewell: the emitter holds nothing back that it does not name or repeat.
       source.isOpen = false;
-      if (settled.includes(settledKeyOf(messenger.self.id, interest.of(lane)!.epoch))) owed = 0;
+      if (message.settled.includes(settledKeyOf(messenger.self.id, interest.of(lane)!.epoch))) owed = 0;
       source.beforeFarewell = owed;
     }
     // The wait for it starts now.
@@ -210,12 +208,12 @@ export class DirectReceiver {
     source.owed = Math.max(source.owed, owed);
     if (from !== origin && owed > source.received) {
       source.owedByReport = source.owed;
-      const request = encodePositions({ origin, lane, positions: [], lacks: source.received }, now);
+      const request = encodePositions({ type: 'repairRequest', origin, lane, positions: [], received: source.received }, now);
       messenger.send(from, Kind.eventPositions, 0, request);
     }
-    if (from === origin && offset !== undefined) source.fence(offset, owed);
-    if (from === origin && greeting !== undefined) {
-      const [knownEpoch, at, after = 0] = greeting;
+    if (message.type === 'fence') source.fence(message.offset, owed);
+    if (message.type === 'greeting') {
+      const { knownEpoch, sentAt: at, after } = message;
       // A repeated greeting is answered at once.
       source.greeting = { knownEpoch, clockOffset: at - now, after: source.greeting === undefined ? after : 0 };
       source.isByNotice = isByNotice;
@@ -349,7 +347,7 @@ export class DirectReceiver {
       }
       if (!isMember) [source.isLimiting, source.busyTicks, source.greeting] = [false, 0, undefined];
       else if ((source.isOpen || source.isOwed) && source.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS)
-        this.report(source, { wish: 'idle' });
+        this.report(source, { request: 'idle' });
       else if (source.isLimiting && source.quietTicks >= REPORT_TICKS) this.report(source);
       else if (source.busyTicks > 0 && (--source.busyTicks === 0 || !this.loadOf(source).isBusy)) this.report(source);
       this.changed(source);

@@ -1,7 +1,8 @@
 import { type MemberEvent, type NodeId, Timer } from '../../../engine/index.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { loggedServiceOf } from '../log/topic.js';
-import { encodeEvents, encodePositions, type PositionsMessage, QUEUED } from '../messages/direct-messages.js';
+import { encodeEvents, QUEUED } from '../messages/direct-messages.js';
+import { encodePositions, type RepairRequest } from '../messages/positions-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DirectReceiver } from './direct-receiver.js';
 
@@ -60,13 +61,14 @@ export class FailedEmitters {
         const positions = all.for(interest?.lanes.get(lane), place);
         // A merged position concerns a member only if one of the remaining topics does.
         if (positions.length <= Number(all.isMerged)) continue;
-        messenger.send(to, Kind.eventPositions, 0, encodePositions({ origin, lane, positions }, scheduler.now()));
+        const summary = encodePositions({ type: 'summary', origin, lane, positions }, scheduler.now());
+        messenger.send(to, Kind.eventPositions, 0, summary);
       }
     }
   }
 
   /** Sends a listener the last events of a failed emitter, if this node got every event that the listener did. */
-  repair(to: NodeId, { origin, lane, lacks = 0 }: PositionsMessage, now: number): void {
+  sendRepair(to: NodeId, { origin, lane, received }: RepairRequest, now: number): void {
     const { engine, directory, messenger, interest } = this.parts;
     const own = interest.of(lane);
     const wanted = directory.profileOf(to).catalog.interest?.lanes.get(lane);
@@ -76,7 +78,7 @@ export class FailedEmitters {
     const service = loggedServiceOf(to, directory);
     inbox?.kept.forEach(({ message, emittedAt }) => {
       // The first message to this node says nothing about the events before it joined.
-      if (message.last <= lacks || message.previous === 0 || message.passes === QUEUED) return;
+      if (message.last <= received || message.previous === 0 || message.passes === QUEUED) return;
       const copy = { ...message, after: message.passes ?? message.after, passes: undefined, ageMs: now - emittedAt };
       const isHidden = message.topic.service !== undefined && message.topic.service !== service;
       const events = encodeEvents(isHidden ? { ...copy, count: 0, payloads: NO_BYTES } : copy);

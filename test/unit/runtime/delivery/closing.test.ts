@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Flag, settledKeyOf } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { Flag } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { settledKeyOf } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { CHANNEL, Lab, times, TOOL } from './lab.js';
 
 let lab, listener, bystander;

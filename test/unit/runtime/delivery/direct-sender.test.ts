@@ -37,7 +37,7 @@ describe('the window', () => {
     lab.emit();
     listener.confirm(0, { room: -1 });
     lab.emit();
-    listener.confirm(0, { room: -1, wish: 'gap' });
+    listener.confirm(0, { room: -1, request: 'gap' });
     expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, allowsDelayedAck: true })));
     lab.sender.beginClose(lab.time);
     expect(listener.take()).toMatchObject([{ last: 2, allowsDelayedAck: false }, { count: 0 }]);
@@ -75,7 +75,7 @@ describe('a listener', () => {
     burst(3);
     burst(1);
     listener.take();
-    listener.confirm(0, { wish: 'idle' });
+    listener.confirm(0, { request: 'idle' });
     expect(listener.take()).toMatchObject([{ count: 0, last: 4, after: 0, flags: Flag.report | Flag.more }]);
   });
 
@@ -130,9 +130,9 @@ describe('a listener', () => {
   it('cannot report on a lane without events, or without listening', () => {
     start({}, { lanes: [CHANNEL] });
     lab.emit();
-    for (const lane of ['', CHANNEL]) listener.confirm(1, { lane, wish: 'idle' });
+    for (const lane of ['', CHANNEL]) listener.confirm(1, { lane, request: 'idle' });
     bystander.become('left');
-    bystander.confirm(1, { wish: 'idle' });
+    bystander.confirm(1, { request: 'idle' });
     bystander.discardStream();
     expect([listener.inbox, bystander.inbox]).toEqual([[], []]);
   });
@@ -442,7 +442,7 @@ describe('a new listener', () => {
     const late = lab.add();
     lab.emit();
     late.confirm(0);
-    expect(late.inbox).toMatchObject([{ greeting: [-1, lab.time, 0], allowsDelayedAck: false }]);
+    expect(late.inbox).toMatchObject([{ type: 'greeting', knownEpoch: -1, sentAt: lab.time, after: 0, allowsDelayedAck: false }]);
     late.confirm(0, { epoch: 0, since: lab.time });
     late.confirm(0, { epoch: 0, since: 0 });
     expect(late.takeEvents()).toEqual([2, 4]);
@@ -504,7 +504,7 @@ describe('a new listener', () => {
     listener.take();
     listener.announce({ names: ['c'], epoch: 1 });
     lab.pass(1_000);
-    expect(listener.inbox).toMatchObject([{ isGossiped: true, greeting: [0, lab.time, 0] }]);
+    expect(listener.inbox).toMatchObject([{ isGossiped: true, type: 'greeting', knownEpoch: 0, sentAt: lab.time, after: 0 }]);
   });
 });
 
@@ -527,7 +527,7 @@ describe('a backlog', () => {
 
   it('is sent again from a reported gap', () => {
     times(2, () => lab.emit());
-    listener.confirm(1, { wish: 'gap' });
+    listener.confirm(1, { request: 'gap' });
     expect(listener.takeEvents()).toEqual([1, 2, 2]);
   });
 
@@ -573,7 +573,7 @@ describe('a poll', () => {
   ])('names the last gossiped event unless that is queued: %s', (areLinksFull, after) => {
     lab.areLinksFull = areLinksFull;
     lab.gossip();
-    listener.confirm(0, { wish: 'idle' });
+    listener.confirm(0, { request: 'idle' });
     expect(listener.take()).toMatchObject([{ after }]);
   });
 

@@ -100,7 +100,7 @@ describe('events are passed on', () => {
 it('a listener asks for the events that it lacks, and takes just those, in order', () => {
   for (const a of [3, 5]) other.sendPositions({ a }, { origin: emitter.id });
   emitter.sendPositions({ a: 5 });
-  expect([other.take('eventPositions'), emitter.inbox]).toMatchObject([[{ lacks: 3 }], []]);
+  expect([other.take('eventPositions'), emitter.inbox]).toMatchObject([[{ type: 'repairRequest', received: 3 }], []]);
   for (const last of [3, 5, 4, 5, 6])
     for (const { id } of [emitter, lab.self])
       other.send('eventsRepair', last, Buffer.concat([Buffer.from(id, 'hex'), encodeEvent(last)]));

@@ -2,14 +2,13 @@ import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
 import { Delivery } from '../../../../lib/runtime/delivery/delivery.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
 import {
-  decodePositions,
   decodeProgress,
   encodeEvents,
-  encodePositions,
   encodeProgress,
   EventsDecoder,
 } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
+import { decodePositions } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/directory/interest.js';
 import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
 import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
@@ -95,7 +94,7 @@ class Member {
       [Kind.events]: () => new EventsDecoder().decode(id, body),
       [Kind.eventsRepair]: () => new EventsDecoder().decode(id, body.subarray(16)),
       [Kind.eventProgress]: () => decodeProgress(body),
-      [Kind.eventPositions]: () => decodePositions(body, this.lab.time),
+      [Kind.eventPositions]: () => decodePositions(this.lab.self.id, body, this.lab.time),
       [Kind.groupEvent]: () => decodeGroupMessage(body),
       [Kind.groupEventWithHeader]: () => decodeWithHeader(body),
       [Kind.groupOffer]: () => decodeWithHeader(body),
@@ -184,14 +183,12 @@ class Member {
     this.lab.delivery.receiveGossiped(lane, new BroadcastEvent(this, sequence, 1, this.id, bytes, 0, bytes.length));
   }
 
-  /** @param byPattern the last sequence of each pattern. */
+  /** @param byPattern the last sequence of each pattern. Further fields are as on the wire. */
   sendPositions(byPattern, { at = this.lab.time, zones, ...more } = {}) {
-    const positions = Object.entries(byPattern).map(([pattern, sequence]) => ({
-      topic: new Topic('', pattern, zones),
-      sequence,
-      at,
-    }));
-    this.send('eventPositions', 0, encodePositions({ origin: this.id, lane: '', positions, ...more }, this.lab.time));
+    const positions = Object.entries(byPattern)
+      .map(([pattern, sequence]) => [new Topic('', pattern, zones).key, sequence, this.lab.time - at])
+      .sort((a, b) => b[1] - a[1]);
+    this.send('eventPositions', 0, Buffer.from(JSON.stringify({ origin: this.id, lane: '', positions, ...more })));
   }
 
   reportGossip(arrived, more) {

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
 import {
-  decodePositions,
   decodeProgress,
-  encodePositions,
+  encodeProgress,
   EventsDecoder,
   Flag,
   peekTopic,
 } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
+import { decodePositions, encodePositions } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { CHANNEL, encodeEvent, Lab, times } from './lab.js';
 
@@ -62,8 +62,27 @@ it.each([{ lane: 1 }, { last: -1 }, { last: 0.5 }, { last: 2 ** 48 }, { room: '1
   },
 );
 
+it('the request of a report keeps its name on the wire', () => {
+  const body = json({ lane: '', last: 1, wish: 'gap' });
+  expect(encodeProgress({ lane: '', last: 1, request: 'gap' })).toEqual(body);
+  expect(decodeProgress(body).request).toBe('gap');
+});
+
 describe('a positions message', () => {
-  const decode = fields => decodePositions(json({ origin: ID, lane: '', positions: [], ...fields }), 0);
+  const decode = (fields, from = ID) => decodePositions(from, json({ origin: ID, lane: '', positions: [], ...fields }), 0);
+
+  it.each([
+    [{ type: 'greeting', knownEpoch: 1, sentAt: 2, after: 3 }, { greeting: [1, 2, 3] }, 'summary'],
+    [{ type: 'fence', offset: 0 }, { offset: 0 }, 'summary'],
+    [{ type: 'farewell', settled: [] }, { settled: [] }, 'summary'],
+    [{ type: 'summary' }, {}, 'summary'],
+    [{ type: 'repairRequest', received: 0 }, { lacks: 0 }, 'repairRequest'],
+  ])('%j has %j on the wire, and is a %s if another member than the emitter sends it', (message, fields, type) => {
+    const common = { origin: ID, lane: '', positions: [] };
+    expect(encodePositions({ ...message, ...common }, 0)).toEqual(json({ ...common, ...fields }));
+    expect(decode(fields)).toEqual({ ...common, ...message });
+    expect(decode(fields, 'b'.repeat(32)).type).toBe(type);
+  });
 
   it.each([
     { origin: [ID] },
@@ -79,17 +98,17 @@ describe('a positions message', () => {
   it.each([{ greeting: ['1', 1] }, { greeting: [1] }, { settled: [1] }, { lacks: -1 }])(
     'is read without %j',
     fields => {
-      expect(decode(fields)).toEqual({ origin: ID, lane: '', positions: [] });
+      expect(decode(fields)).toEqual({ type: 'summary', origin: ID, lane: '', positions: [] });
     },
   );
 
   it('may have the short greeting of release 0.4.0', () => {
-    expect(decode({ greeting: [1, 2] }).greeting).toEqual([1, 2, 0]);
+    expect(decode({ greeting: [1, 2] })).toMatchObject({ knownEpoch: 1, sentAt: 2, after: 0 });
   });
 
   it('has one position for the topics beyond 32 KiB', () => {
     const all = times(40, sequence => ({ topic: new Topic('', 'x'.repeat(1_000)), sequence, at: 0 }));
-    const { positions } = decodePositions(encodePositions({ origin: ID, lane: '', positions: all }, 0), 0);
+    const { positions } = decodePositions(ID, encodePositions({ type: 'summary', origin: ID, lane: '', positions: all }, 0), 0);
     expect(positions.slice(32)).toMatchObject([{ sequence: 7, topic: { pattern: undefined } }]);
   });
 });

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Flag, settledKeyOf, QUEUED } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { Flag, QUEUED } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { settledKeyOf } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { CHANNEL, encodeEvent, Lab, times } from './lab.js';
 
@@ -57,9 +58,9 @@ describe('direct events', () => {
     emitter.sendEvent(2);
     emitter.sendEvent(3);
     poll(3);
-    expect(reports().map(({ wish }) => wish)).toEqual(['gap', 'gap']);
+    expect(reports().map(({ request }) => request)).toEqual(['gap', 'gap']);
     lab.pass(2_300);
-    expect([lab.delivered, reports().map(({ wish }) => wish)]).toEqual([[], ['idle', 'idle']]);
+    expect([lab.delivered, reports().map(({ request }) => request)]).toEqual([[], ['idle', 'idle']]);
   });
 
   it.each(['', CHANNEL])('follow the report of those that the emitter has dropped, in lane %j', lane => {

@@ -1,0 +1,115 @@
+import type { NodeId } from '../../../engine/index.js';
+import { isStrings } from '../../directory/interest.js';
+import { type Position, Topic } from '../log/topic.js';
+import { isSequence, parseObject } from './direct-messages.js';
+
+/** Of the topics in one message, so that it fits any member's limit. */
+const MAX_KEY_BYTES = 32_768;
+
+interface LanePositions {
+  /** The emitter. */
+  readonly origin: NodeId;
+  readonly lane: string;
+  readonly positions: readonly Position[];
+}
+
+/** From an emitter that has learned of a listener's new interest. Asks since when the listener wants those events. */
+export interface Greeting extends LanePositions {
+  readonly type: 'greeting';
+  /** The epoch that the emitter knew before, or -1. */
+  readonly knownEpoch: number;
+  /** On the emitter's clock, ms. */
+  readonly sentAt: number;
+  /** The last gossiped event that must arrive before the listener answers. */
+  readonly after: number;
+}
+
+/** Gossiped by an emitter. Its next gossiped event follows the direct events at these positions. */
+export interface Fence extends LanePositions {
+  readonly type: 'fence';
+  /** How many events of the lane were sent directly. */
+  readonly offset: number;
+}
+
+/** Gossiped by a closing emitter, before it repeats its last events. The positions are those of the earlier events. */
+export interface Farewell extends LanePositions {
+  readonly type: 'farewell';
+  /** The members that have confirmed everything, each as `settledKeyOf()` gives it. */
+  readonly settled: readonly string[];
+}
+
+/** From another listener, after the emitter has failed: how far that listener has got. */
+export interface Summary extends LanePositions {
+  readonly type: 'summary';
+}
+
+/** The answer to a summary that is ahead of this listener. It has no positions. */
+export interface RepairRequest extends LanePositions {
+  readonly type: 'repairRequest';
+  /** The listener has the events up to this sequence, and asks for the later ones. */
+  readonly received: number;
+}
+
+/** The messages of the kind `eventPositions`. See docs/internals/protocol/direct-events.md. */
+export type PositionsMessage = Greeting | Fence | Farewell | Summary | RepairRequest;
+
+export function settledKeyOf(member: NodeId, epoch: number): string {
+  return member.slice(0, 12) + (epoch || '');
+}
+
+/** The wire has no type. An optional field tells the messages apart. */
+export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
+  const fields = {
+    origin: message.origin,
+    lane: message.lane,
+    positions: writePositions(message.positions, now),
+    greeting: message.type === 'greeting' ? [message.knownEpoch, message.sentAt, message.after] : undefined,
+    offset: message.type === 'fence' ? message.offset : undefined,
+    settled: message.type === 'farewell' ? message.settled : undefined,
+    lacks: message.type === 'repairRequest' ? message.received : undefined,
+  };
+  return Buffer.from(JSON.stringify(fields));
+}
+
+/** Undefined if malformed. Only the emitter itself can send a greeting, a fence or a farewell. */
+export function decodePositions(from: NodeId, body: Uint8Array, now: number): PositionsMessage | undefined {
+  const { origin, lane, positions: entries, greeting, offset, settled, lacks } = parseObject(body);
+  if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
+  if (offset !== undefined && !isSequence(offset)) return undefined;
+  const positions = readPositions(entries, now);
+  if (positions === undefined) return undefined;
+  if (isSequence(lacks)) return { type: 'repairRequest', origin, lane, positions, received: lacks };
+  if (from !== origin) return { type: 'summary', origin, lane, positions };
+  if (offset !== undefined) return { type: 'fence', origin, lane, positions, offset };
+  if (isStrings(settled)) return { type: 'farewell', origin, lane, positions, settled };
+  const [knownEpoch, sentAt, after] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
+  if (typeof knownEpoch === 'number' && typeof sentAt === 'number')
+    return { type: 'greeting', origin, lane, positions, knownEpoch, sentAt, after: isSequence(after) ? after : 0 };
+  return { type: 'summary', origin, lane, positions };
+}
+
+/** Newest first. The topics that do not fit become one position without a pattern, which concerns every listener. */
+function writePositions(positions: readonly Position[], now: number): unknown[] {
+  const entries: unknown[] = [];
+  let bytes = 0;
+  for (const { topic, sequence, at } of positions.toSorted((a, b) => b.sequence - a.sequence)) {
+    bytes += topic.bytes.length;
+    const isFull = bytes > MAX_KEY_BYTES;
+    entries.push([isFull ? new Topic(topic.lane).key : topic.key, sequence, Math.floor(now - at)]);
+    if (isFull) break;
+  }
+  return entries;
+}
+
+/** Undefined if malformed. */
+function readPositions(entries: unknown, now: number): Position[] | undefined {
+  if (!Array.isArray(entries)) return undefined;
+  const positions: Position[] = [];
+  for (const entry of entries as unknown[]) {
+    const [key, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
+    const topic = typeof key === 'string' ? Topic.parse(key) : undefined;
+    if (topic === undefined || !isSequence(sequence) || typeof ageMs !== 'number') return undefined;
+    positions.push({ topic, sequence, at: now - ageMs });
+  }
+  return positions;
+}
