@@ -15,8 +15,8 @@ const UNPOLLED_MS = 5_000;
 const MAX_FAILED = 256;
 
 /**
- * An emitter may fail after it has reached only some listeners. Each listener therefore tells the others how far it got:
- * at the failure, and whenever one of them joins or returns. It passes on the last events to those that lack them.
+ * An emitter may fail after it has reached only some listeners. Each listener therefore sends the others a summary:
+ * at the failure, and whenever one of them joins or returns. Those that lack events ask it for a repair.
  */
 export class FailedEmitters {
   /** When each emitter counts as failed, unless it is heard of first. */
@@ -33,19 +33,20 @@ export class FailedEmitters {
   memberChanged({ type, member: { id } }: MemberEvent): void {
     if (type === 'down') return this.fail(id);
     if (type === 'suspect') {
-      return this.expect(id, Math.min(this.deadlines.get(id) ?? Infinity, this.parts.scheduler.now() + SUSPECT_MS));
+      return this.setDeadline(id, Math.min(this.deadlines.get(id) ?? Infinity, this.parts.scheduler.now() + SUSPECT_MS));
     }
     this.deadlines.delete(id);
     this.failed.delete(id);
     if (type === 'up') this.sendPositions(id);
-    else for (const inbox of this.receiver.inboxesOf(id)) inbox.forgetKept();
+    else for (const inbox of this.receiver.inboxesOf(id)) inbox.kept.clear();
   }
 
   /** Call for each `events` message of an emitter. */
   heard(origin: NodeId, hasEvents: boolean, now: number): void {
-    if (hasEvents) this.failed.delete(origin);
-    if (hasEvents) this.expect(origin, now + UNPOLLED_MS);
-    else if (this.parts.engine.member(origin)?.state !== 'suspect') this.deadlines.delete(origin);
+    if (hasEvents) {
+      this.failed.delete(origin);
+      this.setDeadline(origin, now + UNPOLLED_MS);
+    } else if (this.parts.engine.member(origin)?.state !== 'suspect') this.deadlines.delete(origin);
   }
 
   /** Call when a member has become reachable, or its interest is learned. */
@@ -57,26 +58,26 @@ export class FailedEmitters {
     const place = { zone: member.zone, service: loggedServiceOf(to, directory) };
     for (const origin of origins) {
       if (origin === to) continue;
-      for (const { lane, positions: all } of this.receiver.inboxesOf(origin)) {
-        const positions = all.for(interest?.lanes.get(lane), place);
-        // A merged position concerns a member only if one of the remaining topics does.
-        if (positions.length <= Number(all.isMerged)) continue;
+      for (const { lane, kept } of this.receiver.inboxesOf(origin)) {
+        const positions = kept.positions.for(interest?.lanes.get(lane), place);
+        // The position that stands for the oldest topics matches every member, so it alone is no reason to send.
+        if (positions.length <= Number(kept.positions.isMerged)) continue;
         const summary = encodePositions({ type: 'summary', origin, lane, positions }, scheduler.now());
         messenger.send(to, Kind.eventPositions, 0, summary);
       }
     }
   }
 
-  /** Sends a listener the last events of a failed emitter, if this node got every event that the listener did. */
+  /** Sends a listener the last events of a failed emitter, if this node has always wanted all that the listener wants. */
   sendRepair(to: NodeId, { origin, lane, received }: RepairRequest, now: number): void {
     const { engine, directory, messenger, interest } = this.parts;
     const own = interest.of(lane);
     const wanted = directory.profileOf(to).catalog.interest?.lanes.get(lane);
     const isCovered = own?.epoch === 0 && wanted !== undefined && own.covers(wanted.patterns);
     if (!isCovered || engine.member(to)?.zone !== messenger.self.zone) return;
-    const inbox = [...this.receiver.inboxesOf(origin)].find(each => each.lane === lane);
+    const inbox = this.receiver.inboxesOf(origin).find(each => each.lane === lane);
     const service = loggedServiceOf(to, directory);
-    inbox?.kept.forEach(({ message, emittedAt }) => {
+    inbox?.kept.batches.forEach(({ message, emittedAt }) => {
       // The first message to this node says nothing about the events before it joined.
       if (message.last <= received || message.previous === 0 || message.passes === QUEUED) return;
       const copy = { ...message, after: message.passes ?? message.after, passes: undefined, ageMs: now - emittedAt };
@@ -87,7 +88,7 @@ export class FailedEmitters {
     });
   }
 
-  private expect(origin: NodeId, at: number): void {
+  private setDeadline(origin: NodeId, at: number): void {
     this.deadlines.set(origin, at);
     this.parts.scheduler.at(this.timer, at);
   }
@@ -102,12 +103,12 @@ export class FailedEmitters {
   private fail(origin: NodeId): void {
     const { failed } = this;
     this.deadlines.delete(origin);
-    if (failed.has(origin) || [...this.receiver.inboxesOf(origin)].every(({ received }) => received === 0)) return;
+    if (failed.has(origin) || this.receiver.inboxesOf(origin).every(({ received }) => received === 0)) return;
     failed.add(origin);
     if (failed.size > MAX_FAILED) {
       const oldest = failed.values().next().value!;
       failed.delete(oldest);
-      for (const inbox of this.receiver.inboxesOf(oldest)) inbox.forgetKept();
+      for (const inbox of this.receiver.inboxesOf(oldest)) inbox.kept.clear();
     }
     for (const { id } of this.parts.engine.members) this.sendPositions(id, [origin]);
   }

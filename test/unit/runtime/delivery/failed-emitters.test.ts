@@ -120,6 +120,6 @@ it.each([
   const [{ kept }] = lab.delivery.receiver.inboxesOf(emitter.id);
   expect(askFor(3)).toHaveLength(count);
   expect(
-    bytes * kept.toArray().filter(({ message }) => buffers.includes(message.payloads.buffer)).length,
+    bytes * kept.batches.toArray().filter(({ message }) => buffers.includes(message.payloads.buffer)).length,
   ).toBeLessThanOrEqual(2 ** 18);
 });

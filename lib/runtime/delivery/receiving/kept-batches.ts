@@ -1,0 +1,41 @@
+import { Fifo } from '../../../engine/index.js';
+import { Positions } from '../log/topic.js';
+import type { EventsMessage } from '../messages/direct-messages.js';
+
+const MAX_BYTES = 65_536;
+const SMALL_BUFFER_BYTES = 2_048;
+
+export interface KeptBatch {
+  readonly message: EventsMessage;
+  readonly emittedAt: number;
+  /** What it counts towards `MAX_BYTES`. */
+  bytes: number;
+}
+
+/** What a listener keeps of one emitter's lane, to help the other listeners if the emitter fails. */
+export class KeptBatches {
+  /** Of all delivered events. */
+  positions = new Positions();
+  /** The latest, oldest first. */
+  readonly batches = new Fifo<KeptBatch>();
+  private bytes = 0;
+
+  add(batch: KeptBatch): void {
+    const { batches } = this;
+    const { payloads } = batch.message;
+    if (batch.bytes > MAX_BYTES) return;
+    // A view keeps its whole buffer in memory. A small buffer is counted, which is cheaper than a copy.
+    const { byteLength } = payloads.buffer;
+    if (byteLength <= SMALL_BUFFER_BYTES) batch.bytes = Math.max(batch.bytes, byteLength / 4);
+    const isCopied = byteLength > 4 * batch.bytes;
+    batches.push(isCopied ? { ...batch, message: { ...batch.message, payloads: Buffer.from(payloads) } } : batch);
+    this.bytes += batch.bytes;
+    while (this.bytes > MAX_BYTES) this.bytes -= batches.shift()!.bytes;
+  }
+
+  clear(): void {
+    this.positions = new Positions();
+    this.batches.clear();
+    this.bytes = 0;
+  }
+}
