@@ -163,7 +163,8 @@ export class Reconciliation implements PositionSource {
     if (position === undefined || baseline < sequence) return;
     const window = this.streams.table.get(position.id)?.window;
     // Beyond the baseline, a loss was reported.
-    if (window !== undefined && window.accountedUpTo <= baseline) window.accountedUpTo = Math.min(window.accountedUpTo, sequence - 1);
+    if (window !== undefined && window.accountedUpTo <= baseline)
+      window.accountedUpTo = Math.min(window.accountedUpTo, sequence - 1);
     this.detector.watch(position);
     this.tickSoon(now);
   }

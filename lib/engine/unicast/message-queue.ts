@@ -48,7 +48,10 @@ export class MessageQueue {
   bytes = 0;
   private readonly lanes = new Map<number, UnicastLane>();
   /** Each lane is in the class of its first message. `served` is the class's virtual time in bytes. */
-  private readonly classes = Array.from({ length: SIZE_CLASSES }, () => ({ lanes: new Fifo<UnicastLane>(), served: 0 }));
+  private readonly classes = Array.from({ length: SIZE_CLASSES }, () => ({
+    lanes: new Fifo<UnicastLane>(),
+    served: 0,
+  }));
 
   /** Lanes that have not had a turn yet, because they follow a message of another lane. */
   private readonly following = new Fifo<{ lane: UnicastLane; leader: Message; until: number }>();

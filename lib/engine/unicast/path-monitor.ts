@@ -79,7 +79,8 @@ export class PathMonitor {
   probedIndirectly(isReached: boolean, now: number): void {
     if (this.state !== 'silent') return;
     this.confirmedAliveSince = isReached ? Math.min(this.confirmedAliveSince, now) : Infinity;
-    if (now - this.confirmedAliveSince >= CONFIRMED_ALIVE_MS && now - this.progressAt >= this.cutAfterMs) this.change('cut');
+    if (now - this.confirmedAliveSince >= CONFIRMED_ALIVE_MS && now - this.progressAt >= this.cutAfterMs)
+      this.change('cut');
   }
 
   /** Ends the monitoring of a member that has departed, or has no unicast. */

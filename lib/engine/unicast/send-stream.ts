@@ -120,7 +120,14 @@ export class SendStream {
     chunk.isPrompt = isPrompt;
     chunk.allowsDelayedAck = allowsDelayedAck && !isPrompt;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);
-    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, allowsDelayedAck: chunk.allowsDelayedAck, isPrompt };
+    return {
+      number: chunk.number,
+      base: this.base,
+      offset: chunk.start,
+      bytes,
+      allowsDelayedAck: chunk.allowsDelayedAck,
+      isPrompt,
+    };
   }
 
   /**

@@ -78,7 +78,9 @@ export function readUnicastData(reader: MessagePackReader, length = 5): UnicastD
   const bytes = reader.bytes();
   if (bytes.length === 0 || !Number.isSafeInteger(offset + bytes.length)) reader.fail();
   const mode = readOptional(reader, length - 5);
-  return reader.failed ? undefined : { number, base, offset, bytes, allowsDelayedAck: mode === 1, isPrompt: mode === 2 };
+  return reader.failed
+    ? undefined
+    : { number, base, offset, bytes, allowsDelayedAck: mode === 1, isPrompt: mode === 2 };
 }
 
 export function writeUnicastAck(

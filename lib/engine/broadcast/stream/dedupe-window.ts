@@ -151,7 +151,9 @@ export class DedupeWindow {
 
   /** How many sequences up to here are missing and not accounted for. */
   countUnaccounted(upTo: number): number {
-    return this.countMissingOf(this.accountedUpTo, upTo) + Math.max(0, upTo - Math.max(this.highest, this.accountedUpTo));
+    return (
+      this.countMissingOf(this.accountedUpTo, upTo) + Math.max(0, upTo - Math.max(this.highest, this.accountedUpTo))
+    );
   }
 
   /** How many sequences were lost without being accounted for since the last call. */

@@ -442,7 +442,9 @@ describe('a new listener', () => {
     const late = lab.add();
     lab.emit();
     late.confirm(0);
-    expect(late.inbox).toMatchObject([{ type: 'greeting', knownEpoch: -1, sentAt: lab.time, after: 0, allowsDelayedAck: false }]);
+    expect(late.inbox).toMatchObject([
+      { type: 'greeting', knownEpoch: -1, sentAt: lab.time, after: 0, allowsDelayedAck: false },
+    ]);
     late.confirm(0, { epoch: 0, since: lab.time });
     late.confirm(0, { epoch: 0, since: 0 });
     expect(late.takeEvents()).toEqual([2, 4]);
@@ -504,7 +506,9 @@ describe('a new listener', () => {
     listener.take();
     listener.announce({ names: ['c'], epoch: 1 });
     lab.pass(1_000);
-    expect(listener.inbox).toMatchObject([{ isGossiped: true, type: 'greeting', knownEpoch: 0, sentAt: lab.time, after: 0 }]);
+    expect(listener.inbox).toMatchObject([
+      { isGossiped: true, type: 'greeting', knownEpoch: 0, sentAt: lab.time, after: 0 },
+    ]);
   });
 });
 

@@ -50,7 +50,11 @@ describe('other listeners', () => {
     other.become('down');
     other.discardStream();
     lab.delivery.profileChanged('unknown');
-    expect([takePositions(), takePositions(lab.add()), takePositions(lab.add({ names: ['b'] }))]).toEqual([[3, 3], [3], []]);
+    expect([takePositions(), takePositions(lab.add()), takePositions(lab.add({ names: ['b'] }))]).toEqual([
+      [3, 3],
+      [3],
+      [],
+    ]);
     emitter.sendEvent(4);
     expect(takePositions(lab.add())).toEqual([]);
   });

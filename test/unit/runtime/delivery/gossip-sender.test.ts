@@ -351,7 +351,7 @@ it.each([
   expect(lab.leftBehind).toEqual(verdict);
 });
 
-it('an old member without handlers counts in the comparison of a channel\'s listeners', () => {
+it("an old member without handlers counts in the comparison of a channel's listeners", () => {
   const old = lab.add(null, { isOld: true });
   lab.emit(null, 1, [CHANNEL]);
   listener.reportGossip(2, { isHandling: true });

@@ -69,7 +69,8 @@ it('the request of a report keeps its name on the wire', () => {
 });
 
 describe('a positions message', () => {
-  const decode = (fields, from = ID) => decodePositions(from, json({ origin: ID, lane: '', positions: [], ...fields }), 0);
+  const decode = (fields, from = ID) =>
+    decodePositions(from, json({ origin: ID, lane: '', positions: [], ...fields }), 0);
 
   it.each([
     [{ type: 'greeting', knownEpoch: 1, sentAt: 2, after: 3 }, { greeting: [1, 2, 3] }, 'summary'],
@@ -108,7 +109,11 @@ describe('a positions message', () => {
 
   it('has one position for the topics beyond 32 KiB', () => {
     const all = times(40, sequence => ({ topic: new Topic('', 'x'.repeat(1_000)), sequence, at: 0 }));
-    const { positions } = decodePositions(ID, encodePositions({ type: 'summary', origin: ID, lane: '', positions: all }, 0), 0);
+    const { positions } = decodePositions(
+      ID,
+      encodePositions({ type: 'summary', origin: ID, lane: '', positions: all }, 0),
+      0,
+    );
     expect(positions.slice(32)).toMatchObject([{ sequence: 7, topic: { pattern: undefined } }]);
   });
 });
