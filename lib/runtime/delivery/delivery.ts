@@ -59,8 +59,10 @@ export class Delivery {
     const isHandling = (): boolean =>
       this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
       parts.handlerLoad(sender.self)?.utilization === 1;
-    const pacer = (this.pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling));
-    const sender = (this.sender = new DirectSender(parts, this.notices, pacer));
+    const pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling);
+    const sender = new DirectSender(parts, this.notices, pacer);
+    this.pacer = pacer;
+    this.sender = sender;
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.groupReceiver = new GroupReceiver(parts);

@@ -54,7 +54,10 @@ export class Emitter {
       wait = this.gossip.send(addressing, payload, zones, now);
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern, now);
       this.deliverToSelf(payload, zones, sequence);
-    } else this.deliverToSelf(payload, zones, this.sendDirectly(addressing, payload, groupPattern, now));
+    } else {
+      const sequence = this.sendDirectly(addressing, payload, groupPattern, now);
+      this.deliverToSelf(payload, zones, sequence);
+    }
     if (pattern !== undefined) parts.meters.emitted(pattern).countBroadcast();
     if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
       this.countUnwanted(groupPattern, routedAs, zones);
@@ -106,9 +109,15 @@ export class Emitter {
     return sequence;
   }
 
-  private checkListeners(addressing: Addressing, isGossiped: boolean, bytes: number, now: number): Promise<void> | undefined {
+  private checkListeners(
+    addressing: Addressing,
+    isGossiped: boolean,
+    bytes: number,
+    now: number,
+  ): Promise<void> | undefined {
     const { topic, audience } = addressing;
-    const isBatched = ++audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
+    audience.unchecked++;
+    const isBatched = audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
     if (isBatched) return undefined;
     const listeners = isGossiped ? this.gossip.listenersOf(addressing) : audience.listeners;
     for (const listener of listeners) listener.countEvents(audience.unchecked, now);

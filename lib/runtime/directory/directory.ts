@@ -197,11 +197,10 @@ export class Directory {
     const references = decodeReferences(body);
     if (references === undefined) return false;
     if (kind === Kind.want) this.sendProfiles(from, references);
-    else
-      this.request(
-        from,
-        references.filter(each => this.want(from, each)),
-      );
+    else {
+      const missing = references.filter(each => this.want(from, each));
+      this.request(from, missing);
+    }
     return true;
   }
 
@@ -257,9 +256,10 @@ export class Directory {
       const source = [...wanted.sources].filter(id => this.messenger.isLive(id)).at(-1);
       if (source === undefined) {
         this.wanted.delete(owner);
-        if (this.unanswered.add(owner).size > MAX_ABSENT)
-          this.unanswered.delete(this.unanswered.values().next().value!);
-      } else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
+        this.unanswered.add(owner);
+        if (this.unanswered.size > MAX_ABSENT) this.unanswered.delete(this.unanswered.values().next().value!);
+      } else if (source !== owner || ownersAsked < MAX_OWNERS_ASKED) {
+        if (source === owner) ownersAsked++;
         wanted.sources.delete(source);
         wanted.asked = source;
         wanted.askedAt = now;
@@ -287,7 +287,9 @@ export class Directory {
     const { tags } = this.profileOf(owner);
     const wanted = this.wanted.get(owner);
     this.unanswered.delete(owner);
-    this.replace(record, (wanted?.version === version ? wanted.sources : new Set<NodeId>()).add(source));
+    const holders = wanted?.version === version ? wanted.sources : new Set<NodeId>();
+    holders.add(source);
+    this.replace(record, holders);
     if (version >= (wanted?.version ?? 0)) this.wanted.delete(owner);
     if (this.messenger.isLive(owner)) {
       this.announceSoon();
@@ -299,7 +301,9 @@ export class Directory {
     const before = this.entries.get(record.owner)?.record ?? record;
     if (before !== record) this.replaced.push({ ...before, catalog: { json: before.catalog.json } });
     if (this.replaced.length > MAX_REPLACED) this.replaced.shift();
-    const change = record.version > 0 ? ++this.changes : 0;
+    const isAnnounced = record.version > 0;
+    if (isAnnounced) this.changes++;
+    const change = isAnnounced ? this.changes : 0;
     this.entries.set(record.owner, { record, change, at: this.scheduler.now(), holders });
   }
 

@@ -130,7 +130,9 @@ export class OwnInterest {
     const { listeners } = this.lanes.get(lane)!;
     listeners.set(listener, patterns);
     this.update(lane);
-    return () => void (listeners.delete(listener) && this.update(lane));
+    return () => {
+      if (listeners.delete(listener)) this.update(lane);
+    };
   }
 
   /** Whether an event that was emitted at that time is promised to this node, and still wanted. */

@@ -55,7 +55,8 @@ export class JoinProgress {
     if (this.wasListed || now < this.readyAt) return this.wasListed;
     // The runtime knows a member only once the engine's event about it has been dispatched.
     const hasList = this.engine.hasMemberList && this.engine.waitingEvents === 0;
-    return (this.wasListed = hasList || now - this.readyAt >= JOIN_MS);
+    this.wasListed = hasList || now - this.readyAt >= JOIN_MS;
+    return this.wasListed;
   }
 
   /** A cluster's first node never joins, and must not wait forever. */

@@ -120,7 +120,8 @@ function combine(listeners: readonly GroupListener[]): GroupListener {
   return (message, event) => {
     const failures: (HandlerFailure | undefined)[] = [];
     const end = (failure?: HandlerFailure): void => {
-      if (failures.push(failure) === listeners.length) event.end(failures.find(Boolean));
+      failures.push(failure);
+      if (failures.length === listeners.length) event.end(failures.find(Boolean));
     };
     const drop = (): void => end({ name: 'Error', message: 'One of the servers on the node has dropped the event.' });
     const part: IncomingGroupEvent = {

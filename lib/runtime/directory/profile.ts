@@ -139,7 +139,8 @@ export function* encodeProfiles(
   const byCatalog = new Map<string, string[]>();
   for (const record of records) {
     const line = lineOf(record);
-    if (!byCatalog.get(line)?.push(record.json)) byCatalog.set(line, [record.json]);
+    const members = byCatalog.get(line) ?? put(byCatalog, line, []);
+    members.push(record.json);
   }
   let text = '';
   let bytes = 0;
@@ -148,7 +149,9 @@ export function* encodeProfiles(
       let lines = i === 0 ? `${catalog}\n${member}\n` : `${member}\n`;
       if (bytes > 0 && bytes + Buffer.byteLength(lines) > UNICAST_EXTRA_BYTES) {
         yield Buffer.from(text);
-        [text, bytes, lines] = ['', 0, `${catalog}\n${member}\n`];
+        text = '';
+        bytes = 0;
+        lines = `${catalog}\n${member}\n`;
       }
       text += lines;
       bytes += Buffer.byteLength(lines);

@@ -71,7 +71,8 @@ export class Services {
     const interest = this.settings.observer ? undefined : this.interest.current;
     const announced = this.fits(interest) ? interest : undefined;
     const catalog = new Catalog(names, patterns, announced, this.describeHandling(announced));
-    return (this.cachedProfile = { tags: this.tags, catalog });
+    this.cachedProfile = { tags: this.tags, catalog };
+    return this.cachedProfile;
   }
 
   add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes = 0): () => void {

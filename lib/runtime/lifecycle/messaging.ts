@@ -57,7 +57,10 @@ export class Messaging {
   ) {
     const { settings, services } = host;
     const scheduler = (this.scheduler = new Scheduler(settings.network));
-    const hooks = { beforeRequest: (to: NodeId) => this.events.flushBeforeRequest(to), resumeWriters: () => this.resumeWriters() };
+    const hooks = {
+      beforeRequest: (to: NodeId) => this.events.flushBeforeRequest(to),
+      resumeWriters: () => this.resumeWriters(),
+    };
     const messenger = (this.messenger = new Messenger(self, settings, engine, pump, hooks));
     const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
       this.client.routesChanged();

@@ -1,4 +1,11 @@
-import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../../engine/index.js';
+import {
+  announcesInterest,
+  isObserverId,
+  type MemberEvent,
+  type NodeId,
+  put,
+  usesBridges,
+} from '../../../engine/index.js';
 import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
 import { APPLICATION_LANE, type Interest, LaneInterest } from '../../directory/interest.js';
@@ -244,9 +251,7 @@ export class Audiences {
 
   private cache(key: string, create: () => Audience): Audience {
     if (this.audiences.size > MAX_CACHED) this.audiences.clear();
-    let audience = this.audiences.get(key);
-    if (audience === undefined) this.audiences.set(key, (audience = create()));
-    return audience;
+    return this.audiences.get(key) ?? put(this.audiences, key, create());
   }
 
   private gossiped(topic: Topic, bystanders: ReadonlySet<LaneInterest>): Audience {

@@ -60,7 +60,8 @@ export class DirectSender {
 
   /** The longest queue of a listener that is not down. */
   get longestQueue(): { waiting: number; waitingBytes: number } {
-    let [waiting, waitingBytes] = [0, 0];
+    let waiting = 0;
+    let waitingBytes = 0;
     for (const { member, backlog } of this.active) {
       if (member.isDown || member.isVisitor) continue;
       waiting = Math.max(waiting, backlog.events - backlog.eventsInFlight);
@@ -82,7 +83,8 @@ export class DirectSender {
     const { engine, queue } = this.parts;
     if (lane.followsGossip) lane.offset += Math.ceil(queue.memoryOf(lane.name) / RESERVED_BYTES);
     engine.now = now;
-    return engine.lastSequence + ++lane.offset;
+    lane.offset++;
+    return engine.lastSequence + lane.offset;
   }
 
   /** Sends the events that have waited for queued gossip. */

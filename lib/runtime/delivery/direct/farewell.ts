@@ -36,7 +36,8 @@ export function gossipFarewell(host: ListenerHost, lane: Lane, settled: readonly
   let first = batches.length;
   for (let i = first - 1, bytes = 0; i >= 0; i--) {
     const { topic, payloads, holders, at } = batches[i]!;
-    if ((bytes += payloads.length) > UNCONFIRMED_BYTES) break;
+    bytes += payloads.length;
+    if (bytes > UNCONFIRMED_BYTES) break;
     const isRecent = bytes <= RECENT_BYTES && now - at < RECENT_MS;
     if (holders > 0 || (isRecent && !topic.zones?.every(each => each === emptyZone))) first = i;
   }

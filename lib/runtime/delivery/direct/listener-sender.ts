@@ -193,7 +193,9 @@ export class ListenerSender extends PacedListener {
     const isAcknowledged = unicast.queuedFor(member.id) === 0;
     if (!member.isDown && !member.isVisitor && isAcknowledged) backlog.markArrived(this.inStream);
     const hasFailed =
-      path.state === 'gossip' ? this.reportRequest.isOpen && now - this.reportRequest.at >= REPORT_MS : path.state === 'direct';
+      path.state === 'gossip'
+        ? this.reportRequest.isOpen && now - this.reportRequest.at >= REPORT_MS
+        : path.state === 'direct';
     // Gossip would cross a full link many times over.
     const isSilent = now - member.silentSince >= FALLBACK_MS && !unicast.isCongested(member.id, now);
     if (hasFailed && (member.isDown || isSilent)) {
@@ -248,15 +250,25 @@ export class ListenerSender extends PacedListener {
     const positions = lane.positions.for(this.interest, this.member);
     const { engine, messenger } = this.host.parts;
     const after = Math.min(this.lastWanted(lane.gossiped), engine.lastSequence);
-    const message: Greeting = { type: 'greeting', origin: messenger.self.id, lane: lane.name, positions, knownEpoch: greeting, sentAt: now, after };
+    const message: Greeting = {
+      type: 'greeting',
+      origin: messenger.self.id,
+      lane: lane.name,
+      positions,
+      knownEpoch: greeting,
+      sentAt: now,
+      after,
+    };
     this.send(0, Kind.eventPositions, 0, encodePositions(message, now));
   }
 
   private probe(now: number): void {
     const { backlog } = this;
     backlog.rewind();
-    for (let bytes = 0; this.greeting === undefined && this.hasNext;) {
-      if ((bytes += backlog.next!.payloads.length) > PROBE_BYTES) break;
+    let bytes = 0;
+    while (this.greeting === undefined && this.hasNext) {
+      bytes += backlog.next!.payloads.length;
+      if (bytes > PROBE_BYTES) break;
       this.sendNext(Flag.more, now);
     }
     this.sendPoll(Flag.more, now);
@@ -373,7 +385,8 @@ export class ListenerSender extends PacedListener {
   private recordRequest(now: number): void {
     if (!this.reportRequest.isOpen || this.path.state !== 'gossip') this.reportRequest.at = now;
     this.reportRequest.isOpen = true;
-    this.reportRequest.bytes = this.reportRequest.events = 0;
+    this.reportRequest.bytes = 0;
+    this.reportRequest.events = 0;
   }
 
   /** Adds the events that were emitted since that time or gossiped event. Those that have left the log become a gap. */

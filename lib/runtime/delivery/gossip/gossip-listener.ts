@@ -78,7 +78,8 @@ export class GossipListener extends PacedListener {
     this.settled = progress.settled;
     this.limit = Math.min(progress.settled + maxUnsettled, progress.arrived + maxInFlight);
     this.reportedAt = now;
-    [this.silentMs, this.polledAt] = [0, Infinity];
+    this.silentMs = 0;
+    this.polledAt = Infinity;
     this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
     this.waitBudget.ratio = WAIT_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
     if (this.settled < this.parts.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');

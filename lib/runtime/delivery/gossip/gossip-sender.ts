@@ -1,4 +1,11 @@
-import { BYSTANDER_POSITION, type GossipProgress, type NodeId, NOTICE_ZONE, Timer } from '../../../engine/index.js';
+import {
+  BYSTANDER_POSITION,
+  type GossipProgress,
+  type NodeId,
+  NOTICE_ZONE,
+  put,
+  Timer,
+} from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { channelOf } from '../../events/channel.js';
 import { Kind } from '../../messaging/messages.js';
@@ -53,10 +60,14 @@ export class GossipSender {
     const { length } = payload;
     const isSent = this.parts.queue.trySend(payload, zones);
     const run = lane.runFor(topic.zones, bystanders);
-    if (isSent) return void this.recordSent(lane, run, length);
+    if (isSent) {
+      this.recordSent(lane, run, length);
+      return undefined;
+    }
     const sent = this.parts.queue.enqueue(payload, zones, () => {
       this.recordSent(lane, run, length);
-      if (--run.queued === 0) this.direct.resume(this.parts.engine.now);
+      run.queued--;
+      if (run.queued === 0) this.direct.resume(this.parts.engine.now);
       this.pacer.update(this.laneOf(lane), this.parts.engine.now);
     });
     run.queued++;
@@ -101,7 +112,8 @@ export class GossipSender {
         if (!isFull || (isEvent && zones?.includes(listener.member.zone) === false) || !listener.isFollowed(now))
           continue;
         if (isBurst) {
-          this.pacer.hold((this.heldFor = listener), [...listeners.values()], now);
+          this.heldFor = listener;
+          this.pacer.hold(listener, [...listeners.values()], now);
           return false;
         }
         if (listener.isOverloaded && listener.areHandlersFull) listener.leaveBehind('slow');
@@ -160,9 +172,7 @@ export class GossipSender {
   }
 
   private laneOf(lane: Lane): GossipLane {
-    let found = this.lanes.get(lane);
-    if (found === undefined) this.lanes.set(lane, (found = new GossipLane(lane, this.parts.queue)));
-    return found;
+    return this.lanes.get(lane) ?? put(this.lanes, lane, new GossipLane(lane, this.parts.queue));
   }
 
   private forget({ listeners }: GossipLane, id: NodeId, now: number): void {

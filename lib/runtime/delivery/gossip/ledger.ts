@@ -21,14 +21,16 @@ export class Ledger {
     sequences.push(sequence);
     bytesBefore.push(this.bytes);
     this.events++;
-    this.bytes += this.newestBytes = bytes;
+    this.bytes += bytes;
+    this.newestBytes = bytes;
     this.lastSequence = sequence;
   }
 
   /** The totals of the events that end at or before the sequence. */
   totalsAt(sequence: number): { events: number; bytes: number } {
     const { sequences } = this;
-    let [low, high] = [0, sequences.length];
+    let low = 0;
+    let high = sequences.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (sequences[middle]! <= sequence) low = middle + 1;

@@ -98,7 +98,8 @@ export class GroupEmitter {
   /** Numbers an event for one service. */
   takeSequence(): number {
     if (!this.hasEmitted) this.parts.scheduler.after(this.surveyTimer, 0);
-    return ++this.direct.log.groupSequence;
+    this.direct.log.groupSequence++;
+    return this.direct.log.groupSequence;
   }
 
   /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
@@ -113,7 +114,8 @@ export class GroupEmitter {
 
   ready(now: number): void {
     if (this.readyAt < Infinity) return;
-    [this.readyAt, this.surveyedAt] = [now, now + JOIN_MS];
+    this.readyAt = now;
+    this.surveyedAt = now + JOIN_MS;
     if (this.hasEmitted) this.survey(now);
   }
 
@@ -158,7 +160,10 @@ export class GroupEmitter {
       // The age was rounded up to a whole millisecond.
       const joinedBy = now - ageMs + 1;
       if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.catchUpStart(since), joinedBy);
-      else [asked.since, asked.joinedBy] = [since, joinedBy];
+      else {
+        asked.since = since;
+        asked.joinedBy = joinedBy;
+      }
     }
     if (asked === undefined) return;
     asked.hasAnswered = true;

@@ -109,7 +109,8 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     if (this.isStuck(now)) return false;
     if (query.member !== undefined) return this.isWorthWaitingFor(query.member);
     const worker =
-      this.member ?? this.parts.router.candidatesOf(query).find(({ member }) => this.isWorthWaitingFor(member.id))?.member.id;
+      this.member ??
+      this.parts.router.candidatesOf(query).find(({ member }) => this.isWorthWaitingFor(member.id))?.member.id;
     this.awaited = worker ?? this.awaited;
     return worker !== undefined;
   }

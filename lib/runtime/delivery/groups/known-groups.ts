@@ -89,7 +89,10 @@ export class KnownGroups {
       this.vacant.delete(subscription);
       return subscription;
     });
-    for (const each of before?.subscriptions ?? NONE) if (--each.members === 0) this.vacant.set(each, now);
+    for (const each of before?.subscriptions ?? NONE) {
+      each.members--;
+      if (each.members === 0) this.vacant.set(each, now);
+    }
     if (subscriptions.length > 0) members.set(id, { catalog, subscriptions });
     else members.delete(id);
     return true;

@@ -73,7 +73,10 @@ export class LostEvents {
     // The client counts the emits that fail.
     if (!loss.confirm) this.parts.meters.emitted(pattern).errors += count;
     // The member has logged the handler's error.
-    if (reason === 'failed') return void this.counters.groupEventsFailed++;
+    if (reason === 'failed') {
+      this.counters.groupEventsFailed++;
+      return;
+    }
     if (loss.confirm) return;
     this.counters.groupEventsLost += count;
     const key = `${reason} ${group}\0${service}`;

@@ -65,7 +65,10 @@ export class Rebalancer {
     event.state = 'waiting';
     event.since = now;
     (this.fullLines.get(id) ?? put(this.fullLines, id, new Set())).add(line);
-    if (event.key !== undefined) return void this.keyed.add(event);
+    if (event.key !== undefined) {
+      this.keyed.add(event);
+      return;
+    }
     share.line = line;
     share.events.add(event);
     this.active.add(event.route);

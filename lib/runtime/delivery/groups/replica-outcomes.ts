@@ -93,7 +93,10 @@ export class ReplicaOutcomes {
     const { replicas, parts, budget } = this;
     const replica = replicas.get(id) ?? put(replicas, id, new Replica(id, parts, budget, this.receiver));
     this.total++;
-    if (!budget.admits(replica, event.bytes)) return void this.skip(event, id, 'full');
+    if (!budget.admits(replica, event.bytes)) {
+      this.skip(event, id, 'full');
+      return undefined;
+    }
     if (replica.events.size === 0) {
       replica.progressAt = now;
       replica.raisedLimit = 0;

@@ -199,7 +199,10 @@ export class ServiceEmitter implements ServiceEventHost {
     const { service, timeoutMs } = event.address;
     const waiting = services.get(service) ?? { events: new Set(), bytes: 0, hasChanged: false, isSending: false };
     event.expect(1);
-    if (!this.sender.budget.admits(waiting, event.bytes)) return void event.settle({ reason: 'full' });
+    if (!this.sender.budget.admits(waiting, event.bytes)) {
+      event.settle({ reason: 'full' });
+      return undefined;
+    }
     this.sender.budget.charge(waiting, event.bytes);
     waiting.events.add(event);
     this.parts.scheduler.after(event.timer, timeoutMs);

@@ -49,7 +49,11 @@ export class ServiceEvent implements EventOwner {
     this.emittedAt = host.parts.scheduler.now();
     this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
-    if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
+    if (confirm) {
+      this.outcome = new Promise((resolve, reject) => {
+        this.caller = { resolve, reject };
+      });
+    }
   }
 
   /** More than the copy for a group takes, so that a full queue fits when the service appears. */
@@ -78,7 +82,7 @@ export class ServiceEvent implements EventOwner {
       this.losses.push({ ...loss, payload: undefined });
       this.host.lost.add(loss);
     }
-    if (--this.open === 0) this.finish();
+    this.countOutcome();
   }
 
   /** The same for a replica's plain handlers. */
@@ -89,7 +93,12 @@ export class ServiceEvent implements EventOwner {
     else if (isUnsettled && wasNotTaken && !mayHaveRun && !this.mayHaveRun) this.host.returned(this);
     else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun, error });
     else if (isUnsettled) this.settle({ reason: 'memberLost', member, mayHaveRun: true });
-    else if (--this.open === 0) this.finish();
+    else this.countOutcome();
+  }
+
+  private countOutcome(): void {
+    this.open--;
+    if (this.open === 0) this.finish();
   }
 
   private finish(): void {

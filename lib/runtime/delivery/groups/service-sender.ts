@@ -49,7 +49,8 @@ export class ServiceSender {
    * @returns a promise if the emitter should wait before its next event, but never without a topic.
    */
   send(event: ServiceEvent, to: Recipients, topic: Topic | undefined, now: number): Promise<void> | undefined {
-    const logged = (event.logged ??= this.append(event, event.body, now));
+    event.logged ??= this.append(event, event.body, now);
+    const { logged } = event;
     if (logged === undefined) {
       for (const member of to.listeners) event.settle({ reason: 'full', member });
       return undefined;
@@ -69,9 +70,8 @@ export class ServiceSender {
 
   /** The events for the service that the log has kept since that time. */
   *listSince(service: string, since: number): Iterable<[ServiceEntry, GroupMessage]> {
-    for (const { entry, payloads } of this.direct.log.filter(
-      ({ topic, at }) => topic.service === service && at >= since,
-    ))
+    const batches = this.direct.log.filter(({ topic, at }) => topic.service === service && at >= since);
+    for (const { entry, payloads } of batches)
       if (entry!.state === 'open') yield [entry!, decodeGroupMessage(payloads.subarray(LENGTH_BYTES))!];
   }
 
@@ -115,7 +115,10 @@ export class ServiceSender {
   private await(event: ServiceEvent, logged: LoggedEvent, id: NodeId, now: number): Consumer | undefined {
     const { directory, settings } = this.parts;
     const maxBytes = directory.profileOf(id).catalog.interest?.maxBytes ?? Infinity;
-    if (event.payload.length > maxBytes) return void this.outcomes.skip(logged, id, 'dropped');
+    if (event.payload.length > maxBytes) {
+      this.outcomes.skip(logged, id, 'dropped');
+      return undefined;
+    }
     const consumer = this.outcomes.await(logged, id, now);
     if (consumer === undefined || id !== this.direct.self) return consumer;
     // In the same way as the node's other events, so that they stay in order.

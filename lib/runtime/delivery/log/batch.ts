@@ -60,15 +60,19 @@ export function isTooLong(topic: Topic, payloads: Uint8Array, maxBytes: number):
 export function splitBatch(batch: Batch): Batch[] {
   const { topic, topics, last, groupSequence, count, payloads } = batch;
   let end = 0;
-  return Array.from({ length: count }, (_, i) => ({
-    ...batch,
-    topic: topics?.[i] ?? topic,
-    topics: undefined,
-    last: last && last - count + 1 + i,
-    groupSequence: groupSequence && groupSequence + i,
-    count: 1,
-    payloads: payloads.subarray(end, (end += LENGTH_BYTES + readUint(payloads, end, LENGTH_BYTES))),
-  }));
+  return Array.from({ length: count }, (_, i) => {
+    const start = end;
+    end += LENGTH_BYTES + readUint(payloads, start, LENGTH_BYTES);
+    return {
+      ...batch,
+      topic: topics?.[i] ?? topic,
+      topics: undefined,
+      last: last && last - count + 1 + i,
+      groupSequence: groupSequence && groupSequence + i,
+      count: 1,
+      payloads: payloads.subarray(start, end),
+    };
+  });
 }
 
 /** Visits the batch's topics, each with the sequence and number of the events that it stands for. */

@@ -48,7 +48,8 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     const size = LENGTH_BYTES + payload.length;
     const isAlone = payload.length > MAX_SHARED_BYTES;
     const groupPattern = pattern === topic.pattern ? undefined : pattern;
-    const groupSequence = pattern === undefined ? 0 : ++this.log.groupSequence;
+    if (pattern !== undefined) this.log.groupSequence++;
+    const groupSequence = pattern === undefined ? 0 : this.log.groupSequence;
     const { open } = this;
     const continues =
       open !== undefined &&
@@ -58,7 +59,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       groupPattern === open.groupPattern;
     if (!continues || isAlone || this.length + size > MAX_BYTES) this.flush();
     const page = isAlone ? this.log.pages.take(size) : this.page;
-    const batch = (this.open ??= {
+    this.open ??= {
       topic,
       topics: undefined,
       last: 0,
@@ -75,7 +76,8 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       isDropped: false,
       page,
       entry: undefined,
-    });
+    };
+    const batch = this.open;
     if (topic !== batch.topic) batch.topics ??= Array<Topic>(batch.count).fill(batch.topic);
     batch.topics?.push(topic);
     batch.topic = topic;
@@ -85,7 +87,8 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     page.set(payload, this.length + LENGTH_BYTES);
     this.length += size;
     this.audience = audience;
-    if (++batch.count === MAX_EVENTS || isAlone) this.flush();
+    batch.count++;
+    if (batch.count === MAX_EVENTS || isAlone) this.flush();
   }
 
   /** Copies the body into a batch of its own. */
@@ -132,8 +135,11 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     this.length = 0;
     batch.payloads = batch.payloads.subarray(0, length);
     if (batch.page === this.page) {
-      if (2 * length < MAX_BYTES) [batch.payloads, batch.page] = [Buffer.from(batch.payloads), undefined];
-      else this.page = this.log.pages.take(MAX_BYTES);
+      if (2 * length < MAX_BYTES) {
+        // A short batch is copied, so that the page can be used again.
+        batch.payloads = Buffer.from(batch.payloads);
+        batch.page = undefined;
+      } else this.page = this.log.pages.take(MAX_BYTES);
     }
     if (batch.last > 0) this.send(batch, this.audience!);
     // Only now, because a small log frees the page of a batch that no backlog holds.

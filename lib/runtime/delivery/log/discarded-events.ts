@@ -26,7 +26,9 @@ export class DiscardedEvents {
 
   /** Events must be added oldest first. */
   add(pattern: string, at: number, count = 1): void {
-    const [table, key] = this.fits(pattern) ? [this.byPattern, pattern] : [this.byPrefix, this.prefixOf(pattern)];
+    const fits = this.fits(pattern);
+    const table = fits ? this.byPattern : this.byPrefix;
+    const key = fits ? pattern : this.prefixOf(pattern);
     const periods = table.get(key) ?? put(table, key, []);
     const last = periods.at(-1);
     if (last !== undefined && at - last.firstAt < PERIOD_MS) {

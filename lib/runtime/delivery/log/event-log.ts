@@ -60,7 +60,8 @@ export class EventLog {
 
   /** A backlog has taken the batch. */
   hold(batch: Batch): void {
-    if (batch.holders++ === 0 && !batch.isSettled) this.unconfirmed += batch.count;
+    if (batch.holders === 0 && !batch.isSettled) this.unconfirmed += batch.count;
+    batch.holders++;
     this.countUnsent(batch, 1);
   }
 

@@ -17,7 +17,9 @@ export class PagePool {
   give(page: Uint8Array): void {
     if (this.bytes > MAX_FREE_BYTES) this.clear();
     this.bytes += page.length;
-    if (!this.free.get(page.length)?.push(page)) this.free.set(page.length, [page]);
+    const pages = this.free.get(page.length);
+    if (pages === undefined) this.free.set(page.length, [page]);
+    else pages.push(page);
   }
 
   clear(): void {

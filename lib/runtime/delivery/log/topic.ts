@@ -67,7 +67,8 @@ export class Topic {
     if (this.json !== undefined) return this.json;
     const { lane, pattern, zones, service } = this;
     const fields = service === undefined ? [lane, pattern] : [lane, pattern, [], service];
-    return (this.json = JSON.stringify(zones === undefined ? fields : [...fields, zones]));
+    this.json = JSON.stringify(zones === undefined ? fields : [...fields, zones]);
+    return this.json;
   }
 
   /** Tells the topics of one lane apart, and is cheaper than `key` if patterns contain ids. */
@@ -88,7 +89,8 @@ export class Topic {
   }
 
   get bytes(): Buffer {
-    return (this.encoded ??= Buffer.from(this.key));
+    this.encoded ??= Buffer.from(this.key);
+    return this.encoded;
   }
 
   isFor(interest: LaneInterest | undefined, place: Place): boolean {
@@ -130,8 +132,9 @@ export class Positions {
 
   record(topic: Topic, sequence: number, at: number): void {
     const last = this.entries.at(-1);
-    if (last?.topic === topic) advance(last, sequence, at);
-    else if (this.entries.push({ topic, sequence, at }) > this.growth * (this.compacted + 4)) this.compact();
+    if (last?.topic === topic) return advance(last, sequence, at);
+    this.entries.push({ topic, sequence, at });
+    if (this.entries.length > this.growth * (this.compacted + 4)) this.compact();
   }
 
   compact(): void {
@@ -143,7 +146,8 @@ export class Positions {
       if (position === undefined && byId.size === MAX_POSITIONS) {
         // The older topics become one position that concerns every listener, which errs towards reporting.
         const topic = new Topic(each.topic.lane);
-        position = rest = byId.get(topic.id) ?? { ...each, topic };
+        rest = byId.get(topic.id) ?? { ...each, topic };
+        position = rest;
         byId.set(topic.id, rest);
         this.hasOverflowed = true;
       }

@@ -34,7 +34,8 @@ export class Notices {
     header.write(to ?? EVERYONE, 'hex');
     header[16] = kind;
     header.writeUIntBE(id, 17, 6);
-    header.writeUInt32BE(++this.sent >>> 0, 23);
+    this.sent++;
+    header.writeUInt32BE(this.sent >>> 0, 23);
     header.writeUInt32BE(body.length, 27);
     for (let offset = 0; offset < body.length; offset += PART_BYTES) {
       header.writeUInt32BE(offset, 31);

@@ -65,7 +65,12 @@ export class DirectReceiver implements SourceHost {
     this.findSource(origin, message.topic.lane)?.receiveRepair(message, from, now);
   }
 
-  receivePositions(from: NodeId, message: Exclude<PositionsMessage, RepairRequest>, isByNotice: boolean, now: number): void {
+  receivePositions(
+    from: NodeId,
+    message: Exclude<PositionsMessage, RepairRequest>,
+    isByNotice: boolean,
+    now: number,
+  ): void {
     const interest = this.parts.interest.of(message.lane);
     if (message.origin === this.parts.messenger.self.id || interest === undefined) return;
     const source = this.sourceOf(message.origin, message.lane);

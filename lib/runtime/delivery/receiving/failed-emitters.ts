@@ -33,7 +33,10 @@ export class FailedEmitters {
   memberChanged({ type, member: { id } }: MemberEvent): void {
     if (type === 'down') return this.fail(id);
     if (type === 'suspect') {
-      return this.setDeadline(id, Math.min(this.deadlines.get(id) ?? Infinity, this.parts.scheduler.now() + SUSPECT_MS));
+      return this.setDeadline(
+        id,
+        Math.min(this.deadlines.get(id) ?? Infinity, this.parts.scheduler.now() + SUSPECT_MS),
+      );
     }
     this.deadlines.delete(id);
     this.failed.delete(id);

@@ -30,7 +30,7 @@ export class ProgressReports {
   /** How much longer to watch for the end of the handlers' work. */
   private busyTicksLeft = 0;
 
-  /** @param onLimiting called after a report that `tick()` must follow up. */
+  /** @param onLimiting called after a report that `reviewHandlers()` must follow up. */
   constructor(
     private readonly inbox: Inbox,
     private readonly parts: DeliveryParts,
@@ -75,9 +75,12 @@ export class ProgressReports {
     if (this.reported < this.inbox.delivered) this.send();
   }
 
-  /** Sends the reports about handlers that are due. */
-  tick(): void {
+  countTick(): void {
     this.ticksSinceReport++;
+  }
+
+  /** Call once in a tick. Sends a report if one about the handlers is due. */
+  reviewHandlers(): void {
     if (this.isLimiting && this.ticksSinceReport >= REPORT_TICKS) return this.send();
     if (this.busyTicksLeft === 0) return;
     this.busyTicksLeft--;

@@ -171,7 +171,10 @@ export class Source {
     this.beginWait(expected);
     if (from !== origin && expected > inbox.received) {
       this.expectedBySummary = inbox.expected;
-      const request = encodePositions({ type: 'repairRequest', origin, lane, positions: [], received: inbox.received }, now);
+      const request = encodePositions(
+        { type: 'repairRequest', origin, lane, positions: [], received: inbox.received },
+        now,
+      );
       this.host.parts.messenger.send(from, Kind.eventPositions, 0, request);
     }
     this.update();
@@ -185,6 +188,7 @@ export class Source {
     const isStalled = this.isWaiting && inbox.deliveries === this.deliveriesAtTick;
     this.stalledTicks = isStalled ? this.stalledTicks + 1 : 0;
     this.deliveriesAtTick = inbox.deliveries;
+    reports.countTick();
     const isLive = this.host.parts.messenger.isLive(inbox.id);
     if (this.stalledTicks >= this.maxStalledTicks(isLive)) {
       inbox.giveUp(isLive ? 'delayed' : 'lost');
@@ -195,7 +199,7 @@ export class Source {
       this.greeting = undefined;
     } else if ((inbox.isOpen || inbox.lacksEvents) && this.stalledTicks % ASK_AGAIN_TICKS === ASK_TICKS) {
       reports.send({ request: 'idle' });
-    } else reports.tick();
+    } else reports.reviewHandlers();
     this.update();
   }
 
