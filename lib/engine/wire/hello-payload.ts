@@ -5,7 +5,10 @@ import { MAX_ZONE_BYTES } from './member-codec.js';
 import { MessagePackReader } from './message-pack-reader.js';
 import { MessagePackWriter } from './message-pack-writer.js';
 
-/** Extensions of wire format 1, as bits. A node sends their frames only to peers that announced them. */
+/**
+ * Extensions of wire format 1, as bits. A node sends their frames only to peers that announced them. For the release that
+ * added each, and for the features above the engine, see "What each release added" in docs/internals/protocol/README.md.
+ */
 export const Capability = {
   positions: 1,
   unicast: 2,

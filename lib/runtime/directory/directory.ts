@@ -1,8 +1,9 @@
-import { Capability, type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
+import { type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { nearestName } from '../config/spelling.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
+import { Supports } from './features.js';
 import {
   type Base,
   type Catalog,
@@ -118,7 +119,8 @@ export class Directory {
 
   /** Whether the member is known to run a version without unicast. */
   isUnsupported(id: NodeId): boolean {
-    return this.unsupported.has(id) || this.engine.peer(id)?.supports(Capability.unicast) === false;
+    const peer = this.engine.peer(id);
+    return this.unsupported.has(id) || (peer !== undefined && !Supports.unicast(peer));
   }
 
   has(id: NodeId): boolean {
@@ -358,9 +360,7 @@ export class Directory {
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
     this.beforeProfiles(to);
     const versions = new Map(references.map(({ owner, version }) => [owner, version]));
-    // A member announces its revision only once it is ready. The capability came with the same release.
-    const takesEdits =
-      this.engine.peer(to)?.supports(Capability.relay) ?? this.profileOf(to).catalog.interest?.revision;
+    const takesEdits = Supports.catalogEdits(this.engine.peer(to), this.profileOf(to).catalog.interest);
     let replicas: Map<string, Entry> | undefined;
     const lines = new Map<Catalog, string>();
     const lineOf = (record: ProfileRecord): string => {

@@ -28,7 +28,7 @@ export interface Handling {
   readonly attempts?: readonly AttemptRule[];
   /** Set once the member has withdrawn its groups. */
   readonly draining?: true;
-  /** Set by a member of a group that returns waiting events, and takes events over. Since release 0.6.0. */
+  /** Set by a member that is in a group. See `Supports.adoption`. */
   readonly adopts?: true;
 }
 

@@ -1,16 +1,11 @@
 import { compilePattern } from '../messaging/wildcards.js';
+import { REVISION } from './features.js';
 
 /** The lane of the application's events. A channel's lane is the channel's reserved zone. */
 export const APPLICATION_LANE = '';
 
 /** Earlier states of a lane that are kept, to tell what this node listened to when an event was emitted. */
 const MAX_HISTORY = 32;
-
-/** Of the delivery protocol: 2 since release 0.6.0, and 1 in 0.5.0. Release 0.4.0 announces none, which counts as 0. */
-export const REVISION = 2;
-
-/** From this revision on, a replica takes the events for its service from the emitter's log. */
-export const SERVICE_LOG_REVISION = 2;
 
 /** The event patterns that a listener handles. */
 export interface Patterns {

@@ -20,6 +20,7 @@ import { Capability } from '../../../lib/engine/wire/hello-payload.js';
 import { MAX_ZONE_BYTES } from '../../../lib/engine/wire/member-codec.js';
 import { MAX_HOPS, MAX_SCOPE_ZONES, MAX_SEGMENT_COUNT } from '../../../lib/engine/wire/segment-frame.js';
 import { EventExtension, MAX_READ_DEPTH } from '../../../lib/nest/codec/event-extensions.js';
+import { Supports } from '../../../lib/runtime/directory/features.js';
 import { checkedRows, code } from './markdown-tables.js';
 
 describe('the protocol pages', () => {
@@ -37,6 +38,14 @@ describe('the protocol pages', () => {
       Number(code(value)),
     ]);
     expect(documented.sort()).toEqual(Object.entries(expected).sort());
+  });
+
+  it('list every feature that an older release may lack', () => {
+    const documented = checkedRows('internals/protocol/README.md', 'features').map(([name]) => code(name));
+    const features = Object.entries({ Capability, Supports }).flatMap(([table, entries]) =>
+      Object.keys(entries).map(name => `${table}.${name}`),
+    );
+    expect(documented.sort()).toEqual(features.sort());
   });
 
   it('start each frame layout with its type', () => {

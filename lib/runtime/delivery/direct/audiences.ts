@@ -1,13 +1,7 @@
-import {
-  announcesInterest,
-  isObserverId,
-  type MemberEvent,
-  type NodeId,
-  put,
-  usesBridges,
-} from '../../../engine/index.js';
+import { isObserverId, type MemberEvent, type NodeId, put, usesBridges } from '../../../engine/index.js';
 import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
+import { Supports } from '../../directory/features.js';
 import { APPLICATION_LANE, type Interest, LaneInterest } from '../../directory/interest.js';
 import { isVisitor } from '../../members/visitor.js';
 import { settledKeyOf } from '../messages/positions-messages.js';
@@ -148,7 +142,7 @@ export class Audiences {
       member.silentSince = Math.min(member.silentSince, now);
       this.down.add(member);
       // It has failed before it was ready, and will be greeted if it returns.
-      if (member.interest === undefined && announcesInterest(id)) return this.forget(id);
+      if (member.interest === undefined && Supports.interest(id)) return this.forget(id);
     } else if (wasDown && !member.isDown) {
       member.silentSince = Infinity;
       this.down.delete(member);
@@ -190,7 +184,7 @@ export class Audiences {
     const member: Member = { id, zone, service: undefined, ...state, listeners: new Map() };
     this.members.set(id, member);
     // A newcomer catches up once it is ready. Until then, however long that takes, it costs the others nothing.
-    if (!this.hasMatched || !announcesInterest(id)) this.unknown.add(member);
+    if (!this.hasMatched || !Supports.interest(id)) this.unknown.add(member);
     return member;
   }
 

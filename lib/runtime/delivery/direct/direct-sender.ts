@@ -1,12 +1,6 @@
-import {
-  announcesInterest,
-  isObserverId,
-  type MemberEvent,
-  type NodeId,
-  RESPONSIVE_MS,
-  Timer,
-} from '../../../engine/index.js';
+import { isObserverId, type MemberEvent, type NodeId, RESPONSIVE_MS, Timer } from '../../../engine/index.js';
 import { hasRoom } from '../../base/memory-share.js';
+import { Supports } from '../../directory/features.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
@@ -191,7 +185,7 @@ export class DirectSender {
     const uptimeMs = this.parts.settings.network.wallClock() - incarnation;
     // A node that has just joined may have got its list from a link that had not heard of the member yet.
     const isInTime = uptimeMs < NOTICED_MS && !this.parts.join.isJoining(now);
-    if (announcesInterest(id) || isObserverId(id) || isInTime) return;
+    if (Supports.interest(id) || isObserverId(id) || isInTime) return;
     const since = Math.max(now - uptimeMs, this.gapSignalledAt);
     if (![...this.log.lanes.values()].some(({ positions }) => positions.all.some(({ at }) => at > since))) return;
     this.gapSignalledAt = now;

@@ -1,4 +1,5 @@
 import type { NodeId, UnicastMessage } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
@@ -299,9 +300,10 @@ export class ListenerSender extends PacedListener {
     return bytesInFlight < INITIAL_BYTES || bytesInFlight < this.highWaterMarkAt(now);
   }
 
-  /** A listener of release 0.4.0 cannot let direct events pass gossiped ones. */
+  /** The last gossiped event that the listener must deliver first. One that cannot pass any has to wait for all. */
   private lastWanted(order: GossipOrder): number {
-    return order.last(this.member.zone, this.member.interest?.revision ? this.interest : undefined);
+    const { zone, interest } = this.member;
+    return order.last(zone, Supports.passingGossip(interest) ? this.interest : undefined);
   }
 
   private get lastGossiped(): number {

@@ -1,4 +1,5 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { type Attempt, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
@@ -65,7 +66,7 @@ export class Closing implements HandOverHost {
     const mayMove = event.route.query.member === undefined;
     if (mayMove && isOwn && event.state !== 'sent') {
       if (event.state === 'waiting') this.rebalancer.recall(event, undefined, now);
-    } else if (mayMove && !isOwn && directory.profileOf(member.id).catalog.handling.adopts) {
+    } else if (mayMove && !isOwn && Supports.adoption(directory.profileOf(member.id).catalog.handling)) {
       if (this.offer(event, now)) this.released.add(attempt);
     } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
       // Such a member runs the event, but would make no further attempt.

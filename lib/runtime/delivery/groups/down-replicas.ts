@@ -8,7 +8,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 const MAX_REPLICAS = 1_024;
 
 /**
- * A replica of release 0.5.0 cannot catch up on the events for its service, which skip it while it is reported down. If it
+ * A replica without `Supports.serviceLog` cannot catch up on the events for its service that skip it while it is down. If it
  * returns, it is told so, and raises `missed`.
  */
 export class DownReplicas {

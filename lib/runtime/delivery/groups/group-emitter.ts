@@ -1,5 +1,6 @@
-import { announcesInterest, type NodeId, Timer } from '../../../engine/index.js';
+import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
+import { Supports } from '../../directory/features.js';
 import { JOIN_MS, PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { decodeAge, decodeVacancies, type Vacancy } from '../../messaging/group-messages.js';
@@ -209,7 +210,7 @@ export class GroupEmitter {
     // A member of an earlier release may have no profile.
     const unknown = members.filter(({ id }) => !directory.has(id));
     if (isLarge && now < this.readyAt + GOSSIP_MS) return unknown.length > 0;
-    const asked = unknown.filter(({ id }) => !isLarge || announcesInterest(id)).slice(0, MAX_MEMBERS_ASKED);
+    const asked = unknown.filter(({ id }) => !isLarge || Supports.interest(id)).slice(0, MAX_MEMBERS_ASKED);
     return asked.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
   }
 

@@ -1,4 +1,5 @@
 import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { type Backoff, backoffOf, countAttempts, type Handling } from '../../directory/handling.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
@@ -329,7 +330,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
 
   protected write(event: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
     if (event === this.adopted) return undefined;
-    const hasHeader = event.header !== undefined && this.handlingOf(to).adopts === true;
+    const hasHeader = event.header !== undefined && Supports.adoption(this.handlingOf(to));
     const kind = hasHeader ? Kind.groupEventWithHeader : Kind.groupEvent;
     const isRestricted = event.route.destination.zones !== undefined;
     return this.parts.messenger.send(to, kind, id, hasHeader ? event.body : event.plainBody, EVENT_LANE, isRestricted);

@@ -1,4 +1,5 @@
 import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { encodeGroupMessage, encodeHandOver, EVENT_LANE } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
@@ -48,7 +49,7 @@ export class HandOvers {
   canAdopt(id: NodeId, now: number): boolean {
     const { messenger, directory } = this.parts;
     const hasDeclined = now - (this.declinedAt.get(id) ?? -Infinity) < DECLINED_MS;
-    return id !== messenger.self.id && !hasDeclined && directory.profileOf(id).catalog.handling.adopts === true;
+    return id !== messenger.self.id && !hasDeclined && Supports.adoption(directory.profileOf(id).catalog.handling);
   }
 
   /** A member that has the event, and has not ended it, is asked. Otherwise the one that would run it, or any. */

@@ -1,4 +1,5 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { AVOIDED_FAILURES } from '../../load-balancing/load-balancer.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
@@ -154,7 +155,7 @@ export class Rebalancer {
       const share = shares.get(member.id);
       const isFull = share !== undefined && (share.events.size > 0 || this.fullLines.get(member.id)?.has(share.line!));
       // A member of an earlier release does not report waiting events, and so would always seem to have room.
-      if (isFull || !directory.profileOf(member.id).catalog.handling.adopts) continue;
+      if (isFull || !Supports.adoption(directory.profileOf(member.id).catalog.handling)) continue;
       const isFailing = 1 - candidate.successRate(now) > AVOIDED_FAILURES;
       if (isFailing) this.schedule(now + MIN_WAIT_MS);
       if (isFailing || health.path !== 'responsive' || health.isSuspect) continue;

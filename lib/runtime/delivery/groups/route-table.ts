@@ -1,4 +1,5 @@
 import { put } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { countAttempts } from '../../directory/handling.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import type { GroupMessage } from '../../messaging/group-messages.js';
@@ -61,4 +62,4 @@ export class RouteTable {
   }
 }
 
-const adopts: Destination['accepts'] = ({ handling }) => handling.adopts === true;
+const adopts: Destination['accepts'] = ({ handling }) => Supports.adoption(handling);

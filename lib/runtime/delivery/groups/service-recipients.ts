@@ -1,8 +1,9 @@
-import { announcesInterest, type NodeId } from '../../../engine/index.js';
+import { type NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { LookupCache } from '../../base/lookup-cache.js';
 import { NEST_NAMESPACE, STARTING_NAME, STATUS_NAMESPACE } from '../../base/reserved-names.js';
-import { APPLICATION_LANE, LaneInterest, SERVICE_LOG_REVISION } from '../../directory/interest.js';
+import { Supports } from '../../directory/features.js';
+import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
 import type { Catalog } from '../../directory/profile.js';
 import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
 import { serviceName } from '../../messaging/messages.js';
@@ -23,11 +24,12 @@ interface Replica {
   /**
    * How those get an event.
    *
-   * - `log`: like any other event.
-   * - `copy`: as a `groupEvent`. For release 0.5.0, and for a member that announces no interest.
-   * - `none`: up to release 0.4.0, only groups take events for one service.
+   * - `log`: like any other event, if it `Supports.serviceLog`.
+   * - `copy`: as a `groupEvent`. Also for a member that has not announced its interest.
+   * - `none`: without `Supports.serviceEvents`, only its groups take events for one service.
    */
   readonly carrier: 'log' | 'copy' | 'none';
+  /** Whether it may have such handlers without listing them, as older releases can. */
   readonly mayHidePlain: boolean;
 }
 
@@ -98,9 +100,9 @@ export class ServiceRecipients {
     for (const { id } of this.parts.engine.members) this.fetchName(id);
   }
 
-  /** A member of release 0.3.0 that advertises nothing tells its service only when asked. */
+  /** A member that announces no interest and advertises nothing has no profile to spread, and names its service only when asked. */
   private fetchName(id: NodeId): void {
-    if (!announcesInterest(id)) this.parts.directory.fetch(id);
+    if (!Supports.interest(id)) this.parts.directory.fetch(id);
   }
 
   private replicasOf(service: string): readonly Replica[] {
@@ -121,8 +123,8 @@ export class ServiceRecipients {
     const isSelf = id === messenger.self.id;
     const lane = interest?.lanes.get(APPLICATION_LANE);
     const patterns = isSelf ? services.groups.plain : (handling.plain ?? lane?.patterns);
-    const isOld = !announcesInterest(id) || interest?.revision === 0;
-    const takesLog = isSelf || (lane !== undefined && interest!.revision >= SERVICE_LOG_REVISION);
+    const isOld = !Supports.serviceEvents(id, interest);
+    const takesLog = isSelf || (lane !== undefined && Supports.serviceLog(interest));
     return {
       id,
       zone,

@@ -2,7 +2,8 @@ import type { NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { parseJson } from '../../base/parse-json.js';
 import type { Directory } from '../../directory/directory.js';
-import { isStrings, type LaneInterest, SERVICE_LOG_REVISION } from '../../directory/interest.js';
+import { Supports } from '../../directory/features.js';
+import { isStrings, type LaneInterest } from '../../directory/interest.js';
 import { zoneOfChannel } from '../../events/channel.js';
 
 /** A late cache invalidation means stale reads. */
@@ -32,8 +33,8 @@ export interface Place {
 
 /** See `Place.service`. */
 export function loggedServiceOf(id: NodeId, directory: Directory): string | undefined {
-  const revision = directory.profileOf(id).catalog.interest?.revision ?? 0;
-  return revision >= SERVICE_LOG_REVISION ? directory.nameOf(id)?.service : undefined;
+  const { interest } = directory.profileOf(id).catalog;
+  return Supports.serviceLog(interest) ? directory.nameOf(id)?.service : undefined;
 }
 
 /** What decides who gets a message. */

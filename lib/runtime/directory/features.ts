@@ -1,0 +1,47 @@
+import { announcesInterest, Capability, type NodeId, type Peer } from '../../engine/index.js';
+
+/** Of the delivery protocol: 2 since release 0.6.0, and 1 in 0.5.0. Release 0.4.0 announces none, which counts as 0. */
+export const REVISION = 2;
+
+/** A member's `Interest`. Undefined until the member is ready and its profile has arrived, and before release 0.4.0. */
+type Revised = { readonly revision: number } | undefined;
+
+/**
+ * The features that older releases lack, oldest first. Delivery and the directory ask here, and compare no revisions.
+ *
+ * A node shows a feature in one of three places:
+ *
+ * - Its hello has `Capability` bits. Only peers see them, so they suit frames, and the engine asks for nothing else.
+ * - Its id has a mark, which every member sees at once. There is only one, which says that an interest will follow.
+ * - Its catalog has a revision and flags. Every member sees them, but only once the profile has arrived.
+ *
+ * See "What each release added" in docs/internals/protocol/README.md.
+ */
+export const Supports = {
+  /** 0.2.0: takes requests and profiles. */
+  unicast: (peer: Peer): boolean => peer.supports(Capability.unicast),
+
+  /** 0.4.0: announces which events it wants, takes them directly, and catches up on them. */
+  interest: (id: NodeId): boolean => announcesInterest(id),
+
+  /** 0.5.0: lets direct events pass gossiped ones that it does not want. */
+  passingGossip: (interest: Revised): boolean => hasRevision(interest, 1),
+
+  /** 0.5.0: runs handlers outside groups for the events of its service. Assumed of a member that is not ready yet. */
+  serviceEvents: (id: NodeId, interest: Revised): boolean =>
+    announcesInterest(id) && (interest === undefined || hasRevision(interest, 1)),
+
+  /** 0.5.0: takes a catalog as edits of another. A capability of the same release shows that before the member is ready. */
+  catalogEdits: (peer: Peer | undefined, interest: Revised): boolean =>
+    peer?.supports(Capability.relay) ?? hasRevision(interest, 1),
+
+  /** 0.6.0: takes the events for its service from the emitter's log, and not as copies. */
+  serviceLog: (interest: Revised): boolean => hasRevision(interest, 2),
+
+  /** 0.6.0: as a member of a group, reads event headers, reports and returns waiting events, and adopts events. */
+  adoption: (handling: { readonly adopts?: true }): boolean => handling.adopts === true,
+} as const;
+
+function hasRevision(interest: Revised, revision: number): boolean {
+  return interest !== undefined && interest.revision >= revision;
+}
