@@ -113,12 +113,15 @@ export class Delivery {
     return [...this.groupSender.listWaiting(now), ...this.services.listWaiting(now)];
   }
 
-  /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */
+  /** What a closing node still waits for: its own events, the outcomes that it has sent, and profiles that may name groups. */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
-    const events = this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.pending;
-    const answers = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
-    return events + answers + Number(this.groups.fetchMissingGroups(now));
+    const direct = this.sender.countAwaited(now);
+    const gossiped = queue.length + engine.unconfirmedMessages;
+    const forGroups = this.pending;
+    const outcomes = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
+    const lacksProfiles = this.groups.fetchMissingGroups(now);
+    return direct + gossiped + forGroups + outcomes + Number(lacksProfiles);
   }
 
   /** Call before a request to the member, so that it does not overtake earlier events. */
@@ -140,7 +143,7 @@ export class Delivery {
     this.groupSender.beginHandover();
   }
 
-  /** Counts and logs those that no member has confirmed. */
+  /** Counts and logs the events for groups and services that no member has confirmed. */
   giveUpEvents(): void {
     this.services.stop();
     this.groupSender.stop();
@@ -155,7 +158,7 @@ export class Delivery {
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
     if (lane !== NOTICE_ZONE) return this.receiver.receiveGossiped(lane, event);
-    // The engine has counted it like a channel's message.
+    // The engine cannot tell a notice from a channel's message, and has counted it as a delivered broadcast.
     this.parts.engine.context.counters.broadcastsDelivered--;
     this.notices.receive(event);
   }
@@ -208,6 +211,7 @@ export class Delivery {
     this.groupSender.wake();
   }
 
+  /** @param isByNotice whether gossip has carried the message. */
   private dispatch(
     from: NodeId,
     kind: number,

@@ -14,13 +14,13 @@ import { afterBoth, type Pacer } from './pacing/pacer.js';
 /** Probes show how gossip spreads, so they are always gossiped. */
 const PROBE_LANE = zoneOfChannel(PROBE_CHANNEL);
 
-/** Of small events that are emitted at one time, backpressure is judged for the first, and then for every so many. */
+/** In a burst of small events, the pacer is asked for the first, and then once in so many. */
 const CHECKED_EVENTS = 16;
 
 /** Undefined for all zones. */
 type Zones = readonly string[] | undefined;
 
-/** Takes each event of this node: logs it, passes it to its carriers, and asks the pacer about its promise. */
+/** Takes each event of this node: gossips it or sends it directly, passes it to the groups, and asks the pacer whether to wait. */
 export class Emitter {
   private sentAt = -Infinity;
   private ownSequence = 0;
@@ -67,7 +67,7 @@ export class Emitter {
     return wait ?? accepted;
   }
 
-  /** The rest of an event whose broadcast was left to an overridden `broadcast()`. */
+  /** For a subclass that overrides `broadcast()`: that method sends the event to the listeners, and this one to the groups. */
   emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
     const { now } = this.parts.engine;
     const { topic, audience } = this.address(zones, routedAs, now);
@@ -80,7 +80,7 @@ export class Emitter {
     const { audiences } = this.direct;
     const lane = channelOf(zones) ?? APPLICATION_LANE;
     if (lane !== APPLICATION_LANE) zones = undefined;
-    // An incomplete list may lack members that only gossip reaches.
+    // Until the member list is complete, only gossip is sure to reach every listener.
     const isKnown = this.parts.join.hasMemberList(now) && lane !== PROBE_LANE;
     return isKnown ? audiences.find(lane, pattern, zones, now) : audiences.toEveryone(lane, pattern, zones);
   }
@@ -102,7 +102,7 @@ export class Emitter {
     const sequence = direct.takeSequence(lane, now);
     engine.context.counters.broadcastsSent++;
     direct.batcher.add(audience, topic, payload, sequence, groupPattern, now);
-    // With nothing to send, the node stays quiet for the copy that a queue group gets next.
+    // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
     if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) direct.flush();
     else pump.drainAfterMessage(payload.length);
     this.sentAt = now;
@@ -139,7 +139,7 @@ export class Emitter {
     const { settings, messenger } = this.parts;
     if (!settings.deliverToSelf || zones?.includes(settings.zone) === false) return;
     const { self } = messenger;
-    // An event that waits for the links has no sequence of its own yet.
+    // Gossiped events that are still queued all have the same sequence so far, but the application needs ascending ones.
     this.ownSequence = Math.max(this.ownSequence + 1, sequence);
     // `Buffer.slice()` would share memory, which the caller may change.
     const event = new BroadcastEvent(self, this.ownSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);

@@ -84,6 +84,7 @@ export class Directory {
   private readonly announced = new Map<NodeId, number>();
   /** Members that were not told of the old profiles. */
   private readonly spared = new Set<NodeId>();
+  /** Before this time, every new link is told of all profiles. */
   private sparesFrom = 0;
   private changes = 0;
   private pausedUntil = 0;
@@ -325,7 +326,7 @@ export class Directory {
     return entry.edited.line;
   }
 
-  /** By catalog and by service, the replica that the receiver most likely has: announced first, and not asked for. */
+  /** Finds bases for edits, by catalog and by service: the earliest profile that the receiver has not asked for, and so has. */
   private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
     const replicas = new Map<string, Entry>();
     let latest = 0;
@@ -367,7 +368,7 @@ export class Directory {
       const version = versions.get(record.owner)!;
       if (!takesEdits || version === WHOLE) return record.catalog.json;
       replicas ??= this.findReplicas(versions);
-      // The catalog of a node that is still starting only resembles those of its service.
+      // A starting node's catalog equals no other yet, but resembles those of its service.
       const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
       if (!replica) return this.editedLineOf(record, version);
       if (!lines.has(record.catalog)) lines.set(record.catalog, encodeEdited(record.catalog, replica.record));

@@ -93,7 +93,7 @@ export class OwnInterest {
     private readonly onChange: () => void,
   ) {}
 
-  /** Before that, changes need no epoch, so replicas end up with equal catalogs. */
+  /** Until the interest is announced, changes do not raise the epoch, so replicas end up with equal catalogs. */
   get isAnnounced(): boolean {
     return this.joinedAt < Infinity;
   }
@@ -138,7 +138,7 @@ export class OwnInterest {
     );
   }
 
-  /** Since when events are promised to this node that an emitter with an older epoch would not have sent. */
+  /** Since when this node has wanted events that an emitter which knows only that epoch has not sent it. */
   grownAt(lane: string, knownEpoch: number): number {
     const changes = this.lanes.get(lane)?.changes ?? [];
     const pause = changes.findLastIndex(({ interest }) => interest === undefined);

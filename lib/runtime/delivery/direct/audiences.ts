@@ -14,8 +14,8 @@ const SMALL_AUDIENCE = 16;
 const MAX_AUDIENCE = 64;
 
 /**
- * With more listeners than this, gossip spares the emitter most uploads of a large event. Bystanders then carry it too, so
- * the size grows with the members per listener.
+ * With more listeners than this, a large event is gossiped, which spares the emitter most uploads. Bystanders then carry it
+ * too, so "large" is this size times the number of members per listener.
  */
 const FEW_LISTENERS = 4;
 const LARGE_BYTES = 65_536;
@@ -42,7 +42,7 @@ export interface Audience {
   readonly bystanders: ReadonlySet<LaneInterest>;
   /** False if no instance of the application wants the events. */
   readonly isWanted: boolean;
-  /** When the pacer last looked at its listeners, and the events since. */
+  /** When the pacer last checked the listeners, and the number of events since then. */
   checkedAt: number;
   unchecked: number;
 }
@@ -267,7 +267,7 @@ export class Audiences {
     return { ...this.gossiped(topic, new Set()), listeners, gossipFromBytes: Infinity };
   }
 
-  /** A member that listens to everything names its plain handlers separately, unless it is still starting. */
+  /** An interest in everything does not show a member's handlers. Its catalog lists them, unless it is still starting. */
   private mayHandle({ id, interest, isVisitor: isTool }: Member, { lane, pattern }: Topic): boolean {
     if (interest?.lanes.get(lane)?.patterns !== undefined) return true;
     const { catalog } = this.host.parts.directory.profileOf(id);

@@ -15,7 +15,7 @@ export class Backlog {
   bytesInFlight = 0;
   newestBytes = 0;
   private readonly batches = new Fifo<Batch>();
-  /** The number of batches in flight. Those from the cursor on are to be retransmitted. */
+  /** The number of batches in flight. Those of them from `cursor` on are to be retransmitted. */
   private inFlight = 0;
   private cursor = 0;
 

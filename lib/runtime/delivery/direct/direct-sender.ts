@@ -23,7 +23,7 @@ const NOTICED_MS = 2_000;
 /** A request waits for events that were gossiped within this many ms before it. */
 const RECENT_MS = 1_000;
 
-/** A direct event leaves one sequence free for so many bytes of the queued gossip before it. */
+/** Queued gossip has no sequences yet. A direct event after it leaves one sequence free for every so many queued bytes. */
 const RESERVED_BYTES = 256;
 
 /** Sends this node's events straight to their listeners. See docs/internals/protocol/direct-events.md. */
@@ -113,7 +113,7 @@ export class DirectSender {
     this.audiences.forgetDown(now);
     if (event.type === 'up' && !this.audiences.get(id)) this.signalGapToOldMember(event.member, now);
     this.audiences.memberChanged(event, now);
-    // A newcomer needs the offset, so the next gossiped event gets a fence.
+    // Makes the next gossiped event send a fence, from which a newcomer learns the offset.
     for (const lane of this.log.lanes.values()) lane.fence.offset = 0;
     for (const listener of this.active) if (listener.member.id === id) this.pacer.update(listener, now);
   }
@@ -130,7 +130,7 @@ export class DirectSender {
   countAwaited(now: number): number {
     if (this.hasSaidFarewell) return 0;
     this.flush();
-    // A node that is cut off has nobody to leave its events with yet.
+    // While no link answers, a farewell would reach nobody, so all unconfirmed events count.
     const { hasHeardLink } = this;
     this.wasHeardWhileClosing ||= hasHeardLink;
     let count = hasHeardLink ? 0 : this.log.unconfirmed;
@@ -214,7 +214,7 @@ export class DirectSender {
     if (this.isAlone && batch.entry === undefined) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
-  /** Drops half of the largest backlog if emits no longer follow its listener. Returns false if the emitter is too fast. */
+  /** Makes room for an event by halving the largest backlogs that waiting does not bound. Returns false if there is no room. */
   makeRoom({ listeners }: Audience, payloadBytes: number, now: number): boolean {
     const bytes = payloadBytes + ENTRY_BYTES;
     const limit = this.parts.settings.maxSendQueueBytes;
@@ -245,7 +245,7 @@ export class DirectSender {
     this.flush();
     for (const listener of this.active) {
       const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
-      // Half at a time, because each gap raises `missed`.
+      // Drops the older half at once, because each separate gap raises `missed`.
       if (isExpired && listener.isAbandoned(now)) this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
       listener.review(now);
       if (listener.isAtRest) this.active.delete(listener);

@@ -20,7 +20,7 @@ const UNCONFIRMED_BYTES = 1_048_576;
 export function gossipFarewell(host: ListenerHost, lane: Lane, settled: readonly string[], now: number): void {
   const { parts, log, notices } = host;
   const { id: origin, zone } = parts.messenger.self;
-  // Events for just a zone without another member go nowhere, as with gossip.
+  // If this node is alone in its zone, events for only that zone need not be repeated.
   const emptyZone = parts.engine.members.some(member => member.zone === zone) ? undefined : zone;
   const announce = (named: readonly Batch[], expired: readonly Position[] = []): void => {
     const table = new Positions();
@@ -30,7 +30,8 @@ export function gossipFarewell(host: ListenerHost, lane: Lane, settled: readonly
     notices.send(undefined, Kind.eventPositions, 0, body);
   };
   const batches = log.filter(({ topic, last }) => last > 0 && topic.lane === lane.name);
-  // Events behind queued gossip have no place in the order. They are named first: repeated events follow the last positions.
+  // Events behind queued gossip have no place in the order, and cannot be repeated. Their positions go first, because a
+  // listener takes the repeated events to follow the last positions that it got.
   const unplaced = batches.findIndex(({ after }) => after.last() === Infinity);
   if (unplaced >= 0) announce(batches.splice(unplaced));
   let first = batches.length;

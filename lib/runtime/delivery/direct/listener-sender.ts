@@ -18,7 +18,7 @@ import type { Place, Topic } from '../log/topic.js';
 /** In flight to one listener: its high-water mark, but at most these events. */
 const WINDOW_EVENTS = 16_384;
 
-/** A report is requested this often within a backlog's mark, after this many events, or with the first batch after this many ms. */
+/** A report is requested this often per high-water mark of bytes, after this many events, or with the first batch after this many ms. */
 const REPORTS_PER_WINDOW = 4;
 const REPORT_EVENTS = 2_048;
 const REPORT_MS = 2_000;
@@ -26,14 +26,14 @@ const REPORT_MS = 2_000;
 /** Without such a batch, an empty message requests it after this many ms. */
 const POLL_MS = 2_500;
 
-/** A listener that is silent for this long gets its events by gossip, ms. Shorter silences are mostly pauses. */
+/** A listener that is silent for this long gets its events as notices, ms. Shorter silences are mostly pauses. */
 export const FALLBACK_MS = 1_000;
 
 /** Notices carry this much until the listener answers, so that a dead one costs the cluster little. */
 const PROBE_BYTES = 16_384;
 const PROBE_INTERVAL_MS = 5_000;
 
-/** A listener is told of events that have waited this long for it, at this interval, ms. Within the promised 15 s. */
+/** A listener is told of events that have waited this long for it, at this interval, ms. It then raises `missed` within 15 s. */
 const LATE_MS = 9_000;
 const LATE_INTERVAL_MS = 4_000;
 
@@ -81,16 +81,19 @@ type Path =
 export class ListenerSender extends PacedListener {
   readonly backlog: Backlog;
   private path: Path = { state: 'direct' };
-  /** Until the member has said since when it listens: the epoch that was known before. */
-  private greeting: number | undefined;
+  /** Set while a greeting is unanswered: the epoch that was known before. No events are sent meanwhile. */
+  private greetedEpoch: number | undefined;
   /** The last sequence in the unicast stream, which retransmits by itself. */
   private inStream = 0;
+  /** The backlog's base at the last report. If it has risen since, the listener may not know of a gap. */
   private polledBase = 0;
+  /** Whether a poll has followed the last event. */
   private isPolled = true;
   /** The last request for a report, and what was sent after it. */
   private readonly reportRequest = { at: -Infinity, isOpen: false, bytes: 0, events: 0 };
   /** When the listener may next be told that its events are overdue. */
   private lateAt = -Infinity;
+  /** The waiting batch, or the gossiped sequence, that the last request was made to wait for. */
   private announced: number | Batch | undefined;
 
   constructor(
@@ -122,10 +125,10 @@ export class ListenerSender extends PacedListener {
   }
 
   get isSettled(): boolean {
-    return this.backlog.isSettled && this.greeting === undefined;
+    return this.backlog.isSettled && this.greetedEpoch === undefined;
   }
 
-  /** Whether it needs no further review. A listener takes an emitter for failed unless a poll follows the last event. */
+  /** Whether it needs no further review. That takes a poll after the last event, or the listener would think that this node has failed. */
   get isAtRest(): boolean {
     return (this.isSettled && this.isPolled) || this.isDormant;
   }
@@ -151,7 +154,7 @@ export class ListenerSender extends PacedListener {
 
   /** The member may have been promised events before this node knew that it listens. Asks it since when. */
   greet(knownEpoch: number, now: number): void {
-    this.greeting = Math.min(this.greeting ?? knownEpoch, knownEpoch);
+    this.greetedEpoch = Math.min(this.greetedEpoch ?? knownEpoch, knownEpoch);
     if (this.path.state === 'probing') this.path.probedAt = -Infinity;
     else this.poll(now);
   }
@@ -165,7 +168,7 @@ export class ListenerSender extends PacedListener {
     if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
     this.reportRequest.isOpen = false;
     if (this.path.state === 'probing' && !this.member.isDown) this.path = { state: 'gossip' };
-    if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
+    if (this.greetedEpoch !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
     else if (request === 'gap') backlog.rewind();
     const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
     this.polledBase = backlog.base;
@@ -193,23 +196,24 @@ export class ListenerSender extends PacedListener {
     const { unicast } = this.host.parts.engine;
     const isAcknowledged = unicast.queuedFor(member.id) === 0;
     if (!member.isDown && !member.isVisitor && isAcknowledged) backlog.markArrived(this.inStream);
-    const hasFailed =
+    // Whether the present way is one that `probing` should replace if the member is silent.
+    const isInDoubt =
       path.state === 'gossip'
         ? this.reportRequest.isOpen && now - this.reportRequest.at >= REPORT_MS
         : path.state === 'direct';
-    // Gossip would cross a full link many times over.
+    // A congested path is not silent for this purpose, because gossip would put several copies on it.
     const isSilent = now - member.silentSince >= FALLBACK_MS && !unicast.isCongested(member.id, now);
-    if (hasFailed && (member.isDown || isSilent)) {
+    if (isInDoubt && (member.isDown || isSilent)) {
       this.path = { state: 'probing', probedAt: -Infinity, wasCutOff: false };
     }
     if (this.path.state === 'probing') {
       const isDue =
         this.path.probedAt === -Infinity || (!member.isDown && now - this.path.probedAt >= PROBE_INTERVAL_MS);
       const canGossip = this.host.canGossip(member.id, member.silentSince);
-      // If this node was cut off itself, the direct path gets a moment to recover too.
+      // If this node has only just been reconnected, the direct path gets one more review to recover too.
       if (isDue && canGossip && !this.path.wasCutOff) {
         this.path.probedAt = now;
-        // Members outside the service would raise `missed` if they were cut off until the notices have expired.
+        // Not for a service's events: every member gets a notice, and one that misses it raises `missed`.
         if (!backlog.isForService) this.probe(now);
       }
       this.path.wasCutOff = !canGossip;
@@ -241,10 +245,10 @@ export class ListenerSender extends PacedListener {
   }
 
   private sendPoll(flags: number, now: number): void {
-    const { backlog, lane, greeting } = this;
+    const { backlog, lane, greetedEpoch } = this;
     this.recordRequest(now);
     this.isPolled = true;
-    if (greeting === undefined) {
+    if (greetedEpoch === undefined) {
       const last = backlog.next === undefined ? lane.last : backlog.previous;
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
     }
@@ -256,7 +260,7 @@ export class ListenerSender extends PacedListener {
       origin: messenger.self.id,
       lane: lane.name,
       positions,
-      knownEpoch: greeting,
+      knownEpoch: greetedEpoch,
       sentAt: now,
       after,
     };
@@ -267,7 +271,7 @@ export class ListenerSender extends PacedListener {
     const { backlog } = this;
     backlog.rewind();
     let bytes = 0;
-    while (this.greeting === undefined && this.hasNext) {
+    while (this.greetedEpoch === undefined && this.hasNext) {
       bytes += backlog.next!.payloads.length;
       if (bytes > PROBE_BYTES) break;
       this.sendNext(Flag.more, now);
@@ -278,7 +282,7 @@ export class ListenerSender extends PacedListener {
   /** Sends what the window allows. Returns whether that was anything. */
   transmit(now: number): boolean {
     const { backlog } = this;
-    if (this.greeting !== undefined || this.path.state === 'probing' || this.member.isDown) return false;
+    if (this.greetedEpoch !== undefined || this.path.state === 'probing' || this.member.isDown) return false;
     let hasSent = false;
     while (this.hasNext && (backlog.isRetransmitting || this.hasWindow(now))) {
       this.sendNext(0, now);
@@ -327,7 +331,7 @@ export class ListenerSender extends PacedListener {
       this.reportRequest.events >= REPORT_EVENTS ||
       now - this.reportRequest.at >= REPORT_MS;
     if (isAsking) this.recordRequest(now);
-    // A longer event is alone in its batch.
+    // An event that may exceed a listener's limit is always alone in its batch.
     const isTooLarge = count === 1 && isTooLong(topic, payloads, member.interest?.maxBytes ?? Infinity);
     const wanted = this.lastWanted(after);
     const passes = Math.min(QUEUED, after.last(member.zone));
@@ -352,7 +356,7 @@ export class ListenerSender extends PacedListener {
     const after = backlog.next === undefined ? this.lastGossiped : 0;
     const { epoch } = interest;
     const message = { flags, epoch, previous, last, after, ageMs: 0, count: 0, topic: lane.topic, payloads: NO_BYTES };
-    // The notice of a delay must not wait behind the events.
+    // The warning of a delay must not wait behind the events.
     this.send(flags & Flag.late ? 0 : lane.unicastLane, Kind.events, last, NO_BYTES, encodeEventsHeader(message));
   }
 
@@ -391,10 +395,10 @@ export class ListenerSender extends PacedListener {
     this.reportRequest.events = 0;
   }
 
-  /** Adds the events that were emitted since that time or gossiped event. Those that have left the log become a gap. */
+  /** Takes the answer to a greeting, and adds the events that the listener expects. Those that have left the log become a gap. */
   private catchUp({ since = Infinity, gossiped = NaN, baseline = 0 }: Progress): void {
     const { backlog, lane, interest, member } = this;
-    this.greeting = undefined;
+    this.greetedEpoch = undefined;
     this.inStream = 0;
     for (const { sequence, at } of lane.expired.for(interest, member)) {
       // The backlog may still hold what the log has dropped.

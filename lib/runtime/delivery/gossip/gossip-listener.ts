@@ -26,7 +26,7 @@ export class GossipListener extends PacedListener {
   /** The sequence from which its backlog could overflow an outbox or the repair caches. */
   limit = Infinity;
   reportedAt = 0;
-  /** Whether its rate stands for the audience. */
+  /** Whether other listeners may be compared with it. */
   isTypical = false;
   private settled = 0;
   /** The highest sequence that has arrived, and the ledger's totals there. */
@@ -91,7 +91,7 @@ export class GossipListener extends PacedListener {
   review(now: number): void {
     if (this.leftBehind !== 'slow') return;
     if (now - this.caughtUpAt >= RECOVERY_MS) this.leftBehind = undefined;
-    // Polls tell it that it was left behind, and its full link loses many of them.
+    // The listener learns from polls that it was left behind. Its full link loses many, so they are repeated.
     else if (this.caughtUpAt === Infinity && this.reportedAt > now - POLL_MS) this.requestPoll();
   }
 

@@ -25,14 +25,14 @@ import { GossipListener, POLL_MS } from './gossip-listener.js';
 const FORGET_MS = 5_000;
 const FORGET_LEFT_BEHIND_MS = 30_000;
 
-/** Events are a burst when this part of the lead was sent within `POLL_MS`, or without the send queue running empty. */
+/** Events are a burst when this share of a full backlog was sent within `POLL_MS`, or without the send queue running empty. */
 const BURST_SHARE = 1 / 4;
 
 /** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */
 export class GossipSender {
-  /** From then on, the handlers' backlog is a better place for events than the send queue. */
+  /** A closing node no longer holds events back for full handlers, since its send queue is about to be lost. */
   isClosing = false;
-  /** Those with events that can still be retransmitted. */
+  /** The lanes with events that can still be retransmitted. */
   private readonly lanes = new Map<Lane, GossipLane>();
   /** Members that have reported, and want none of these events. */
   private readonly bystanders = new Set<NodeId>();
@@ -40,6 +40,7 @@ export class GossipSender {
   /** No followed listener's backlog is full before this sequence. */
   private limit = Infinity;
   private burst = { from: 0, at: 0 };
+  /** The listener for which the application's events were last held back. */
   private heldFor: GossipListener | undefined;
 
   constructor(

@@ -69,7 +69,7 @@ export class Closing implements HandOverHost {
     } else if (mayMove && !isOwn && Supports.adoption(directory.profileOf(member.id).catalog.handling)) {
       if (this.offer(event, now)) this.released.add(attempt);
     } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
-      // Such a member runs the event, but would make no further attempt.
+      // A member that cannot adopt the event still runs it. That is enough if there is no further attempt to make.
       this.released.add(attempt);
       this.sender.sendAbout(attempt, Kind.groupRelease);
     }

@@ -103,7 +103,7 @@ export class GroupEmitter {
     return this.direct.log.groupSequence;
   }
 
-  /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
+  /** Two bytes mark an event as one that groups get separately. Without room for them, every member of a group would run it. */
   refuseUnrouted(pattern: string, payload: Uint8Array): Error | undefined {
     if (!this.hasGroups(pattern, undefined)) return undefined;
     return new GwyhMessageTooLargeError(payload.length + 2, this.parts.settings.maxMessageBytes);
@@ -200,7 +200,7 @@ export class GroupEmitter {
     return this.asked.size > 0 || this.fetchMissingProfiles(now);
   }
 
-  /** The same for the members that were there at this node's join. */
+  /** Whether profiles of the members that were there at this node's join are missing. If so, asks for them. */
   fetchMissingProfiles(now: number): boolean {
     const { engine, directory, join } = this.parts;
     if (!this.hasEmitted || !this.isNew(now)) return false;
@@ -252,7 +252,7 @@ export class GroupEmitter {
     else this.parts.scheduler.after(this.surveyTimer, SURVEY_POLL_MS);
   }
 
-  /** A member from the time of the survey may have replaced one that this node never saw. */
+  /** A member that joined while this node was new may have replaced one that it never saw, so its group gets all events. */
   private catchUpStart(joinedAt: number): number {
     return this.isNew(joinedAt) ? -Infinity : joinedAt;
   }

@@ -74,7 +74,7 @@ export class Registrations {
     if (this.pending.size > 0) this.parts.scheduler.after(this.retryTimer, KEEP_ALIVE_MS);
   }
 
-  /** The answer repeats the message's id, which therefore tells when it was asked for. */
+  /** The message's id is the present time. The answer repeats it, which shows when the question was sent. */
   private ask(id: NodeId): void {
     this.parts.messenger.send(id, Kind.groupRegister, Math.floor(this.parts.scheduler.now()), HANDS_OVER, EVENT_LANE);
   }

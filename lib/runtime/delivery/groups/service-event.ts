@@ -23,7 +23,7 @@ export interface ServiceEventHost {
 export class ServiceEvent implements EventOwner {
   readonly sequence: number;
   readonly emittedAt: number;
-  /** As replicas get it, and the part of that which the caller gave. */
+  /** The message that replicas get, and a view of the caller's payload in it. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
   readonly copies: EventOwner['copies'] = new Set();
@@ -71,6 +71,7 @@ export class ServiceEvent implements EventOwner {
     this.open = outcomes;
   }
 
+  /** Takes the outcome of one recipient. */
   settle(failure?: Failure): void {
     if (failure === undefined) this.hasRun = true;
     else {
@@ -85,7 +86,7 @@ export class ServiceEvent implements EventOwner {
     this.countOutcome();
   }
 
-  /** The same for a replica's plain handlers. */
+  /** Takes the outcome of a replica's plain handlers. */
   settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean, error?: HandlerError): void {
     const isUnsettled = this.open === 1 && !this.hasRun && this.losses.length === 0;
     const wasNotTaken = outcome === 'refused' || outcome === 'memberLost';

@@ -129,7 +129,7 @@ export class ServiceSender {
     return consumer;
   }
 
-  /** Stops where another listener's report would stop the transmission. */
+  /** Pauses while the handlers' backlog is short of memory, as the transmission to another replica would. */
   private deliverOwnEvents(): void {
     const { self } = this.direct;
     while (this.ownEvents.length > 0) {

@@ -33,7 +33,7 @@ export interface Batch {
   isSettled: boolean;
   /** Whether a backlog has dropped it although its listener wanted it. */
   isDropped: boolean;
-  /** The memory of its payloads, if a later batch may reuse that. Unset when a unicast queue might outlast the backlogs. */
+  /** The memory of its payloads, for a later batch to reuse. Undefined if a unicast queue may still refer to it by then. */
   page: Uint8Array | undefined;
   /** Set for an event for one service, which is alone in its batch. */
   readonly entry: ServiceEntry | undefined;

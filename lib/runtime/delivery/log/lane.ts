@@ -2,7 +2,7 @@ import type { LaneInterest } from '../../directory/interest.js';
 import { GossipOrder, type GossipRun } from './gossip-order.js';
 import { Positions, Topic } from './topic.js';
 
-/** A lane records a position for each event, whereas a listener records one for each batch. */
+/** A lane records a position for each event, and not only for each batch, so its tables are compacted less often. */
 const GROWTH = 8;
 
 /** This node's own events of one lane. */
@@ -13,14 +13,14 @@ export class Lane {
   offset = 0;
   /** Sequence of the last batch. */
   last = 0;
-  /** The same for the last one that has left the log. */
+  /** Sequence of the last batch that has left the log. */
   lastExpired = 0;
   gossiped = new GossipOrder();
   gossipedAt = -Infinity;
   /** The values of `last` and `offset` that were announced in the broadcast stream. */
   fence = { last: 0, offset: 0 };
   readonly positions = new Positions(GROWTH);
-  /** The same for the batches that have left the log. */
+  /** The positions of the batches that have left the log. */
   readonly expired = new Positions(GROWTH);
   private latest: { run: GossipRun; bystanders: object; offset: number } | undefined;
 

@@ -26,7 +26,7 @@ export class ServiceEntry {
   readonly members = new Map<NodeId, MemberState>();
   /** The queue groups that have got a copy. */
   groups: readonly string[] = [];
-  /** Whether it was sent in a way that nobody follows. */
+  /** Whether it was sent in a farewell or to a late group, where no outcome is awaited. */
   private wasRepeated = false;
 
   constructor(readonly address: ServiceAddress) {}

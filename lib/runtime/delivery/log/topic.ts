@@ -63,7 +63,7 @@ export class Topic {
     return new Topic(lane, typeof pattern === 'string' ? pattern : undefined, zones, service);
   }
 
-  /** The form on the wire. Up to release 0.5.0, a member takes the topic of a service for one without any zone. */
+  /** The form on the wire. A service's topic has an empty list where older releases read the zones, so they ignore it. */
   get key(): string {
     if (this.json !== undefined) return this.json;
     const { lane, pattern, zones, service } = this;
