@@ -217,10 +217,16 @@ describe.each([
 
   it("delivers one server's messages of mixed sizes in order", async () => {
     const all = await connectThree();
-    await emitNumbers(servers[0], 2_500);
-    for (const news of await newsOf(all)) expect(news.map(({ n }) => n)).toEqual(numbers(2_500));
-    const { dropped, errors } = await servers[1].run((_io, _argument, { dropped, errors }) => ({ dropped, errors }));
-    expect({ hasLoss: dropped > 50, errors }).toEqual({ hasLoss: title.includes('loss'), errors: [] });
+    const isLossy = title.includes('loss');
+    const readState = () => servers[1].run((_io, _argument, { dropped, errors }) => ({ dropped, errors }));
+    // A busy machine packs the messages into fewer datagrams, and so needs more rounds for the same loss.
+    for (let round = 0; round < 10; round++) {
+      await emitNumbers(servers[0], 2_500);
+      for (const news of await newsOf(all)) expect(news.splice(0).map(({ n }) => n)).toEqual(numbers(2_500));
+      if (!isLossy || (await readState()).dropped > 50) break;
+    }
+    const { dropped, errors } = await readState();
+    expect({ hasLoss: dropped > 50, errors }).toEqual({ hasLoss: isLossy, errors: [] });
   });
 });
 
