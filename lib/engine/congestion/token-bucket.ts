@@ -4,7 +4,10 @@
  */
 export const CATCH_UP_MS = 20;
 
-/** Spreads the datagrams for one peer over time. The balance may go negative by one datagram, so that any size eventually passes. */
+/**
+ * Spreads the datagrams for one peer over time. The balance may go negative by one datagram, so that any size
+ * eventually passes.
+ */
 export class TokenBucket {
   private tokens: number;
   /** Whether something waits for the rate. */

@@ -113,7 +113,10 @@ export class Delivery {
     return [...this.groupSender.listWaiting(now), ...this.services.listWaiting(now)];
   }
 
-  /** What a closing node still waits for: its own events, the outcomes that it has sent, and profiles that may name groups. */
+  /**
+   * What a closing node still waits for: its own events, the outcomes that it has sent, and profiles that may name
+   * groups.
+   */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
     const direct = this.sender.countAwaited(now);

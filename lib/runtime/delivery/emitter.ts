@@ -20,7 +20,10 @@ const CHECKED_EVENTS = 16;
 /** Undefined for all zones. */
 type Zones = readonly string[] | undefined;
 
-/** Takes each event of this node: gossips it or sends it directly, passes it to the groups, and asks the pacer whether to wait. */
+/**
+ * Takes each event of this node: gossips it or sends it directly, passes it to the groups, and asks the pacer whether
+ * to wait.
+ */
 export class Emitter {
   private sentAt = -Infinity;
   private ownSequence = 0;
@@ -67,7 +70,10 @@ export class Emitter {
     return wait ?? accepted;
   }
 
-  /** For a subclass that overrides `broadcast()`: that method sends the event to the listeners, and this one to the groups. */
+  /**
+   * For a subclass that overrides `broadcast()`: that method sends the event to the listeners, and this one to the
+   * groups.
+   */
   emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
     const { now } = this.parts.engine;
     const { topic, audience } = this.address(zones, routedAs, now);

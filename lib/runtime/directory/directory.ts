@@ -326,7 +326,10 @@ export class Directory {
     return entry.edited.line;
   }
 
-  /** Finds bases for edits, by catalog and by service: the earliest profile that the receiver has not asked for, and so has. */
+  /**
+   * Finds bases for edits, by catalog and by service: the earliest profile that the receiver has not asked for, and so
+   * has.
+   */
   private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
     const replicas = new Map<string, Entry>();
     let latest = 0;

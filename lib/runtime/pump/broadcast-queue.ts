@@ -150,7 +150,10 @@ export class BroadcastQueue {
     return this.lanes.get(channel) ?? put(this.lanes, channel, new QueueLane());
   }
 
-  /** A lane that has sent less than another does not wait for room: with one broadcast at a time, it would never get its share. */
+  /**
+   * A lane that has sent less than another does not wait for room: with one broadcast at a time, it would never get
+   * its share.
+   */
   private sendIn(lane: QueueLane, payload: Uint8Array, zones: readonly string[] | undefined): boolean {
     const sent = Math.max(lane.sent, this.leadingSent - MAX_OWED_BYTES) + payload.length + HEADER_BYTES;
     if (this.send(payload, zones, sent <= this.leadingSent) === 'queue_full') return false;

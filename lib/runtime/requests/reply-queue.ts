@@ -46,7 +46,10 @@ export class ReplyQueue {
     this.deferred.set(id, (this.deferred.get(id) ?? new Set<ServedRequest>()).add(request));
   }
 
-  /** Whether a reply may be queued. Only a stream that is too fast for the network by itself is refused before the overdraft. */
+  /**
+   * Whether a reply may be queued. Only a stream that is too fast for the network by itself is refused before the
+   * overdraft.
+   */
   admits(request: ServedRequest, bytes: number): boolean {
     const queued = request.hasReplied ? this.queuedOf(request) : 0;
     return queued + bytes <= SMALL_REPLY_BYTES || (queued < this.messenger.maxBytes / 2 && !this.isOverdrawn);

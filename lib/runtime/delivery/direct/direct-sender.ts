@@ -214,7 +214,10 @@ export class DirectSender {
     if (this.isAlone && batch.entry === undefined) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
-  /** Makes room for an event by halving the largest backlogs that waiting does not bound. Returns false if there is no room. */
+  /**
+   * Makes room for an event by halving the largest backlogs that waiting does not bound. Returns false if there is no
+   * room.
+   */
   makeRoom({ listeners }: Audience, payloadBytes: number, now: number): boolean {
     const bytes = payloadBytes + ENTRY_BYTES;
     const limit = this.parts.settings.maxSendQueueBytes;

@@ -18,7 +18,10 @@ import type { Place, Topic } from '../log/topic.js';
 /** In flight to one listener: its high-water mark, but at most these events. */
 const WINDOW_EVENTS = 16_384;
 
-/** A report is requested this often per high-water mark of bytes, after this many events, or with the first batch after this many ms. */
+/**
+ * A report is requested this often per high-water mark of bytes, after this many events, or with the first batch after
+ * this many ms.
+ */
 const REPORTS_PER_WINDOW = 4;
 const REPORT_EVENTS = 2_048;
 const REPORT_MS = 2_000;
@@ -33,7 +36,10 @@ export const FALLBACK_MS = 1_000;
 const PROBE_BYTES = 16_384;
 const PROBE_INTERVAL_MS = 5_000;
 
-/** A listener is told of events that have waited this long for it, at this interval, ms. It then raises `missed` within 15 s. */
+/**
+ * A listener is told of events that have waited this long for it, at this interval, ms. It then raises `missed` within
+ * 15 s.
+ */
 const LATE_MS = 9_000;
 const LATE_INTERVAL_MS = 4_000;
 
@@ -128,7 +134,10 @@ export class ListenerSender extends PacedListener {
     return this.backlog.isSettled && this.greetedEpoch === undefined;
   }
 
-  /** Whether it needs no further review. That takes a poll after the last event, or the listener would think that this node has failed. */
+  /**
+   * Whether it needs no further review. That takes a poll after the last event, or the listener would think that this
+   * node has failed.
+   */
   get isAtRest(): boolean {
     return (this.isSettled && this.isPolled) || this.isDormant;
   }
@@ -395,7 +404,10 @@ export class ListenerSender extends PacedListener {
     this.reportRequest.events = 0;
   }
 
-  /** Takes the answer to a greeting, and adds the events that the listener expects. Those that have left the log become a gap. */
+  /**
+   * Takes the answer to a greeting, and adds the events that the listener expects. Those that have left the log become
+   * a gap.
+   */
   private catchUp({ since = Infinity, gossiped = NaN, baseline = 0 }: Progress): void {
     const { backlog, lane, interest, member } = this;
     this.greetedEpoch = undefined;

@@ -25,7 +25,10 @@ import { GossipListener, POLL_MS } from './gossip-listener.js';
 const FORGET_MS = 5_000;
 const FORGET_LEFT_BEHIND_MS = 30_000;
 
-/** Events are a burst when this share of a full backlog was sent within `POLL_MS`, or without the send queue running empty. */
+/**
+ * Events are a burst when this share of a full backlog was sent within `POLL_MS`, or without the send queue running
+ * empty.
+ */
 const BURST_SHARE = 1 / 4;
 
 /** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */

@@ -103,7 +103,10 @@ export class GroupEmitter {
     return this.direct.log.groupSequence;
   }
 
-  /** Two bytes mark an event as one that groups get separately. Without room for them, every member of a group would run it. */
+  /**
+   * Two bytes mark an event as one that groups get separately. Without room for them, every member of a group would
+   * run it.
+   */
   refuseUnrouted(pattern: string, payload: Uint8Array): Error | undefined {
     if (!this.hasGroups(pattern, undefined)) return undefined;
     return new GwyhMessageTooLargeError(payload.length + 2, this.parts.settings.maxMessageBytes);

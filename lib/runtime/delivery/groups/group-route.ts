@@ -120,7 +120,10 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     return `queue group ${describeValue(this.group)} at ${this.parts.labels.nameOf(this.awaited)}`;
   }
 
-  /** Assumes that the callers are the group's handlers. Finding out with AsyncLocalStorage would slow every promise up to Node.js 22. */
+  /**
+   * Assumes that the callers are the group's handlers. Finding out with AsyncLocalStorage would slow every promise up
+   * to Node.js 22.
+   */
   override isBlockedBy(callers: number): boolean {
     const running = this.receiver.countRunning(this.group);
     return running > 0 && callers >= running;

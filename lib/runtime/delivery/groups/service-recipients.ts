@@ -100,7 +100,10 @@ export class ServiceRecipients {
     for (const { id } of this.parts.engine.members) this.fetchName(id);
   }
 
-  /** A member that announces no interest and advertises nothing has no profile to spread, and names its service only when asked. */
+  /**
+   * A member that announces no interest and advertises nothing has no profile to spread, and names its service only
+   * when asked.
+   */
   private fetchName(id: NodeId): void {
     if (!Supports.interest(id)) this.parts.directory.fetch(id);
   }

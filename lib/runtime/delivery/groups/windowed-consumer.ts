@@ -7,7 +7,10 @@ import { Consumer, MEMORY_SHARE, STUCK_MS } from '../pacing/consumer.js';
 const WINDOW_EVENTS = 1_024;
 const WINDOW_BYTES = 4_194_304;
 
-/** A queue group or a replica: a consumer whose events take memory until it reports their outcome. Times are monotonic ms. */
+/**
+ * A queue group or a replica: a consumer whose events take memory until it reports their outcome. Times are monotonic
+ * ms.
+ */
 export abstract class WindowedConsumer extends Consumer implements Account {
   /** Memory of the unfinished events. */
   bytes = 0;

@@ -131,7 +131,10 @@ export interface Progress extends HandlerReport {
   readonly last: number;
   /** `gap`: retransmit from `last` on. `idle`: the listener expects events that do not come. */
   readonly request?: 'gap' | 'idle' | undefined;
-  /** These four answer a greeting. Since when the listener has wanted more than the emitter knew, on the emitter's clock. */
+  /**
+   * These four answer a greeting. Since when the listener has wanted more than the emitter knew, on the emitter's
+   * clock.
+   */
   readonly since?: number | undefined;
   readonly epoch?: number | undefined;
   /** The first gossiped event that a joining listener has got, or will get. It needs all later events. */

@@ -158,7 +158,10 @@ export class Pacer {
     return wait.consumer.isMemoryShort && isGrowing && !isStuck ? 'memoryShort' : 'slow';
   }
 
-  /** Handlers that emit may wait for each other. While memory is short a wrong guess loses events, so it takes more evidence. */
+  /**
+   * Handlers that emit may wait for each other. While memory is short a wrong guess loses events, so it takes more
+   * evidence.
+   */
   private mayBeDeadlocked({ consumer, callers }: Wait): boolean {
     return consumer.isMemoryShort ? callers > 1 && consumer.isBlockedBy(callers) : this.isHandling();
   }

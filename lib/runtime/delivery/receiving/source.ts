@@ -45,7 +45,10 @@ interface OpenGreeting extends Pick<Greeting, 'knownEpoch' | 'after'> {
   readonly clockOffset: number;
 }
 
-/** One lane of one emitter, as a listener sees it. Decides what enters the inbox, and when to give up what does not come. */
+/**
+ * One lane of one emitter, as a listener sees it. Decides what enters the inbox, and when to give up what does not
+ * come.
+ */
 export class Source {
   readonly inbox: Inbox;
   readonly reports: ProgressReports;
@@ -282,7 +285,10 @@ export class Source {
     this.inbox.expect(sequence);
   }
 
-  /** @param followsGossip whether this node has got an earlier event. It is then promised this one, even if it was not ready. */
+  /**
+   * @param followsGossip whether this node has got an earlier event. It is then promised this one, even if it was not
+   * ready.
+   */
   private wants({ lane, pattern, zones, service }: Topic, emittedAt: number, followsGossip: boolean): boolean {
     const { settings, interest } = this.host.parts;
     if (service !== undefined && (service !== this.ownService || !this.host.service.handles(pattern))) return false;
