@@ -35,7 +35,7 @@ export class Segmentation {
   /** Payload bytes that fit into the first segment of a message, and into each that follows. */
   private firstBytes = 0;
   private restBytes = 0;
-  /** A restriction is repeated in each segment, because a forwarder may have to forward one before the first arrives. */
+  /** A restriction is repeated in each segment, because a node may have to forward one before the first arrives. */
   private restZones: readonly string[] | undefined;
   /** The encoded payloads of the open batch, which `segment` describes. */
   private readonly payloads = new MessagePackWriter(MAX_FRAME_BYTES);
