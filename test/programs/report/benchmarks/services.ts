@@ -25,13 +25,11 @@ If a transport is more than a second behind at the end, its CPU and traffic coun
 - **Latency** is the time from \`emit()\` to a handler in another process.
 - **At first** is a period of the same length at the start of the load. **Full GCs** are per process.
 - **Idle CPU** is per Nest process, when nothing is emitted. It includes a share of the broker's.
+  Nearly all of NATS's figure can be a single garbage collection. To exclude that, add \`--only idle --warm-up 120 --seconds 60\`.
 - **Lost** counts the handler calls that are missing when no event has arrived for ${SILENCE_SECONDS} s. **Warnings** counts the warnings and
   errors logged under load. Both are totals over all runs.
 - **gwyh / NATS** is the ratio within each run.`,
       markdownTable(SERVICES_HEAD, mergeRows(results.flatMap(({ rows }) => rows)).flatMap(serviceCells)),
-      `About 100 s after a process starts, V8 runs a full garbage collection to shrink its heap. With the default warm-up, this
-can fall into the measurement. It then counts as two full GCs a minute, and makes up nearly all of NATS's idle CPU. To see the
-idle CPU without it, add \`--only idle --warm-up 120 --seconds 60\`.`,
       `At five times the rate, the two transports together use most of two cores, so their p99 includes waiting for a core.
 To run one alone, add \`--only busy --transports gwyh\`.`,
     ];
