@@ -29,8 +29,8 @@ export interface GwyhNodeOptions {
   /** Cluster name, 1 to 255 bytes of UTF-8. Nodes with different names never connect. Default: `default`. */
   cluster?: string;
   /**
-   * Names the application in logs, metrics and tools, 1 to 214 bytes. Replicas share it. It has no effect on routing.
-   * Default: the `name` in the application's package.json.
+   * Names the application in logs, metrics and tools, 1 to 214 bytes. Replicas share it. Clients for one service, and
+   * requests with `service`, address the application by this name. Default: the `name` in the application's package.json.
    */
   service?: string;
   /** How events travel: `nearest` has the lowest latency, `hub-and-spoke` the fewest bytes between zones. Default: `nearest`. */

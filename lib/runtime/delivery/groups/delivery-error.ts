@@ -2,7 +2,7 @@ import type { NodeId } from '../../../engine/index.js';
 import { describeValue, GwyhError } from '../../base/errors.js';
 
 /**
- * Why an emitter gave an event up. See docs/guides/services.md.
+ * Why an emitter gave an event up. See docs/reference/errors.md.
  *
  * @publicApi
  */
