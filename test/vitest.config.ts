@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig } from 'vitest/config';
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
+const startsWith = (text: string) => new RegExp(`^${text.replace(/\W/g, '\\$&')}`);
 const NOT_LONG = '!(*.long)';
 
 /** What `npm test` runs. `npm run test:long` runs every other file. */
@@ -20,7 +21,22 @@ const ALL = ['test/**/*.test.ts'];
 const FILES = {
   quick: { include: QUICK, exclude: [] },
   long: { include: ALL, exclude: QUICK },
+  simulation: { include: ['test/simulation/**/*.test.ts'], exclude: QUICK },
   test: { include: ALL, exclude: ['**/*.long.test.ts'] },
+};
+
+/** What makes `--mode simulation` quicker than `--mode long`. Child processes of other tests would inherit the flags. */
+const FAST_SIMULATIONS = {
+  server: {
+    deps: { external: ['../lib/', './programs/', './support/engine/'].map(folder => startsWith(pathOf(folder))) },
+  },
+  execArgv: [
+    `--import=${new URL('./simulation/native-modules.mjs', import.meta.url)}`,
+    '--enable-source-maps',
+    '--min-semi-space-size=32',
+    '--max-semi-space-size=64',
+    '--single-threaded-gc',
+  ],
 };
 
 export default defineConfig(({ mode }) => ({
@@ -36,8 +52,9 @@ export default defineConfig(({ mode }) => ({
     isolate: false,
     // Two cores: real-socket and many-process tests must not starve each other.
     maxWorkers: 2,
-    testTimeout: mode === 'long' ? 900_000 : 120_000,
+    testTimeout: ['long', 'simulation'].includes(mode) ? 900_000 : 120_000,
     hookTimeout: 120_000,
     reporters: ['default', pathOf('./support/closing-line.reporter.ts')],
+    ...(mode === 'simulation' && FAST_SIMULATIONS),
   },
 }));
