@@ -2,7 +2,7 @@ import { createCache as createManager } from 'cache-manager';
 import { Keyv } from 'keyv';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment } from '../../support/nodes/deployment.js';
 import { SharedStore } from './shared-store.js';
 
 const logger = { warn() {} };
@@ -50,7 +50,7 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const conditions = { loss: pick([0, 0.02, 0.1, 0.2, 0.3]), latencyMs: pick([0.3, 2, 30]), jitterMs: pick([0, 3]) };
-  const deployment = new Deployment(seed, conditions);
+  const deployment = createDeployment(seed, conditions);
   const { network, instances } = deployment;
   const versions = KEYS.map(() => 0);
   // A loader that a write overtook would leave the shared store itself stale, whatever is in front of it.
@@ -71,7 +71,7 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
     }
   };
   async function join() {
-    const instance = await deployment.add();
+    const instance = await deployment.start();
     caches.set(instance, createCache(instance.node, shared));
     return instance;
   }

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, startInstances } from '../../support/nodes/deployment.js';
 
 describe.each([
   ['an unused link', false],
   ['a link that has carried a burst', true],
 ])('%s', (_, isWarm) => {
   it.each([10, 80, 500, 2_500, 4_000])('delivers a burst within 1.5 s after an outage of %i ms', async outageMs => {
-    const deployment = new Deployment(2, { latencyMs: 2 });
-    const [emitter, , listener] = await deployment.start(3);
+    const deployment = createDeployment(2, { latencyMs: 2 });
+    const [emitter, , listener] = await startInstances(deployment, 3);
     await deployment.pass(3_000);
     if (isWarm) {
-      deployment.emit(emitter, 300, 1_000);
+      emitEvents(deployment, emitter, 300, 1_000);
       await deployment.pass(1_000);
     }
     deployment.network.partition([listener.host]);
-    deployment.emit(emitter, 300, 1_000);
+    emitEvents(deployment, emitter, 300, 1_000);
     await deployment.pass(outageMs);
     deployment.network.heal();
     await deployment.pass(1_500);

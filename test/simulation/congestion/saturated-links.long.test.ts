@@ -52,7 +52,9 @@ describe('no event is lost', () => {
     { tags: ['release'] },
     async () => {
       const heard = new Map<string, number>();
-      const cluster = new NodeCluster(1, new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)));
+      const cluster = new NodeCluster(1, {
+        paths: new Lines(125_000, (from, to) => ((from - to) % 2 === 0 ? 0.3 : 75)),
+      });
       const { network } = cluster;
       const [origin, ...others] = await cluster.add(
         Array.from({ length: 6 }, (_, i) => ({ zone: `zone ${i % 2}` })),

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, startInstances } from '../../support/nodes/deployment.js';
 
 describe.each([
   ['direct', false],
   ['gossiped', true],
 ])('%s events', (_path, isGossipOnly) => {
   async function start(count: number) {
-    const deployment = new Deployment(1, { latencyMs: 1 }, { isGossipOnly, patterns: ['p1'] });
+    const deployment = createDeployment(1, { latencyMs: 1 }, { isGossipOnly, patterns: ['p1'] });
     deployment.nextPattern = () => 'p1';
-    const [emitter, listener] = await deployment.start(count);
+    const [emitter, listener] = await startInstances(deployment, count);
     await deployment.pass(3_000);
     return { deployment, emitter, listener };
   }
@@ -17,7 +17,7 @@ describe.each([
     const { deployment, emitter, listener } = await start(2);
     listener[how]();
     await deployment.pass(1_000);
-    deployment.emit(emitter, 7);
+    emitEvents(deployment, emitter, 7);
     await deployment.pass(60_000);
     expect(emitter.node.metrics().broadcastsUndelivered).toBe(7);
   });
@@ -25,7 +25,7 @@ describe.each([
   it.each([0, 0.1])('raise repairsRequested only if packets are lost (loss: %f)', async loss => {
     const { deployment, emitter, listener } = await start(2);
     deployment.network.conditions = () => ({ latencyMs: 1, loss });
-    deployment.emit(emitter, 200, 1_000);
+    emitEvents(deployment, emitter, 200, 1_000);
     await deployment.pass(5_000);
     expect(listener.handled).toHaveLength(200);
     expect(listener.node.metrics().repairsRequested > 0).toBe(loss > 0);
@@ -36,7 +36,7 @@ describe.each([
     const lost = [];
     listener.node.on('messageLost', message => lost.push(message));
     const { bytesReceived } = listener.node.metrics();
-    deployment.emit(emitter, 1, bytes);
+    emitEvents(deployment, emitter, 1, bytes);
     await deployment.network.runUntil(() => listener.node.metrics().bytesReceived > bytesReceived + 5_000, 1_000);
     emitter.crash();
     await deployment.pass(60_000);

@@ -1,7 +1,14 @@
 import { expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import {
+  createDeployment,
+  emitEvents,
+  startInstances,
+  undeliveredBy,
+  unhandledIn,
+} from '../../support/nodes/deployment.js';
+import type { NodeCluster } from '../../support/nodes/node-cluster.js';
 
-async function cut(deployment: Deployment, instance, ms: number, meanwhile: () => unknown) {
+async function cut(deployment: NodeCluster, instance, ms: number, meanwhile: () => unknown) {
   deployment.network.partition([instance.host]);
   await meanwhile();
   await deployment.pass(ms);
@@ -14,31 +21,31 @@ it.each([
   ['was never heard', 0, 60_000],
   ['was forgotten meanwhile', 1, 720_000],
 ])('names origin and count, once, if the origin %s', async (_, before, ms) => {
-  const deployment = new Deployment(1);
-  const [origin, ...others] = await deployment.start(5);
+  const deployment = createDeployment(1);
+  const [origin, ...others] = await startInstances(deployment, 5);
   await deployment.pass(1_000);
-  deployment.emit(origin, before);
+  emitEvents(deployment, origin, before);
   await deployment.pass(2_000);
-  await cut(deployment, origin, ms, () => deployment.emit(origin, 3));
+  await cut(deployment, origin, ms, () => emitEvents(deployment, origin, 3));
   const expected = [{ reason: 'lost', origin: { id: origin.node.id }, count: 3 }];
   for (const { missed } of others) expect(missed).toMatchObject(expected);
-  deployment.emit(origin);
+  emitEvents(deployment, origin);
   await deployment.pass(120_000);
   for (const { missed, warnings, handledAt } of others) {
     expect(missed).toMatchObject(expected);
     expect(warnings).toEqual([expect.stringContaining(`Missed up to 3 events from node ${origin.node.id}`)]);
     expect(handledAt.size).toBe(before + 1);
   }
-  expect(origin.undelivered).toBe(3);
+  expect(undeliveredBy(origin)).toBe(3);
 });
 
 it('coalesces the events of jobs that came and went during a cut', async () => {
-  const deployment = new Deployment(1);
-  const [isolated] = await deployment.start(3);
+  const deployment = createDeployment(1);
+  const [isolated] = await startInstances(deployment, 3);
   await cut(deployment, isolated, 900_000, async () => {
     for (let i = 0; i < 4; i++) {
-      const job = await deployment.add();
-      deployment.emit(job, 2);
+      const job = await deployment.start();
+      emitEvents(deployment, job, 2);
       job.close();
     }
   });
@@ -47,22 +54,22 @@ it('coalesces the events of jobs that came and went during a cut', async () => {
 });
 
 it('repairs a cut of 5 minutes if repairCache.maxAgeMs covers it', async () => {
-  const deployment = new Deployment(1, {}, { repairCache: { maxAgeMs: 400_000 } });
-  const [a, b] = await deployment.start(4);
-  deployment.emit(b, 1, 900_000);
+  const deployment = createDeployment(1, {}, { repairCache: { maxAgeMs: 400_000 } });
+  const [a, b] = await startInstances(deployment, 4);
+  emitEvents(deployment, b, 1, 900_000);
   await deployment.pass(10);
-  await cut(deployment, a, 300_000, () => [a, b].forEach(origin => deployment.emit(origin, 20, 3_000)));
+  await cut(deployment, a, 300_000, () => [a, b].forEach(origin => emitEvents(deployment, origin, 20, 3_000)));
   expect(deployment.events).toHaveLength(41);
-  expect(deployment.unhandled).toEqual([]);
+  expect(unhandledIn(deployment)).toEqual([]);
   expect(deployment.missed).toEqual([]);
 });
 
 it.each([1_050, 1_500, 20_000])('reports an event of %i bytes above the limit, if it is in scope', async bytes => {
-  const deployment = new Deployment(1);
-  const strict = await deployment.add({ maxMessageBytes: 1_024 });
-  const [, origin] = await deployment.start(1);
-  deployment.emit(origin, 1, bytes, ['elsewhere']);
-  deployment.emit(origin, 1, bytes);
+  const deployment = createDeployment(1);
+  const strict = await deployment.start({ maxMessageBytes: 1_024 });
+  const [, origin] = await startInstances(deployment, 1);
+  emitEvents(deployment, origin, 1, bytes, ['elsewhere']);
+  emitEvents(deployment, origin, 1, bytes);
   await deployment.pass(60_000);
   expect(strict.missed).toMatchObject([{ reason: 'too_large', origin: { id: origin.node.id }, count: 1 }]);
 });
@@ -71,21 +78,21 @@ it.each([
   ['reports a gossiped', true, 0, [{ reason: 'delayed', count: 1 }]],
   ['splits a direct', false, 1, []],
 ])('%s event that cannot pass a link which is otherwise up', async (_, isGossipOnly, handled, missed) => {
-  const deployment = new Deployment(1, {}, { isGossipOnly });
-  const [origin, receiver] = await deployment.start(2);
+  const deployment = createDeployment(1, {}, { isGossipOnly });
+  const [origin, receiver] = await startInstances(deployment, 2);
   const { network } = deployment;
   const send = network.send.bind(network);
   network.send = (from, to, datagram) => void (datagram.length < 900 && send(from, to, datagram));
-  deployment.emit(origin, 1, 1_000);
+  emitEvents(deployment, origin, 1, 1_000);
   await deployment.pass(15_000);
   expect(receiver.missed).toMatchObject(missed);
   expect(receiver.handled).toHaveLength(handled);
 });
 
 it('sends no positions while the cluster is idle', async () => {
-  const deployment = new Deployment(1, {}, { isGossipOnly: true });
-  const all = await deployment.start(6);
-  for (const origin of all) deployment.emit(origin);
+  const deployment = createDeployment(1, {}, { isGossipOnly: true });
+  const all = await startInstances(deployment, 6);
+  for (const origin of all) emitEvents(deployment, origin);
   await deployment.pass(40_000);
   const sent = () => all.reduce((sum, { node }) => sum + node.metrics().positionsSent, 0);
   const before = sent();
@@ -95,16 +102,16 @@ it('sends no positions while the cluster is idle', async () => {
 });
 
 it('reports the losses of many origins over a path of 600 bytes', async () => {
-  const deployment = new Deployment(1);
+  const deployment = createDeployment(1);
   const { network } = deployment;
-  const [narrow] = await deployment.start(2);
+  const [narrow] = await startInstances(deployment, 2);
   const send = network.send.bind(network);
   network.send = (from, to, datagram) =>
     void ((to.address !== narrow.host || datagram.length <= 600) && send(from, to, datagram));
   await cut(deployment, narrow, 60_000, async () => {
     for (let i = 0; i < 30; i++) {
-      const job = await deployment.add();
-      deployment.emit(job);
+      const job = await deployment.start();
+      emitEvents(deployment, job);
       job.close();
       await deployment.until(() => job.isClosed);
     }

@@ -1,44 +1,51 @@
 import { describe, expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import {
+  createDeployment,
+  emitEvents,
+  startInstances,
+  undeliveredBy,
+  unhandledIn,
+} from '../../support/nodes/deployment.js';
+import type { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** One busy origin, and all others in turn. */
-async function traffic(deployment: Deployment, ms: number) {
+async function traffic(deployment: NodeCluster, ms: number) {
   for (let step = 0; step < ms / 100; step++) {
     const awake = deployment.running.filter(instance => !instance.isStalled);
-    deployment.emit(awake[0], 2);
-    if (step % 5 === 0) deployment.emit(awake[(step / 5) % awake.length], 1, step % 50 === 0 ? 8_000 : 40);
+    emitEvents(deployment, awake[0], 2);
+    if (step % 5 === 0) emitEvents(deployment, awake[(step / 5) % awake.length], 1, step % 50 === 0 ? 8_000 : 40);
     await deployment.pass(100);
   }
 }
 
 const SCENARIOS = {
-  async joins(deployment: Deployment) {
+  async joins(deployment: NodeCluster) {
     // Long enough for the first events to leave the repair caches.
     await traffic(deployment, 5_000);
     await deployment.pass(45_000);
     for (const count of [1, 12]) {
       await traffic(deployment, 1_000);
-      for (let i = 0; i < count; i++) await deployment.add();
+      for (let i = 0; i < count; i++) await deployment.start();
       await traffic(deployment, 6_000);
     }
   },
-  async 'a rolling restart'(deployment: Deployment) {
+  async 'a rolling restart'(deployment: NodeCluster) {
     await traffic(deployment, 3_000);
     await deployment.pass(45_000);
     for (const old of deployment.running.toReversed()) {
-      const { node } = await deployment.add();
+      const { node } = await deployment.start();
       while (!node.isReady) await traffic(deployment, 500);
-      deployment.emit(old);
+      emitEvents(deployment, old);
       old.close();
       await traffic(deployment, 500);
     }
   },
-  async 'steady traffic and a burst'(deployment: Deployment) {
+  async 'steady traffic and a burst'(deployment: NodeCluster) {
     await traffic(deployment, 10_000);
-    deployment.emit(deployment.running[1], 2_000);
+    emitEvents(deployment, deployment.running[1], 2_000);
     await traffic(deployment, 10_000);
   },
-  async 'cuts of 3 s and 15 s'(deployment: Deployment, seed: number) {
+  async 'cuts of 3 s and 15 s'(deployment: NodeCluster, seed: number) {
     const hosts = deployment.running.map(({ host }) => host);
     for (const ms of [3_000, 15_000]) {
       await traffic(deployment, 3_000);
@@ -48,7 +55,7 @@ const SCENARIOS = {
     }
     await traffic(deployment, 5_000);
   },
-  async 'a stall of 15 s'(deployment: Deployment) {
+  async 'a stall of 15 s'(deployment: NodeCluster) {
     await traffic(deployment, 3_000);
     deployment.running[1].stall();
     await traffic(deployment, 15_000);
@@ -59,15 +66,15 @@ const SCENARIOS = {
 export function testNoFalseAlarm(seeds: number[]) {
   describe.each(Object.keys(SCENARIOS))('%s', name => {
     it.each(seeds)('everything is handled and nothing is reported, seed %i', async seed => {
-      const deployment = new Deployment(seed, { loss: seed % 2 === 0 ? 0.1 : 0, jitterMs: 2 });
-      await deployment.start([20, 2, 3, 12, 6][seed % 5]);
+      const deployment = createDeployment(seed, { loss: seed % 2 === 0 ? 0.1 : 0, jitterMs: 2 });
+      await startInstances(deployment, [20, 2, 3, 12, 6][seed % 5]);
       await SCENARIOS[name](deployment, seed);
       await deployment.pass(70_000);
       expect(deployment.events.length).toBeGreaterThan(50);
       expect(deployment.missed).toEqual([]);
-      expect(deployment.unhandled).toEqual([]);
+      expect(unhandledIn(deployment)).toEqual([]);
       expect(
-        deployment.instances.filter(each => each.undelivered + each.duplicates > 0).map(({ host }) => host),
+        deployment.instances.filter(each => undeliveredBy(each) + each.duplicates > 0).map(({ host }) => host),
       ).toEqual([]);
     });
   });

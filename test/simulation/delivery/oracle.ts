@@ -1,5 +1,6 @@
-import type { Deployment } from '../../support/nodes/deployment.js';
+import { eventsFor, undeliveredBy } from '../../support/nodes/deployment.js';
 import type { Instance } from '../../support/nodes/instance.js';
+import type { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const PROMISED_MS = 15_000;
 
@@ -12,7 +13,7 @@ export class Oracle {
   private periods = new Map<Instance, Map<Instance, { from: number; to: number }[]>>();
   private observedAt = -Infinity;
 
-  constructor(private deployment: Deployment) {
+  constructor(private deployment: NodeCluster) {
     deployment.onStep = () => {
       if (deployment.network.now() - this.observedAt >= 200) this.observe();
     };
@@ -72,7 +73,7 @@ export class Oracle {
   /** Each event follows the earlier ones of its origin, or else a `missed` that was raised after they were emitted. */
   private outOfOrder(instance: Instance) {
     const expected = new Map<string, object[]>();
-    for (const event of this.deployment.eventsFor(instance).toSorted((a, b) => b.number - a.number)) {
+    for (const event of eventsFor(this.deployment, instance).toSorted((a, b) => b.number - a.number)) {
       if (!expected.has(event.origin.node.id)) expected.set(event.origin.node.id, []);
       expected.get(event.origin.node.id).push(event);
     }
@@ -94,7 +95,7 @@ export class Oracle {
   }
 
   private unreportedByReceiver(instance: Instance) {
-    for (const event of this.deployment.eventsFor(instance)) {
+    for (const event of eventsFor(this.deployment, instance)) {
       const resolvedAt = this.resolvedAt(instance, event);
       if (resolvedAt - event.at <= PROMISED_MS) continue;
       for (const holder of this.deployment.instances) {
@@ -123,7 +124,7 @@ export class Oracle {
         event.pattern === undefined &&
         instances.every(other => other === sender || this.resolvedAt(other, event) === Infinity),
     );
-    if (vanished.length <= sender.undelivered) return [];
-    return [`${sender.host} reported ${sender.undelivered} of ${vanished.length} events that reached no instance`];
+    if (vanished.length <= undeliveredBy(sender)) return [];
+    return [`${sender.host} reported ${undeliveredBy(sender)} of ${vanished.length} events that reached no instance`];
   }
 }

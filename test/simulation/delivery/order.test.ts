@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, startInstances } from '../../support/nodes/deployment.js';
 
 const numbersAt = instance => instance.handled.map(({ number }) => number);
 const upTo = length => Array.from({ length }, (_, i) => i);
 
 async function emitMixed(options) {
-  const deployment = new Deployment(1, { loss: 0.1, jitterMs: 2 }, options);
-  const [origin, ...others] = await deployment.start(4);
+  const deployment = createDeployment(1, { loss: 0.1, jitterMs: 2 }, options);
+  const [origin, ...others] = await startInstances(deployment, 4);
   for (let i = 0; i < 90; i++) {
-    deployment.emit(origin, 1, [2_000, 40, 20_000][i % 3], i % 4 === 0 ? ['default'] : undefined);
+    emitEvents(deployment, origin, 1, [2_000, 40, 20_000][i % 3], i % 4 === 0 ? ['default'] : undefined);
     if (i % 2 === 1) await deployment.pass(10);
   }
   await deployment.pass(5_000);
@@ -17,13 +17,13 @@ async function emitMixed(options) {
 
 /** Gossiped event 1 reaches nobody, and requests for it do not reach its origin. */
 async function loseOne() {
-  const deployment = new Deployment(1, {}, { isGossipOnly: true });
-  const [origin, receiver] = await deployment.start(3);
+  const deployment = createDeployment(1, {}, { isGossipOnly: true });
+  const [origin, receiver] = await startInstances(deployment, 3);
   const { network, instances } = deployment;
-  deployment.emit(origin);
+  emitEvents(deployment, origin);
   await deployment.pass(4_000);
   network.partition([origin.host]);
-  deployment.emit(origin);
+  emitEvents(deployment, origin);
   await deployment.pass(1);
   network.heal();
   for (const other of instances.slice(1)) network.block(other.endpoint, origin.endpoint);
@@ -42,7 +42,7 @@ it('with ordered: false, a gossiped event does not wait for earlier ones', async
 
 it('an event behind a gap that nobody can repair follows missed within 15 s', async () => {
   const { deployment, origin, receiver } = await loseOne();
-  deployment.emit(origin);
+  emitEvents(deployment, origin);
   await deployment.pass(10);
   origin.crash();
   await deployment.pass(5_000);
@@ -70,10 +70,10 @@ it('a channel without order passes a gap that holds one with order', async () =>
 });
 
 it('events that a peer has received are not counted as undelivered when it leaves', async () => {
-  const deployment = new Deployment(1);
-  const [origin, receiver] = await deployment.start(2);
+  const deployment = createDeployment(1);
+  const [origin, receiver] = await startInstances(deployment, 2);
   await deployment.pass(5_000);
-  deployment.emit(origin, 10);
+  emitEvents(deployment, origin, 10);
   await deployment.pass(100);
   receiver.close();
   await deployment.pass(60_000);

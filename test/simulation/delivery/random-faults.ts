@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, listenTo, startInstances } from '../../support/nodes/deployment.js';
 import { Oracle } from './oracle.js';
 import { RandomZones } from './random-zones.js';
 
@@ -28,7 +28,7 @@ export async function runRandomFaults(
     const own = isOld ? { Node: OldNode } : hasPatterns && random.unit() < 0.9 ? { patterns: somePatterns() } : {};
     return { ...zones?.options(host), ...own };
   };
-  const deployment = new Deployment(seed, zones?.conditions(conditions) ?? conditions, optionsOf);
+  const deployment = createDeployment(seed, zones?.conditions(conditions) ?? conditions, optionsOf);
   if (hasPatterns) deployment.nextPattern = () => pick(PATTERNS);
   const oracle = new Oracle(deployment);
   const { network } = deployment;
@@ -46,31 +46,34 @@ export async function runRandomFaults(
     ...zones?.faults(deployment, awake),
   };
   const activities = {
-    emit: instance => deployment.emit(instance),
-    emitMany: () => some().forEach(instance => deployment.emit(instance, 1 + random.below(3))),
-    emitScoped: instance => deployment.emit(instance, 1, 40, [pick(['default', 'other'])]),
-    emitLarge: instance => deployment.emit(instance, 1, logUniform(1_500, 100_000)),
+    emit: instance => emitEvents(deployment, instance),
+    emitMany: () => some().forEach(instance => emitEvents(deployment, instance, 1 + random.below(3))),
+    emitScoped: instance => emitEvents(deployment, instance, 1, 40, [pick(['default', 'other'])]),
+    emitLarge: instance => emitEvents(deployment, instance, 1, logUniform(1_500, 100_000)),
     emitMixed(instance) {
-      for (let i = 2 + random.below(20); i > 0; i--) deployment.emit(instance, 1, logUniform(10, 20_000));
+      for (let i = 2 + random.below(20); i > 0; i--) emitEvents(deployment, instance, 1, logUniform(10, 20_000));
     },
-    burst: instance => deployment.emit(instance, logUniform(10, 3_000)),
-    join: async () => deployment.emit(await deployment.add({ zone: pick(['default', 'other']) }), random.below(3)),
+    burst: instance => emitEvents(deployment, instance, logUniform(10, 3_000)),
+    join: async () =>
+      emitEvents(deployment, await deployment.start({ zone: pick(['default', 'other']) }), random.below(3)),
     crash: instance => awake().length > 2 && instance.crash(),
     leave(instance) {
-      deployment.emit(instance);
+      emitEvents(deployment, instance);
       if (awake().length > 2) instance.close();
     },
     async job() {
-      const job = await deployment.add();
-      deployment.emit(job, 1 + random.below(5));
+      const job = await deployment.start();
+      emitEvents(deployment, job, 1 + random.below(5));
       job.close();
     },
     ...(hasPatterns && {
       changePatterns(instance) {
         const origin = pick(awake());
-        deployment.emit(origin, 2);
-        if (instance.patterns !== undefined) instance.listen(somePatterns());
-        return deployment.pass(1).then(() => PATTERNS.forEach(name => deployment.emit(origin, 1, 40, undefined, name)));
+        emitEvents(deployment, origin, 2);
+        if (instance.patterns !== undefined) listenTo(instance, somePatterns());
+        return deployment
+          .pass(1)
+          .then(() => PATTERNS.forEach(name => emitEvents(deployment, origin, 1, 40, undefined, name)));
       },
     }),
     ...zones?.activities(deployment, awake, logUniform),
@@ -90,7 +93,7 @@ export async function runRandomFaults(
     await deployment.pass(start + ms - network.now());
   }
 
-  await deployment.start(size);
+  await startInstances(deployment, size);
   for (let round = 0; round < 3; round++) {
     await work(logUniform(100, 40_000));
     for (let count = 1 + random.below(2); count > 0; count--) await perform(faults);

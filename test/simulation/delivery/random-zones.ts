@@ -1,6 +1,7 @@
 import { STRATEGIES } from '../../../lib/engine/context/engine-options.js';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import type { Deployment } from '../../support/nodes/deployment.js';
+import { emitEvents } from '../../support/nodes/deployment.js';
+import type { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** Consecutive seeds cover every strategy, and clusters that mix them. */
 const CHOICES = ['hub-and-spoke', 'mixed', ...STRATEGIES];
@@ -37,7 +38,7 @@ export class RandomZones {
     return (from, to) => (this.zoneOf.get(from.address) === this.zoneOf.get(to.address) ? local : remote);
   }
 
-  faults({ network, instances }: Deployment, awake) {
+  faults({ network, instances }: NodeCluster, awake) {
     const sever = (some, others) => {
       for (const a of some) {
         for (const b of others) {
@@ -62,17 +63,18 @@ export class RandomZones {
     };
   }
 
-  activities(deployment: Deployment, awake, logUniform) {
+  activities(deployment: NodeCluster, awake, logUniform) {
     const scope = () => this.pick([undefined, [this.pick(this.names)], [this.pick(this.names), this.pick(this.names)]]);
     return {
       emitScoped: instance =>
-        deployment.emit(instance, logUniform(1, 300), logUniform(10, 3_000), [this.pick(this.names)]),
+        emitEvents(deployment, instance, logUniform(1, 300), logUniform(10, 3_000), [this.pick(this.names)]),
       emitToOwnZone: instance =>
-        deployment.emit(instance, logUniform(1, 5), logUniform(10, 100_000), [instance.node.zone]),
+        emitEvents(deployment, instance, logUniform(1, 5), logUniform(10, 100_000), [instance.node.zone]),
       emitMixed(instance) {
-        for (let i = logUniform(2, 20); i > 0; i--) deployment.emit(instance, 1, logUniform(10, 20_000), scope());
+        for (let i = logUniform(2, 20); i > 0; i--)
+          emitEvents(deployment, instance, 1, logUniform(10, 20_000), scope());
       },
-      join: async () => deployment.emit(await deployment.add(), this.random.below(3), 40, scope()),
+      join: async () => emitEvents(deployment, await deployment.start(), this.random.below(3), 40, scope()),
       crashHub: () => awake().length > 2 && this.hubOf(awake()).crash(),
     };
   }

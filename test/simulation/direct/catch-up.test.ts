@@ -1,17 +1,16 @@
 import { expect, it } from 'vitest';
 import { disableRelays } from '../../support/nodes/no-relays.js';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, listenTo } from '../../support/nodes/deployment.js';
 
 /** An emitter, and instances with these options. By default they handle nothing. */
 async function start(others: object[], options = {}) {
-  const deployment = new Deployment(1, {}, { patterns: [], ...options });
-  for (const own of [{}, ...others]) await deployment.add(own);
+  const deployment = createDeployment(1, {}, { patterns: [], ...options });
+  for (const own of [{}, ...others]) await deployment.start(own);
   await deployment.until(() => deployment.isWhole);
   await deployment.pass(2_000);
   const [origin, ...instances] = deployment.instances;
-  const emit = (pattern, count = 1, bytes = 40) => deployment.emit(origin, count, bytes, undefined, pattern);
-  const cut = (a, b) => [a, b].forEach((from, i) => deployment.network.block(from.endpoint, [b, a][i].endpoint));
-  return { deployment, origin, instances, emit, cut };
+  const emit = (pattern, count = 1, bytes = 40) => emitEvents(deployment, origin, count, bytes, undefined, pattern);
+  return { deployment, origin, instances, emit };
 }
 
 const P1 = { patterns: ['p1'] };
@@ -22,7 +21,7 @@ it('a listener raises missed for events of a new pattern that expired before the
   deployment.network.partition([listener.host]);
   emit('p1');
   await deployment.pass(500);
-  listener.listen(['p1', 'p2']);
+  listenTo(listener, ['p1', 'p2']);
   await deployment.pass(100);
   emit('p2', 2_000, 1_000);
   await deployment.pass(500);
@@ -52,7 +51,7 @@ it('a listener that subscribes again gets nothing from the time in between', asy
 
 it('a listener raises missed within 15 s if the emitter crashes while it changes its patterns', async () => {
   const { deployment, origin, instances, emit } = await start([P1, {}]);
-  instances[0].listen(['p1', 'p2']);
+  listenTo(instances[0], ['p1', 'p2']);
   emit('p1', 3);
   await deployment.pass(1);
   origin.crash();
@@ -72,8 +71,8 @@ it('an emitter that closes after thousands of patterns raises missed nowhere', a
 
 it('a listener with a low maxMessageBytes gets its events around a cut path', async () => {
   disableRelays();
-  const { deployment, origin, instances, emit, cut } = await start([{ ...P1, maxMessageBytes: 1_024 }, {}]);
-  cut(origin, instances[0]);
+  const { deployment, origin, instances, emit } = await start([{ ...P1, maxMessageBytes: 1_024 }, {}]);
+  deployment.cut(origin, instances[0]);
   emit('p1', 50, 100);
   await deployment.pass(10_000);
   expect([instances[0].handled.length, deployment.missed]).toEqual([50, []]);

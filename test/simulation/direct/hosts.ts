@@ -2,14 +2,15 @@ import 'reflect-metadata';
 import { lastValueFrom } from 'rxjs';
 import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment } from '../../support/nodes/deployment.js';
+import type { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** What a switch queues for a port before it drops, ms. */
 const BUFFER_MS = 50;
 
 /** Nest servers and clients in processes that can stall or crash, each behind a link of `mbit`. */
 export class Hosts {
-  readonly deployment: Deployment;
+  readonly deployment: NodeCluster;
   readonly all = [];
   /** The share of datagrams that is lost. */
   loss = 0;
@@ -23,7 +24,7 @@ export class Hosts {
       host.freeAt = start + (8 * bytes) / (1_000 * host.mbit);
       return host.freeAt + latencyMs;
     };
-    this.deployment = new Deployment(seed, {}, {}, { arrival, received: (_host, _bytes, now) => now });
+    this.deployment = createDeployment(seed, {}, {}, { arrival, received: (_host, _bytes, now) => now });
   }
 
   get network() {
@@ -32,7 +33,7 @@ export class Hosts {
 
   /** Starts an instance, without waiting for its join. Each handler gets the event's data, and its host. */
   async add(handlers = {}, { mbit = 1_000, server: serverOptions = {}, ...options } = {}) {
-    const instance = await this.deployment.add({ patterns: [], ...options });
+    const instance = await this.deployment.start({ patterns: [], ...options });
     const { node, warnings, missed } = instance;
     const logger = { log() {}, warn: line => void warnings.push(line), error: line => void warnings.push(line) };
     const server = new GwyhServer(node, { logger, wildcards: true, requests: true, ...serverOptions });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, listenTo, startInstances } from '../../support/nodes/deployment.js';
 import { Hosts, upTo } from './hosts.js';
 
 const segmentsOf = hosts => hosts.all.reduce((sum, { node }) => sum + node.metrics().segmentsReceived, 0);
@@ -84,13 +84,13 @@ it('a channel reaches only the members that listen on it, from the moment that t
 });
 
 it('a listener that adds a pattern gets its events from then on, in order with the others', async () => {
-  const deployment = new Deployment(1, { latencyMs: 10 }, { patterns: ['p1'] });
-  const [origin, listener] = await deployment.start(2);
+  const deployment = createDeployment(1, { latencyMs: 10 }, { patterns: ['p1'] });
+  const [origin, listener] = await startInstances(deployment, 2);
   await deployment.pass(2_000);
-  deployment.emit(origin, 1, 40, undefined, 'p2');
+  emitEvents(deployment, origin, 1, 40, undefined, 'p2');
   await deployment.pass(100);
-  listener.listen(['p1', 'p2']);
-  for (const pattern of ['p2', 'p1', 'p2', 'p1']) deployment.emit(origin, 1, 40, undefined, pattern);
+  listenTo(listener, ['p1', 'p2']);
+  for (const pattern of ['p2', 'p1', 'p2', 'p1']) emitEvents(deployment, origin, 1, 40, undefined, pattern);
   await deployment.pass(1_000);
   expect([listener.handled.map(({ number }) => number), listener.missed]).toEqual([[1, 2, 3, 4], []]);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, startInstances } from '../../support/nodes/deployment.js';
 
 const nameOf = (i: number) => String(i).replace(/\d/g, digit => 'ghijklmnop'[digit]);
 const many = (patternOf: (i: number) => string) => Array.from({ length: 200 }, (_, i) => patternOf(i));
@@ -7,12 +7,12 @@ const many = (patternOf: (i: number) => string) => Array.from({ length: 200 }, (
 async function start() {
   const lines: string[] = [];
   const logger = { log: line => lines.push(line), warn() {}, error() {} };
-  const deployment = new Deployment(1, {}, { patterns: ['p1'], logger });
-  const [emitter] = await deployment.start(2);
+  const deployment = createDeployment(1, {}, { patterns: ['p1'], logger });
+  const [emitter] = await startInstances(deployment, 2);
   await deployment.pass(5_000);
   /** Emits the patterns, and returns those that were logged. */
   async function emit(patterns: string[]) {
-    for (const pattern of patterns) deployment.emit(emitter, 1, 40, undefined, pattern);
+    for (const pattern of patterns) emitEvents(deployment, emitter, 1, 40, undefined, pattern);
     await deployment.pass(1_000);
     return lines.splice(0).flatMap(line => /No member handles the event "(.*?)"/.exec(line)?.[1] ?? []);
   }

@@ -25,7 +25,7 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
     },
     received: (_host, _bytes, now) => now,
   };
-  const cluster = new NodeCluster(seed, paths);
+  const cluster = new NodeCluster(seed, { paths });
   const { network } = cluster;
   const hosts = [];
   for (const index of rates.keys()) {

@@ -4,8 +4,9 @@ import { encodeEvents, encodeProgress } from '../../../lib/runtime/delivery/mess
 import { Topic } from '../../../lib/runtime/delivery/log/topic.js';
 import { Kind } from '../../../lib/runtime/messaging/messages.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, emitEvents, eventsFor, startInstances } from '../../support/nodes/deployment.js';
 import type { Instance } from '../../support/nodes/instance.js';
+import type { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const SEED = 1;
 const KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRelayed];
@@ -148,20 +149,20 @@ function payloadsOf(count: number, bytes: number): Buffer {
 
 async function startCluster() {
   const options = { patterns: ['p1'], maxMessageBytes: MAX_MESSAGE_BYTES, repairCache: { maxBytes: CACHE_BYTES } };
-  const deployment = new Deployment(SEED, {}, options);
-  const [first, second, third] = await deployment.start(3);
+  const deployment = createDeployment(SEED, {}, options);
+  const [first, second, third] = await startInstances(deployment, 3);
   await deployment.pass(6_000);
   return { deployment, healthy: [first, second], faulty: new FaultyMember(third, SEED) };
 }
 
 /** Each healthy member has handled the other's events once and in order, and has stopped waiting for anything. */
-async function expectHealthy(deployment: Deployment, healthy: Instance[]): Promise<void> {
-  for (const instance of healthy) deployment.emit(instance, 3, 40, undefined, 'p1');
+async function expectHealthy(deployment: NodeCluster, healthy: Instance[]): Promise<void> {
+  for (const instance of healthy) emitEvents(deployment, instance, 3, 40, undefined, 'p1');
   await deployment.pass(40_000);
   for (const instance of healthy) {
     const { node, handled } = instance;
     const other = healthy.find(each => each !== instance)!.node.id;
-    const expected = deployment.eventsFor(instance).map(({ number }) => number);
+    const expected = eventsFor(deployment, instance).map(({ number }) => number);
     expect(expected.length).toBeGreaterThanOrEqual(3);
     expect(handled.filter(({ origin }) => origin === other).map(({ number }) => number)).toEqual(
       expected.sort((a, b) => a - b),
@@ -180,7 +181,7 @@ describe('a member that sends malformed messages about direct events', () => {
     for (let round = 0; round < 20; round++) {
       for (const instance of healthy) {
         for (let i = 0; i < 25; i++) faulty[method](instance);
-        deployment.emit(instance, 1, 40, undefined, 'p1');
+        emitEvents(deployment, instance, 1, 40, undefined, 'p1');
       }
       await deployment.pass(100);
     }
@@ -207,7 +208,7 @@ describe('a member that sends malformed messages about direct events', () => {
     for (let round = 0; round < 60; round++) {
       for (const instance of healthy) {
         faulty.announceAnything(instance);
-        deployment.emit(instance, 1, 40, undefined, 'p1');
+        emitEvents(deployment, instance, 1, 40, undefined, 'p1');
       }
       await deployment.pass(50);
       interests.add(healthy[0].node.running.messaging.directory.profileOf(faulty.id).catalog.interest);

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Deployment } from '../../support/nodes/deployment.js';
+import { createDeployment, startInstances } from '../../support/nodes/deployment.js';
 import { startCluster } from '../../support/engine/virtual-cluster.js';
 import { GwyhEngine } from '../../../lib/engine/index.js';
 
@@ -8,8 +8,8 @@ const SECONDS = 60;
 
 // An idle process spends its CPU time on waking up, for a datagram or a timer.
 it('an idle node sends under 2.2 datagrams a second, and its engine wakes under 1.4 times', async () => {
-  const deployment = new Deployment(1, { latencyMs: 0.3 });
-  await deployment.start(NODES);
+  const deployment = createDeployment(1, { latencyMs: 0.3 });
+  await startInstances(deployment, NODES);
   await deployment.pass(20_000);
   const { counts } = deployment.network;
   const sentBefore = counts.sent;

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhMemberLostError } from '../../../lib/runtime/index.js';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
-import { Deployment } from '../../support/nodes/deployment.js';
-import { Instance } from '../../support/nodes/instance.js';
+import { createDeployment, startInstances } from '../../support/nodes/deployment.js';
 
 const at = (host: number) => ({ address: `10.5.0.${host}`, port: 6969 });
 const [SEED, OTHER_SEED, REUSED] = [at(1), at(2), at(3)];
@@ -53,15 +52,15 @@ describe.each([1, 2, 3])('seed %i', seed => {
 });
 
 it("an open request fails at once when a stranger answers at the member's address", async () => {
-  const deployment = new Deployment(1);
+  const deployment = createDeployment(1);
   const { network } = deployment;
-  const [caller] = await deployment.start(2);
-  const server = new Instance(network, network.newAddress(), { peers: ['app.test'] });
+  const [caller] = await startInstances(deployment, 2);
+  const server = deployment.createInstance();
   server.node.serve('slow', () => undefined);
   await server.node.start();
   await deployment.pass(5_000);
   server.crash();
-  const stranger = new Instance(network, server.host, { peers: [] });
+  const stranger = deployment.createInstance({ bind: `${server.host}:6969`, peers: [] });
   await stranger.node.start();
   const sentAt = network.now();
   const request = caller.node.request('slow', new Uint8Array(1), { timeoutMs: 60_000, member: server.node.id });

@@ -43,7 +43,7 @@ it.each(SEEDS)('fails no request in a rolling restart at 10 % loss, seed %i', as
   network.conditions = () => ({ loss: 0.1 });
   let stop;
   const tick = () => {
-    cluster.running.forEach(send);
+    cluster.running.forEach(({ node }) => send(node));
     stop = network.schedule(network.now() + 20, tick);
   };
   tick();

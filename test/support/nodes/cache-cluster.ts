@@ -1,9 +1,9 @@
-import { Deployment } from './deployment.js';
+import { createDeployment, startInstances } from './deployment.js';
 
 /** Joined nodes on a virtual network, each with the cache that `create` makes for it. */
 export async function startCaches(size, create, nodeOptions = {}) {
-  const deployment = new Deployment(1, {}, nodeOptions);
-  const instances = await deployment.start(size);
+  const deployment = createDeployment(1, {}, nodeOptions);
+  const instances = await startInstances(deployment, size);
   const caches = instances.map(({ node }) => create(node));
   return { deployment, network: deployment.network, instances, caches, settle: () => deployment.pass(200) };
 }

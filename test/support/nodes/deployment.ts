@@ -1,110 +1,127 @@
-import { VirtualNetwork } from '../../../lib/testing/index.js';
-import { Instance } from './instance.js';
+// Numbered events in a `NodeCluster`, with a record of who accepted and who handled each.
+import { GwyhNode } from '../../../lib/runtime/index.js';
+import { announceNoInterest } from './gossip-only.js';
+import type { Instance } from './instance.js';
+import { DNS_NAME, NodeCluster } from './node-cluster.js';
 
-/** Instances that find each other by one DNS name, and the events that they accepted. */
-export class Deployment {
-  network: VirtualNetwork;
-  instances: Instance[] = [];
-  events = [];
-  /** Called after each step of time. */
-  onStep = () => {};
-  /** Chooses the pattern of an emit, such as `p1`. Events without one go to every instance. */
-  nextPattern = (): string | undefined => undefined;
-  private numbers = 0;
+/**
+ * A cluster whose instances find each other by one DNS name, and record what they handle.
+ * @param options those of every instance, or a function that gives them for a host. See also `createRecordingNode()`.
+ */
+export function createDeployment(seed: number, conditions = {}, options = {}, paths = undefined) {
+  const defaults = host => ({ peers: [DNS_NAME], ...(typeof options === 'function' ? options(host) : options) });
+  return Object.assign(new NodeCluster(seed, { conditions, paths, defaults, createNode: createRecordingNode }), {
+    /** The events that their emitters accepted. */
+    events: [],
+    nextNumber: 0,
+    /** Chooses the pattern of an emit, such as `p1`. Events without one go to every instance. */
+    nextPattern: (): string | undefined => undefined,
+  });
+}
 
-  constructor(
-    seed: number,
-    conditions = {},
-    /** The options of every instance, or a function that gives them for a host. */
-    private options = {},
-    paths = undefined,
-  ) {
-    this.network = new VirtualNetwork(paths ? { seed, paths } : { seed, conditions });
+/** `Node` can be the class of an earlier release. Without `patterns`, the node handles everything. */
+function createRecordingNode({ Node = GwyhNode, patterns = undefined, isGossipOnly = false, ...options }, instance) {
+  const { network } = instance;
+  const node = new Node(options);
+  Object.assign(instance, {
+    node,
+    /** When each event was handled, by its number. */
+    handledAt: new Map(),
+    duplicates: 0,
+    /** The events in the order in which they were handled, and how often `missed` was raised before each. */
+    handled: [],
+    /** Ids of the nodes that it lists as members. */
+    members: new Set(),
+    joinedAt: Infinity,
+  });
+  if (isGossipOnly) announceNoInterest(node);
+  function handle(payload, { origin }) {
+    const view = new DataView(payload.buffer, payload.byteOffset);
+    const number = view.getUint32(0);
+    // Like a Nest server, it ignores what gossip brings for other handlers.
+    if (view.getUint8(4) > 0 && !handles(instance, `p${view.getUint8(4)}`, Infinity)) return;
+    instance.handled.push({ number, origin: origin.id, missed: instance.missed.length });
+    if (instance.handledAt.has(number)) instance.duplicates++;
+    else instance.handledAt.set(number, network.now());
   }
-
-  get running() {
-    return this.instances.filter(instance => instance.isRunning);
+  if (patterns === undefined) node.onBroadcast(handle);
+  else {
+    node.onBroadcastEvent(event => handle(event.payload, event));
+    listenTo(instance, patterns);
   }
+  node.on('ready', () => void (instance.joinedAt = Math.min(instance.joinedAt, network.now())));
+  node.on('up', ({ id }) => void instance.members.add(id));
+  node.on('down', ({ id }) => void instance.members.delete(id));
+  node.on('left', ({ id }) => void instance.members.delete(id));
+  return node;
+}
 
-  get missed() {
-    return this.instances.flatMap(instance => instance.missed);
-  }
+/** Starts so many instances, and waits until the cluster is whole. Returns all that run. */
+export async function startInstances(deployment: NodeCluster, count: number) {
+  for (let i = 0; i < count; i++) await deployment.start();
+  await waitUntilWhole(deployment);
+  return deployment.running;
+}
 
-  get isWhole() {
-    const { running } = this;
-    return running.every(({ node }) => node.isReady && node.members().length === running.length - 1);
-  }
+export async function waitUntilWhole(deployment: NodeCluster) {
+  if (!(await deployment.until(() => deployment.isWhole))) throw new Error('The cluster did not form.');
+}
 
-  async add(options = {}) {
-    const host = this.network.newAddress();
-    const common = typeof this.options === 'function' ? this.options(host) : this.options;
-    const instance = new Instance(this.network, host, { peers: ['app.test'], ...common, ...options });
-    this.instances.push(instance);
-    this.network.names.set(
-      'app.test',
-      this.running.map(each => each.host),
-    );
-    await instance.node.start();
-    return instance;
-  }
+/** Replaces the patterns of an instance, which are `p1`, `p2` and so on. `patterns` says since when it handles each. */
+export function listenTo(instance, names: string[]) {
+  instance.patterns = new Map(names.map(name => [name, instance.patterns?.get(name) ?? instance.network.now()]));
+  instance.node.announceInterest(instance, { names, wildcards: [] });
+}
 
-  /** Starts so many instances, and waits until they form one cluster. */
-  async start(count: number) {
-    for (let i = 0; i < count; i++) await this.add();
-    if (!(await this.until(() => this.isWhole))) throw new Error('The cluster did not form.');
-    return this.running;
-  }
+/** Whether an instance has handled the pattern from before that time until now. */
+export function handles({ patterns }, pattern: string | undefined, since: number) {
+  return pattern === undefined || patterns === undefined || patterns.get(pattern) < since;
+}
 
-  emit(origin: Instance, count = 1, bytes = 40, zones?: string[], pattern = this.nextPattern()) {
-    const emittedAt = this.network.now();
-    for (let i = 0; i < count; i++) {
-      const number = this.numbers++;
-      const payload = Buffer.alloc(bytes);
-      payload.writeUInt32BE(number);
-      payload[4] = Number(pattern?.slice(1) ?? 0);
-      const { node } = origin;
-      (pattern === undefined ? node.broadcast(payload, { zones }) : node.emitEvent(pattern, payload, { zones })).then(
-        () => this.events.push({ number, origin, zones, pattern, at: this.network.now(), emittedAt }),
-        () => {},
-      );
-    }
-  }
-
-  async pass(ms: number) {
-    await this.until(() => false, ms);
-  }
-
-  async until(condition: () => boolean, maxMs = 120_000) {
-    const { network } = this;
-    const start = network.now();
-    await network.run(0);
-    while (!condition() && network.now() < start + maxMs) {
-      // Promises settle between steps only, and close() polls every 10 ms.
-      const stepMs = this.instances.some(each => each.isClosing) ? 10 : network.now() - start < 20_000 ? 50 : 500;
-      network.advance(Math.min(stepMs, start + maxMs - network.now()));
-      await network.run(0);
-      this.onStep();
-    }
-    return condition();
-  }
-
-  /** Pairs of an event and a running instance that should have handled it, and has not. */
-  get unhandled() {
-    return this.running.flatMap(instance =>
-      this.eventsFor(instance)
-        .filter(({ number }) => !instance.handledAt.has(number))
-        .map(({ number, origin }) => `${instance.host} lacks event ${number} of ${origin.host}`),
-    );
-  }
-
-  /** The events in its scope that were emitted after it joined. */
-  eventsFor(instance: Instance) {
-    return this.events.filter(
-      ({ origin, emittedAt, zones, pattern }) =>
-        origin !== instance &&
-        instance.handles(pattern, emittedAt) &&
-        emittedAt > instance.joinedAt &&
-        (zones?.includes(instance.node.zone) ?? true),
+export function emitEvents(
+  deployment,
+  origin: Instance,
+  count = 1,
+  bytes = 40,
+  zones?: string[],
+  pattern = deployment.nextPattern(),
+) {
+  const { network, events } = deployment;
+  const { node } = origin;
+  const emittedAt = network.now();
+  for (let i = 0; i < count; i++) {
+    const number = deployment.nextNumber++;
+    const payload = Buffer.alloc(bytes);
+    payload.writeUInt32BE(number);
+    payload[4] = Number(pattern?.slice(1) ?? 0);
+    (pattern === undefined ? node.broadcast(payload, { zones }) : node.emitEvent(pattern, payload, { zones })).then(
+      () => events.push({ number, origin, zones, pattern, at: network.now(), emittedAt }),
+      () => {},
     );
   }
+}
+
+/** The events in the scope of an instance that were emitted after it joined. */
+export function eventsFor({ events }, instance) {
+  return events.filter(
+    ({ origin, emittedAt, zones, pattern }) =>
+      origin !== instance &&
+      handles(instance, pattern, emittedAt) &&
+      emittedAt > instance.joinedAt &&
+      (zones?.includes(instance.node.zone) ?? true),
+  );
+}
+
+/** Pairs of an event and a running instance that should have handled it, and has not. */
+export function unhandledIn(deployment) {
+  return deployment.running.flatMap(instance =>
+    eventsFor(deployment, instance)
+      .filter(({ number }) => !instance.handledAt.has(number))
+      .map(({ number, origin }) => `${instance.host} lacks event ${number} of ${origin.host}`),
+  );
+}
+
+/** How many events the log of an instance reports as not delivered. */
+export function undeliveredBy({ warnings }: Instance) {
+  return warnings.reduce((sum, line) => sum + Number(/^(\d+) events? \w+ not delivered/.exec(line)?.[1] ?? 0), 0);
 }

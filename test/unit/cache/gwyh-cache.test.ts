@@ -2,8 +2,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
 import { encode } from '../../../lib/cache/invalidation-codec.js';
 import { GwyhClosedError, GwyhNode, GwyhTimeoutError } from '../../../lib/runtime/index.js';
-import { Instance } from '../../support/nodes/instance.js';
 import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
+import { startInstances } from '../../support/nodes/deployment.js';
 
 async function start(options, nodeOptions) {
   const cluster = await startCaches(2, node => new GwyhCache(node, options), nodeOptions);
@@ -99,14 +99,14 @@ describe('an invalidation', () => {
 
   it('is confirmed by all members, with or without a cache', async () => {
     const { a, b, deployment, network } = await start();
-    await deployment.start(1);
+    await startInstances(deployment, 1);
     await fill(b);
     expect(await network.until(a.invalidate('k', { confirm: true }).then(() => b.has('k')))).toBe(false);
   });
 
   it('is confirmed on a lone instance that has just started', async () => {
     const { deployment, network } = await startCaches(0);
-    const cache = new GwyhCache((await deployment.add()).node);
+    const cache = new GwyhCache((await deployment.start()).node);
     await expect(network.until(cache.invalidate('k', { confirm: true }))).resolves.toBeUndefined();
   });
 
@@ -163,9 +163,9 @@ describe('an invalidation', () => {
   });
 
   it('starts a node that is not running yet', async () => {
-    const { b, deployment, network } = await start();
+    const { b, deployment } = await start();
     await fill(b);
-    const { node } = new Instance(network, network.newAddress(), { peers: ['app.test'] });
+    const node = deployment.create();
     await new GwyhCache(node).invalidate('k');
     expect(await deployment.until(() => !b.has('k'), 15_000)).toBe(true);
   });
@@ -173,7 +173,7 @@ describe('an invalidation', () => {
   it('from a long isolation arrives on joining, ahead of `missed`', async () => {
     const { b, deployment, network } = await start();
     await fill(b);
-    const { node, host } = await deployment.add();
+    const { node, host } = await deployment.start();
     network.partition([host]);
     await new GwyhCache(node).invalidate('k');
     await deployment.pass(45_000);
@@ -217,8 +217,8 @@ describe('an invalidation', () => {
 
 it('stores nothing until the node has started, and says so', async () => {
   const logger = { warn: vi.fn<(line: string) => void>() };
-  const { network } = await startCaches(0);
-  const { node } = new Instance(network, network.newAddress(), { peers: [] });
+  const { deployment } = await startCaches(0);
+  const node = deployment.create({ peers: [] });
   const cache = new GwyhCache(node, { logger });
   expect([await fill(cache), await cache.wrap('k', () => 'new')]).toEqual(['old', 'new']);
   expect(logger.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('node.start()'));
@@ -229,7 +229,7 @@ it('stores nothing until the node has started, and says so', async () => {
 
 it('flushes on first joining', async () => {
   const { deployment } = await start();
-  const cache = new GwyhCache((await deployment.add()).node);
+  const cache = new GwyhCache((await deployment.start()).node);
   await fill(cache);
   expect(cache.has('k')).toBe(true);
   await deployment.until(() => deployment.isWhole);

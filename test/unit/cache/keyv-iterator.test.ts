@@ -4,6 +4,7 @@ import { Keyv } from 'keyv';
 import { afterEach, expect, it, vi } from 'vitest';
 import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { startCaches } from '../../support/nodes/cache-cluster.js';
+import { startInstances } from '../../support/nodes/deployment.js';
 
 async function collect(store) {
   const entries = [];
@@ -46,7 +47,7 @@ it('yields keys of any length that were set before the instance started', async 
   const keys = ['x'.repeat(5_000), '\ud800', ...Array.from({ length: 2_000 }, (_, i) => `key:${i}`)].sort();
   await network.until(caches[0].setMany(keys.map(key => ({ key, value: 1 }))));
   await deployment.pass(1_000);
-  const [, , { node }] = await deployment.start(1);
+  const [, , { node }] = await startInstances(deployment, 1);
   const entries = await network.until(collect(new GwyhKeyvStore(node)));
   expect(entries.map(([key]) => key)).toEqual(keys);
 });

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { Deployment } from '../../../support/nodes/deployment.js';
+import { createDeployment, emitEvents } from '../../../support/nodes/deployment.js';
 
 it('counts direct events that expired during an outage in drop.segment_lost', async () => {
-  const deployment = new Deployment(1, {}, { repairCache: { maxAgeMs: 5_000 } });
-  for (let i = 0; i < 3; i++) await deployment.add();
+  const deployment = createDeployment(1, {}, { repairCache: { maxAgeMs: 5_000 } });
+  for (let i = 0; i < 3; i++) await deployment.start();
   await deployment.until(() => deployment.isWhole);
   await deployment.pass(2_000);
   const [emitter, cutOff, other] = deployment.instances;
   deployment.network.partition([cutOff.host]);
-  deployment.emit(emitter, 10, 40);
+  emitEvents(deployment, emitter, 10, 40);
   await deployment.pass(20_000);
   deployment.network.heal();
   await deployment.pass(20_000);
