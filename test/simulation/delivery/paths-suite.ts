@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Hosts, upTo } from '../direct/hosts.js';
+import { addHost, createSwitch, joinAll, upTo } from '../direct/switch.js';
 
 /** Both sides of the limits for a batch, a fragment and a direct event. */
 const SIZES = [20, 20, 20, 20, 200, 200, 950, 1_050, 5_000];
@@ -23,7 +23,7 @@ function shapeOf(seed: number) {
 async function run(seed: number) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
-  const hosts = new Hosts(seed, pick([0.25, 2, 20]));
+  const hosts = createSwitch(seed, pick([0.25, 2, 20]));
   const [size, others] = shapeOf(seed);
   const [load, handlerMs, loss] = [
     pick(['loop', 'steady', 'burst', 'script']),
@@ -32,14 +32,15 @@ async function run(seed: number) {
   ];
   const work = () => (handlerMs > 0 ? hosts.sleep(handlerMs) : undefined);
   const both = { 'wide.*': work, narrow: work };
-  const add = (handlers, queue?) => hosts.add(handlers, { server: { concurrency: handlerMs ? 2 : undefined, queue } });
+  const add = (handlers, queue?) =>
+    addHost(hosts, handlers, { server: { concurrency: handlerMs ? 2 : undefined, queue } });
   const [listeners, workers, bystanders] = [[], [], []];
   for (const i of upTo(size)) listeners.push(await add(i === 0 ? both : { 'wide.*': work }));
   for (const _ of upTo(others)) bystanders.push(await add({ other: null }));
   for (const _ of upTo(pick([0, 1, 3]))) workers.push(await add(both, 'workers'));
-  if (load === 'script') await hosts.join();
+  if (load === 'script') await joinAll(hosts);
   const emitter = await add({});
-  if (load !== 'script') await hosts.join();
+  if (load !== 'script') await joinAll(hosts);
   hosts.loss = loss;
 
   const patterns = upTo(size > 20 ? 40 : handlerMs ? 250 : 80).map(id =>

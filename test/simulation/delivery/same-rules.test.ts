@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { alwaysGossip } from '../../support/nodes/gossip-only.js';
-import { Hosts, upTo } from '../direct/hosts.js';
+import { addHost, createSwitch, emitLoop, joinAll, upTo } from '../direct/switch.js';
 
 describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
   async function start(handlerMs: number, server = {}, options = {}) {
-    const hosts = new Hosts();
-    const emitter = await hosts.add({}, options);
+    const hosts = createSwitch();
+    const emitter = await addHost(hosts, {}, options);
     const handlers = { row: () => (handlerMs > 0 ? hosts.sleep(handlerMs) : undefined), other: null };
-    const listener = await hosts.add(handlers, { server: { queue: path === 'group' && 'workers', ...server } });
-    await hosts.join();
+    const listener = await addHost(hosts, handlers, { server: { queue: path === 'group' && 'workers', ...server } });
+    await joinAll(hosts);
     if (path === 'gossip') alwaysGossip(emitter.node);
     return { hosts, emitter, listener };
   }
@@ -63,16 +63,16 @@ describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
     const { hosts, emitter } = await start(1_000, { concurrency: 10 });
     for (const id of upTo(500)) void emitter.emit('row', id);
     await hosts.pass(3_000, 50);
-    expect(await hosts.loop(emitter, 'other', 200)).toBeGreaterThan(700);
+    expect(await emitLoop(hosts, emitter, 'other', 200)).toBeGreaterThan(700);
   });
 
   it.each([{ zone: 'gwyh-visitor' }, { tags: { 'gwyh-visitor': 'watch' } }])(
     'a slow tool is left behind and told: %o',
     async place => {
       const { hosts, emitter, listener } = await start(0);
-      const tool = await hosts.add({ row: null }, { ...place, mbit: 0.5 });
-      await hosts.join();
-      const sent = await hosts.loop(emitter, 'row', 1_000, 300);
+      const tool = await addHost(hosts, { row: null }, { ...place, mbit: 0.5 });
+      await joinAll(hosts);
+      const sent = await emitLoop(hosts, emitter, 'row', 1_000, 300);
       await hosts.pass(10_000, 100);
       expect(sent).toBeGreaterThan(3_900);
       expect([listener.got.length, emitter.warnings]).toEqual([sent, []]);
@@ -82,47 +82,47 @@ describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
 });
 
 it.each([16, 17])('a burst to %i listeners delays only the listeners of both events', async size => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
-  const both = await hosts.add({ bulk: null, paid: null }, { mbit: 10 });
-  for (const _ of upTo(size - 1)) await hosts.add({ bulk: null }, { mbit: 10 });
-  const other = await hosts.add({ paid: null }, { mbit: 10 });
-  await hosts.join();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  const both = await addHost(hosts, { bulk: null, paid: null }, { mbit: 10 });
+  for (const _ of upTo(size - 1)) await addHost(hosts, { bulk: null }, { mbit: 10 });
+  const other = await addHost(hosts, { paid: null }, { mbit: 10 });
+  await joinAll(hosts);
   await Promise.all([emitter.emit('paid', 0), hosts.pass(2_000, 50)]);
   for (let id = 1; id < 400; id++)
     void emitter.emit(id % 100 === 99 ? 'paid' : 'bulk', id, id % 100 === 99 ? 0 : 2_000);
   await hosts.pass(6_000, 50);
-  expect([other.ids(), both.ids(), hosts.deployment.missed]).toEqual([[0, 99, 199, 299, 399], upTo(400), []]);
+  expect([other.ids(), both.ids(), hosts.missed]).toEqual([[0, 99, 199, 299, 399], upTo(400), []]);
   expect(Math.max(...other.got.slice(1).map(({ delayMs }) => delayMs))).toBeLessThan(100);
   expect(both.got.filter(({ sequence }, i) => sequence <= both.got[i - 1]?.sequence)).toEqual([]);
 });
 
 it('a tool does not count as the seventeenth listener, or as a handler', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
-  for (const _ of upTo(16)) await hosts.add({ row: null });
-  const tool = await hosts.add({ '>': null }, { zone: 'gwyh-visitor' });
-  await hosts.join();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  for (const _ of upTo(16)) await addHost(hosts, { row: null });
+  const tool = await addHost(hosts, { '>': null }, { zone: 'gwyh-visitor' });
+  await joinAll(hosts);
   await Promise.all([emitter.emit('row', 0), emitter.emit('misspelt', 1), hosts.pass(500, 50)]);
   expect(tool.ids()).toEqual([0, 1]);
   expect(emitter.node.metrics()).toMatchObject({ segmentsSent: 0, eventsUnhandled: 1 });
 });
 
 it.each([1, 2, 3])('a joining listener gets every event after its first, seed %i', async seed => {
-  const hosts = new Hosts(seed, 5);
-  const emitter = await hosts.add();
-  for (const _ of upTo(17)) await hosts.add({ wide: null });
-  await hosts.join();
-  const newcomer = await hosts.add({ wide: null, narrow: null });
+  const hosts = createSwitch(seed, 5);
+  const emitter = await addHost(hosts);
+  for (const _ of upTo(17)) await addHost(hosts, { wide: null });
+  await joinAll(hosts);
+  const newcomer = await addHost(hosts, { wide: null, narrow: null });
   for (const id of upTo(150)) await Promise.all([emitter.emit(id % 2 ? 'narrow' : 'wide', id), hosts.pass(2, 2)]);
   await hosts.pass(3_000, 50);
   expect([newcomer.ids(), newcomer.missed]).toEqual([upTo(150).slice(newcomer.ids()[0]), []]);
 });
 
 it('events of several patterns share batches', async () => {
-  const hosts = new Hosts();
-  const [emitter, listener] = [await hosts.add(), await hosts.add({ 'user.*': null })];
-  await hosts.join();
+  const hosts = createSwitch();
+  const [emitter, listener] = [await addHost(hosts), await addHost(hosts, { 'user.*': null })];
+  await joinAll(hosts);
   const costs = [];
   for (const patterns of [1, 2, Infinity]) {
     const before = emitter.node.metrics().bytesSent;
@@ -135,18 +135,18 @@ it('events of several patterns share batches', async () => {
 });
 
 async function startWithoutGroup(absentMs: number) {
-  const hosts = new Hosts();
-  const addWorker = () => hosts.add({ job: null }, { server: { queue: 'workers' } });
-  const [witness, worker] = [await hosts.add(), await addWorker()];
-  await hosts.join();
-  worker.instance.close();
-  await hosts.deployment.pass(absentMs / 2);
+  const hosts = createSwitch();
+  const addWorker = () => addHost(hosts, { job: null }, { server: { queue: 'workers' } });
+  const [witness, worker] = [await addHost(hosts), await addWorker()];
+  await joinAll(hosts);
+  worker.close();
+  await hosts.until(() => false, absentMs / 2);
   // The only member that saw the group is replaced too.
-  await hosts.add();
-  await hosts.join();
-  witness.instance.close();
-  await hosts.deployment.pass(absentMs / 2);
-  const emitter = await hosts.add();
+  await addHost(hosts);
+  await joinAll(hosts);
+  witness.close();
+  await hosts.until(() => false, absentMs / 2);
+  const emitter = await addHost(hosts);
   for (const id of upTo(5)) void emitter.emit('job', id);
   return { hosts, emitter, addWorker };
 }
@@ -156,7 +156,7 @@ describe('an emitter that starts while a group has no member', () => {
     const { hosts, addWorker } = await startWithoutGroup(2_000);
     await hosts.pass(15_000, 100);
     const worker = await addWorker();
-    await hosts.join();
+    await joinAll(hosts);
     expect(worker.ids()).toEqual(upTo(5));
   });
 
@@ -165,24 +165,24 @@ describe('an emitter that starts while a group has no member', () => {
     [11, 0],
   ])('and closes after an absence of %i minutes counts %i events as lost', async (minutes, lost) => {
     const { hosts, emitter } = await startWithoutGroup(60_000 * minutes);
-    emitter.instance.close();
-    await hosts.deployment.until(() => emitter.instance.isClosed);
+    emitter.close();
+    await hosts.until(() => emitter.isClosed);
     expect(emitter.node.metrics().groupEventsLost).toBe(lost);
   });
 });
 
 it.each([20, 36])('scripts hand over or count their group events under loss, among %i members', async size => {
-  const hosts = new Hosts();
+  const hosts = createSwitch();
   const workers = [];
   for (const i of upTo(size))
-    workers.push(await hosts.add({ [`job.${i}`]: null }, { server: { queue: `group-${i}` } }));
-  await hosts.join();
+    workers.push(await addHost(hosts, { [`job.${i}`]: null }, { server: { queue: `group-${i}` } }));
+  await joinAll(hosts);
   hosts.loss = 0.1;
   for (const id of upTo(8)) {
-    const script = await hosts.add({}, { peers: [workers[0].instance.host] });
+    const script = await addHost(hosts, {}, { peers: [workers[0].host] });
     for (const i of upTo(size)) void script.emit(`job.${i}`, id);
-    script.instance.close();
-    await hosts.deployment.until(() => script.instance.isClosed);
+    script.close();
+    await hosts.until(() => script.isClosed);
     const { groupEventsSent, groupEventsLost } = script.node.metrics();
     expect(groupEventsSent).toBe(size);
     expect(workers.filter(({ ids }) => !ids().includes(id)).length).toBeLessThanOrEqual(groupEventsLost);
@@ -190,29 +190,32 @@ it.each([20, 36])('scripts hand over or count their group events under loss, amo
 });
 
 it('refused events leave nothing in the send queue', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add({}, { maxSendQueueBytes: 2 ** 20 });
-  for (const _ of upTo(17)) await hosts.add({ wide: null });
-  await hosts.join();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts, {}, { maxSendQueueBytes: 2 ** 20 });
+  for (const _ of upTo(17)) await addHost(hosts, { wide: null });
+  await joinAll(hosts);
   for (const id of upTo(4_000)) emitter.emit(id % 2 ? 'wide' : 'narrow', id, 3_000).catch(() => undefined);
   expect(emitter.node.metrics().broadcastsRefused).toBeGreaterThan(1_000);
   expect(emitter.node.metrics().broadcastsWaiting).toBeLessThan(500);
 });
 
 it('a tool does not hide that no listener got an event', async () => {
-  const hosts = new Hosts();
-  const [emitter, listener] = [await hosts.add(), await hosts.add({ row: null })];
-  await hosts.add({ row: null }, { zone: 'gwyh-visitor' });
-  await hosts.join();
-  listener.instance.crash();
+  const hosts = createSwitch();
+  const [emitter, listener] = [await addHost(hosts), await addHost(hosts, { row: null })];
+  await addHost(hosts, { row: null }, { zone: 'gwyh-visitor' });
+  await joinAll(hosts);
+  listener.crash();
   await Promise.all([emitter.emit('row'), hosts.pass(40_000, 500)]);
   expect(emitter.node.metrics().broadcastsUndelivered).toBe(1);
 });
 
 it('a queue group gets the emitted event, whatever an overridden broadcast() sends', async () => {
-  const hosts = new Hosts();
-  const [emitter, worker] = [await hosts.add(), await hosts.add({ job: null }, { server: { queue: 'workers' } })];
-  await hosts.join();
+  const hosts = createSwitch();
+  const [emitter, worker] = [
+    await addHost(hosts),
+    await addHost(hosts, { job: null }, { server: { queue: 'workers' } }),
+  ];
+  await joinAll(hosts);
   const broadcast = emitter.node.broadcast.bind(emitter.node);
   emitter.node.broadcast = payload => (void broadcast(Buffer.from('audit')), broadcast(payload));
   await Promise.all([emitter.emit('job', 7), hosts.pass(500)]);
@@ -220,23 +223,23 @@ it('a queue group gets the emitted event, whatever an overridden broadcast() sen
 });
 
 it('a listener that is slow only while it starts is not left behind', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
-  for (const _ of upTo(2)) await hosts.add({ row: null });
-  await hosts.join();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  for (const _ of upTo(2)) await addHost(hosts, { row: null });
+  await joinAll(hosts);
   await emitter.emit('row');
-  const newcomer = await hosts.add({ row: null }, { mbit: 0.5 });
-  await hosts.join();
-  await hosts.loop(emitter, 'row', 4_000, 1_000);
+  const newcomer = await addHost(hosts, { row: null }, { mbit: 0.5 });
+  await joinAll(hosts);
+  await emitLoop(hosts, emitter, 'row', 4_000, 1_000);
   expect(newcomer.got.length).toBeGreaterThan(100);
   expect(emitter.node.metrics().listenersLeftBehind).toBe(0);
 });
 
 it('a long burst leaves none of several equal listeners behind', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
-  for (const _ of upTo(3)) await hosts.add({ row: null }, { mbit: 10 });
-  await hosts.join();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  for (const _ of upTo(3)) await addHost(hosts, { row: null }, { mbit: 10 });
+  await joinAll(hosts);
   for (const id of upTo(400)) void emitter.emit('row', id, 20_000);
   await hosts.pass(1_500, 50);
   expect(emitter.node.metrics().backpressureMs).toBeGreaterThan(900);

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import { Hosts, upTo } from './hosts.js';
+import { addHost, createSwitch, emitLoop, joinAll, upTo } from './switch.js';
 
 const problemsOf = ({ warnings }) => warnings.filter(line => !line.startsWith('Backpressure delays'));
 
 async function start(limits: { mbit?: number; handlerMs?: number }[], options = {}) {
-  const hosts = new Hosts();
-  const emitter = await hosts.add({}, options);
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts, {}, options);
   const listeners = [];
   for (const { mbit, handlerMs } of limits) {
     const row = handlerMs === undefined ? null : () => hosts.sleep(handlerMs);
-    listeners.push(await hosts.add({ row }, { mbit, service: 'search', server: { concurrency: 10 } }));
+    listeners.push(await addHost(hosts, { row }, { mbit, service: 'search', server: { concurrency: 10 } }));
   }
-  await hosts.join();
+  await joinAll(hosts);
   return { hosts, emitter, listeners };
 }
 
@@ -22,7 +22,7 @@ it.each([
   ['slow handlers, and no other listener', [{ handlerMs: 50 }], 1_200],
 ])('an awaited loop follows a listener with %s, and loses nothing', async (_name, limits, minSent) => {
   const { hosts, emitter, listeners } = await start(limits);
-  const sent = await hosts.loop(emitter, 'row', 8_000, 1_000);
+  const sent = await emitLoop(hosts, emitter, 'row', 8_000, 1_000);
   await hosts.pass(2_500);
   for (const listener of listeners) expect([listener.ids(), problemsOf(listener)]).toEqual([upTo(sent), []]);
   expect(sent).toBeGreaterThan(minSent);
@@ -35,7 +35,7 @@ it.each([
   ['handler', [{ handlerMs: 20 }, { handlerMs: 20 }, { handlerMs: 400 }]],
 ])('a listener with a twentieth of the %s rate is left behind once, and told', async (_name, limits) => {
   const { hosts, emitter, listeners } = await start(limits, { maxSendQueueBytes: 2 ** 22 });
-  const sent = await hosts.loop(emitter, 'row', 20_000, 1_000);
+  const sent = await emitLoop(hosts, emitter, 'row', 20_000, 1_000);
   await hosts.pass(2_000);
   expect(sent).toBeGreaterThan(7_500);
   for (const { ids, missed } of listeners.slice(0, 2)) expect([ids(), missed]).toEqual([upTo(sent), []]);
@@ -66,8 +66,8 @@ it('a burst of 100,000 events that nobody awaits arrives whole', async () => {
 
 it('a full backlog refuses the events of its listener, and not those of other services', async () => {
   const { hosts, emitter, listeners } = await start([{ mbit: 10 }], { maxSendQueueBytes: 2 ** 20 });
-  const other = await hosts.add({ paid: null });
-  await hosts.join();
+  const other = await addHost(hosts, { paid: null });
+  await joinAll(hosts);
   const outcomes = Promise.allSettled(upTo(1_500).map(id => emitter.emit('row', id, 1_000)));
   await Promise.all([emitter.emit('paid'), hosts.pass(5_000)]);
   const accepted = (await outcomes).flatMap(({ status }, id) => (status === 'fulfilled' ? [id] : []));

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { Hosts } from './hosts.js';
+import { addHost, createSwitch, joinAll } from './switch.js';
 
 const received = hosts => hosts.map(({ node }) => node.metrics().bytesReceived);
 const sum = list => list.reduce((a, b) => a + b);
 
 /** Three services of two replicas exchange 1,000 events a second. All other members handle something else. */
 async function measure(members: number) {
-  const hosts = new Hosts();
+  const hosts = createSwitch();
   const all = [];
-  for (let i = 0; i < members; i++) all.push(await hosts.add({ [i < 6 ? `to.${i % 3}` : 'other']: null }));
-  await hosts.join();
+  for (let i = 0; i < members; i++) all.push(await addHost(hosts, { [i < 6 ? `to.${i % 3}` : 'other']: null }));
+  await joinAll(hosts);
   await hosts.pass(20_000, 500);
   const [busy, bystanders] = [all.slice(0, 6), all.slice(6)];
   async function during(run) {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { Packer } from '../../../lib/engine/peers/packer.js';
 import { SendStream } from '../../../lib/engine/unicast/send-stream.js';
-import { Hosts, upTo } from './hosts.js';
+import { addHost, createSwitch, joinAll, upTo } from './switch.js';
 import { startServices } from './services.js';
 
 it.each([
@@ -39,9 +39,9 @@ it.each([false, true])(
 );
 
 it('a stream of large events reuses its buffers, and frees them when it ends', async () => {
-  const hosts = new Hosts();
-  const [emitter, listener] = [await hosts.add(), await hosts.add({ row: null })];
-  await hosts.join();
+  const hosts = createSwitch();
+  const [emitter, listener] = [await addHost(hosts), await addHost(hosts, { row: null })];
+  await joinAll(hosts);
   const [writes, joins] = [vi.spyOn(SendStream.prototype, 'write'), vi.spyOn(Buffer, 'concat')];
   const sizes = [];
   const largest = () => Math.max(...writes.mock.contexts.map(({ bufferBytes }) => bufferBytes));

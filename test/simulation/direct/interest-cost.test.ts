@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import { Hosts, upTo } from './hosts.js';
+import { addHost, createSwitch, joinAll, upTo } from './switch.js';
 
 const nameOf = user => `user:${String(user).padStart(36, '0')}`;
-const bytesOf = hosts => hosts.all.reduce((sum, { node }) => sum + node.metrics().bytesSent, 0);
+const bytesOf = hosts => hosts.instances.reduce((sum, { node }) => sum + node.metrics().bytesSent, 0);
 
 it.each([0, 0.1])('opening a channel beside 500 others costs less than one catalog (loss: %f)', async loss => {
-  const hosts = new Hosts();
-  for (const _ of upTo(6)) await hosts.add();
-  const [gateway, sender] = hosts.all;
+  const hosts = createSwitch();
+  for (const _ of upTo(6)) await addHost(hosts);
+  const [gateway, sender] = hosts.instances;
   const arrived = new Set();
   const open = user => gateway.node.channel(nameOf(user)).onBroadcast(() => arrived.add(user));
   const stops = upTo(500).map(open);
-  await hosts.join();
+  await joinAll(hosts);
   hosts.loss = loss;
   const before = bytesOf(hosts);
   for (const i of upTo(30)) {
@@ -26,25 +26,25 @@ it.each([0, 0.1])('opening a channel beside 500 others costs less than one catal
 });
 
 it('members do not download the catalog of a new replica again', async () => {
-  const hosts = new Hosts();
+  const hosts = createSwitch();
   const handlers = Object.fromEntries(upTo(400).map(i => [`${'x'.repeat(100)}.${i}`, null]));
-  await hosts.add(handlers);
-  for (const _ of upTo(29)) await hosts.add();
-  await hosts.join();
-  const others = hosts.all.map(({ node }) => ({ node, before: node.metrics().bytesReceived }));
-  const replica = await hosts.add(handlers);
-  await hosts.join();
+  await addHost(hosts, handlers);
+  for (const _ of upTo(29)) await addHost(hosts);
+  await joinAll(hosts);
+  const others = hosts.instances.map(({ node }) => ({ node, before: node.metrics().bytesReceived }));
+  const replica = await addHost(hosts, handlers);
+  await joinAll(hosts);
   expect(others.filter(({ node, before }) => node.metrics().bytesReceived - before > 40_000).length).toBeLessThan(15);
-  for (const host of hosts.all.slice(0, 30)) void host.emit(Object.keys(handlers)[399]);
+  for (const host of hosts.instances.slice(0, 30)) void host.emit(Object.keys(handlers)[399]);
   await hosts.pass(3_000, 50);
   expect(replica.got).toHaveLength(30);
 });
 
 it('nodes that start together refer to the catalogs of replicas', async () => {
-  const hosts = new Hosts();
+  const hosts = createSwitch();
   for (const host of upTo(60))
-    await hosts.add(Object.fromEntries(upTo(200).map(i => [`${'x'.repeat(100)}.${host % 6}.${i}`, null])));
-  await hosts.join();
+    await addHost(hosts, Object.fromEntries(upTo(200).map(i => [`${'x'.repeat(100)}.${host % 6}.${i}`, null])));
+  await joinAll(hosts);
   // A catalog has 22 kB. Without references to replicas, a node sends as much as 46 of them.
   expect(bytesOf(hosts) / 60).toBeLessThan(38 * 22_000);
 });

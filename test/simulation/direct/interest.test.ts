@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { createDeployment, emitEvents, listenTo, startInstances } from '../../support/nodes/deployment.js';
-import { Hosts, upTo } from './hosts.js';
+import { addHost, createSwitch, joinAll, upTo } from './switch.js';
 
-const segmentsOf = hosts => hosts.all.reduce((sum, { node }) => sum + node.metrics().segmentsReceived, 0);
+const segmentsOf = hosts => hosts.instances.reduce((sum, { node }) => sum + node.metrics().segmentsReceived, 0);
 const delivered = ({ node }) => node.metrics().broadcastsDelivered;
 
 describe('an event', () => {
   it('goes only to the members that handle it, once each, without gossip', async () => {
-    const hosts = new Hosts();
-    const emitter = await hosts.add();
-    const exact = await hosts.add({ 'order.paid': null });
-    const overlapping = await hosts.add({ 'order.*': null, 'order.>': null });
-    const deserializing = await hosts.add({}, { server: { deserializer: { deserialize: packet => packet } } });
-    const raw = await hosts.add();
+    const hosts = createSwitch();
+    const emitter = await addHost(hosts);
+    const exact = await addHost(hosts, { 'order.paid': null });
+    const overlapping = await addHost(hosts, { 'order.*': null, 'order.>': null });
+    const deserializing = await addHost(hosts, {}, { server: { deserializer: { deserialize: packet => packet } } });
+    const raw = await addHost(hosts);
     raw.node.onBroadcast(() => undefined);
-    const bystander = await hosts.add({ 'user.created': null });
-    await hosts.join();
+    const bystander = await addHost(hosts, { 'user.created': null });
+    await joinAll(hosts);
     await emitter.emit('order.paid');
     await emitter.emit('order.created');
     await hosts.pass(100);
@@ -24,9 +24,9 @@ describe('an event', () => {
   });
 
   it('is routed by the pattern that a serializer gives it', async () => {
-    const hosts = new Hosts();
-    const [emitter, listener] = [await hosts.add(), await hosts.add({ 'v2.paid': null })];
-    await hosts.join();
+    const hosts = createSwitch();
+    const [emitter, listener] = [await addHost(hosts), await addHost(hosts, { 'v2.paid': null })];
+    await joinAll(hosts);
     const { constructor: Client } = emitter.client;
     const serializer = { serialize: packet => ({ ...packet, pattern: `v2.${packet.pattern}` }) };
     new Client(emitter.node, { serializer }).emit('paid', { id: 7 });
@@ -35,32 +35,35 @@ describe('an event', () => {
   });
 
   it('that nobody handles is counted at its emitter, which warns if it is meant for a request handler', async () => {
-    const hosts = new Hosts();
-    const emitter = await hosts.add({ own: null }, { service: 'shop' });
-    const other = await hosts.add({ 'order.paid': null }, { service: 'orders' });
+    const hosts = createSwitch();
+    const emitter = await addHost(hosts, { own: null }, { service: 'shop' });
+    const other = await addHost(hosts, { 'order.paid': null }, { service: 'orders' });
     other.node.serveReserved('cart.get', () => undefined, { namespace: 'nest' });
-    await hosts.join();
+    await joinAll(hosts);
     for (const pattern of ['order.paid', 'own', 'order.payed', 'cart.get', 'cart.get']) await emitter.emit(pattern);
     expect(emitter.node.metrics().eventsUnhandled).toBe(3);
     expect(emitter.warnings).toEqual([expect.stringMatching(/"cart.get" reached nobody.*@MessagePattern/)]);
   });
 
   it('is gossiped while a member of an earlier release may want it', async () => {
-    const hosts = new Hosts();
-    const emitter = await hosts.add();
-    const old = await hosts.add({ a: null }, { isGossipOnly: true });
-    await hosts.join();
+    const hosts = createSwitch();
+    const emitter = await addHost(hosts);
+    const old = await addHost(hosts, { a: null }, { isGossipOnly: true });
+    await joinAll(hosts);
     await emitter.emit('a');
     await hosts.pass(100);
     expect([old.ids(), segmentsOf(hosts)]).toEqual([[0], 1]);
   });
 
   it('that is too large for one listener is reported there, and only there', async () => {
-    const hosts = new Hosts();
-    const emitter = await hosts.add();
-    const [large, small] = [await hosts.add({ a: null }), await hosts.add({ a: null }, { maxMessageBytes: 2_048 })];
-    const bystander = await hosts.add({}, { maxMessageBytes: 2_048 });
-    await hosts.join();
+    const hosts = createSwitch();
+    const emitter = await addHost(hosts);
+    const [large, small] = [
+      await addHost(hosts, { a: null }),
+      await addHost(hosts, { a: null }, { maxMessageBytes: 2_048 }),
+    ];
+    const bystander = await addHost(hosts, {}, { maxMessageBytes: 2_048 });
+    await joinAll(hosts);
     await Promise.all([emitter.emit('a', 0, 500_000), emitter.emit('a', 1), hosts.pass(3_000)]);
     expect([large.ids(), small.ids(), bystander.missed]).toEqual([[0, 1], [1], []]);
     expect(small.missed).toMatchObject([{ reason: 'too_large', count: 1 }]);
@@ -68,9 +71,9 @@ describe('an event', () => {
 });
 
 it('a channel reaches only the members that listen on it, from the moment that they do', async () => {
-  const hosts = new Hosts();
-  const [emitter, listener, bystander] = [await hosts.add(), await hosts.add(), await hosts.add()];
-  await hosts.join();
+  const hosts = createSwitch();
+  const [emitter, listener, bystander] = [await addHost(hosts), await addHost(hosts), await addHost(hosts)];
+  await joinAll(hosts);
   const channel = emitter.node.channel('chat');
   const received = [];
   await channel.broadcast(Uint8Array.of(0));
@@ -96,14 +99,14 @@ it('a listener that adds a pattern gets its events from then on, in order with t
 });
 
 it('direct and gossiped events arrive in order, with ascending sequences, also behind a slow link', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
   const listeners = [
-    await hosts.add({ many: null, few: null }),
-    await hosts.add({ many: null, few: null }, { mbit: 2 }),
+    await addHost(hosts, { many: null, few: null }),
+    await addHost(hosts, { many: null, few: null }, { mbit: 2 }),
   ];
-  for (let i = 0; i < 16; i++) await hosts.add({ many: null });
-  await hosts.join();
+  for (let i = 0; i < 16; i++) await addHost(hosts, { many: null });
+  await joinAll(hosts);
   for (const id of upTo(60)) void emitter.emit(id % 3 === 0 ? 'many' : 'few', id, id % 3 === 1 ? 10_000 : 0);
   await hosts.pass(5_000, 50);
   expect(segmentsOf(hosts)).toBeGreaterThan(0);
@@ -119,11 +122,11 @@ it.each([
   ['large', 300_000, false],
   ['gossiped', 5_000, true],
 ])('a request does not overtake the %s event before it', async (_name, bytes, isGossiped) => {
-  const hosts = new Hosts();
-  const [caller, service] = [await hosts.add(), await hosts.add({ add: null })];
+  const hosts = createSwitch();
+  const [caller, service] = [await addHost(hosts), await addHost(hosts, { add: null })];
   service.node.serve('count', () => Uint8Array.of(service.got.length));
-  await hosts.add({}, { isGossipOnly: isGossiped });
-  await hosts.join();
+  await addHost(hosts, {}, { isGossipOnly: isGossiped });
+  await joinAll(hosts);
   const counts = [];
   for (const id of upTo(5)) {
     void caller.emit('add', id, bytes);
@@ -135,10 +138,10 @@ it.each([
 });
 
 it.each([1, 2, 3, 4, 5])('members that start together send directly within 50 ms of meeting, seed %i', async seed => {
-  const hosts = new Hosts(seed);
+  const hosts = createSwitch(seed);
   const all = [];
-  for (let i = 0; i < 12; i++) all.push(await hosts.add({ [`to.${i % 6}`]: null }));
-  await hosts.deployment.until(() => hosts.deployment.isWhole);
+  for (let i = 0; i < 12; i++) all.push(await addHost(hosts, { [`to.${i % 6}`]: null }));
+  await hosts.until(() => hosts.isWhole);
   const gossipedIn = async ms => {
     const before = all.map(({ node }) => node.metrics().segmentsReceived);
     for (let at = 0; at < ms; at += 50) {
@@ -152,19 +155,19 @@ it.each([1, 2, 3, 4, 5])('members that start together send directly within 50 ms
 });
 
 it('a newcomer that stalls before it is ready makes nobody gossip, and gets its events afterwards', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
-  const listener = await hosts.add({ event: null });
-  await hosts.join();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  const listener = await addHost(hosts, { event: null });
+  await joinAll(hosts);
   await emitter.emit('event', 0);
-  const newcomer = await hosts.add({ event: null });
+  const newcomer = await addHost(hosts, { event: null });
   while (emitter.node.members().length < 2) await hosts.pass(0.1, 0.1);
   expect(newcomer.node.isReady).toBe(false);
-  newcomer.instance.stall();
+  newcomer.stall();
   await emitter.emit('event', 1);
   await hosts.pass(1_000);
   expect(listener.ids()).toEqual([0, 1]);
-  newcomer.instance.resume();
+  newcomer.resume();
   while (!newcomer.node.isReady) await hosts.pass(0.1, 0.1);
   await emitter.emit('event', 2);
   await hosts.pass(1_000);
@@ -173,11 +176,11 @@ it('a newcomer that stalls before it is ready makes nobody gossip, and gets its 
 });
 
 it('an emit that waits for direct events held behind a gossiped one resumes when they are delivered', async () => {
-  const hosts = new Hosts();
-  const emitter = await hosts.add();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
   const listeners = [];
-  for (let i = 0; i < 5; i++) listeners.push(await hosts.add({ event: null }, { mbit: 100 }));
-  await hosts.join();
+  for (let i = 0; i < 5; i++) listeners.push(await addHost(hosts, { event: null }, { mbit: 100 }));
+  await joinAll(hosts);
   await emitter.emit('event', 0, 900_000);
   void (async () => {
     for (let id = 1; id < 200; id++) await emitter.emit('event', id, 500);

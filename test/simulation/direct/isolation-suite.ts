@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { Hosts, upTo } from './hosts.js';
+import { addHost, createSwitch, joinAll, upTo } from './switch.js';
 
 const FAULT_MS = 12_000;
 
 /** Each makes one listener bad. It may return a function to call at each step, with the time that has passed. */
 const FAULTS = {
-  stopped: bad => void bad.instance.stall(),
-  killed: bad => void bad.instance.crash(),
-  'cut off': (bad, { network }) => void network.partition([bad.instance.host]),
-  'stalling in spells': bad => ms => (ms % 600 < 550 ? bad.instance.stall() : bad.instance.resume()),
+  stopped: bad => void bad.stall(),
+  killed: bad => void bad.crash(),
+  'cut off': (bad, { network }) => void network.partition([bad.host]),
+  'stalling in spells': bad => ms => (ms % 600 < 550 ? bad.stall() : bad.resume()),
   'slow handlers': bad => void (bad.handlerMs = 500),
   'stuck handlers': bad => void (bad.handlerMs = 1e6),
   'slow link': bad => void (bad.mbit = 0.2),
@@ -20,15 +20,15 @@ export function testIsolation(seeds: number[]) {
     const random = new SeededRandom(seed);
     const pick = list => list[random.below(list.length)];
     const latencyMs = pick([0.25, 2, 10]);
-    const hosts = new Hosts(seed, latencyMs);
-    const emitter = await hosts.add({}, { maxSendQueueBytes: pick([2 ** 21, 2 ** 27]) });
+    const hosts = createSwitch(seed, latencyMs);
+    const emitter = await addHost(hosts, {}, { maxSendQueueBytes: pick([2 ** 21, 2 ** 27]) });
     const listeners = [];
     for (let count = 2 + random.below(4); count > 0; count--) {
       const a = (_data, host) => (host.handlerMs ? hosts.sleep(host.handlerMs) : undefined);
-      listeners.push(await hosts.add({ a }, { server: { concurrency: 10 } }));
+      listeners.push(await addHost(hosts, { a }, { server: { concurrency: 10 } }));
     }
-    const otherService = await hosts.add({ b: null });
-    await hosts.join();
+    const otherService = await addHost(hosts, { b: null });
+    await joinAll(hosts);
     const [perStep, bytes] = [1 + random.below(4), pick([0, 500, 2_000])];
     let id = 0;
     async function emitFor(ms: number, onStep) {
@@ -55,7 +55,7 @@ export function testIsolation(seeds: number[]) {
 
   it.each(seeds)('nothing hangs when handlers await emits to each other, seed %i', async seed => {
     const random = new SeededRandom(seed);
-    const hosts = new Hosts(seed);
+    const hosts = createSwitch(seed);
     const [services, concurrency, fanOut] = [2 + random.below(3), 1 + random.below(10), 2 + random.below(20)];
     const total = 2_000;
     const ring = [];
@@ -65,9 +65,9 @@ export function testIsolation(seeds: number[]) {
         for (let child = fanOut * id + 1; child <= fanOut * (id + 1) && child < total; child++)
           await ring[service].emit(`visit.${(service + 1) % services}`, child);
       }
-      ring.push(await hosts.add({ [`visit.${service}`]: visit }, { server: { concurrency } }));
+      ring.push(await addHost(hosts, { [`visit.${service}`]: visit }, { server: { concurrency } }));
     }
-    await hosts.join();
+    await joinAll(hosts);
     void ring[0].emit('visit.1', 0);
     const handled = () => ring.flatMap(host => host.ids());
     for (let ms = 0; ms < 20_000 && handled().length < total; ms += 200) await hosts.pass(200, 1);

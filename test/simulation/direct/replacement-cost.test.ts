@@ -5,7 +5,7 @@ import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { Cluster } from '../../programs/simulator/nodes/cluster.js';
 import { REGIONS } from '../../programs/simulator/regions.js';
 import { World } from '../../programs/simulator/world.js';
-import { upTo } from './hosts.js';
+import { upTo } from './switch.js';
 
 const NODES = 48;
 

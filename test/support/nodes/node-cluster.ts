@@ -23,14 +23,14 @@ export class NodeCluster {
   readonly complaints = [];
   /** Called after each step of `until()`. */
   onStep = () => {};
+  /** The default of `pass()`. */
+  stepMs: number | undefined;
   private readonly defaults;
   private readonly createNode;
-  private readonly stepMs: number | undefined;
 
   /**
    * @param options.defaults gives the node options of a host that a test does not set.
    * @param options.createNode makes the node of an instance from its options.
-   * @param options.stepMs is the default of `pass()`.
    */
   constructor(
     seed = 1,
@@ -39,13 +39,11 @@ export class NodeCluster {
       paths = undefined,
       defaults = _host => ({}),
       createNode = (options, _instance) => new GwyhNode(options),
-      stepMs = undefined,
     } = {},
   ) {
     this.network = new VirtualNetwork({ seed, conditions, paths });
     this.defaults = defaults;
     this.createNode = createNode;
-    this.stepMs = stepMs;
   }
 
   get running() {
