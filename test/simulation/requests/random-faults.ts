@@ -1,5 +1,4 @@
 import { randomUnit } from '../../../lib/engine/base/random.js';
-import { freezable } from '../../support/nodes/request-lab.js';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 const FAULTS = ['kill', 'restart', 'stuck', 'slow', 'failing', 'block', 'firewall', 'deploy'] as const;
@@ -22,16 +21,16 @@ export async function runRandomFaults(seed: number) {
   const calls = [];
 
   async function startServer(options = {}) {
-    const host = freezable(network);
-    const node = cluster.create({ network: host.network, peers: [`${caller.address.address}:6969`], ...options });
-    const server = { node, freeze: host.freeze, mode: 'healthy' };
+    const server = cluster.createInstance({ peers: [`${caller.address.address}:6969`], ...options });
+    const { node } = server;
+    server.mode = 'healthy';
     node.serve('job', request => {
       const id = text(request.payload);
       runs.set(id, (runs.get(id) ?? 0) + 1);
       if (server.mode === 'failing') return request.fail(new Error('no database'));
       if (server.mode === 'stuck') return;
       const ms = HANDLER_MS * (0.8 + 0.4 * random()) * (server.mode === 'slow' ? 20 : 1);
-      host.network.schedule(network.now() + ms, () => request.end(request.payload));
+      server.network.schedule(network.now() + ms, () => request.end(request.payload));
     });
     await node.start();
     return server;
@@ -78,8 +77,7 @@ export async function runRandomFaults(seed: number) {
     switch (fault) {
       case 'kill':
       case 'restart':
-        server.freeze(Number.MAX_SAFE_INTEGER);
-        network.unlisten(address);
+        server.crash();
         if (fault === 'kill') return replace;
         network.schedule(network.now() + 2_000 * random(), () => void replace({ bind: `${address.address}:6969` }));
         return undefined;

@@ -1,32 +1,6 @@
 import { randomUnit } from '../../../lib/engine/base/random.js';
 import { bytes, NodeCluster } from './node-cluster.js';
 
-/** The datagrams of a host whose event loop is blocked wait in its socket, and its timers do not fire. */
-export function freezable(network) {
-  let until = 0;
-  let onError;
-  const later = callback => (network.now() < until ? void network.schedule(until, () => later(callback)) : callback());
-  const overrides = {
-    async bind(local, listener) {
-      const socket = await network.bind(local, (from, datagram) => later(() => listener(from, datagram)));
-      return { ...socket, onError: errorListener => void (onError = errorListener) };
-    },
-    endOfTurn: callback => network.endOfTurn(() => later(callback)),
-    schedule(at, callback) {
-      let isCancelled = false;
-      const cancel = network.schedule(at, () => later(() => isCancelled || callback()));
-      return () => ((isCancelled = true), cancel());
-    },
-  };
-  const read = name => (typeof network[name] === 'function' ? network[name].bind(network) : network[name]);
-  return {
-    network: new Proxy(network, { get: (_, name) => overrides[name] ?? read(name) }),
-    freeze: ms => void (until = network.now() + ms),
-    /** As the socket does when an ICMP error arrives. */
-    reportClosedPort: endpoint => later(() => onError('ECONNREFUSED', endpoint)),
-  };
-}
-
 /** Gives every sender a link of this rate with a queue of 50 ms. */
 export function limitRate(network, bitsPerSecond: number) {
   const freeAt = new Map<string, number>();
@@ -43,24 +17,22 @@ export function limitRate(network, bitsPerSecond: number) {
 
 /** One node of a lab. By default its `job` handler replies after `handlerMs()`; assign `handle` to change that. */
 export function labNode(cluster: NodeCluster, { serves = true, ...options }) {
-  const { network, freeze, reportClosedPort } = freezable(cluster.network);
   const logs: string[] = [];
   const log = line => void logs.push(line);
-  const node = cluster.create({ network, logger: { log, warn: log, error: log }, ...options });
+  const instance = cluster.createInstance({ logger: { log, warn: log, error: log }, ...options });
+  const { node, network, endpoint } = instance;
   const self = {
     node,
+    endpoint,
     logs,
-    freeze,
-    reportClosedPort,
     runs: 0,
     handlerMs: () => 0,
     handle(request): unknown {
       return void network.schedule(network.now() + self.handlerMs(), () => request.end(bytes(node.id)));
     },
-    kill() {
-      freeze(Number.MAX_SAFE_INTEGER);
-      cluster.network.unlisten(node.address);
-    },
+    freeze: ms => instance.freeze(ms),
+    kill: () => instance.crash(),
+    reportClosedPort: to => instance.reportClosedPort(to),
   };
   if (serves) node.serve('job', request => (self.runs++, self.handle(request) as undefined));
   return self;
@@ -123,10 +95,7 @@ export async function startLab(servers: number | object[], callerOptions = {}, s
   }
 
   /** Drops everything between the caller and a server. */
-  function cut({ node }) {
-    network.block(caller.node.address, node.address);
-    network.block(node.address, caller.node.address);
-  }
+  const cut = server => cluster.cut(caller, server);
 
   const random = () => randomUnit(target => network.random(target));
   return { cluster, network, all, caller, servers: all.slice(1), send, closedLoop, openLoop, cut, random };
