@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GwyhRecord } from '../../../lib/index.js';
-import { numbers } from '../groups/group-cluster.js';
+import { numbers } from '../groups/servers.js';
 import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
 
 let cluster;

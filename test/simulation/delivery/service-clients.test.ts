@@ -12,7 +12,7 @@ import {
   OnGwyhUndelivered,
 } from '../../../lib/index.js';
 import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
-import { numbers } from '../groups/group-cluster.js';
+import { numbers } from '../groups/servers.js';
 import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
 
 const GROUP = { queue: 'workers' };

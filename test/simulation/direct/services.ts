@@ -1,9 +1,10 @@
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { GroupCluster } from '../groups/group-cluster.js';
+import { startServer } from '../groups/servers.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** Services with replicas. Service `n` handles the pattern `to.<n>`, in a queue group if `isGrouped`. */
 export async function startServices(services: number, replicas: number, isGrouped = false) {
-  const cluster = new GroupCluster();
+  const cluster = new NodeCluster();
   const { network } = cluster;
   const counts = { handled: 0, wakeUps: 0 };
   const schedule = network.schedule.bind(network);
@@ -17,7 +18,7 @@ export async function startServices(services: number, replicas: number, isGroupe
   for (let i = 0; i < services * replicas; i++) {
     const service = i % services;
     const handlers = [[`to.${service}`, isGrouped && `service-${service}`, () => void counts.handled++]];
-    instances.push({ service, ...(await cluster.start(handlers, { network: counting })) });
+    instances.push({ service, ...(await startServer(cluster, handlers, { network: counting })) });
   }
   await cluster.converge();
   await network.run(10_000);

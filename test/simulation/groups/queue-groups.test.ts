@@ -1,7 +1,8 @@
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { GwyhClientProxy, GwyhRecord, GwyhServer } from '../../../lib/index.js';
-import { GroupCluster, numbers, sorted } from './group-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
+import { numbers, sorted, startServer } from './servers.js';
 
 const NEVER = new Promise(() => {});
 
@@ -9,13 +10,13 @@ const large = id => ({ id, text: 'x'.repeat(100_000) });
 
 /** An emitter, and members of the group "g" that record the data of "job" and then call `work(index)`. */
 async function setUp(size, work = (_index, _cluster): unknown => undefined, { emitter: options = {}, ...each } = {}) {
-  const cluster = new GroupCluster();
-  const emitter = await cluster.start([], options);
+  const cluster = new NodeCluster();
+  const emitter = await startServer(cluster, [], options);
   const runs: number[][] = [];
   const addMember = (extra = {}) => {
     const index = runs.push([]) - 1;
     const handle = data => (runs[index].push(data.id ?? data), work(index, cluster));
-    return cluster.start([['job', 'g', handle]], { ...each, ...extra });
+    return startServer(cluster, [['job', 'g', handle]], { ...each, ...extra });
   };
   const members = [];
   for (let i = 0; i < size; i++) members.push(await addMember());
@@ -46,10 +47,13 @@ describe('routing', () => {
   });
 
   it('keeps the order across sizes and patterns', async () => {
-    const cluster = new GroupCluster();
+    const cluster = new NodeCluster();
     const ids = [];
-    const emitter = await cluster.start();
-    await cluster.start(['a', 'b.*'].map(pattern => [pattern, 'g', ({ id }) => ids.push(id)]));
+    const emitter = await startServer(cluster);
+    await startServer(
+      cluster,
+      ['a', 'b.*'].map(pattern => [pattern, 'g', ({ id }) => ids.push(id)]),
+    );
     await cluster.converge();
     cluster.network.conditions = () => ({ loss: 0.1, jitterMs: 5 });
     for (const id of numbers(24)) {
@@ -94,7 +98,7 @@ describe('routing', () => {
   it('accepts an event of exactly maxMessageBytes, unless a group would run it on every member', async () => {
     const { cluster, network, emitter, runs } = await setUp(2, undefined, { emitter: { maxMessageBytes: 1_024 } });
     const lengths = [];
-    await cluster.start([['log', false, text => lengths.push(text.length)]], { maxMessageBytes: 1_024 });
+    await startServer(cluster, [['log', false, text => lengths.push(text.length)]], { maxMessageBytes: 1_024 });
     await cluster.converge();
     // The envelope, the pattern and the header of the text take 8 bytes.
     for (const length of [1_014, 1_015, 1_016]) await emitter.emit('log', 'x'.repeat(length));
@@ -118,7 +122,7 @@ describe('routing', () => {
 describe('a group that the emitter does not know yet', () => {
   it('gets the events from before the join, in order', async () => {
     const { cluster, network, runs } = await setUp(1);
-    const late = await cluster.start();
+    const late = await startServer(cluster);
     cluster.isolate(late.node);
     for (const id of numbers(5)) await late.emit('job', id);
     await network.run(8_000);
@@ -130,7 +134,7 @@ describe('a group that the emitter does not know yet', () => {
 
   it('gets the events of a script that closes at once', async () => {
     const { cluster, runs } = await setUp(2, () => NEVER);
-    const script = await cluster.start([], { zone: 'elsewhere' });
+    const script = await startServer(cluster, [], { zone: 'elsewhere' });
     for (const id of numbers(5)) script.client.emit('job', id);
     const began = cluster.network.now();
     await cluster.outcome(script.stop());
@@ -141,7 +145,7 @@ describe('a group that the emitter does not know yet', () => {
 
   it('counts the events that were discarded before the join', async () => {
     const { cluster, network, runs } = await setUp(1);
-    const late = await cluster.start();
+    const late = await startServer(cluster);
     cluster.isolate(late.node);
     for (const pattern of ['job', 'job', 'other']) await late.emit(pattern, 0);
     await network.run(35_000);
@@ -157,10 +161,13 @@ describe('a group that the emitter does not know yet', () => {
     ['ids', 3_000, id => `order.${id}`, '>'],
     ['names', 5_000, id => `${String(id).replace(/\d/g, digit => 'abcdefghij'[digit])}.paid`, '*.paid'],
   ])('counts the discarded events if %s make %i patterns', async (_kind, count, toPattern, pattern) => {
-    const cluster = new GroupCluster();
+    const cluster = new NodeCluster();
     // The second pattern matches nothing, and must not make events count twice.
-    await cluster.start([pattern, 'order.*.*.shipped'].map(each => [each, 'g', () => undefined]));
-    const late = await cluster.start();
+    await startServer(
+      cluster,
+      [pattern, 'order.*.*.shipped'].map(each => [each, 'g', () => undefined]),
+    );
+    const late = await startServer(cluster);
     cluster.isolate(late.node);
     for (const id of numbers(count)) await late.emit(toPattern(id), id);
     await cluster.network.run(35_000);
@@ -170,10 +177,10 @@ describe('a group that the emitter does not know yet', () => {
   });
 
   it('counts rare discarded events among those with ids, for their own group only', async () => {
-    const cluster = new GroupCluster();
+    const cluster = new NodeCluster();
     for (const pattern of ['user.created', 'user.deleted', 'job', 'mail.*'])
-      await cluster.start([[pattern, pattern, () => 0]]);
-    const late = await cluster.start();
+      await startServer(cluster, [[pattern, pattern, () => 0]]);
+    const late = await startServer(cluster);
     cluster.isolate(late.node);
     await late.emit('user.created', 0);
     for (const id of numbers(4_000)) await late.emit(id === 2_000 ? 'job' : `user.${id}`, id);
@@ -202,7 +209,7 @@ describe('a group that the emitter does not know yet', () => {
 
   it.each([false, 'old'])('does not get what the instance before it handled with the queue %j', async queue => {
     const { cluster, network, runs, addMember, emitAll } = await setUp(0);
-    const old = await cluster.start([['job', queue, () => undefined]]);
+    const old = await startServer(cluster, [['job', queue, () => undefined]]);
     await cluster.converge();
     await network.run(1_000);
     await emitAll(numbers(5));
@@ -217,14 +224,14 @@ describe('a group that the emitter does not know yet', () => {
   it.each([0.02, 0.1, 0.3])('gets no old events when its member tells its age again, at %f ms', async latencyMs => {
     const { cluster, network, emitter } = await setUp(0);
     network.conditions = () => ({ latencyMs });
-    const old = await cluster.start([['job', 'old', () => undefined]]);
+    const old = await startServer(cluster, [['job', 'old', () => undefined]]);
     await cluster.converge();
     await network.run(6_000);
     await emitter.emit('job', 0);
     await network.run(10);
     await cluster.outcome(old.stop());
     const runs = [];
-    const { node } = await cluster.start([['job', 'g', id => runs.push(id)]]);
+    const { node } = await startServer(cluster, [['job', 'g', id => runs.push(id)]]);
     for (const i of numbers(10)) {
       await network.run(300.37);
       // A changed catalog makes the emitter ask again.
@@ -243,7 +250,7 @@ describe('a group that the emitter does not know yet', () => {
     await cluster.add(1);
     cluster.isolate(members[0].node);
     network.advance(10_000);
-    const late = await cluster.start();
+    const late = await startServer(cluster);
     await network.run(1_000);
     for (const id of numbers(10)) await Promise.all([late.emit('job', id), network.run(100)]);
     network.advance(1_000 * seconds);
@@ -255,7 +262,7 @@ describe('a group that the emitter does not know yet', () => {
 
   it('does not get old events from an emitter that returns from a partition', async () => {
     const { cluster, network, runs, addMember } = await setUp(0);
-    const emitter = await cluster.start();
+    const emitter = await startServer(cluster);
     await cluster.converge();
     await emitter.emit('job', 0);
     cluster.isolate(emitter.node);
@@ -323,7 +330,7 @@ describe('a group that the emitter does not know yet', () => {
   it('does not repeat events when a member adds an overlapping pattern or a zone', async () => {
     const { cluster, network, runs, emitAll } = await setUp(1);
     await emitAll(numbers(3));
-    await cluster.start([['>', 'g', id => runs[0].push(id)]], { zone: 'far' });
+    await startServer(cluster, [['>', 'g', id => runs[0].push(id)]], { zone: 'far' });
     await network.run(3_000);
     expect(runs).toEqual([numbers(3)]);
   });
@@ -397,13 +404,13 @@ describe('backpressure', () => {
   });
 
   it('does not make a handler wait for room in its own group', async () => {
-    const cluster = new GroupCluster();
+    const cluster = new NodeCluster();
     let ran = 0;
     const visit = async id => {
       if (id === 0) for (const child of numbers(1_200, 1)) await worker.emit('job', child);
       ran++;
     };
-    const worker = await cluster.start([['job', 'g', visit]], { server: { concurrency: 1 } });
+    const worker = await startServer(cluster, [['job', 'g', visit]], { server: { concurrency: 1 } });
     await worker.emit('job', 0);
     await cluster.network.run(100);
     expect([ran, worker.node.metrics().backpressureMs]).toEqual([1_201, 0]);
@@ -434,7 +441,7 @@ describe('backpressure', () => {
     const options = { emitter: { requestTimeoutMs: 1_000, maxSendQueueBytes: 4_194_304 } };
     const { cluster, network, emitter, runs, emitAll } = await setUp(1, () => NEVER, options);
     const others = [];
-    await cluster.start([['job', 'other', ({ id }) => others.push(id)]]);
+    await startServer(cluster, [['job', 'other', ({ id }) => others.push(id)]]);
     await cluster.converge();
     await cluster.outcome(emitAll(numbers(60), large));
     await network.run(2_000);

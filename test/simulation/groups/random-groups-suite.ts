@@ -3,7 +3,8 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { GwyhRecord } from '../../../lib/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { GroupCluster, numbers, sorted } from './group-cluster.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
+import { numbers, sorted, startServer } from './servers.js';
 
 const GROUPS = ['mailers', 'auditors'];
 const STEP_MS = 100;
@@ -11,7 +12,7 @@ const TREE_SIZE = 5_000;
 
 /** Two groups and a few emitters. All instances emit, with mixed sizes and patterns, from their start on. */
 class Scenario {
-  readonly cluster: GroupCluster;
+  readonly cluster: NodeCluster;
   readonly random: SeededRandom;
   readonly loss: number;
   readonly instances = [];
@@ -19,7 +20,7 @@ class Scenario {
   private island: string[] = [];
 
   constructor(seed: number) {
-    this.cluster = new GroupCluster(seed);
+    this.cluster = new NodeCluster(seed);
     this.random = new SeededRandom(seed);
     this.loss = [0, 0.05, 0.15, 0.3][seed % 4];
     this.cluster.network.conditions = () => ({ latencyMs: 2, jitterMs: 3, loss: this.loss });
@@ -44,7 +45,7 @@ class Scenario {
     const peers = this.active.map(({ node }) => `${node.address.address}:6969`);
     const instance = { group, runs, emitted: 0, state: 'active', index: this.instances.length };
     // The grace period runs on the real clock, which must not end it on a busy machine.
-    Object.assign(instance, await cluster.start(handlers, { peers, server: { gracePeriodMs: 600_000 } }));
+    Object.assign(instance, await startServer(cluster, handlers, { peers, server: { gracePeriodMs: 600_000 } }));
     this.instances.push(instance);
   }
 
@@ -146,7 +147,7 @@ async function walkTree(seed: number) {
       }
       result.ids.push(id);
     };
-    const worker = await cluster.start([[group, group, visit]], { server: { concurrency } });
+    const worker = await startServer(cluster, [[group, group, visit]], { server: { concurrency } });
     workers.push(worker);
   }
   await scenario.run(5_000);
@@ -172,9 +173,10 @@ export function testRandomGroups(seeds: number[]) {
     const { cluster } = scenario;
     const zones = ['near', 'far', 'farther'].slice(scenario.pick([0, 1]));
     const runs = zones.map(() => []);
-    for (const [i, zone] of zones.entries()) await cluster.start([['job', 'g', id => runs[i].push(id)]], { zone });
+    for (const [i, zone] of zones.entries())
+      await startServer(cluster, [['job', 'g', id => runs[i].push(id)]], { zone });
     await scenario.run(5_000);
-    const emitter = await cluster.start([], { zone: 'near' });
+    const emitter = await startServer(cluster, [], { zone: 'near' });
     for (const id of numbers(40)) {
       emitter.client.emit('job', scenario.pick([id, new GwyhRecord(id, {}, [scenario.pick(zones)])]));
       await scenario.run(scenario.pick([0, 20, 60]));
