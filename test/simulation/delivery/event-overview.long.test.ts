@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
 import { ratesBetween, summarize } from '../../../lib/overview/index.js';
-import { on, ServiceCluster } from './service-cluster.js';
+import { createAppCluster, on, settle, startApp } from './applications.js';
 
 /** Emits ten times a second for 16 s, and returns what `services` would show of the last four. */
 async function observe({ work = () => undefined, extras = {}, emit = client => client.emit('pay', {}), isGone }) {
-  const cluster = new ServiceCluster();
-  const shop = await cluster.start('shop');
-  const billing = await cluster.start('billing', [
+  const cluster = createAppCluster();
+  const shop = await startApp(cluster, 'shop');
+  const billing = await startApp(cluster, 'billing', [
     on('pay', { queue: 'q', concurrency: 2, ...extras }, () => work(cluster)),
   ]);
-  const audit = await cluster.start('audit', [on('pay', {}, () => undefined)]);
+  const audit = await startApp(cluster, 'audit', [on('pay', {}, () => undefined)]);
   await cluster.pass(3_000);
-  if (isGone) await cluster.until(billing.app.close());
+  if (isGone) await settle(cluster, billing.app.close());
   const instances = [shop, audit, ...(isGone ? [] : [billing])];
   const run = async seconds => {
     for (let i = 0; i < 10 * seconds; i++) {

@@ -3,7 +3,7 @@ import { RpcException } from '@nestjs/microservices';
 import { describe, expect, it } from 'vitest';
 import { GwyhRecordBuilder } from '../../../lib/index.js';
 import { MemoryLogger } from '../../unit/nest/memory-logger.js';
-import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
+import { createAppCluster, on, outcomeOf, settle, startApp } from './applications.js';
 
 const QUEUE = { queue: 'billing' };
 const never = () => new Promise(() => undefined);
@@ -12,7 +12,7 @@ const fail = (error: unknown = new RangeError('No funds.')) => Promise.reject(er
 
 /** A shop, and one worker with the handlers `[extras, work, pattern?]`. */
 async function start(...handlers) {
-  const cluster = new ServiceCluster();
+  const cluster = createAppCluster();
   const logger = new MemoryLogger();
   const runs = [];
   const controllers = handlers.map(([extras, work, pattern = 'pay']) =>
@@ -21,11 +21,11 @@ async function start(...handlers) {
       return work(data, cluster);
     }),
   );
-  const shop = await cluster.start('shop');
-  const billing = await cluster.start('billing', controllers, { logger });
+  const shop = await startApp(cluster, 'shop');
+  const billing = await startApp(cluster, 'billing', controllers, { logger });
   await cluster.pass(3_000);
   const confirm = (data, timeoutMs = 60_000) =>
-    cluster.until(outcomeOf(shop.client.forService('billing', { confirm: true, timeoutMs }).emit('pay', data)));
+    settle(cluster, outcomeOf(shop.client.forService('billing', { confirm: true, timeoutMs }).emit('pay', data)));
   return { cluster, shop, billing, logger, runs, confirm };
 }
 

@@ -13,7 +13,7 @@ import {
 } from '../../../lib/index.js';
 import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
 import { numbers } from '../groups/servers.js';
-import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
+import { createAppCluster, on, outcomeOf, separate, settle, startApp } from './applications.js';
 
 const GROUP = { queue: 'workers' };
 const KINDS = [GROUP, { queue: false }];
@@ -23,27 +23,27 @@ const byKind = ids => [ids.filter(id => id % 3), ids.filter(id => id % 3 === 0)]
 const record = data => void seen.push(data);
 const fail = () => Promise.reject(new Error('broken'));
 const confirm = (pattern, data?, timeoutMs = 8_000) =>
-  cluster.until(outcomeOf(shop.client.forService('billing', { confirm: true, timeoutMs }).emit(pattern, data)));
+  settle(cluster, outcomeOf(shop.client.forService('billing', { confirm: true, timeoutMs }).emit(pattern, data)));
 
 async function join(...args) {
-  const instance = await cluster.start(...args);
+  const instance = await startApp(cluster, ...args);
   await cluster.pass(1_000);
   return instance;
 }
 
 beforeEach(async () => {
-  cluster = new ServiceCluster();
-  shop = await cluster.start('shop');
+  cluster = createAppCluster();
+  shop = await startApp(cluster, 'shop');
   seen = [];
 });
 
 describe('a client for one service', () => {
   it('asks only that service, while an unbound request warns once', async () => {
     for (const name of ['billing', 'billing', 'mail']) await join(name, [handler(MessagePattern('who'), () => name)]);
-    const ask = client => cluster.until(Promise.all(numbers(6).map(() => lastValueFrom(client.send('who', {})))));
+    const ask = client => settle(cluster, Promise.all(numbers(6).map(() => lastValueFrom(client.send('who', {})))));
     const billing = shop.client.forService('billing');
     expect(await ask(billing)).toEqual(Array(6).fill('billing'));
-    expect(await cluster.until(lastValueFrom(billing.sendAll('who').pipe(toArray())))).toMatchObject([
+    expect(await settle(cluster, lastValueFrom(billing.sendAll('who').pipe(toArray())))).toMatchObject([
       { value: 'billing' },
       { value: 'billing' },
     ]);
@@ -56,7 +56,7 @@ describe('a client for one service', () => {
     await join('billings', [on('a', GROUP, record)]);
     const client = shop.client.forService('billing', { timeoutMs: '1s' });
     client.emit('a', 1);
-    const errors = [await confirm('a'), await cluster.until(outcomeOf(client.send('a', 1)))];
+    const errors = [await confirm('a'), await settle(cluster, outcomeOf(client.send('a', 1)))];
     expect([...errors.map(String), ...cluster.warnings]).toEqual(
       Array(3).fill(expect.stringContaining('Did you mean "billings"?')),
     );
@@ -72,7 +72,7 @@ describe('a client for one service', () => {
     billing.emit('unhandled');
     for (const id of numbers(300)) {
       if (id === 20)
-        await cluster.start('billing', [
+        await startApp(cluster, 'billing', [
           on('a', GROUP, data => record(data.id)),
           on('b.*', {}, data => record(data.id)),
         ]);
@@ -86,7 +86,7 @@ describe('a client for one service', () => {
 
   it('reaches every replica with its first event, before it has joined', async () => {
     for (const id of numbers(5)) await join('billing', [on('a', {}, () => record(id))]);
-    shop = await cluster.start('shop');
+    shop = await startApp(cluster, 'shop');
     expect(await confirm('a')).toBe('done');
     expect(seen.toSorted()).toEqual(numbers(5));
   });
@@ -96,7 +96,7 @@ describe('a client for one service', () => {
     for (const id of numbers(200)) {
       shop.client.forService('billing').emit('a', id);
       if (id === 10) void old.app.close();
-      if (id === 150) await cluster.start('billing', [on('a', extras, record)]);
+      if (id === 150) await startApp(cluster, 'billing', [on('a', extras, record)]);
       await cluster.pass(1, 1);
     }
     await cluster.pass(2_000);
@@ -141,7 +141,7 @@ describe('a client for one service', () => {
     }
     const { app } = await join('shop', [], { imports: [Shared], providers: [Checkout] });
     await join('billing', [on('a', GROUP, fail)]);
-    expect(await cluster.until(outcomeOf(app.get(Checkout).billing.emit('a')))).toBeInstanceOf(GwyhDeliveryError);
+    expect(await settle(cluster, outcomeOf(app.get(Checkout).billing.emit('a')))).toBeInstanceOf(GwyhDeliveryError);
   });
 
   it.each([
@@ -153,7 +153,9 @@ describe('a client for one service', () => {
     { transport: 0 },
   ])('refuses %o', async option => {
     const start = async () =>
-      cluster.start('shop', [], { imports: [GwyhModule.registerClients([{ name: 'A', service: 'a', ...option }])] });
+      startApp(cluster, 'shop', [], {
+        imports: [GwyhModule.registerClients([{ name: 'A', service: 'a', ...option }])],
+      });
     await expect(start()).rejects.toThrow(`Option "${Object.keys(option)[0]}"`);
   });
 });
@@ -188,7 +190,7 @@ describe('a confirmed event', () => {
     await join('billing', [on('a', {}, record)]);
     const worker = await join('billing', [on('a', GROUP, record)]);
     await confirm('a');
-    await cluster.until(worker.app.close());
+    await settle(cluster, worker.app.close());
     expect(await confirm('a')).toMatchObject({
       mayHaveRun: true,
       failures: [{ group: 'workers', reason: 'noMember', mayHaveRun: false }],
@@ -247,8 +249,8 @@ describe('attempts', () => {
     const first = await join('billing', [on('a', { ...GROUP, attempts: 2 }, () => cluster.sleep(60_000))]);
     shop.client.emit('a', 1);
     await join('billing', [on('a', { ...GROUP, attempts: 2 }, record)]);
-    cluster.cut(first);
-    await cluster.until(new Promise(resolve => shop.node.on('down', resolve)));
+    separate(cluster, first);
+    await settle(cluster, new Promise(resolve => shop.node.on('down', resolve)));
     await cluster.pass(500);
     expect(seen).toEqual([1]);
   });
@@ -307,7 +309,7 @@ it('stores dead letters before the shutdown hooks, and awaits those of the hooks
   shop = await join('shop', [], { providers: [Store] });
   shop.client.forService('absent').emit('a', 'waiting');
   shop.client.emit('a', 'retried');
-  await cluster.until(shop.app.close());
+  await settle(cluster, shop.app.close());
   expect(seen).toEqual(['waiting closed', 'hook', 'late closed']);
   // The member has taken the other event over.
   expect(billing.node.metrics().groupEventsPending).toBe(1);

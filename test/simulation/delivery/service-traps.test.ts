@@ -2,9 +2,9 @@ import { Injectable } from '@nestjs/common';
 import { MessagePattern } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GwyhModule, GwyhNode, GwyhServer } from '../../../lib/index.js';
+import { GwyhModule, GwyhServer } from '../../../lib/index.js';
 import { handler, moduleOf } from '../../unit/nest/applications.js';
-import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
+import { createAppCluster, on, outcomeOf, settle, startApp } from './applications.js';
 
 let cluster, shop;
 
@@ -12,13 +12,13 @@ const answer = pattern => handler(MessagePattern(pattern), () => pattern);
 const listen = (pattern, queue = false) => on(pattern, { queue }, () => {});
 
 async function join(...args) {
-  const instance = await cluster.start(...args);
+  const instance = await startApp(cluster, ...args);
   await cluster.pass(1_000);
   return instance;
 }
 
 async function reasonOf(pattern, options = { service: 'billing' }) {
-  const error = await cluster.until(outcomeOf(shop.client.send(pattern, {}, options)));
+  const error = await settle(cluster, outcomeOf(shop.client.send(pattern, {}, options)));
   expect(error.name).toBe('GwyhNoHandlerError');
   return error.reason;
 }
@@ -26,8 +26,8 @@ async function reasonOf(pattern, options = { service: 'billing' }) {
 const start = client => join('gateway', [], { imports: [GwyhModule.registerClientsAsync([{ name: 'C', ...client }])] });
 
 beforeEach(async () => {
-  cluster = new ServiceCluster();
-  shop = await cluster.start('shop');
+  cluster = createAppCluster();
+  shop = await startApp(cluster, 'shop');
 });
 
 describe('a request without a handler', () => {
@@ -42,7 +42,7 @@ describe('a request without a handler', () => {
     const billing = await join('billing', handlers, options);
     expect(await reasonOf('b')).toBe('unknownPattern');
     expect(await reasonOf('b', { member: billing.node.id })).toBe('unknownPattern');
-    await cluster.until(billing.app.close());
+    await settle(cluster, billing.app.close());
     expect(await reasonOf('b')).toBe('noMember');
   });
 
@@ -54,21 +54,20 @@ describe('a request without a handler', () => {
 
   it('has no member while the last one shuts down, even for a caller that joins meanwhile', async () => {
     const billing = await join('billing', [answer('a'), listen('b')]);
-    await cluster.until(billing.node.drain());
+    await settle(cluster, billing.node.drain());
     expect(await reasonOf('a')).toBe('noMember');
     shop = await join('shop');
     expect(await reasonOf('a')).toBe('noMember');
   });
 
   it('has no member while the only one has joined, but not registered its handlers', async () => {
-    const keys = [`hex:${'0123456789abcdef'.repeat(4)}`];
     const logger = { log() {}, warn() {}, error() {} };
-    const node = new GwyhNode({ network: cluster.network, service: 'billing', peers: [shop.address], keys, logger });
+    const node = cluster.create({ service: 'billing', peers: [shop.host], logger });
     const server = new GwyhServer(node, { requests: true, logger });
-    await cluster.until(node.ready());
+    await settle(cluster, node.ready());
     await cluster.pass(1_000);
     expect(await reasonOf('a')).toBe('noMember');
-    await cluster.until(new Promise(resolve => server.listen(resolve)));
+    await settle(cluster, new Promise(resolve => server.listen(resolve)));
     expect(await reasonOf('a')).toBe('unknownPattern');
   });
 });
@@ -125,13 +124,13 @@ describe('a service name', () => {
   ])('is not reported in a deploy that %s', async (_, before, after) => {
     const old = await join(undefined, before);
     await join(undefined, after);
-    await cluster.until(old.app.close());
+    await settle(cluster, old.app.close());
     expect(cluster.warnings).toEqual([]);
   });
 
   it('that was set by hand is reported only when a request could reach either application', async () => {
     for (const own of ['a', 'b']) await join('backend', [answer('health'), answer(own)]);
-    const ask = pattern => cluster.until(lastValueFrom(shop.client.forService('backend').send(pattern, {})));
+    const ask = pattern => settle(cluster, lastValueFrom(shop.client.forService('backend').send(pattern, {})));
     await ask('a');
     expect(cluster.warnings).toEqual([]);
     for (let i = 0; i < 2; i++) await ask('health');
@@ -165,7 +164,7 @@ describe('registerClientsAsync()', () => {
     for (const service of ['billing', 'mail']) await join(service, [handler(MessagePattern('who'), () => service)]);
     const { app } = await start(client);
     for (let i = 0; i < 4; i++)
-      expect(await cluster.until(lastValueFrom(app.get('C').send('who', {})))).toBe('billing');
+      expect(await settle(cluster, lastValueFrom(app.get('C').send('who', {})))).toBe('billing');
   });
 
   it('names the method that a class lacks', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { on, outcomeOf, ServiceCluster } from './service-cluster.js';
+import { createAppCluster, on, outcomeOf, separate, startApp } from './applications.js';
 
 const ATTEMPTS = { once: 1, retried: 3 };
 
@@ -12,7 +12,7 @@ async function simulate(seed) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const conditions = { latencyMs: pick([0.2, 5, 30]), jitterMs: 1, loss: pick([0, 0.02, 0.1]), duplication: 0.01 };
-  const cluster = new ServiceCluster({ seed, conditions });
+  const cluster = createAppCluster(seed, conditions);
   const now = () => cluster.network.now();
   const events = [];
   const replicas = [];
@@ -33,11 +33,11 @@ async function simulate(seed) {
       groups.map(queue => on(pattern, { queue, attempts: ATTEMPTS[queue] }, handle(queue))),
     );
     replica.concurrency = pick([1, 100]);
-    replica.instance = await cluster.start(service, controllers, { concurrency: replica.concurrency });
+    replica.instance = await startApp(cluster, service, controllers, { concurrency: replica.concurrency });
     replica.instance.node.on('missed', () => (replica.missedAt = now()));
     replicas.push(replica);
   };
-  const emitter = await cluster.start('shop', [], { requestTimeoutMs: 6_000 });
+  const emitter = await startApp(cluster, 'shop', [], { requestTimeoutMs: 6_000 });
   await start('mail');
   for (let i = random.below(3); i > 0; i--) await start('billing');
   await cluster.pass(pick([0, 3_000]));
@@ -65,9 +65,9 @@ async function simulate(seed) {
     else
       Object.assign(victim, { isHealthy: false, failedAt: now(), isDead: fault === 'crash', returns: fault === 'cut' });
     if (fault === 'stop') void victim.instance.app.close();
-    if (fault === 'crash' || fault === 'cut') cluster.cut(victim.instance);
+    if (fault === 'crash' || fault === 'cut') separate(cluster, victim.instance);
     if (fault === 'cut')
-      void cluster.sleep(pick([1_000, 9_000, 25_000])).then(() => cluster.cut(victim.instance, false));
+      void cluster.sleep(pick([1_000, 9_000, 25_000])).then(() => separate(cluster, victim.instance, false));
   }
   for (let s = 0; s < 120 && emitter.node.metrics().groupEventsPending > 0; s++) await cluster.pass(1_000, 100);
   // An event that was reported as not run must not run late.

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhRecordBuilder } from '../../../lib/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { on, ServiceCluster } from '../delivery/service-cluster.js';
+import { createAppCluster, on, separate, settle, startApp } from '../delivery/applications.js';
 
 /** The handlers of the group. Only the second is safe to repeat. */
 const ATTEMPTS = { 'job.once': 1, 'job.retried': 4 };
@@ -32,7 +32,7 @@ export class Backlog {
   ) {
     this.random = new SeededRandom(seed);
     const conditions = { latencyMs: this.pick([0.2, 5, 30]), jitterMs: 1, loss: this.pick([0, 0, 0.02]) };
-    this.cluster = new ServiceCluster({ seed, conditions });
+    this.cluster = createAppCluster(seed, conditions);
     this.concurrency = this.pick([1, 2, 5]);
     this.handlerMs = this.concurrency * this.pick([100, 400]);
     useVirtualTimers(this.cluster.network);
@@ -70,7 +70,10 @@ export class Backlog {
       if (run.hasFailed) throw new Error('The job has failed.');
     };
     const controllers = Object.entries(ATTEMPTS).map(([pattern, attempts]) => on(pattern, { attempts }, handle));
-    const worker = await this.cluster.start('jobs', controllers, { ...WORKER_OPTIONS, concurrency: this.concurrency });
+    const worker = await startApp(this.cluster, 'jobs', controllers, {
+      ...WORKER_OPTIONS,
+      concurrency: this.concurrency,
+    });
   }
 
   emit(emitter, count) {
@@ -87,13 +90,13 @@ export class Backlog {
 
   async stop(instance) {
     instance.isStopping = true;
-    await this.cluster.until(instance.app.close());
+    await settle(this.cluster, instance.app.close());
     instance.isGone = true;
   }
 
   crash(instance) {
     instance.isGone = instance.hasCrashed = true;
-    this.cluster.cut(instance);
+    separate(this.cluster, instance);
   }
 
   /** At least one worker stays, as in a deploy with a readiness check. */
@@ -103,7 +106,7 @@ export class Backlog {
     scaleDown: () =>
       this.active('jobs').length > 1 && this.pass(2_000).then(() => this.stop(this.pick(this.active('jobs')))),
     script: async () => {
-      const script = await this.cluster.start('cron');
+      const script = await startApp(this.cluster, 'cron');
       this.emit(script, this.pick([1, 60]));
       await this.stop(script);
     },
@@ -125,14 +128,14 @@ export class Backlog {
     },
     crashEmitter: async () => {
       this.crash(this.pick(this.active('shop')));
-      await this.cluster.start('shop');
+      await startApp(this.cluster, 'shop');
     },
     partition: async () => {
       const victim = this.pick([...this.active('jobs'), ...this.active('shop')]);
       this.hasPartitioned = true;
-      this.cluster.cut(victim);
+      separate(this.cluster, victim);
       await this.pass(this.pick([2_000, 9_000, 25_000]));
-      this.cluster.cut(victim, false);
+      separate(this.cluster, victim, false);
       await this.pass(5_000);
     },
   };
@@ -140,7 +143,7 @@ export class Backlog {
   /** Starts the successors, and then stops one instance of each service, nearly at once. */
   async replace(services) {
     const old = services.map(service => this.pick(this.active(service)));
-    for (const service of services) await (service === 'jobs' ? this.startWorker() : this.cluster.start(service));
+    for (const service of services) await (service === 'jobs' ? this.startWorker() : startApp(this.cluster, service));
     await this.pass(2_000);
     const stopping = [];
     for (const instance of old) {
@@ -148,12 +151,12 @@ export class Backlog {
       stopping.push(instance.app.close().then(() => (instance.isGone = true)));
       await this.pass(this.pick([0, 100, 4_000]));
     }
-    await this.cluster.until(Promise.all(stopping));
+    await settle(this.cluster, Promise.all(stopping));
   }
 
   async run(steps) {
-    await this.cluster.start('gateway');
-    await this.cluster.start('shop');
+    await startApp(this.cluster, 'gateway');
+    await startApp(this.cluster, 'shop');
     await this.startWorker();
     await this.pass(3_000);
     this.emit(this.active('shop')[0], 200);

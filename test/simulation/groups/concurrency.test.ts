@@ -1,16 +1,16 @@
 import { MessagePattern } from '@nestjs/microservices';
 import { expect, it } from 'vitest';
 import { handler } from '../../unit/nest/applications.js';
-import { on, ServiceCluster } from '../delivery/service-cluster.js';
+import { createAppCluster, on, startApp } from '../delivery/applications.js';
 
 /** Emits ten events for each handler, none of which ends. Returns how many each has started. */
 async function countStarts(extrasList, options) {
-  const cluster = new ServiceCluster();
+  const cluster = createAppCluster();
   const starts = extrasList.map(() => 0);
   const hang = i => new Promise(() => starts[i]++);
   const controllers = extrasList.map((extras, i) => on(`job.${i}`, extras, () => hang(i)));
-  await cluster.start('jobs', controllers, options);
-  const { client } = await cluster.start('shop');
+  await startApp(cluster, 'jobs', controllers, options);
+  const { client } = await startApp(cluster, 'shop');
   await cluster.pass(3_000);
   for (let n = 0; n < 10; n++) for (const i of extrasList.keys()) client.emit(`job.${i}`, n);
   await cluster.pass(500);
@@ -29,7 +29,7 @@ it.each([0, 1.5, 'many'])("the invalid concurrency %j warns, and leaves the modu
 });
 
 it('concurrency on a request handler warns', async () => {
-  const cluster = new ServiceCluster();
-  await cluster.start('jobs', [handler(MessagePattern('ask', { concurrency: 1 }), () => 1)]);
+  const cluster = createAppCluster();
+  await startApp(cluster, 'jobs', [handler(MessagePattern('ask', { concurrency: 1 }), () => 1)]);
   expect(cluster.warnings).toContainEqual(expect.stringContaining('"concurrency" applies only to events'));
 });

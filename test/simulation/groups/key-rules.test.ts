@@ -3,7 +3,7 @@ import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { GwyhOptionsError, GwyhRecordBuilder } from '../../../lib/index.js';
 import { handler } from '../../unit/nest/applications.js';
-import { on, outcomeOf, ServiceCluster } from '../delivery/service-cluster.js';
+import { createAppCluster, on, outcomeOf, separate, settle, startApp } from '../delivery/applications.js';
 
 const keyed = (key, data) => new GwyhRecordBuilder(data).setKey(key).build();
 const range = length => Array.from({ length }, (_, i) => i);
@@ -11,9 +11,9 @@ const overlaps = runs => runs.slice(1).filter((run, i) => run.startedAt < runs[i
 
 /** An emitter, and workers that record their runs of `job` and `other`. The data is `{ id, ms }`. */
 async function start(workers, extras = {}) {
-  const cluster = new ServiceCluster();
+  const cluster = createAppCluster();
   const runs = [];
-  const emitter = await cluster.start('shop');
+  const emitter = await startApp(cluster, 'shop');
   const addWorker = async () => {
     const worker = cluster.instances.length;
     const handle = async ({ id, ms, throws }, context) => {
@@ -24,7 +24,7 @@ async function start(workers, extras = {}) {
       if (throws) throw new Error('The job has failed.');
     };
     const answer = handler(MessagePattern('where'), () => worker);
-    await cluster.start('jobs', [on('job', extras, handle), on('other', extras, handle), answer]);
+    await startApp(cluster, 'jobs', [on('job', extras, handle), on('other', extras, handle), answer]);
   };
   for (let i = 0; i < workers; i++) await addWorker();
   await cluster.pass(4_000);
@@ -91,7 +91,7 @@ describe.each([
 describe('affinity', () => {
   it('keeps the events of several emitters with one key apart', async () => {
     const { cluster, runs, client } = await start(3, { queue: 'jobs' });
-    const others = [await cluster.start('shop'), await cluster.start('cron')];
+    const others = [await startApp(cluster, 'shop'), await startApp(cluster, 'cron')];
     await cluster.pass(4_000);
     for (const id of range(5))
       for (const sender of [client, ...others.map(each => each.client)])
@@ -124,14 +124,14 @@ describe('affinity', () => {
 
   it('sends the requests of a key to one instance, and to another while that one is unreachable', async () => {
     const { cluster, client } = await start(3);
-    const other = await cluster.start('cron');
+    const other = await startApp(cluster, 'cron');
     await cluster.pass(4_000);
     const ask = sender =>
-      cluster.until(Promise.all(range(30).map(key => lastValueFrom(sender.send('where', keyed(key, {}))))));
+      settle(cluster, Promise.all(range(30).map(key => lastValueFrom(sender.send('where', keyed(key, {}))))));
     const owners = await ask(client);
     expect(new Set(owners).size).toBe(3);
     expect(await ask(other.client)).toEqual(owners);
-    cluster.cut(cluster.instances[1]);
+    separate(cluster, cluster.instances[1]);
     await cluster.pass(20_000);
     const moved = (await ask(client)).map((worker, key) => worker !== owners[key]);
     expect(moved).toEqual(owners.map(worker => worker === 1));
@@ -150,7 +150,7 @@ it.each([undefined, null, '', 'x'.repeat(128), 'é'.repeat(64), '\ud800', NaN, {
   async key => {
     const { cluster, runs, client } = await start(1);
     for (const call of [client.emit('job', keyed(key, {})), client.send('where', keyed(key, {}))]) {
-      const error = await cluster.until(outcomeOf(call));
+      const error = await settle(cluster, outcomeOf(call));
       expect(error).toBeInstanceOf(GwyhOptionsError);
       expect(error.message).toContain('a string of 1 to 127 bytes');
     }
