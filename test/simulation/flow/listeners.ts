@@ -27,34 +27,22 @@ export async function startListeners(mbits: number[], { seed = 1, latencyMs = 0.
   };
   const cluster = new NodeCluster(seed, { paths });
   const { network } = cluster;
-  const hosts = [];
   for (const index of rates.keys()) {
     network.numberOf({ address: `10.0.0.${index + 1}`, port: 6969 });
-    const warnings = [];
-    const warn = line => void warnings.push(line);
-    const node = cluster.create({
-      peers: ['10.0.0.1:6969'],
-      keys: [`hex:${'3d5f0b17'.repeat(8)}`],
-      logger: { log() {}, warn, error: warn },
-      zone: zones[index],
-      ...options,
-    });
-    const host = { node, warnings, received: 0, longestMs: 0, stop: undefined };
+    const host = cluster.createInstance({ peers: ['10.0.0.1:6969'], zone: zones[index], ...options });
+    const { node } = host;
+    Object.assign(host, { received: 0, longestMs: 0 });
     host.stop = node.onBroadcast(payload => {
       host.received++;
       host.longestMs = Math.max(host.longestMs, network.now() - Buffer.from(payload.subarray(0, 8)).readDoubleLE());
     });
     await node.start();
-    hosts.push(host);
   }
   await network.run(10_000);
-  const [emitter, ...listeners] = hosts;
+  const [emitter, ...listeners] = cluster.instances;
   alwaysGossip(emitter.node);
 
-  /** Runs the clock in steps, so that awaited broadcasts continue without a turn for each datagram. */
-  async function pass(ms: number, stepMs = 2) {
-    for (const end = network.now() + ms; network.now() < end; await network.run(0)) network.advance(stepMs);
-  }
+  const pass = (ms: number, stepMs = 2) => cluster.pass(ms, stepMs);
 
   /** The longest time that the promise of a broadcast took, ms. */
   const promises = { longestMs: 0 };
