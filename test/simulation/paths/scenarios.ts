@@ -1,7 +1,7 @@
 import 'reflect-metadata';
 import { GwyhCache } from '../../../lib/cache/index.js';
-import { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** One-way delays in ms, and zones, by the members' numbers. */
 export const LAYOUTS = {
@@ -19,7 +19,8 @@ export const between = (x, y, fault) => (a, b, bytes) =>
 export async function startMesh(seed, size, layout, listeners = size) {
   const { delayOf, zoneOf } = LAYOUTS[layout];
   const arrival = (a, b, bytes, now) => now + (mesh.fault(a, b, bytes) ?? delayOf(a, b));
-  const network = new VirtualNetwork({ seed, paths: { arrival, received: (host, _, now) => mesh.readAt(host, now) } });
+  const cluster = new NodeCluster(seed, { paths: { arrival, received: (host, _, now) => mesh.readAt(host, now) } });
+  const { network } = cluster;
   const mesh = {
     network,
     delayOf,
@@ -59,18 +60,12 @@ export async function startMesh(seed, size, layout, listeners = size) {
     },
   };
   for (let to = 0; to < size; to++) {
-    const address = `10.0.${Math.floor(to / 200)}.${(to % 200) + 1}`;
-    network.numberOf({ address, port: 6969 });
     const logs = [];
     const log = line => void logs.push(line);
     const logger = { log, warn: log, error: log };
-    const options = { network, logger, keys: [`hex:${'5e0c91d7'.repeat(8)}`], zone: zoneOf?.(to) };
-    const node = new GwyhNode({
-      ...options,
-      service: `service-${to}`,
-      bind: `${address}:6969`,
-      peers: ['10.0.0.1:6969'],
-    });
+    const options = { logger, zone: zoneOf?.(to), service: `service-${to}`, peers: ['10.0.0.1:6969'] };
+    const { node, endpoint } = cluster.createInstance(options);
+    network.numberOf(endpoint);
     const server = new GwyhServer(node, { logger });
     const handle = ({ from, at }, context) =>
       void mesh.deliveries.push({ from, to, ms: network.now() - at, hops: context.getHops() });
