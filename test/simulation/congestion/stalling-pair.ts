@@ -1,5 +1,6 @@
-import { type DatagramNetwork, GwyhNode } from '../../../lib/runtime/index.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
+import type { DatagramNetwork } from '../../../lib/runtime/index.js';
+import type { VirtualNetwork } from '../../../lib/testing/index.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 /** Start and end of each time in which a process does not run, ms. */
 export type Stalls = readonly (readonly [from: number, until: number])[];
@@ -52,86 +53,72 @@ interface PairOptions {
   readonly bottleneck?: { readonly bytesPerMs: number; readonly bufferMs: number };
 }
 
+/** Returns a function that gives the time at which a datagram leaves the emitter's uplink. */
+function uplinkOf(bottleneck: PairOptions['bottleneck'], offered: { at: number; isDropped: boolean }[]) {
+  let freeAt = 0;
+  return (bytes: number, now: number) => {
+    if (bottleneck === undefined) return now;
+    const startsAt = Math.max(now, freeAt);
+    const isDropped = startsAt - now > bottleneck.bufferMs;
+    offered.push({ at: now, isDropped });
+    if (isDropped) return Infinity;
+    freeAt = startsAt + bytes / bottleneck.bytesPerMs;
+    return freeAt;
+  };
+}
+
 /** An emitter and a listener whose processes stall. */
-export class StallingPair {
-  readonly network: VirtualNetwork;
-  readonly emitter: GwyhNode;
-  readonly listener: GwyhNode;
-  emitted = 0;
-  /** For each event, its delay and the part that the path and the listener's stalls explain. */
-  readonly delaysMs: number[] = [];
-  readonly unavoidableMs: number[] = [];
-  /** The link's rate at each emit, bytes per second. */
-  readonly rates: number[] = [];
+export function startStallingPair({
+  seed,
+  latencyMs,
+  emitterStalls = [],
+  listenerStalls = [],
+  bottleneck,
+}: PairOptions) {
   /** The datagrams that reached the bottleneck. */
-  readonly offered: { at: number; isDropped: boolean }[] = [];
-  private bottleneckFreeAt = 0;
-
-  constructor(private readonly options: PairOptions) {
-    const { seed, latencyMs, emitterStalls = [], listenerStalls = [] } = options;
-    this.network = new VirtualNetwork({
-      seed,
-      paths: {
-        arrival: (from, _to, bytes, now) => latencyMs + this.departure(from, bytes, now),
-        received: (_host, _bytes, now) => now,
-      },
-    });
-    this.emitter = this.startNode('10.0.0.1:6969', emitterStalls);
-    this.listener = this.startNode('10.0.0.2:6969', listenerStalls);
-    this.listener.onBroadcast(payload => {
-      const sentAt = Buffer.from(payload).readDoubleLE();
-      this.delaysMs.push(this.network.now() - sentAt);
-      this.unavoidableMs.push(runsAt(listenerStalls, sentAt + latencyMs) - sentAt);
-    });
-  }
-
-  /** Schedules events. Those that fall into a stall are emitted when it ends. */
-  emit(bytes: number, intervalMs: number, from: number, until: number): void {
-    const { network, emitter } = this;
-    for (let at = from; at < until; at += intervalMs) {
-      network.schedule(runsAt(this.options.emitterStalls ?? [], at), () => {
-        const payload = Buffer.alloc(bytes);
-        payload.writeDoubleLE(network.now());
-        this.emitted++;
-        void emitter.broadcast(payload);
-        const rate = emitter.links()[0]?.bytesPerSecond;
-        if (rate !== undefined) this.rates.push(rate);
-      });
-    }
-  }
-
-  async runUntil(at: number): Promise<void> {
-    while (this.network.now() < at) {
-      this.network.advance(50);
-      await this.network.run(0);
-    }
-  }
-
-  /** How often the rate was lower than at the emit before. */
-  get rateCuts(): number {
-    return this.rates.filter((rate, i) => i > 0 && rate < this.rates[i - 1]).length;
-  }
-
-  private startNode(bind: string, stalls: Stalls): GwyhNode {
-    const node = new GwyhNode({
-      network: withStalls(this.network, stalls),
-      logger: { log() {}, warn() {}, error() {} },
-      keys: [`hex:${'a1234567'.repeat(8)}`],
-      bind,
-      peers: ['10.0.0.1:6969'],
-    });
+  const offered = [];
+  const departure = uplinkOf(bottleneck, offered);
+  const arrival = (from, _to, bytes, now) =>
+    latencyMs + (from === network.numberOf(cluster.instances[0].endpoint) ? departure(bytes, now) : now);
+  const cluster = new NodeCluster(seed, { paths: { arrival, received: (_host, _bytes, now) => now } });
+  const { network } = cluster;
+  const [emitter, listener] = [emitterStalls, listenerStalls].map(stalls => {
+    const node = cluster.create({ network: withStalls(network, stalls), peers: ['10.0.0.1:6969'] });
     void node.start();
     return node;
+  });
+  const pair = {
+    listener,
+    offered,
+    emitted: 0,
+    /** For each event, its delay and the part that the path and the listener's stalls explain. */
+    delaysMs: [],
+    unavoidableMs: [],
+    /** The link's rate at each emit, bytes per second. */
+    rates: [],
+    /** How often the rate was lower than at the emit before. */
+    get rateCuts() {
+      return pair.rates.filter((rate, i) => i > 0 && rate < pair.rates[i - 1]).length;
+    },
+    /** Schedules events. Those that fall into a stall are emitted when it ends. */
+    emit(bytes: number, intervalMs: number, from: number, until: number) {
+      for (let at = from; at < until; at += intervalMs)
+        network.schedule(runsAt(emitterStalls, at), () => emitOne(bytes));
+    },
+    runUntil: (at: number) => cluster.pass(at - network.now(), 50),
+  };
+  function emitOne(bytes: number) {
+    const payload = Buffer.alloc(bytes);
+    payload.writeDoubleLE(network.now());
+    pair.emitted++;
+    void emitter.broadcast(payload);
+    const rate = emitter.links()[0]?.bytesPerSecond;
+    if (rate !== undefined) pair.rates.push(rate);
   }
-
-  private departure(from: number, bytes: number, now: number): number {
-    const { bottleneck } = this.options;
-    if (bottleneck === undefined || from !== this.network.numberOf({ address: '10.0.0.1', port: 6_969 })) return now;
-    const startsAt = Math.max(now, this.bottleneckFreeAt);
-    const isDropped = startsAt - now > bottleneck.bufferMs;
-    this.offered.push({ at: now, isDropped });
-    if (isDropped) return Infinity;
-    this.bottleneckFreeAt = startsAt + bytes / bottleneck.bytesPerMs;
-    return this.bottleneckFreeAt;
-  }
+  listener.onBroadcast(payload => {
+    const sentAt = Buffer.from(payload).readDoubleLE();
+    pair.delaysMs.push(network.now() - sentAt);
+    pair.unavoidableMs.push(runsAt(listenerStalls, sentAt + latencyMs) - sentAt);
+  });
+  return pair;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { randomStalls, StallingPair, type Stalls } from './stalling-pair.js';
+import { randomStalls, startStallingPair, type Stalls } from './stalling-pair.js';
 
 const SEEDS = [1, 2, 3];
 const ENDS = ['emitter', 'listener', 'both'] as const;
@@ -22,7 +22,7 @@ describe.each(ENDS)('stalled end: %s', end => {
     async ({ bytes, intervalMs, runMs, stallMs, latencyMs }) => {
       for (const seed of SEEDS) {
         const stalls = stallsAt(end, randomStalls(seed, runMs, stallMs), randomStalls(seed + 100, runMs, stallMs));
-        const pair = new StallingPair({ seed, latencyMs, ...stalls });
+        const pair = startStallingPair({ seed, latencyMs, ...stalls });
         pair.emit(bytes, intervalMs, 4_000, 10_000);
         await pair.runUntil(12_000);
         expect(pair.delaysMs).toHaveLength(pair.emitted);
@@ -35,7 +35,7 @@ describe.each(ENDS)('stalled end: %s', end => {
 
   it.each(SEEDS)('the first rate is that of a node without stalls: seed %i', async seed => {
     const stalls = stallsAt(end, randomStalls(seed, 5, 120), randomStalls(seed + 100, 5, 120));
-    const pairs = [new StallingPair({ seed, latencyMs: 1 }), new StallingPair({ seed, latencyMs: 1, ...stalls })];
+    const pairs = [startStallingPair({ seed, latencyMs: 1 }), startStallingPair({ seed, latencyMs: 1, ...stalls })];
     for (const pair of pairs) {
       pair.emit(4_000, 200, 4_000, 5_000);
       await pair.runUntil(6_000);
@@ -46,7 +46,7 @@ describe.each(ENDS)('stalled end: %s', end => {
   it.each([20, 60, 300, 1_500, 2_500])('one stall of %i ms does not end start-up', async stallMs => {
     for (const from of [4_010, 4_035, 4_060, 4_085]) {
       const stall: Stalls = [[from, from + stallMs]];
-      const pair = new StallingPair({ seed: 1, latencyMs: 10, ...stallsAt(end, stall, stall) });
+      const pair = startStallingPair({ seed: 1, latencyMs: 10, ...stallsAt(end, stall, stall) });
       pair.emit(8_000, 2, 4_000, 4_200);
       pair.emit(8_000, 2, from + stallMs + 200, from + stallMs + 700);
       await pair.runUntil(from + stallMs + 1_000);
@@ -60,10 +60,10 @@ describe.each(ENDS)('stalled end: %s', end => {
     { bytesPerMs: 125, bufferMs: 200 },
     { bytesPerMs: 500, bufferMs: 50 },
   ])('a link of $bytesPerMs kB/s is not flooded, and is filled once the stalls end', async bottleneck => {
-    const offered: StallingPair['offered'] = [];
+    const offered = [];
     for (const seed of SEEDS) {
       const stalls = stallsAt(end, randomStalls(seed, 10, 90, 14_000), randomStalls(seed + 100, 10, 90, 14_000));
-      const pair = new StallingPair({ seed, latencyMs: 10, bottleneck, ...stalls });
+      const pair = startStallingPair({ seed, latencyMs: 10, bottleneck, ...stalls });
       pair.emit(4_000, 4_000 / (1.2 * bottleneck.bytesPerMs), 4_000, 20_000);
       await pair.runUntil(16_000);
       const deliveredBefore = pair.delaysMs.length;
