@@ -1,12 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_PAUSE_MS } from '../../../lib/engine/congestion/run-limit.js';
-import { GwyhNode } from '../../../lib/runtime/index.js';
-import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { simulateOffload } from '../../support/nodes/offload.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { narrow } from './narrow-path-cluster.js';
-
-const keys = [`hex:${'5a'.repeat(32)}`];
 
 async function startCluster({
   offload = true,
@@ -17,14 +14,12 @@ async function startCluster({
   way = 'unicast',
   latencyMs = 1,
 } = {}) {
-  const network = new VirtualNetwork({ seed, conditions: { latencyMs, loss } });
+  const cluster = new NodeCluster(seed, { conditions: { latencyMs, loss } });
+  const { network, warnings } = cluster;
   const path = Object.assign(narrow(network, mtu), { maxRunBytes: Infinity });
   const runs = offload ? simulateOffload(network, run => run.bytes > path.maxRunBytes) : [];
-  const warnings = [];
-  const logger = { log() {}, warn: line => warnings.push(line), error() {} };
-  const nodes = Array.from(
-    { length: size },
-    (_, i) => new GwyhNode({ network, logger, keys, bind: `10.0.0.${i + 1}:7000`, peers: ['10.0.0.1:7000'] }),
+  const nodes = Array.from({ length: size }, (_, i) =>
+    cluster.create({ bind: `10.0.0.${i + 1}:7000`, peers: ['10.0.0.1:7000'] }),
   );
   for (const node of nodes) {
     if (way === 'gossip') announceNoInterest(node);

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { Registry } from 'prom-client';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
+import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
-import { VirtualNetwork } from '../../../lib/testing/index.js';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
+import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const RULES = readFileSync(new URL('../../../docs/operations/deployment/alerts.yaml', import.meta.url), 'utf8')
   .split('- alert: ')
@@ -26,17 +26,11 @@ async function start(path: string) {
     vi.unstubAllEnvs();
     rmSync(directory, { recursive: true });
   });
-  const network = new VirtualNetwork({ conditions: { latencyMs: 0.5 } });
-  const [web, ...users] = ['web', 'users', 'users'].map((service, i) => {
-    const host = `10.0.0.${i + 1}`;
-    const node = new GwyhNode({
-      network,
-      logger,
-      service,
-      bind: `${host}:6969`,
-      peers: ['10.0.0.1:6969'],
-      maxMessageBytes: 65_536,
-    });
+  const cluster = new NodeCluster(1, { conditions: { latencyMs: 0.5 } });
+  const { network } = cluster;
+  const [web, ...users] = ['web', 'users', 'users'].map(service => {
+    const options = { service, keys: undefined, peers: ['10.0.0.1:6969'], maxMessageBytes: 65_536 };
+    const { host, node } = cluster.createInstance(options);
     if (path === 'gossip') announceNoInterest(node);
     const client = new GwyhClientProxy(node, { logger, requests: true });
     const server = new GwyhServer(node, { logger, requests: true });

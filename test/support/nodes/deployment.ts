@@ -74,7 +74,7 @@ export function listenTo(instance, names: string[]) {
 }
 
 /** Whether an instance has handled the pattern from before that time until now. */
-export function handles({ patterns }, pattern: string | undefined, since: number) {
+function handles({ patterns }, pattern: string | undefined, since: number) {
   return pattern === undefined || patterns === undefined || patterns.get(pattern) < since;
 }
 
