@@ -3,6 +3,7 @@ import { startCluster } from '../../support/engine/virtual-cluster.js';
 import type { SimulationOptions } from '../../programs/simulator/options.js';
 import { isSound } from '../../programs/simulator/result.js';
 import { runSimulation } from '../../programs/simulator/simulation.js';
+import { eachCase } from '../../support/release-cases.js';
 
 /**
  * Virtual time: the figures are exact for a seed. The bounds leave about a tenth, since a change of any constant moves
@@ -13,12 +14,14 @@ const WORLD: Partial<SimulationOptions> = { nodes: 120, zones: 16, strategy: 'ne
 const run = (options: Partial<SimulationOptions>) => runSimulation({ ...WORLD, ...options });
 
 describe('a busy origin', () => {
-  it.each([
-    { loss: 0, p50: 1.1, p99: 1.15, copies: 1.4 },
-    { loss: 0.02, p50: 1.12, p99: 1.2, copies: 1.6 },
-    // One of the 100 messages can set p99, so it varies with the seed, from 1.06 to 1.61.
-    { loss: 0.1, p50: 1.15, p99: 1.7, copies: 2 },
-  ])('is heard nearly as soon as light allows, at few copies: loss $loss', ({ loss, p50, p99, copies }) => {
+  eachCase(
+    [{ loss: 0.02, p50: 1.12, p99: 1.2, copies: 1.6 }],
+    [
+      { loss: 0, p50: 1.1, p99: 1.15, copies: 1.4 },
+      // One of the 100 messages can set p99, so it varies with the seed, from 1.06 to 1.61.
+      { loss: 0.1, p50: 1.15, p99: 1.7, copies: 2 },
+    ],
+  )('is heard nearly as soon as light allows, at few copies: loss $loss', ({ loss, p50, p99, copies }) => {
     const result = run({ loss, messages: 100, warmUp: 200 });
     expect(isSound(result)).toBe(true);
     expect(result.delivered).toBe(1);

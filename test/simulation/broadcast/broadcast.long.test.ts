@@ -1,8 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { eachCase } from '../../support/release-cases.js';
 
 describe('a broadcast', () => {
-  it.each([0.1, 0.3].flatMap(loss => [1, 2, 3].map(seed => [loss, seed])))(
+  const cases = seeds => [0.1, 0.3].flatMap(loss => seeds.map(seed => [loss, seed]));
+  eachCase(cases([1]), cases([2, 3]))(
     'reaches all 50 nodes at a loss of %d, each exactly once: seed %i',
     (loss, seed) => {
       const cluster = new VirtualCluster({ seed, conditions: { latencyMs: 20, loss }, checkEvery: 50 });

@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect } from 'vitest';
 import type { PathModel } from '../../../lib/testing/path-model.js';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { eachCase } from '../../support/release-cases.js';
 
 /** Each host sends at a limited rate; 200 ms of that wait in its modem, the rest is dropped. */
 class SlowLines implements PathModel {
@@ -34,10 +35,13 @@ function delivers(seed: number, kbitPerSecond: number, maxMs: number): boolean {
 
 const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
 
-it.each(seeds)('large messages that take over a minute at 480 kbit/s arrive: seed %i', seed => {
-  expect(delivers(seed, 480, 100_000)).toBe(true);
-});
+eachCase(seeds.slice(0, 5), seeds.slice(5))(
+  'large messages that take over a minute at 480 kbit/s arrive: seed %i',
+  seed => {
+    expect(delivers(seed, 480, 100_000)).toBe(true);
+  },
+);
 
-it.each(seeds.slice(0, 3))('large messages that take four minutes at 128 kbit/s arrive: seed %i', seed => {
+eachCase([1], [2, 3])('large messages that take four minutes at 128 kbit/s arrive: seed %i', seed => {
   expect(delivers(seed, 128, 375_000)).toBe(true);
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { eachCase } from '../../support/release-cases.js';
 import { randomStalls, startStallingPair, type Stalls } from './stalling-pair.js';
 
 const SEEDS = [1, 2, 3];
@@ -11,25 +12,25 @@ function stallsAt(end: (typeof ENDS)[number], ofEmitter: Stalls, ofListener: Sta
 const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1];
 
 describe.each(ENDS)('stalled end: %s', end => {
-  it.each([
+  const loads = [
     { bytes: 4_000, intervalMs: 20, runMs: 10, stallMs: 90, latencyMs: 0.1 },
     { bytes: 500, intervalMs: 4, runMs: 10, stallMs: 90, latencyMs: 0.1 },
     { bytes: 20_000, intervalMs: 50, runMs: 20, stallMs: 60, latencyMs: 0.5 },
     { bytes: 4_000, intervalMs: 5, runMs: 5, stallMs: 20, latencyMs: 0.1 },
     { bytes: 4_000, intervalMs: 20, runMs: 10, stallMs: 90, latencyMs: 20 },
-  ])(
-    'stalls of $stallMs ms leave the rate alone: $bytes bytes every $intervalMs ms, $latencyMs ms away',
-    async ({ bytes, intervalMs, runMs, stallMs, latencyMs }) => {
-      for (const seed of SEEDS) {
-        const stalls = stallsAt(end, randomStalls(seed, runMs, stallMs), randomStalls(seed + 100, runMs, stallMs));
-        const pair = startStallingPair({ seed, latencyMs, ...stalls });
-        pair.emit(bytes, intervalMs, 4_000, 10_000);
-        await pair.runUntil(12_000);
-        expect(pair.delaysMs).toHaveLength(pair.emitted);
-        expect(pair.rateCuts).toBe(0);
-        expect(median(pair.delaysMs)).toBeLessThan(2 * median(pair.unavoidableMs) + 5);
-        expect(pair.listener.metrics().overloads).toBe(0);
-      }
+  ];
+  const cases = seeds => loads.flatMap(load => seeds.map(seed => ({ ...load, seed })));
+  eachCase(cases(SEEDS.slice(0, 1)), cases(SEEDS.slice(1)))(
+    'stalls of $stallMs ms leave the rate alone: $bytes bytes every $intervalMs ms, $latencyMs ms away, seed $seed',
+    async ({ bytes, intervalMs, runMs, stallMs, latencyMs, seed }) => {
+      const stalls = stallsAt(end, randomStalls(seed, runMs, stallMs), randomStalls(seed + 100, runMs, stallMs));
+      const pair = startStallingPair({ seed, latencyMs, ...stalls });
+      pair.emit(bytes, intervalMs, 4_000, 10_000);
+      await pair.runUntil(12_000);
+      expect(pair.delaysMs).toHaveLength(pair.emitted);
+      expect(pair.rateCuts).toBe(0);
+      expect(median(pair.delaysMs)).toBeLessThan(2 * median(pair.unavoidableMs) + 5);
+      expect(pair.listener.metrics().overloads).toBe(0);
     },
   );
 

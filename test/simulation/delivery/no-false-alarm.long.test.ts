@@ -1,4 +1,6 @@
+import { furtherSeeds } from '../../support/release-cases.js';
 import { testNoFalseAlarm } from './no-false-alarm-suite.js';
-import { seedsBetween } from '../../support/seeds.js';
 
-testNoFalseAlarm(seedsBetween(2, 5));
+// Seed 5 has the only cluster that is large enough to gossip.
+testNoFalseAlarm([2, 4, 5]);
+furtherSeeds(() => testNoFalseAlarm([3]));

@@ -1,5 +1,7 @@
+import { furtherSeeds } from '../../support/release-cases.js';
 import { testDeliveryPromise } from './promise-suite.js';
 import { seedsBetween } from '../../support/seeds.js';
 
 // In 173, a gossiped event waits for a lost direct one. In 287, an emitter stalls with data in flight.
-testDeliveryPromise(seedsBetween(2, 12), [173, 287]);
+testDeliveryPromise(seedsBetween(2, 4), [173, 287]);
+furtherSeeds(() => testDeliveryPromise(seedsBetween(5, 12)));

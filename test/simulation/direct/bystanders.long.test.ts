@@ -37,7 +37,7 @@ async function measure(members: number) {
 }
 
 for (const members of [12, 60, 300]) {
-  const tags = members > 100 ? ['release'] : [];
+  const tags = members > 12 ? ['release'] : [];
   it(`with ${members} members, those that handle nothing receive little more than when idle`, { tags }, async () => {
     const { worstRatio, bytesPerEvent } = await measure(members);
     expect(worstRatio).toBeLessThan(2);

@@ -1,8 +1,16 @@
-import { expect, it } from 'vitest';
+import { expect } from 'vitest';
 import { seedsUpTo } from '../../support/seeds.js';
+import { eachCase } from '../../support/release-cases.js';
 import { problemsOf, startListeners } from './listeners.js';
 
-it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ threefold, seed %i', async seed => {
+/** Whether the seed has 12 or 20 nodes. */
+const isLarge = seed => seed % 5 === 2 || seed % 5 === 3;
+const seeds = seedsUpTo(6);
+
+eachCase(
+  seeds.filter(seed => !isLarge(seed)),
+  seeds.filter(isLarge),
+)('awaited broadcasts lose nothing on links that differ threefold, seed %i', async seed => {
   const nodes = [4, 7, 12, 20, 5][seed % 5];
   const bytes = [1_000, 100, 300, 20_000][seed % 4];
   // Every second cluster has only one slow listener, which is then far from the median.
@@ -19,8 +27,8 @@ it.each(seedsUpTo(6))('awaited broadcasts lose nothing on links that differ thre
   expect(sent * bytes).toBeGreaterThan(1_500_000);
 });
 
-it('a listener whose link is full gets few duplicates of large events', async () => {
-  const mbits = Array.from({ length: 19 }, (_, i) => (i === 2 ? 3 : 9));
+eachCase([6], [19])('one of %i listeners, whose link is full, gets few duplicates of large events', async length => {
+  const mbits = Array.from({ length }, (_, i) => (i === 2 ? 3 : 9));
   const shares = [];
   for (const seed of [1, 2, 3, 4, 5]) {
     const { listeners, emitFor } = await startListeners(mbits, { seed, latencyMs: 0.25 });
@@ -32,7 +40,9 @@ it('a listener whose link is full gets few duplicates of large events', async ()
   expect(shares.reduce((a, b) => a + b) / shares.length).toBeLessThan(0.33);
 });
 
-it.each(seedsUpTo(3).flatMap(seed => [2, 15, Infinity].map(every => ({ seed, every }))))(
+const zoneCases = seedsUpTo(3).flatMap(seed => [2, 15, Infinity].map(every => ({ seed, every })));
+
+eachCase(zoneCases.slice(0, 3), zoneCases.slice(3))(
   'a zone behind a full link loses no restricted event (unrestricted: 1 in $every, seed $seed)',
   async ({ seed, every }) => {
     const zones = ['a', 'a', 'c', 'b', 'b', 'b', 'b', 'b'];

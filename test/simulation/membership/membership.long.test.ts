@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { eachCase } from '../../support/release-cases.js';
 import { doubts, startSettled, told } from './settled-cluster.js';
 
 describe('members', () => {
@@ -44,12 +45,13 @@ describe('a node that is killed', () => {
     }
   });
 
-  it('together with a third of the cluster is down everywhere within eight seconds', () => {
-    const cluster = startSettled(120, { seed: 2 });
+  eachCase([30], [120])('together with a third of %i nodes is down everywhere within eight seconds', size => {
+    const cluster = startSettled(size, { seed: 2 });
     for (const [place, node] of cluster.nodes.entries()) if (place % 3 === 1) node.kill();
     cluster.advance(8_000);
     const living = cluster.nodes.filter(node => node.isRunning);
-    expect(living.map(node => node.engine.members.length)).toEqual(Array(80).fill(79));
+    const survivors = (2 * size) / 3;
+    expect(living.map(node => node.engine.members.length)).toEqual(Array(survivors).fill(survivors - 1));
   });
 
   it('and restarted two seconds later is ready within three seconds', () => {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';
+import { eachCase } from '../../support/release-cases.js';
 
 const ELSEWHERE = { address: '10.77.0.1', port: 6969 };
 
@@ -29,7 +30,7 @@ it('a node that moves is known to all under its new address, with the default st
 });
 
 // One that looked for it at the old address accused it there. So all took that address over, and accused it again and again.
-it.each([8, 10, 22])(
+eachCase([8], [10, 22])(
   'a node that returns from an outage at a new address is known there to all members (seed %d)',
   seed => {
     const cluster = start(50, seed, 0, 'uniform');
@@ -50,7 +51,7 @@ it.each([8, 10, 22])(
 );
 
 // Those who met it at the new one asked at the old one whether it still lives there, and took any answer for its own.
-it.each([1, 3, 5, 7])('the new address spreads even if another node has taken the old one (seed %d)', seed => {
+eachCase([1, 3], [5, 7])('the new address spreads even if another node has taken the old one (seed %d)', seed => {
   const cluster = start(30, seed, 0, 'uniform');
   const { network, nodes } = cluster;
   cluster.advance(10_000);

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { bytes, record, NodeCluster, text } from '../../support/nodes/node-cluster.js';
+import { eachCase } from '../../support/release-cases.js';
 
 const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 3) }, (_, i) => i + 1);
+const eachSeed = eachCase(SEEDS.slice(0, 1), SEEDS.slice(1));
 
 /** Numbered requests, whose handlers take `handlerMs` and record each run. */
 function workload({ network }: NodeCluster, handlerMs: number) {
@@ -21,7 +23,7 @@ function workload({ network }: NodeCluster, handlerMs: number) {
   };
 }
 
-it.each(SEEDS)('answers 10,000 requests once each at 10 % loss, seed %i', async seed => {
+eachSeed('answers 10,000 requests once each at 10 % loss, seed %i', async seed => {
   const cluster = new NodeCluster(seed);
   const { runs, serve, send, failures } = workload(cluster, 0);
   const nodes = await cluster.add(20, (node, i) => i >= 5 && serve(node));
@@ -35,7 +37,7 @@ it.each(SEEDS)('answers 10,000 requests once each at 10 % loss, seed %i', async 
   expect(runs).toHaveLength(10_000);
 });
 
-it.each(SEEDS)('fails no request in a rolling restart at 10 % loss, seed %i', async seed => {
+eachSeed('fails no request in a rolling restart at 10 % loss, seed %i', async seed => {
   const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const { runs, logs, serve, send, failures } = workload(cluster, 100);
@@ -59,7 +61,7 @@ it.each(SEEDS)('fails no request in a rolling restart at 10 % loss, seed %i', as
   expect(cluster.complaints).toEqual([]);
 });
 
-it.each(SEEDS)('ends every request, and runs none twice, when sessions are lost, seed %i', async seed => {
+eachSeed('ends every request, and runs none twice, when sessions are lost, seed %i', async seed => {
   const cluster = new NodeCluster(seed);
   const { network } = cluster;
   const { runs, logs, serve, send, failures } = workload(cluster, 300);

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { copiesPerZone, SimulatedSite } from '../../programs/bench/zones/simulated-site.js';
+import { eachCase } from '../../support/release-cases.js';
 
-it.each([[[4, 2]], [[2, 1, 1, 1, 1]], [[9, 4, 2]]])(
+eachCase([[[4, 2]], [[2, 1, 1, 1, 1]]], [[[9, 4, 2]]])(
   'hub-and-spoke sends an event into each other zone about once, with zones of %j',
   async sizes => {
     const layout = { sizes, strategy: 'hub-and-spoke', remoteMs: 1, seed: 1 };
