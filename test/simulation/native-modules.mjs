@@ -1,5 +1,5 @@
-// Lets Node.js load TypeScript files itself. Vitest turns each use of an import into a call of a getter, which takes
-// about a third of a simulation's time. Needs Node.js 22.15.
+// Lets Node.js load TypeScript files itself. Vitest turns each use of an import into a call of a getter, which slows
+// the engine's hot paths. Needs Node.js 22.15.
 import { readFileSync } from 'node:fs';
 import { createRequire, registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
