@@ -6,7 +6,7 @@ import { Fifo } from '../base/fifo.js';
  */
 export const LANES = 32;
 
-/** Bytes per lane and turn. At least the longest frame, so that each turn sends something. */
+/** Bytes per lane and turn. A longer frame saves up over several turns. */
 export const LANE_QUANTUM_BYTES = 1_200;
 
 export type QueuedFrames = Pick<Fifo<Uint8Array>, 'length' | 'peek' | 'peekLast' | 'forEach'>;

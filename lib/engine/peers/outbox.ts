@@ -66,6 +66,11 @@ export class Outbox {
     return this.queueOf(Priority.unicast).bytesIn(lane);
   }
 
+  /** The length of the unicast frame whose turn it is. 0 if there is none. */
+  get nextUnicastBytes(): number {
+    return this.queueOf(Priority.unicast).peek()?.length ?? 0;
+  }
+
   /** Whether a message of this size, cut into segments, can wait here. */
   hasCapacityFor(messageBytes: number): boolean {
     return this.bytes + messageBytes * SEGMENTED_RATIO <= this.capacity;
@@ -79,6 +84,10 @@ export class Outbox {
   /** Whether control frames wait already. */
   get hasControl(): boolean {
     return this.control.length > 0;
+  }
+
+  get controlFrames(): number {
+    return this.control.length;
   }
 
   /** Whether segments of large messages wait already. */

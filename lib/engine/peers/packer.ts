@@ -21,6 +21,9 @@ const MAX_PADDING_RATIO = 1 / 5;
 /** So many equal datagrams in a row set the run length. Otherwise one longer datagram would pad all later ones. */
 const EQUAL_DATAGRAMS = 16;
 
+/** So much padding stays, bytes. It is the room of a report request or an ack, which would otherwise end the run. */
+const KEPT_PADDING_BYTES = 24;
+
 /** Gathers the frames that wait for a peer into one sealed datagram. */
 export class Packer {
   private slab = new Uint8Array(SLAB_BYTES);
@@ -45,7 +48,7 @@ export class Packer {
     // On a slow link the request goes first and alone, so that its delay measures the queue rather than the data's
     // size, and a burst cannot crowd it out of a full buffer.
     const isDataDue = readyAt <= now && !(isRequesting && flow.hasRate && flow.rate < PIGGYBACK_RATE);
-    const datagram = this.gather(peer, isDataDue, readyAt, run !== undefined, now);
+    const datagram = this.gather(peer, maxBytesOf(peer, isRequesting), isDataDue, readyAt, run !== undefined, now);
     if (hasData && !outbox.hasData) this.requestReportIfDue(peer, now, true);
     return datagram;
   }
@@ -58,37 +61,28 @@ export class Packer {
   /** @param readyAt when data may go, if it may not now. */
   private gather(
     peer: Peer,
+    maxBytes: number,
     isDataDue: boolean,
     readyAt: number,
     isInRun: boolean,
     now: number,
   ): Uint8Array | undefined {
     const { outbox, flow, datagramSize } = peer;
-    // Control frames and retransmissions use the base size, because they must arrive after the path MTU shrinks.
-    // Unicast frames fill that size, so a larger one would only break their run.
-    const max =
-      outbox.hasControl || outbox.waitingRepairs > 0 || outbox.unicastBytes === outbox.bytes
-        ? datagramSize.base
-        : outbox.isBulkNext
-          ? datagramSize.bulkBytes
-          : datagramSize.bytes;
     const longest = Math.max(NETWORK_DATAGRAM_BYTES, flow.longestDatagram);
-    const limit = Math.min(max, longest);
-    this.reserve(Math.min(Math.max(limit, NETWORK_DATAGRAM_BYTES), DATA_OVERHEAD + outbox.bytes));
+    const limit = Math.min(maxBytes, longest);
+    const room = limit - DATA_OVERHEAD;
+    // The first frame is taken whatever the limit, or it would block those behind it.
+    const firstRoom = Math.max(room, MAX_FRAME_BYTES, outbox.nextUnicastBytes);
+    this.reserve(DATA_OVERHEAD + Math.min(firstRoom, outbox.bytes));
     const { slab } = this;
     const start = this.used + DATA_OVERHEAD;
-    const room = limit - DATA_OVERHEAD;
     const roomNext = Math.min(datagramSize.bulkBytes, longest) - DATA_OVERHEAD;
     let length = 0;
     let frames = 0;
     let isData = false;
     let hasRepair = false;
     for (;;) {
-      // The first frame is taken whatever the limit, or it would block those behind it.
-      const frame =
-        length > 0
-          ? outbox.shift(room - length, isDataDue, roomNext)
-          : outbox.shift(Math.max(room, MAX_FRAME_BYTES), isDataDue);
+      const frame = length > 0 ? outbox.shift(room - length, isDataDue, roomNext) : outbox.shift(firstRoom, isDataDue);
       if (frame === undefined) break;
       if (datagramSize.isKnownToFail(DATA_OVERHEAD + frame.length)) {
         // Its certain loss would look like congestion, and slow down the frames that do fit.
@@ -117,9 +111,13 @@ export class Packer {
   private pad(peer: Peer, start: number, length: number, room: number): number {
     peer.equalDatagrams = length === peer.unpaddedLength ? peer.equalDatagrams + 1 : 1;
     peer.unpaddedLength = length;
-    const runLength = peer.equalDatagrams < EQUAL_DATAGRAMS ? peer.runLength : length;
+    const isWasteful = peer.equalDatagrams >= EQUAL_DATAGRAMS && peer.runLength - length > KEPT_PADDING_BYTES;
+    const runLength = isWasteful ? length : peer.runLength;
     const isPadded = length < runLength && runLength <= room && runLength - length <= MAX_PADDING_RATIO * runLength;
-    if (!isPadded || start + runLength > SLAB_BYTES) return (peer.runLength = length);
+    if (!isPadded || start + runLength > SLAB_BYTES) {
+      peer.runLength = length;
+      return length;
+    }
     writePadding(this.slab, start + length, start + runLength);
     return runLength;
   }
@@ -172,4 +170,18 @@ export class Packer {
     this.used += bytes;
     return datagram;
   }
+}
+
+/**
+ * The size limit of the peer's next datagram. Control frames and retransmissions use the base size, because they must
+ * arrive after the path MTU shrinks.
+ * @param isRequesting whether a report request waits. It is repeated if it is lost, and so may join a run of any size.
+ */
+function maxBytesOf({ outbox, datagramSize }: Peer, isRequesting: boolean): number {
+  if (outbox.waitingRepairs > 0) return datagramSize.base;
+  const hasOtherControl = outbox.controlFrames > (isRequesting ? 1 : 0);
+  if (outbox.nextUnicastBytes > MAX_FRAME_BYTES && !hasOtherControl) return datagramSize.bytes;
+  // A unicast frame that fits the base size may be a retransmission.
+  if (outbox.hasControl || outbox.unicastBytes === outbox.bytes) return datagramSize.base;
+  return outbox.isBulkNext ? datagramSize.bulkBytes : datagramSize.bytes;
 }

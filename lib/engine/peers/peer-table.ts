@@ -219,7 +219,7 @@ export class PeerTable {
 
   /** Queues a frame in its origin's lane and schedules the peer. In a full outbox, new segments evict old ones. */
   send(peer: Peer, priority: Priority, frame: Uint8Array, lane = 0): boolean {
-    if (frame.length > MAX_FRAME_BYTES) {
+    if (frame.length > MAX_FRAME_BYTES && priority !== Priority.unicast) {
       this.context.counters.drop('too_long');
       return false;
     }

@@ -1,4 +1,4 @@
-import { MAX_FRAME_BYTES, NO_BYTES } from '../base/limits.js';
+import { LOOPBACK_DATAGRAM_BYTES, MAX_FRAME_BYTES, NO_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
@@ -482,26 +482,33 @@ export class Connection {
   }
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
-    const maxBytes = peer.datagramSize.frameBytes - UNICAST_OVERHEAD;
-    const isLone = this.isSparse && stream.end - stream.sent <= maxBytes && !stream.hasLost;
+    const { datagramSize } = peer;
+    const baseBytes = datagramSize.frameBytes - UNICAST_OVERHEAD;
+    const isLone = this.isSparse && stream.end - stream.sent <= baseBytes && !stream.hasLost;
     if (isLone && stream.canSend && peer.isQuiet(now)) {
-      this.host.transmits.sendAlone(peer, this.encode(this.nextData(stream, maxBytes, now)), now);
+      this.host.transmits.sendAlone(peer, this.encode(this.nextData(stream, baseBytes, now)), now);
       if (this.queue?.isEmpty !== false && !stream.canSend) return true;
     }
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
+    // Copies take paths whose size is unknown.
+    const isCopied = this.speculation.isSearching || !peer.isSessionCertain(now);
+    const newBytes = isCopied ? baseBytes : datagramSize.unicastFrameBytes - UNICAST_OVERHEAD;
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
       if (peer.outbox.unicastBytesIn(0) >= this.aheadBytes) return false;
       // A refused frame would still use up the slabs of the bulk writer.
-      if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
+      if (!peer.outbox.hasCapacityFor(newBytes + UNICAST_OVERHEAD)) break;
       if (this.queuedBytes > MIN_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
-      this.peers.send(peer, Priority.unicast, this.encode(this.nextData(stream, maxBytes, now), this.bulkWriter));
+      // The path may no longer carry the raised size, so a retransmission does not use it.
+      if (stream.hasLost && datagramSize.isRaised) datagramSize.suspect(1, now);
+      const data = this.nextData(stream, stream.hasLost ? baseBytes : newBytes, now);
+      this.peers.send(peer, Priority.unicast, this.encode(data, this.bulkWriter));
     }
     return true;
   }
 
   /** Adds the ack that is due on the direct path, if any. */
   private encode(data: UnicastData, writer = this.context.writer): Uint8Array {
-    writer.reset();
+    writer.reset(UNICAST_OVERHEAD + data.bytes.length);
     if (this.incoming.ackAt < Infinity && !this.incoming.hasGap) writeUnicastAck(writer, this.incoming.takeAck(true));
     writeUnicastData(writer, data);
     return writer.take();
@@ -642,7 +649,7 @@ export class Connection {
  * only the latest frames, and fewer than fill a slab, so none of them is overwritten.
  */
 function createBulkWriter(): MessagePackWriter {
-  const slabs = [0, 1].map(() => new ArrayBuffer(MAX_AHEAD_BYTES + 3 * MAX_FRAME_BYTES));
+  const slabs = [0, 1].map(() => new ArrayBuffer(MAX_AHEAD_BYTES + 3 * LOOPBACK_DATAGRAM_BYTES));
   let turn = 0;
   return new MessagePackWriter(MAX_FRAME_BYTES, () => slabs[turn++ % 2]!);
 }

@@ -29,9 +29,9 @@ export class MessagePackWriter {
     this.buffer = new Uint8Array(this.memory);
   }
 
-  /** Begins a frame. */
-  reset(): void {
-    if (this.buffer.length - this.start < this.capacity) {
+  /** Begins a frame. @param capacity for a frame that may exceed the usual one. A slab must hold it. */
+  reset(capacity = this.capacity): void {
+    if (this.buffer.length - this.start < capacity) {
       this.memory = this.takeSlab();
       this.buffer = new Uint8Array(this.memory);
       this.start = 0;
