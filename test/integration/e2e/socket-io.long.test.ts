@@ -92,6 +92,8 @@ const emitNumbers = (server, count) =>
     }
   }, count);
 
+const faultsOf = server => server.run((_io, _argument, { dropped, errors }) => ({ dropped, errors }));
+
 const numbers = count => Array.from({ length: count }, (_, n) => n);
 
 describe.each([
@@ -218,14 +220,13 @@ describe.each([
   it("delivers one server's messages of mixed sizes in order", async () => {
     const all = await connectThree();
     const isLossy = title.includes('loss');
-    const readState = () => servers[1].run((_io, _argument, { dropped, errors }) => ({ dropped, errors }));
     // A busy machine packs the messages into fewer datagrams, and so needs more rounds for the same loss.
     for (let round = 0; round < 10; round++) {
       await emitNumbers(servers[0], 2_500);
       for (const news of await newsOf(all)) expect(news.splice(0).map(({ n }) => n)).toEqual(numbers(2_500));
-      if (!isLossy || (await readState()).dropped > 50) break;
+      if (!isLossy || (await faultsOf(servers[1])).dropped > 50) break;
     }
-    const { dropped, errors } = await readState();
+    const { dropped, errors } = await faultsOf(servers[1]);
     expect({ hasLoss: dropped > 50, errors }).toEqual({ hasLoss: isLossy, errors: [] });
   });
 });
