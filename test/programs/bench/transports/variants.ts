@@ -72,7 +72,8 @@ function row(name: string, ratios: readonly number[]): string[] {
 async function run(hosts: Hosts, options: BenchOptions, first: Variables, second: Variables): Promise<Ratios> {
   const result: Ratios = { throughput: [], latencyP50: [] };
   for (let i = 0; i < (options.isQuick ? 1 : RUNS); i++) {
-    const pair = [await start(hosts, first), await start(hosts, second)] as const;
+    const pair = await Promise.all([start(hosts, first), start(hosts, second)]);
+    await warmUp(pair);
     const rounds: { throughput: number; latencyP50: number }[] = [];
     for (let round = 0; round < ROUNDS; round++) {
       for (const side of (i + round) % 2 === 0 ? pair : pair.toReversed()) await measure(side);
@@ -93,12 +94,18 @@ interface Side {
 }
 
 async function start(hosts: Hosts, variables: Variables): Promise<Side> {
-  const cluster = await Cluster.start('gwyh', LISTENERS, hosts, true, variables);
-  const side = { cluster, rate: 0, p50: 0 };
-  for (const until = performance.now() + 1_000 * WARM_UP_SECONDS; performance.now() < until;) {
-    side.rate = (await cluster.emit(Math.ceil(side.rate / 2) || FIRST_EVENTS)).receivedPerSecond;
+  return { cluster: await Cluster.start('gwyh', LISTENERS, hosts, true, variables), rate: 0, p50: 0 };
+}
+
+/** The sides take turns. V8 shrinks the heap of one that idles for some seconds, which then costs it a fifth of its rate. */
+async function warmUp(sides: readonly Side[]): Promise<void> {
+  const until = performance.now() + 1_000 * WARM_UP_SECONDS * sides.length;
+  while (performance.now() < until) {
+    for (const side of sides) {
+      const events = Math.ceil(side.rate * ROUND_SECONDS) || FIRST_EVENTS;
+      side.rate = (await side.cluster.emit(events)).receivedPerSecond;
+    }
   }
-  return side;
 }
 
 async function measure(side: Side): Promise<void> {
