@@ -9,7 +9,8 @@ import { ROWS } from './rows.js';
 import { servicesTable } from './services-table.js';
 import { judgeRow } from './targets.js';
 
-export const DEFAULTS = { runs: 5, warmUpSeconds: 90, seconds: 30 };
+/** About 100 s after its start, every Node.js process runs a full garbage collection. The warm-up lasts beyond that. */
+export const DEFAULTS = { runs: 5, warmUpSeconds: 120, seconds: 30 };
 const QUICK = { runs: 1, warmUpSeconds: 2, seconds: 2 };
 
 export const services: Bench<ServicesResult> = {
