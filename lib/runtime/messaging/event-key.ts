@@ -12,6 +12,9 @@ const STR_8 = 0xd9;
 const FIXARRAY = 0x90;
 const ARRAY_16 = 0xdc;
 
+/** Up to this length, a loop reads ASCII faster than a call into the decoder. */
+const MAX_LOOPED_BYTES = 12;
+
 /** An event with headers has this many elements. */
 const ELEMENTS = 3;
 
@@ -19,7 +22,8 @@ const NAME = Buffer.concat([Uint8Array.of(FIXSTR + KEY_HEADER.length), Buffer.fr
 
 /** A number stands for its text. Throws a GwyhOptionsError. */
 export function parseKey(value: unknown): string {
-  const text = Number.isFinite(value) || typeof value === 'bigint' ? String(value) : value;
+  if (Number.isFinite(value)) return String(value);
+  const text = typeof value === 'bigint' ? String(value) : value;
   const isText = typeof text === 'string' && text !== '' && !/\p{Cs}/u.test(text);
   if (isText && Buffer.byteLength(text) <= MAX_KEY_BYTES) return text;
   const fix = `use a number, or a string of 1 to ${MAX_KEY_BYTES} bytes. Hash a longer one.`;
@@ -36,10 +40,16 @@ export function readKey(bytes: Uint8Array, start = 0, end = bytes.length): strin
     const hasHead = isShort
       ? bytes[textAt - 1] === FIXSTR + length
       : bytes[textAt - 1] === length && bytes[textAt - 2] === STR_8;
-    if (hasHead && endsWithName(bytes, textAt - (isShort ? 1 : 2)))
-      return Buffer.from(bytes.buffer, bytes.byteOffset + textAt, length).toString();
+    if (hasHead && endsWithName(bytes, textAt - (isShort ? 1 : 2))) return readText(bytes, textAt, end);
   }
   return undefined;
+}
+
+function readText(bytes: Uint8Array, start: number, end: number): string {
+  let text = '';
+  let at = start;
+  if (end - start <= MAX_LOOPED_BYTES) while (at < end && bytes[at]! < 0x80) text += String.fromCharCode(bytes[at++]!);
+  return at === end ? text : Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString();
 }
 
 function endsWithName(bytes: Uint8Array, end: number): boolean {

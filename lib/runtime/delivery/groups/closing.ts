@@ -6,6 +6,7 @@ import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import { REVIEW_MS } from './dispatcher.js';
 import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
+import { orderIdOf } from './key-order.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 import type { OwnedEvents } from './owned-events.js';
 import type { Rebalancer } from './rebalancer.js';
@@ -78,7 +79,7 @@ export class Closing implements HandOverHost {
   /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
   offer(event: OutgoingEvent, now: number): boolean {
     if (event.owner?.confirm || event.route.query.member !== undefined) return false;
-    const member = this.adopters.get(event.orderId!) ?? this.handOvers.findAdopter(event, now);
+    const member = this.adopters.get(orderIdOf(event)!) ?? this.handOvers.findAdopter(event, now);
     if (member === undefined || !this.handOvers.canAdopt(member, now)) return false;
     const followers = this.events.keys.followersOf(event);
     if (followers.some(({ owner }) => owner?.confirm)) return false;
@@ -92,7 +93,7 @@ export class Closing implements HandOverHost {
 
   /** Passes an event on, or has it wait, if a member has taken its key over. Returns whether one has. */
   followKey(event: OutgoingEvent, now: number): boolean {
-    if (!this.adopters.has(event.orderId!)) return false;
+    if (!this.adopters.has(orderIdOf(event)!)) return false;
     if (!this.offer(event, now)) this.events.pauses.add(event, now + REVIEW_MS);
     return true;
   }
@@ -133,7 +134,7 @@ export class Closing implements HandOverHost {
   }
 
   handedOver(handOver: HandOver): void {
-    const { orderId } = handOver.events[0];
+    const orderId = orderIdOf(handOver.events[0]);
     if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
     // The followers go first, or each would be let into the queue.
     for (const event of unfinished(handOver).toReversed()) {

@@ -29,6 +29,8 @@ interface Load {
 export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
   readonly group: string;
   readonly query: RouteQuery & { startedAt: number };
+  /** Routes with the same value share the order of a key. */
+  readonly keyScope: string;
   /** Events that were sent and have not ended. */
   open = 0;
   /** Events that wait for an earlier one of their key. */
@@ -52,6 +54,7 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     super(parts, budget);
     const { group, pattern, member } = destination;
     this.group = group;
+    this.keyScope = `\0${member ?? ''}\0${group}`;
     this.query = { ...destination, service: groupService(group, pattern), startedAt: 0, mustAdvertise: !member };
   }
 

@@ -350,7 +350,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   ): void {
     const { route } = attempt.call;
     this.end(attempt, isSuccess ? 'replied' : 'failed');
-    if (isSuccess) this.events.succeed(attempt.call);
+    if (isSuccess) this.events.complete(attempt.call, now);
     else this.fail(attempt, 'failed', decodeFailure(body));
     route.progressAt = now;
     route.member = attempt.member.id;

@@ -11,6 +11,7 @@ import {
 } from '../../messaging/group-messages.js';
 import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { GroupRoute } from './group-route.js';
+import type { KeyLine } from './key-order.js';
 import type { Loss } from './lost-events.js';
 
 /** Estimated memory of an unfinished event besides its body. */
@@ -75,7 +76,7 @@ export class OutgoingEvent {
   returns = 0;
   refusals = 0;
   /** Set while it has a place in the order of its key. */
-  orderId: string | undefined;
+  keyLine: KeyLine | undefined;
 
   constructor(
     public route: OutgoingRoute,

@@ -103,6 +103,16 @@ export class OwnedEvents {
     event.owner?.settle();
   }
 
+  /** The same after its member's report. The next event of its key goes at once, without waiting for a timer. */
+  complete(event: OutgoingEvent, now: number): void {
+    const next = this.remove(event);
+    if (next !== undefined) {
+      next.since = now;
+      this.dispatcher.add(next, now);
+    }
+    event.owner?.settle();
+  }
+
   lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
     this.finish(event, reason === 'noMember');
     this.report(event, reason, member);
@@ -110,11 +120,7 @@ export class OwnedEvents {
 
   /** Ends the event without a report. @param hasNoMember whether the next one of its key has timed out too. */
   finish(event: OutgoingEvent, hasNoMember = false): void {
-    const next = this.keys.remove(event);
-    event.owner?.copies.delete(event);
-    this.size--;
-    this.budget.charge(event.route, -event.bytes);
-    this.host.ended(event);
+    const next = this.remove(event);
     if (next === undefined) return;
     if (hasNoMember && next.route === event.route) this.dispatcher.requeue(next);
     else this.requeue(next);
@@ -124,6 +130,16 @@ export class OwnedEvents {
   list(): OutgoingEvent[] {
     const queued = [...this.dispatcher.routes()].flatMap(route => route.queue.list());
     return [...queued, ...this.keys.blocked(), ...this.pauses.all()];
+  }
+
+  /** Returns the next event of its key, if any. */
+  private remove(event: OutgoingEvent): OutgoingEvent | undefined {
+    const next = this.keys.remove(event);
+    event.owner?.copies.delete(event);
+    this.size--;
+    this.budget.charge(event.route, -event.bytes);
+    this.host.ended(event);
+    return next;
   }
 
   private charge({ route, bytes }: OutgoingEvent, now: number): void {
