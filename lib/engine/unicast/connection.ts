@@ -17,11 +17,12 @@ import {
   writeUnicastAck,
   writeUnicastData,
 } from '../wire/unicast-frames.js';
+import { ACK_DELAY_MS, AckAllowance, type AckDelay, DELAYED_ACK_BYTES } from './ack-delay.js';
 import { LateAcks } from './late-acks.js';
 import { CONFINE_KIND, FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
-import { ACK_DELAY_MS, DELAYED_ACK_MS, DELAYED_ACK_BYTES, ReceiveStream } from './receive-stream.js';
+import { ReceiveStream } from './receive-stream.js';
 import { maxRelayedBytes } from './relays.js';
 import { PathSelector, type PathSelectorHost } from './path-selector.js';
 import { SendStream } from './send-stream.js';
@@ -90,8 +91,8 @@ export interface UnicastMessage {
   readonly prefix?: Uint8Array | undefined;
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
-  /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
-  readonly allowsDelayedAck?: boolean | undefined;
+  /** How long the sender can wait to learn that the message was lost, or that the member is silent. Default: `normal`. */
+  readonly ackDelay?: AckDelay | undefined;
   /**
    * Set for the application's messages, which seek the quickest path. A `call` is answered, or is an answer. An `event`
    * is not, so its loss shows only in the acks. The loss of an `urgentEvent` is always noticed at once.
@@ -145,10 +146,9 @@ export class Connection {
   private skippedNumber = 0;
   /** Whether this stream has asked the member to confine its own. */
   private hasSentConfine = false;
-  /** The stream offsets up to which data gets tail loss probes, and up to which its acks must not wait long. */
+  /** The stream offset up to which data gets tail loss probes. */
   private urgentUntil = 0;
-  private timelyAckUntil = 0;
-  private allowsDelayedAck = false;
+  private readonly acks = new AckAllowance();
   /** When an event was last sent, and data received. */
   private eventAt = -Infinity;
   private receivedAt = -Infinity;
@@ -190,7 +190,7 @@ export class Connection {
 
   /** Returns the message if it has to wait. */
   send(
-    { lane, kind, id, body, prefix, isStable, allowsDelayedAck, content, isRestricted, behind }: UnicastMessage,
+    { lane, kind, id, body, prefix, isStable, ackDelay = 'normal', content, isRestricted, behind }: UnicastMessage,
     now: number,
   ): QueuedMessage | undefined {
     const peer = this.peers.get(this.id);
@@ -199,8 +199,9 @@ export class Connection {
     // A relayed frame is always acknowledged at once.
     const isCalm = !this.lateAcks.hasRecentLoss(now) && this.selector.name === 'direct';
     const isUrgent = isLight && this.isUrgent(content, now);
-    const mayWait = allowsDelayedAck === true && isLight && isCalm && !(isUrgent && content === 'urgentEvent');
-    const stream = this.openStream(now, mayWait);
+    const mayWait = isLight && isCalm && !(isUrgent && content === 'urgentEvent');
+    const wanted = mayWait ? ackDelay : 'normal';
+    const stream = this.openStream(now, wanted);
     if (isRestricted) this.confine(stream, content === 'call');
     if (isEvent) this.eventAt = now;
     if (isEvent && this.queuedBytes + body.length <= BASE_FRAME_BYTES) this.speculation.planCold(now);
@@ -220,7 +221,7 @@ export class Connection {
     }
     this.recount();
     const end = stream.acked + this.queuedBytes;
-    if (!mayWait) this.timelyAckUntil = end;
+    this.acks.record(wanted, end);
     if (isUrgent || isTimed) stream.promptBefore(end);
     if (isUrgent) this.urgentUntil = end;
     return queued;
@@ -228,7 +229,7 @@ export class Connection {
 
   /** Makes sure that the member has something to acknowledge. */
   probe(now: number): void {
-    if (this.queuedBytes === 0 || this.allowsDelayedAck) this.writeProbe(this.openStream(now, false));
+    if (this.queuedBytes === 0 || this.acks.mode !== 'normal') this.writeProbe(this.openStream(now, 'normal'));
   }
 
   withdraw(message: QueuedMessage): boolean {
@@ -351,7 +352,7 @@ export class Connection {
     if (!isLossy && !this.host.budget.canPay(0, 1, 'optional', now)) return false;
     if (content === 'urgentEvent') return true;
     if (content !== 'event') return isLossy && this.queuedBytes === 0 && now - this.busySince >= SPARSE_MS;
-    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : DELAYED_ACK_MS;
+    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : ACK_DELAY_MS.delayed;
     return isLossy || now - this.eventAt > loneMs;
   }
 
@@ -408,16 +409,16 @@ export class Connection {
   }
 
   /** Prepares for another message. */
-  private openStream(now: number, allowsDelayedAck: boolean): SendStream {
+  private openStream(now: number, ackDelay: AckDelay): SendStream {
     const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.recordOvertaken));
-    const allowedDelayedAck = this.allowsDelayedAck;
     if (this.queuedBytes === 0) {
-      this.urgentUntil = this.timelyAckUntil = 0;
+      this.urgentUntil = 0;
+      this.acks.reset();
       stream.promptBefore(0);
     }
-    this.allowsDelayedAck = allowsDelayedAck && stream.acked >= this.timelyAckUntil;
-    if (allowedDelayedAck && !this.allowsDelayedAck) this.retryAt = Infinity;
-    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.allowsDelayedAck;
+    const isDueSooner = this.acks.request(ackDelay, stream.acked, now);
+    if (isDueSooner) this.retryAt = Infinity;
+    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.acks.mode !== 'normal';
     if (this.queuedBytes === 0) {
       this.path.restart(now);
       this.busySince = now;
@@ -519,10 +520,9 @@ export class Connection {
     const { hasLost } = stream;
     if (hasLost) {
       this.context.counters.unicastRetransmissions++;
-      this.allowsDelayedAck = false;
-      this.timelyAckUntil = Math.max(this.timelyAckUntil, stream.sent);
+      this.acks.revoke(stream.sent);
     }
-    const data = stream.next(maxBytes, now, this.allowsDelayedAck);
+    const data = stream.next(maxBytes, now, this.acks.mode);
     this.speculation.sendCopies(data, now);
     return data;
   }
@@ -541,7 +541,7 @@ export class Connection {
 
   private writeProbe(stream: SendStream): void {
     stream.write(PROBE_KIND, 0, NO_BYTES);
-    this.timelyAckUntil = Math.max(this.timelyAckUntil, stream.end);
+    this.acks.record('normal', stream.end);
     this.recount();
   }
 
@@ -612,9 +612,8 @@ export class Connection {
   private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
     if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.selector.roundTripMs);
     const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
-    // The ack's delay has run since the oldest frame.
-    const ackDelayMs = this.allowsDelayedAck ? Math.max(0, (oldestSentAt ?? now) + 1.1 * DELAYED_ACK_MS - now) : 0;
-    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + ackDelayMs, now);
+    const ackDelayMs = 2 * ACK_DELAY_MS.normal + this.acks.remainingMs(oldestSentAt ?? now, now);
+    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now);
   }
 
   private recount(): void {

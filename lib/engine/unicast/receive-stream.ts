@@ -1,23 +1,13 @@
 import { MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
+import { ACK_DELAY_MS, DELAYED_ACK_BYTES, isDelayed } from './ack-delay.js';
 import type { MessageParser } from './message-framing.js';
 import { UNICAST_WINDOW_BYTES, UNICAST_WINDOW_CHUNKS } from './send-stream.js';
 
 /** Leaves room for chunks that the sender had to split. */
 const MAX_HELD_CHUNKS = 4 * UNICAST_WINDOW_CHUNKS;
 
-/** An ack waits this long, or for this many bytes, for data to share its datagram. */
-export const ACK_DELAY_MS = 10;
+/** An ack does not wait once this much has arrived. */
 const ACK_BYTES = 32_768;
-
-/**
- * At a low rate, an ack for each message would double the packets. If no message is urgent, little is in flight and
- * nothing was lost for a while, the sender therefore lets acks wait this long. A lost last packet then costs as much as in TCP.
- */
-export const DELAYED_ACK_MS = 200;
-export const DELAYED_ACK_BYTES = 16_384;
-
-/** A prompt ack lets the handlers go first. */
-const PROMPT_ACK_DELAY_MS = 0.25;
 
 /** Puts the bytes from one member in order, drops duplicates, and decides when to acknowledge them. */
 export class ReceiveStream {
@@ -71,10 +61,9 @@ export class ReceiveStream {
   }
 
   /** Returns whether the frame needs its ack at once. */
-  scheduleAck({ allowsDelayedAck, isPrompt }: UnicastData, isInOrder: boolean, now: number): boolean {
-    const isDue = !isInOrder || this.unackedBytes >= (allowsDelayedAck ? DELAYED_ACK_BYTES / 2 : ACK_BYTES);
-    const delayMs = isPrompt ? PROMPT_ACK_DELAY_MS : allowsDelayedAck ? DELAYED_ACK_MS : ACK_DELAY_MS;
-    this.ackAt = isDue ? now : Math.min(this.ackAt, now + delayMs);
+  scheduleAck({ ackMode }: UnicastData, isInOrder: boolean, now: number): boolean {
+    const isDue = !isInOrder || this.unackedBytes >= (isDelayed(ackMode) ? DELAYED_ACK_BYTES / 2 : ACK_BYTES);
+    this.ackAt = isDue ? now : Math.min(this.ackAt, now + ACK_DELAY_MS[ackMode]);
     return isDue;
   }
 

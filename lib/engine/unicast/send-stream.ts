@@ -1,6 +1,7 @@
 import { NO_BYTES } from '../base/limits.js';
 import { RoundTripEstimator } from '../congestion/round-trip.js';
-import { MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
+import { type AckMode, MAX_ACK_RANGES, type UnicastAck, type UnicastData } from '../wire/unicast-frames.js';
+import { type AckDelay, isDelayed } from './ack-delay.js';
 import { HEADER_BYTES, writeHeader } from './message-framing.js';
 import { RecoveryWindow } from './recovery-window.js';
 
@@ -19,9 +20,8 @@ const MAX_JUMP_MS = 250;
 interface Transmission {
   number: number;
   sentAt: number;
-  /** Its ack may have been held back, and so says nothing about the round trip. */
-  allowsDelayedAck: boolean;
-  isPrompt: boolean;
+  /** A delayed ack says nothing about the round trip. */
+  ackMode: AckMode;
 }
 
 /** A transmitted range of the stream, with its last transmission. */
@@ -111,23 +111,14 @@ export class SendStream {
   }
 
   /** The next transmission, lost data first. Requires `canSend`. The bytes are valid until the next `write`. */
-  next(maxBytes: number, now: number, allowsDelayedAck = false): UnicastData {
+  next(maxBytes: number, now: number, ackDelay: AckDelay = 'normal'): UnicastData {
     const chunk = this.hasLost ? this.takeLost(maxBytes) : this.takeNew(maxBytes, now);
     this.isProbing = false;
     chunk.number = ++this.lastNumber;
     chunk.sentAt = now;
-    const isPrompt = chunk.start < this.promptUntil;
-    chunk.isPrompt = isPrompt;
-    chunk.allowsDelayedAck = allowsDelayedAck && !isPrompt;
+    chunk.ackMode = chunk.start < this.promptUntil ? 'prompt' : ackDelay;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);
-    return {
-      number: chunk.number,
-      base: this.base,
-      offset: chunk.start,
-      bytes,
-      allowsDelayedAck: chunk.allowsDelayedAck,
-      isPrompt,
-    };
+    return { number: chunk.number, base: this.base, offset: chunk.start, bytes, ackMode: chunk.ackMode };
   }
 
   /**
@@ -140,7 +131,7 @@ export class SendStream {
     for (const chunk of this.chunks) {
       const transmission = transmissionOf(chunk, number);
       if (transmission !== undefined)
-        return isImmediate || transmission.isPrompt ? now - transmission.sentAt : undefined;
+        return isImmediate || transmission.ackMode === 'prompt' ? now - transmission.sentAt : undefined;
     }
     return undefined;
   }
@@ -160,7 +151,8 @@ export class SendStream {
       while (range < ranges.length && ranges[range + 1]! < chunk.end) range += 2;
       if (chunk.state === 'received' || (chunk.end > offset && chunk.start < ranges[range]!)) continue;
       const transmission = transmissionOf(chunk, number);
-      if (transmission?.allowsDelayedAck === false) this.sample(now - transmission.sentAt, linkMs);
+      if (transmission !== undefined && !isDelayed(transmission.ackMode))
+        this.sample(now - transmission.sentAt, linkMs);
       this.setState(chunk, 'received');
       this.window.acknowledge();
       isProgress = true;
@@ -222,8 +214,7 @@ export class SendStream {
       end: this.sent,
       number: 0,
       sentAt: now,
-      allowsDelayedAck: false,
-      isPrompt: false,
+      ackMode: 'normal',
       state: 'in_flight',
       first: undefined,
     };
@@ -235,8 +226,8 @@ export class SendStream {
   private takeLost(maxBytes: number): Chunk {
     const index = this.chunks.findIndex(({ state }) => state === 'lost');
     const chunk = this.chunks[index]!;
-    const { number, sentAt, allowsDelayedAck, isPrompt } = chunk;
-    chunk.first ??= { number, sentAt, allowsDelayedAck, isPrompt };
+    const { number, sentAt, ackMode } = chunk;
+    chunk.first ??= { number, sentAt, ackMode };
     // The path MTU may have dropped since the first transmission.
     if (chunk.end - chunk.start > maxBytes) {
       this.chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });

@@ -136,8 +136,8 @@ export class Speculation {
     return this.lateAcks.isCongested(now) || this.context.overload.isBehind(now) || this.selector.delay.isRising;
   }
 
-  private isRaced({ isPrompt }: UnicastData, now: number): boolean {
-    if (!isPrompt || this.selector.name !== 'direct' || this.isUnderPressure(now)) return false;
+  private isRaced({ ackMode }: UnicastData, now: number): boolean {
+    if (ackMode !== 'prompt' || this.selector.name !== 'direct' || this.isUnderPressure(now)) return false;
     return this.lateAcks.hasRandomLoss(now, RACE_MS) && this.selector.roundTripMs > NEAR_MS;
   }
 

@@ -23,6 +23,10 @@ export interface Relayed {
   readonly frame: Uint8Array;
 }
 
+/** How long the ack of a data frame may wait, in the order of the numbers on the wire. */
+const ACK_MODES = ['normal', 'delayed', 'prompt', 'deferred'] as const;
+export type AckMode = (typeof ACK_MODES)[number];
+
 /** A part of the byte stream from one node to another. */
 export interface UnicastData {
   /** Grows with every transmission, so that an ack identifies the copy that arrived. */
@@ -31,10 +35,7 @@ export interface UnicastData {
   readonly base: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
-  /** Whether the sender lets the ack wait longer. */
-  readonly allowsDelayedAck?: boolean;
-  /** Whether it wants the ack at once. */
-  readonly isPrompt?: boolean;
+  readonly ackMode: AckMode;
 }
 
 export interface UnicastAck {
@@ -52,15 +53,16 @@ export interface UnicastAck {
 
 export function writeUnicastData(
   writer: MessagePackWriter,
-  { number, base, offset, bytes, allowsDelayedAck, isPrompt }: UnicastData,
+  { number, base, offset, bytes, ackMode }: UnicastData,
 ): void {
-  writer.array(allowsDelayedAck || isPrompt ? 6 : 5);
+  const mode = ACK_MODES.indexOf(ackMode);
+  writer.array(mode > 0 ? 6 : 5);
   writer.uint(Frame.unicastData);
   writer.uint(number);
   writer.uint(base);
   writer.uint(offset - base);
   writer.bytes(bytes);
-  if (allowsDelayedAck || isPrompt) writer.uint(isPrompt ? 2 : 1);
+  if (mode > 0) writer.uint(mode);
 }
 
 /** Returns the frame alone. */
@@ -77,10 +79,8 @@ export function readUnicastData(reader: MessagePackReader, length = 5): UnicastD
   const offset = base + reader.uint();
   const bytes = reader.bytes();
   if (bytes.length === 0 || !Number.isSafeInteger(offset + bytes.length)) reader.fail();
-  const mode = readOptional(reader, length - 5);
-  return reader.failed
-    ? undefined
-    : { number, base, offset, bytes, allowsDelayedAck: mode === 1, isPrompt: mode === 2 };
+  const ackMode = ACK_MODES[readOptional(reader, length - 5)] ?? 'normal';
+  return reader.failed ? undefined : { number, base, offset, bytes, ackMode };
 }
 
 export function writeUnicastAck(

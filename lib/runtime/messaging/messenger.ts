@@ -19,6 +19,9 @@ const CALL_KINDS = new Set<number>([
   Kind.groupOffer,
 ]);
 
+/** The kinds that report on events. Their acks may be delayed. */
+const REPORT_KINDS = new Set<number>([Kind.groupDone, Kind.eventOutcome, Kind.eventProgress]);
+
 /**
  * Sends unicast messages to any member, this node included. The messages about one request share a lane, and so stay in
  * order: its id at the caller, and the negative id at the server. Queue groups have two lanes. All others use lane 0.
@@ -119,7 +122,7 @@ export class Messenger {
       id,
       body,
       isStable: kind === Kind.request || isGroupEvent,
-      allowsDelayedAck: kind === Kind.groupDone || kind === Kind.eventOutcome || kind === Kind.eventProgress,
+      ackDelay: REPORT_KINDS.has(kind) ? 'delayed' : 'normal',
       content: CALL_KINDS.has(kind) ? 'call' : undefined,
       isRestricted,
       behind: kind === Kind.request ? EVENT_LANE : undefined,
@@ -127,6 +130,14 @@ export class Messenger {
     if (isGroupEvent) this.pump.drainPromptly(body.length);
     else this.pump.drainAfterReactions();
     return queued;
+  }
+
+  /** Sends an empty message that nobody waits for. Its ack can then travel with the member's next data. */
+  sendUnawaited(to: NodeId, kind: number, id: number, lane: number): void {
+    if (to === this.self.id) return void this.send(to, kind, id, NO_BYTES, lane);
+    const message = { lane, kind, id, body: NO_BYTES, isStable: true, ackDelay: 'deferred' } as const;
+    this.engine.send(this.pump.timeOfMessage(), to, message);
+    this.pump.drainAfterReactions();
   }
 
   private readonly deliverLocal = (): void => {

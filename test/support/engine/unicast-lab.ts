@@ -84,7 +84,7 @@ export function numberOf(peer) {
 }
 
 export function frameOf(size = 100, isPrompt = true) {
-  return { number: 1, base: 1, offset: 1, bytes: new Uint8Array(size), isPrompt };
+  return { number: 1, base: 1, offset: 1, bytes: new Uint8Array(size), ackMode: isPrompt ? 'prompt' : 'normal' };
 }
 
 function dataOf([, number, base, start, bytes, mode]) {

@@ -373,7 +373,7 @@ export class ListenerSender extends PacedListener {
   private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, topic?: Topic): void {
     const { parts, notices, isFlushing, isClosing } = this.host;
     if (this.usesNotices) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
-    const allowsDelayedAck = kind === Kind.events && !isClosing;
+    const ackDelay = kind === Kind.events && !isClosing ? 'delayed' : 'normal';
     const content = topic && (topic.isUrgent ? 'urgentEvent' : 'event');
     const isRestricted = topic?.zones !== undefined;
     const message: UnicastMessage = {
@@ -383,7 +383,7 @@ export class ListenerSender extends PacedListener {
       body,
       prefix,
       isStable: true,
-      allowsDelayedAck,
+      ackDelay,
       content,
       isRestricted,
       behind: undefined,

@@ -1,6 +1,7 @@
 import { type NodeId, put, type UnicastEvent } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import { readKey } from '../../messaging/event-key.js';
 import {
   ANSWER_LANE,
   decodeGroupMessage,
@@ -128,7 +129,11 @@ export class GroupReceiver implements HeldEventHost {
     const { group } = message;
     if (hasRun) this.running.set(group, this.countRunning(group) - 1);
     if (group !== NO_GROUP) this.size--;
-    if (kind !== undefined && isFollowed) this.answer(owner, kind, id, body);
+    if (kind !== undefined && isFollowed) {
+      const isSuccess = kind === Kind.groupDone && body.length === 0;
+      if (isSuccess && !this.isAwaited(event)) this.answerUnawaited(owner, id);
+      else this.answer(owner, kind, id, body);
+    }
     this.forget(event);
   }
 
@@ -138,6 +143,15 @@ export class GroupReceiver implements HeldEventHost {
 
   secureOwner(event: HeldEvent): void {
     if (!this.isAnswering(event.owner)) this.adoptUnasked(event);
+  }
+
+  /**
+   * Whether a lost report of the event's success could hold something up: a caller that wants it confirmed, the next
+   * event of its key, or this node's drain. Owners of earlier releases would acknowledge a deferred report at once.
+   */
+  private isAwaited({ owner, message }: HeldEvent): boolean {
+    if (!owner.handsOver || this.notices !== undefined) return true;
+    return message.header !== undefined || message.group === NO_GROUP || readKey(message.payload) !== undefined;
   }
 
   /** False for this node itself. */
@@ -300,6 +314,12 @@ export class GroupReceiver implements HeldEventHost {
   private answer(owner: Owner, kind: number, id: number, body = NO_BYTES): void {
     if (owner.isGone) return;
     this.parts.messenger.send(owner.identity.id, kind, id, body, ANSWER_LANE);
+    owner.answeredAt = this.parts.engine.now;
+  }
+
+  private answerUnawaited(owner: Owner, id: number): void {
+    if (owner.isGone) return;
+    this.parts.messenger.sendUnawaited(owner.identity.id, Kind.groupDone, id, ANSWER_LANE);
     owner.answeredAt = this.parts.engine.now;
   }
 

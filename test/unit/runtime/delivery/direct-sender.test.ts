@@ -38,9 +38,9 @@ describe('the window', () => {
     listener.confirm(0, { room: -1 });
     lab.emit();
     listener.confirm(0, { room: -1, request: 'gap' });
-    expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, allowsDelayedAck: true })));
+    expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, ackDelay: 'delayed' })));
     lab.sender.beginClose(lab.time);
-    expect(listener.take()).toMatchObject([{ last: 2, allowsDelayedAck: false }, { count: 0 }]);
+    expect(listener.take()).toMatchObject([{ last: 2, ackDelay: 'normal' }, { count: 0 }]);
   });
 });
 
@@ -443,7 +443,7 @@ describe('a new listener', () => {
     lab.emit();
     late.confirm(0);
     expect(late.inbox).toMatchObject([
-      { type: 'greeting', knownEpoch: -1, sentAt: lab.time, after: 0, allowsDelayedAck: false },
+      { type: 'greeting', knownEpoch: -1, sentAt: lab.time, after: 0, ackDelay: 'normal' },
     ]);
     late.confirm(0, { epoch: 0, since: lab.time });
     late.confirm(0, { epoch: 0, since: 0 });
