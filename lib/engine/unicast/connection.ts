@@ -14,22 +14,19 @@ import {
   UNICAST_OVERHEAD,
   type UnicastAck,
   type UnicastData,
-  writeUnicastAck,
   writeUnicastData,
 } from '../wire/unicast-frames.js';
 import { ACK_DELAY_MS, AckAllowance, type AckDelay, DELAYED_ACK_BYTES } from './ack-delay.js';
 import { LateAcks } from './late-acks.js';
-import { CONFINE_KIND, FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
+import { CONFINE_KIND, FRAGMENT_BYTES, PROBE_KIND } from './message-framing.js';
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
-import { ReceiveStream } from './receive-stream.js';
 import { maxRelayedBytes } from './relays.js';
 import { PathSelector, type PathSelectorHost } from './path-selector.js';
+import { type Expiry, RetransmissionTimers } from './retransmission-timers.js';
 import { SendStream } from './send-stream.js';
 import { Speculation, type SpeculationHost } from './speculation.js';
-
-/** A body may exceed `maxMessageBytes` by this much, for names and for the runtime's own messages. */
-export const UNICAST_EXTRA_BYTES = 131_072;
+import { UnicastReceiver } from './unicast-receiver.js';
 
 /** A member that acknowledges nothing for this long is reported as unreachable. */
 export const UNREACHABLE_MS = 20_000;
@@ -39,9 +36,6 @@ export const UNREACHABLE_MS = 20_000;
  * while the member sends no data that could carry the ack.
  */
 const LONE_MS = 900;
-
-/** Without a prompt ack, the sender sends so many tail loss probes (RFC 8985). */
-const LOSS_PROBES = 3;
 
 /** A new session gets so many unacknowledged frames at once, which saves the later ones a round trip. */
 const REPEATED_FRAMES = 12;
@@ -65,8 +59,6 @@ const MAX_BEHIND_MS = 250;
 
 /** The buffers of a large message are kept this long for the next, ms. New ones would cause full garbage collections. */
 const KEEP_BUFFERS_MS = 1_000;
-
-const DIAL_RETRY_MS = 250;
 
 /** A link counts as paced for this long after it has last held data back, ms. */
 const PACED_MS = 2_000;
@@ -125,8 +117,7 @@ export class Connection {
   busySince = 0;
   readonly path: PathMonitor;
   readonly selector: PathSelector;
-  readonly parser: MessageParser;
-  readonly incoming: ReceiveStream;
+  readonly receiver: UnicastReceiver;
   readonly lateAcks = new LateAcks();
   private readonly speculation: Speculation;
   private outgoing: SendStream | undefined;
@@ -135,11 +126,7 @@ export class Connection {
   /** Writes the frames of a large transfer. */
   private bulkWriter: MessagePackWriter | undefined;
   private readonly timer = new Timer(now => this.timeout(now));
-  private retryAt = Infinity;
-  private lossProbeAt = Infinity;
-  private lossProbes = 0;
-  /** Since when an overdue ack has been awaited. Infinity while none is overdue. */
-  private overdueSince = Infinity;
+  private readonly retransmission: RetransmissionTimers;
   /** The newest frame that is known to have arrived on the direct path. */
   private directNumber = 0;
   /** The last frame that skipped the direct path, until the member has reported the gap that it left. Otherwise 0. */
@@ -149,13 +136,8 @@ export class Connection {
   /** The stream offset up to which data gets tail loss probes. */
   private urgentUntil = 0;
   private readonly acks = new AckAllowance();
-  /** When an event was last sent, and data received. */
+  /** When an event was last sent. */
   private eventAt = -Infinity;
-  private receivedAt = -Infinity;
-  /** The relay that brought the last data, if any. */
-  private via: NodeId | undefined;
-  /** The relays that have brought data since the last ack. */
-  private readonly ackVia = new Set<NodeId>();
   private aheadBytes = MIN_AHEAD_BYTES;
   /** Whether the last message came long after the one before. */
   private isSparse = true;
@@ -168,15 +150,11 @@ export class Connection {
     /** Shared by all connections. Exceeds every offset used so far, so that a new stream never overlaps an abandoned one. */
     private readonly bases: { next: number },
   ) {
-    const { events, options } = context;
-    this.parser = new MessageParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) => {
-      if (kind === CONFINE_KIND) this.selector.confine();
-      else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
-    });
-    this.incoming = new ReceiveStream(this.parser);
     this.selector = new PathSelector(id, context, peers, host);
     this.speculation = new Speculation(id, context, peers, host, this.selector, this.lateAcks);
-    this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
+    this.path = new PathMonitor(state => context.events.push({ type: 'unicast_path', id, state }));
+    this.receiver = new UnicastReceiver(id, context, peers, host, this.selector);
+    this.retransmission = new RetransmissionTimers(this.selector, this.path, this.acks, this.lateAcks);
   }
 
   /** Whether anything was sent since the stream was last abandoned. */
@@ -246,8 +224,11 @@ export class Connection {
   /** Discards what is queued. A later message starts a new stream. */
   abandon(): void {
     this.bases.next = Math.max(this.bases.next, this.outgoing?.end ?? 0);
-    this.outgoing = this.queue = this.bulkWriter = undefined;
-    this.directNumber = this.skippedNumber = 0;
+    this.outgoing = undefined;
+    this.queue = undefined;
+    this.bulkWriter = undefined;
+    this.directNumber = 0;
+    this.skippedNumber = 0;
     this.hasSentConfine = false;
     this.selector.reset();
     this.speculation.cancelSearch();
@@ -261,34 +242,15 @@ export class Connection {
     this.outgoing.probe(this.queuedBytes < DELAYED_ACK_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
     this.selector.connected(peer);
-    this.restartTimers();
+    this.retransmission.reset();
     this.host.activate(this);
   }
 
   /** @param peer the member, or a relay. */
   receiveData(peer: Peer, data: UnicastData, now: number): void {
-    const { incoming } = this;
-    this.via = peer.id === this.id ? undefined : peer.id;
-    const result = incoming.receive(data);
-    if (result === 'refused') return this.context.counters.drop('unicast_window');
-    this.receivedAt = now;
-    if (this.via !== undefined) {
-      this.ackVia.add(peer.id);
-      // If only the relay's ack were prompt, a good direct path would look silent.
-      if (incoming.ackAt < Infinity) incoming.ackAt = now;
-      return this.host.activate(this);
-    }
-    // The acks of a stream do the job of a broadcast's NACK.
-    const hasSkipped = incoming.recordDirect(data.number, peer.connectedAt);
-    if (hasSkipped) this.context.counters.repairsRequested++;
-    if (incoming.scheduleAck(data, result === 'in_order' && !hasSkipped, now)) this.host.activate(this);
-    else this.wakeAt(incoming.ackAt);
-  }
-
-  /** Early data gets no ack of its own: its relayed copy does, or its repetition after the handshake. */
-  receiveEarly(data: UnicastData): void {
-    this.via = undefined;
-    if (this.incoming.receive(data) === 'refused') this.context.counters.drop('unicast_window');
+    const result = this.receiver.receive(peer, data, now);
+    if (result === 'ack_now') this.host.activate(this);
+    else if (result === 'ack_later') this.wakeAt(this.receiver.ackAt);
   }
 
   receiveAck(peer: Peer, ack: UnicastAck, now: number): void {
@@ -306,7 +268,7 @@ export class Connection {
       else this.host.budget.earn(stream.acked - acked);
       this.speculation.recordAck(isRelayed);
       this.path.acknowledged(now);
-      this.restartTimers();
+      this.retransmission.reset();
     }
     this.recount();
     if (this.queuedBytes === 0) return this.postponeTimer();
@@ -321,27 +283,33 @@ export class Connection {
     let isDone = true;
     if (outgoing !== undefined && this.queuedBytes > 0) {
       // Earlier releases take a prompt frame for one whose ack may be delayed.
-      if (peer?.supports(Capability.relay) === false) outgoing.promptBefore((this.urgentUntil = 0));
+      if (peer?.supports(Capability.relay) === false) {
+        this.urgentUntil = 0;
+        outgoing.promptBefore(0);
+      }
       const { relay } = selector;
       if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
       else if (peer === undefined) this.sendAround(outgoing, now);
       else if (peer.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
       else this.context.events.push({ type: 'unicast_failed', id, reason: 'unsupported' });
       this.speculation.cancelSearch();
-      if (this.retryAt === Infinity) {
-        const hasWorkingRelay = relay !== undefined && this.path.retries === 0;
-        if (!peer?.isSessionCertain(now) && !hasWorkingRelay) this.host.dial(id, now);
-        this.retryAt = now + this.retryMs(outgoing, relay ?? peer, now);
-      }
-      if (this.lossProbeAt === Infinity && outgoing.acked < this.urgentUntil && this.lossProbes < LOSS_PROBES)
-        this.lossProbeAt = now + this.lossProbeMs(relay ?? peer, now);
-      this.wakeAt(Math.min(this.retryAt, this.lossProbeAt));
+      this.armRetransmission(outgoing, peer, relay, now);
     }
-    if (this.incoming.ackAt <= now) this.ackDirectly(peer, now);
-    if (this.ackVia.size > 0) this.ackRelayed();
-    this.wakeAt(this.incoming.ackAt);
+    this.receiver.sendDueAcks(peer, now);
+    this.wakeAt(this.receiver.ackAt);
     this.postponeTimer();
     return isDone;
+  }
+
+  private armRetransmission(stream: SendStream, peer: Peer | undefined, relay: Peer | undefined, now: number): void {
+    const { retransmission } = this;
+    if (!retransmission.isTimeoutArmed) {
+      const hasWorkingRelay = relay !== undefined && this.path.retries === 0;
+      if (!peer?.isSessionCertain(now) && !hasWorkingRelay) this.host.dial(this.id, now);
+      retransmission.armTimeout(stream, relay ?? peer, now);
+    }
+    if (stream.acked < this.urgentUntil) retransmission.armLossProbe(relay ?? peer, now);
+    this.wakeAt(retransmission.nextAt);
   }
 
   /** Whether the next message gets a prompt ack and tail loss probes. */
@@ -352,7 +320,7 @@ export class Connection {
     if (!isLossy && !this.host.budget.canPay(0, 1, 'optional', now)) return false;
     if (content === 'urgentEvent') return true;
     if (content !== 'event') return isLossy && this.queuedBytes === 0 && now - this.busySince >= SPARSE_MS;
-    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : ACK_DELAY_MS.delayed;
+    const loneMs = now - this.receiver.receivedAt < LONE_MS / 2 ? LONE_MS : ACK_DELAY_MS.delayed;
     return isLossy || now - this.eventAt > loneMs;
   }
 
@@ -377,8 +345,9 @@ export class Connection {
   }
 
   private recordDirectAck({ number, lag = 0, hasLost, ranges }: UnicastAck, now: number): void {
+    const { overdueSince } = this.retransmission;
     if (hasLost && this.skippedNumber === 0) this.lateAcks.recordLoss(now);
-    else if (this.overdueSince < now && ranges.length === 0) this.lateAcks.recordPause(now - this.overdueSince, now);
+    else if (overdueSince < now && ranges.length === 0) this.lateAcks.recordPause(now - overdueSince, now);
     this.directNumber = number - lag;
     if (ranges.length === 0 && this.directNumber > this.skippedNumber) this.skippedNumber = 0;
     this.selector.ackedDirectly(this.directNumber, now);
@@ -410,28 +379,26 @@ export class Connection {
 
   /** Prepares for another message. */
   private openStream(now: number, ackDelay: AckDelay): SendStream {
-    const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.recordOvertaken));
+    if (this.outgoing === undefined) {
+      this.bases.next++;
+      this.outgoing = new SendStream(this.bases.next, this.recordOvertaken);
+    }
+    const stream = this.outgoing;
     if (this.queuedBytes === 0) {
       this.urgentUntil = 0;
       this.acks.reset();
       stream.promptBefore(0);
     }
     const isDueSooner = this.acks.request(ackDelay, stream.acked, now);
-    if (isDueSooner) this.retryAt = Infinity;
+    if (isDueSooner) this.retransmission.cancelTimeout();
     this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.acks.mode !== 'normal';
     if (this.queuedBytes === 0) {
       this.path.restart(now);
       this.busySince = now;
-      this.restartTimers();
+      this.retransmission.reset();
     }
     this.host.activate(this);
     return stream;
-  }
-
-  private restartTimers(): void {
-    this.retryAt = this.lossProbeAt = Infinity;
-    this.lossProbes = 0;
-    this.overdueSince = Infinity;
   }
 
   /** Without a session, or past a blocked outbox, only copies leave. */
@@ -458,28 +425,6 @@ export class Connection {
       else this.skippedNumber = data.number;
     }
     return true;
-  }
-
-  private ackDirectly(peer: Peer | undefined, now: number): void {
-    const frame = this.takeAck(true);
-    if (peer?.isQuiet(now)) this.host.transmits.sendAlone(peer, frame, now);
-    else if (peer !== undefined) this.peers.send(peer, Priority.control, frame);
-  }
-
-  private takeAck(isDirect: boolean): Uint8Array {
-    const { writer } = this.context;
-    writer.reset();
-    writeUnicastAck(writer, this.incoming.takeAck(isDirect));
-    return writer.take();
-  }
-
-  private ackRelayed(): void {
-    const relayed = { from: this.context.options.id, to: this.id, flags: 0, frame: this.takeAck(false) };
-    for (const id of this.ackVia) {
-      const relay = this.peers.get(id);
-      if (relay !== undefined) this.host.relays.send(relay, relayed);
-    }
-    this.ackVia.clear();
   }
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
@@ -510,7 +455,7 @@ export class Connection {
   /** Adds the ack that is due on the direct path, if any. */
   private encode(data: UnicastData, writer = this.context.writer): Uint8Array {
     writer.reset(UNICAST_OVERHEAD + data.bytes.length);
-    if (this.incoming.ackAt < Infinity && !this.incoming.hasGap) writeUnicastAck(writer, this.incoming.takeAck(true));
+    this.receiver.piggybackAck(writer);
     writeUnicastData(writer, data);
     return writer.take();
   }
@@ -546,8 +491,8 @@ export class Connection {
   }
 
   private timeout(now: number): void {
-    const { id, outgoing, path, host } = this;
-    host.activate(this);
+    const { outgoing } = this;
+    this.host.activate(this);
     if (outgoing === undefined) return;
     if (this.queuedBytes === 0) {
       if (now < this.releaseAt && this.releaseAt < Infinity) return this.wakeAt(this.releaseAt);
@@ -555,18 +500,22 @@ export class Connection {
       return outgoing.release();
     }
     this.wakeAt(outgoing.detectLoss(now));
-    if (now < Math.min(this.retryAt, this.lossProbeAt)) return;
-    this.lossProbeAt = Infinity;
-    const peer = this.peers.get(id);
-    this.retransmit(outgoing, peer, now);
-    if (now < this.retryAt) return;
-    this.retryAt = Infinity;
+    const expiry = this.retransmission.expire(now);
+    if (expiry === 'none') return;
+    const peer = this.peers.get(this.id);
+    this.retransmit(outgoing, peer, expiry, now);
+    if (expiry === 'timeout') this.recordSilence(outgoing, peer, now);
+  }
+
+  /** Escalates with each retransmission timeout in a row, until the member is reported as unreachable. */
+  private recordSilence(stream: SendStream, peer: Peer | undefined, now: number): void {
+    const { id, path, host } = this;
     // A handshake in progress is not silence.
-    if (!peer?.isSessionCertain(now) && host.isAnswering(id, now - this.retryMs(outgoing, undefined, now))) return;
+    if (!peer?.isSessionCertain(now) && host.isAnswering(id, now - this.retransmission.dialRetryMs)) return;
     path.timedOut(peer !== undefined || this.selector.relay !== undefined);
     if (path.state === 'responsive') return;
     // Queued messages stay out of the stream of a silent member, so something else must draw its ack.
-    if (outgoing.queuedBytes === 0) this.writeProbe(outgoing);
+    if (stream.queuedBytes === 0) this.writeProbe(stream);
     if (path.takeIndirectProbe(now)) host.probeIndirectly(id, path.retries);
     if (path.retries < STALL_RETRIES) return;
     if (now - path.progressAt >= UNREACHABLE_MS) {
@@ -579,41 +528,23 @@ export class Connection {
   }
 
   /** Sends a tail loss probe, or retransmits after the timeout. */
-  private retransmit(stream: SendStream, peer: Peer | undefined, now: number): void {
-    const { speculation } = this;
+  private retransmit(stream: SendStream, peer: Peer | undefined, expiry: Expiry, now: number): void {
+    const { speculation, retransmission } = this;
     const { relay } = this.selector;
     const next = relay ?? peer;
     const silentSince = Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
-    this.lossProbes++;
     // What congestion control still holds back is not lost, unless the link has stopped reporting too.
     const isHeld = next !== undefined && next.outbox.unicastBytesIn(relay ? RELAY_LANE : 0) > 0;
     if (isHeld && now - Math.max(next.flow.path.reportedAt, this.path.progressAt) < EARLY_BACKOFF_MS) return;
-    if (now < this.retryAt && !speculation.payLossProbe(stream.oldestBytes, now)) return;
+    if (expiry === 'loss_probe' && !speculation.payLossProbe(stream.oldestBytes, now)) return;
     // Other members tell a loss from a pause, and report it.
     if (peer?.supports(Capability.relay) === false) this.lateAcks.recordLoss(now);
-    this.overdueSince = silentSince;
-    speculation.planAfterTimeout(this.lossProbes, now - silentSince, stream.acked < this.urgentUntil, now);
+    retransmission.overdueSince = silentSince;
+    speculation.planAfterTimeout(retransmission.expiries, now - silentSince, stream.acked < this.urgentUntil, now);
     if (isHeld && !speculation.isSearching) return;
     this.slowDownIfCongested(stream.lastNumber, now);
     stream.probe();
     if (isHeld) this.sendAround(stream, now);
-  }
-
-  /** The wait for a prompt ack. @param next the member or the relay; undefined without a session. */
-  private lossProbeMs(next: Peer | undefined, now: number): number {
-    const { roundTripMs, delay } = this.selector;
-    // A handshake takes two round trips.
-    const roundTrips = next === undefined ? 2.5 : 1.25;
-    const expectedMs = roundTrips * Math.max(roundTripMs, delay.lastMs) + 1.5;
-    return Math.max(expectedMs, this.lateAcks.allowanceMs(now)) * Math.max(1, this.lossProbes);
-  }
-
-  /** The retransmission timeout, with exponential backoff. */
-  private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
-    if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.selector.roundTripMs);
-    const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
-    const ackDelayMs = 2 * ACK_DELAY_MS.normal + this.acks.remainingMs(oldestSentAt ?? now, now);
-    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now);
   }
 
   private recount(): void {
@@ -626,8 +557,8 @@ export class Connection {
   private postponeTimer(): void {
     // An overtaken chunk needs the timer to be found lost.
     if (!this.isSparse || this.outgoing?.isOvertaken) return;
-    const sendAt = this.queuedBytes > 0 ? Math.min(this.retryAt, this.lossProbeAt) : this.releaseAt;
-    const at = Math.min(this.incoming.ackAt, sendAt);
+    const sendAt = this.queuedBytes > 0 ? this.retransmission.nextAt : this.releaseAt;
+    const at = Math.min(this.receiver.ackAt, sendAt);
     if (at === Infinity) this.context.timers.cancel(this.timer);
     else if (at > this.timer.at) this.context.timers.set(this.timer, at);
   }

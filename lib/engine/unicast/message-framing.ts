@@ -94,7 +94,10 @@ export class MessageParser {
   }
 
   private endMessage(): void {
-    this.headerBytes = this.length = this.id = this.received = 0;
+    this.headerBytes = 0;
+    this.length = 0;
+    this.id = 0;
+    this.received = 0;
     this.body = undefined;
     this.isSkipping = false;
   }
@@ -102,12 +105,17 @@ export class MessageParser {
   private append(part: Uint8Array): void {
     const { kind, id, length } = this;
     const isFragment = kind === FRAGMENT_KIND && !this.isNested;
-    if (isFragment && id < SIZE_CLASSES)
-      (this.nested[id] ??= new MessageParser(this.maxBodyBytes, this.onMessage, true)).push(part, 0);
+    if (isFragment && id < SIZE_CLASSES) {
+      this.nested[id] ??= new MessageParser(this.maxBodyBytes, this.onMessage, true);
+      this.nested[id].push(part, 0);
+    }
     const isSkipped = this.isSkipping || isFragment || kind === PROBE_KIND;
     if (length <= this.maxBodyBytes && !isSkipped) {
       if (part.length === length) this.body = part;
-      else (this.body ??= new Uint8Array(length)).set(part, this.received);
+      else {
+        this.body ??= new Uint8Array(length);
+        this.body.set(part, this.received);
+      }
     }
     this.received += part.length;
     if (this.received < length) return;

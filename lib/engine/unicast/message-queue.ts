@@ -86,7 +86,8 @@ export class MessageQueue {
       if (leader === undefined) this.schedule(lane);
       else this.following.push({ lane, leader, until: turn!.until });
     } else lane.last.next = message;
-    return (lane.last = message);
+    lane.last = message;
+    return message;
   }
 
   /** Takes a message back, unless a part of it is in the stream. Returns whether it did. */

@@ -54,7 +54,8 @@ export class PathMonitor {
 
   /** @param hasSession without one, the timeout is that of a handshake, which is long enough by itself. */
   timedOut(hasSession: boolean): void {
-    if (++this.retries >= SILENT_RETRIES || !hasSession) this.fallSilent(hasSession);
+    this.retries++;
+    if (this.retries >= SILENT_RETRIES || !hasSession) this.fallSilent(hasSession);
   }
 
   backOff(timeoutMs: number, now: number): number {

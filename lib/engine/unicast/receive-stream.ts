@@ -94,8 +94,11 @@ export class ReceiveStream {
   }
 
   private restart(base: number): void {
-    this.base = this.offset = base;
-    this.number = this.directNumber = this.held.length = 0;
+    this.base = base;
+    this.offset = base;
+    this.number = 0;
+    this.directNumber = 0;
+    this.held.length = 0;
     this.parser.reset();
   }
 

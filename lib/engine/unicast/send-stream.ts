@@ -58,7 +58,10 @@ export class SendStream {
     readonly base: number,
     private readonly onLoss?: (number: number, now: number) => void,
   ) {
-    this.acked = this.sent = this.end = this.bufferOffset = base;
+    this.acked = base;
+    this.sent = base;
+    this.end = base;
+    this.bufferOffset = base;
   }
 
   get queuedBytes(): number {
@@ -114,7 +117,8 @@ export class SendStream {
   next(maxBytes: number, now: number, ackDelay: AckDelay = 'normal'): UnicastData {
     const chunk = this.hasLost ? this.takeLost(maxBytes) : this.takeNew(maxBytes, now);
     this.isProbing = false;
-    chunk.number = ++this.lastNumber;
+    this.lastNumber++;
+    chunk.number = this.lastNumber;
     chunk.sentAt = now;
     chunk.ackMode = chunk.start < this.promptUntil ? 'prompt' : ackDelay;
     const bytes = this.buffer.subarray(chunk.start - this.bufferOffset, chunk.end - this.bufferOffset);

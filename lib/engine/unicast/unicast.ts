@@ -104,7 +104,7 @@ export class Unicast implements ConnectionHost {
   }
 
   incompleteFrom(id: NodeId): IncompleteUnicast[] {
-    return this.connections.get(id)?.parser.incomplete ?? [];
+    return this.connections.get(id)?.receiver.parser.incomplete ?? [];
   }
 
   /** Discards what is queued for a member. If it is live and has unicast, it is silent until it acknowledges a probe. */
@@ -182,7 +182,8 @@ export class Unicast implements ConnectionHost {
     if (!this.members.isLive(relayed.from)) return this.context.counters.drop('unicast_window');
     const { reader } = this;
     reader.reset(relayed.frame);
-    const [length, type] = [reader.array(), reader.uint()];
+    const length = reader.array();
+    const type = reader.uint();
     if (type === Frame.unicastData) this.onData(peer, reader, length, now, relayed.from);
     else if (type === Frame.unicastAck) this.onAck(peer, reader, length, now, relayed.from);
     if (reader.failed) outer.fail();
@@ -229,7 +230,7 @@ export class Unicast implements ConnectionHost {
     const length = reader.array();
     const data = reader.uint() === Frame.unicastData ? readUnicastData(reader, length) : undefined;
     if (reader.failed) this.context.counters.drop('malformed');
-    else if (data !== undefined && this.members.isLive(from)) this.connectionTo(from, now).receiveEarly(data);
+    else if (data !== undefined && this.members.isLive(from)) this.connectionTo(from, now).receiver.receiveEarly(data);
   }
 
   private connectionTo(id: NodeId, now: number): Connection {
@@ -247,7 +248,7 @@ export class Unicast implements ConnectionHost {
   }
 
   private markDeparted(connection: Connection): void {
-    connection.incoming.release();
+    connection.receiver.release();
     this.early.erase(connection.id);
     this.departed.delete(connection.id);
     this.departed.add(connection.id);
