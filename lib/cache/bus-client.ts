@@ -98,8 +98,9 @@ export class BusClient {
     try {
       await this.bus.broadcast(this.subscriber.topic, invalidation);
     } catch (error) {
-      if (error instanceof GwyhQueueFullError) return (this.pendingClear ??= this.clearLater());
-      throw error;
+      if (!(error instanceof GwyhQueueFullError)) throw error;
+      this.pendingClear ??= this.clearLater();
+      return this.pendingClear;
     }
   }
 

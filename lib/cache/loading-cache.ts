@@ -53,7 +53,9 @@ export class LoadingCache implements Subscriber {
     private readonly settings: StoreSettings,
     private readonly ttlMs: number,
   ) {
-    this.entries = new TaggedTable(settings.maxEntries, () => this.evictions++);
+    this.entries = new TaggedTable(settings.maxEntries, () => {
+      this.evictions++;
+    });
     this.loads = new TaggedTable(maxLoads(settings));
     this.client = new BusClient(node, settings, this);
   }
@@ -84,7 +86,8 @@ export class LoadingCache implements Subscriber {
     if (isBypassing) return loader();
     const load: Load = { tags, joinUntil: now + this.settings.maxLoadMs };
     this.loads.set(id, load);
-    return (load.result = this.run(id, load, loader, ttlMs));
+    load.result = this.run(id, load, loader, ttlMs);
+    return load.result;
   }
 
   apply(invalidation: Invalidation): void {

@@ -81,7 +81,8 @@ export class RecentChanges {
     const history = this.historyOf(id);
     const { latest } = history;
     if (latest?.from === undefined || latest.spared === undefined) return 0;
-    return (history.disagreements = latest.spared === digest ? 0 : history.disagreements + 1);
+    history.disagreements = latest.spared === digest ? 0 : history.disagreements + 1;
+    return history.disagreements;
   }
 
   /** When a fill must be read again because it may predate a change, or Infinity. */

@@ -98,6 +98,10 @@ stderr.on('error', () => undefined);
 stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') return;
   printError(`error: Cannot write the output: ${error.message}`);
-  process.once('exit', () => void (process.exitCode = Exit.failed));
+  process.once('exit', () => {
+    process.exitCode = Exit.failed;
+  });
 });
-await program.parseAsync().catch((error: unknown) => void (process.exitCode = report(error)));
+await program.parseAsync().catch((error: unknown) => {
+  process.exitCode = report(error);
+});

@@ -43,7 +43,8 @@ export async function visit<Result>(
     ...options,
   });
   try {
-    return await Promise.race([(interrupted ??= interruption()), node.start().then(() => command(node))]);
+    interrupted ??= interruption();
+    return await Promise.race([interrupted, node.start().then(() => command(node))]);
   } finally {
     // The leave is announced over links. Without one, members that know this node would come to suspect it.
     if (node.members().length > 0) await node.ready({ timeoutMs: LINK_WAIT_MS }).catch(() => undefined);

@@ -158,7 +158,9 @@ export class ClusterMonitor {
         live.find(other => other.knownSince > answeredAt && !other.isRestart && isSamePlace(other, entry));
       if (successor !== undefined) successor.isRestart = true;
       const hasExpired = this.now() > shownUntil && Object.keys(this.actions(member.id)).length === 0;
-      if (successor || hasExpired || isVisitor(member) || ++kept > MAX_DEPARTED) this.entries.delete(member.id);
+      const isObsolete = successor !== undefined || hasExpired || isVisitor(member);
+      if (!isObsolete) kept++;
+      if (isObsolete || kept > MAX_DEPARTED) this.entries.delete(member.id);
     }
   }
 
@@ -211,7 +213,8 @@ export class ClusterMonitor {
       links: [],
       actions: Object.keys(this.actions(id)),
     };
-    const [first, last] = [samples[0], samples.at(-1)];
+    const first = samples[0];
+    const last = samples.at(-1);
     if (shownUntil !== undefined) return view;
     if (last === undefined) return { ...view, problem };
     const seconds = (last.uptimeMs - first.uptimeMs) / 1_000;

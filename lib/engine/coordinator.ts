@@ -55,20 +55,22 @@ export class Coordinator {
     const linkChanged = this.linkChanged.bind(this);
     const peerLost = this.peerLost.bind(this);
     this.sessions = new SessionTable(context.options.random);
-    const peers = (this.peers = new PeerTable(context, this.sessions, {
+    const peers = new PeerTable(context, this.sessions, {
       serviceDue: (peer, now) => this.heartbeats.service(peer, now),
       linkAdded: () => this.dissemination.linkAdded(clock.now),
-    }));
+    });
+    this.peers = peers;
 
     const health = new LocalHealth();
-    const membership = (this.membership = new Membership(context, peers, health, incarnation, {
+    const membership = new Membership(context, peers, health, incarnation, {
       handshakeNeeded,
       peerLost,
       membersChanged: now => this.feeds.membersChanged(now),
       memberSuspected: (member, now) => this.liveness.suspected(member, now),
       memberRefuted: (id, wasUp, now) => this.liveness.refuted(id, wasUp, now),
       addressVacated: (endpoint, now) => this.seeds.vacated(endpoint, now),
-    }));
+    });
+    this.membership = membership;
     const members = membership.table;
 
     this.connectionSetup = new ConnectionSetup(context, this.sessions, {
@@ -92,7 +94,8 @@ export class Coordinator {
     this.transmits = new Transmits(context, peers, handshakes);
     this.reports = new ReceiverReports(context, peers);
     this.seeds = new Seeds(context, peers, members, handshakes);
-    const readiness = (this.readiness = new Readiness(context, peers, this.seeds, now => this.readinessChanged(now)));
+    const readiness = new Readiness(context, peers, this.seeds, now => this.readinessChanged(now));
+    this.readiness = readiness;
 
     this.heartbeats = new Heartbeats(context, peers, {
       membership,

@@ -98,9 +98,11 @@ export class Collector {
   /** A scrape collects all metrics synchronously, so they share one reading. */
   private read(): Snapshot[] {
     if (this.snapshots !== undefined) return this.snapshots;
-    void Promise.resolve().then(() => (this.snapshots = undefined));
+    void Promise.resolve().then(() => {
+      this.snapshots = undefined;
+    });
     this.removeClosed();
-    return (this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => ({
+    this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => ({
       name,
       instance: node.instance,
       statistics: node.statistics(),
@@ -112,7 +114,8 @@ export class Collector {
       client: client?.metrics(),
       server: server?.metrics(),
       cache: cache && { ...cache.stats() },
-    })));
+    }));
+    return this.snapshots;
   }
 
   private removeClosed(): void {

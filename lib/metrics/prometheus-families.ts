@@ -105,11 +105,11 @@ function histogramOf(reading: Reading, row: PatternStatistics): Series[] {
   if (row.latency === undefined) return [];
   const labels = labelsOf(reading, row);
   let total = 0;
-  const buckets = row.latency.buckets.map((count, i) => ({
-    metricName: `${DURATION}_bucket`,
-    value: (total += count),
-    labels: { ...labels, le: i < LATENCY_BOUNDS_MS.length ? LATENCY_BOUNDS_MS[i] / 1_000 : '+Inf' },
-  }));
+  const buckets = row.latency.buckets.map((count, i) => {
+    total += count;
+    const le = i < LATENCY_BOUNDS_MS.length ? LATENCY_BOUNDS_MS[i] / 1_000 : '+Inf';
+    return { metricName: `${DURATION}_bucket`, value: total, labels: { ...labels, le } };
+  });
   return [
     ...buckets,
     { metricName: `${DURATION}_sum`, value: row.latency.sumMs / 1_000, labels },

@@ -33,6 +33,9 @@ export function registerGwyhMetrics(
     throw new GwyhArgumentError('node', sources?.node, 'pass a GwyhNode: registerGwyhMetrics({ node }).');
   }
   let collector = collectors.get(registry);
-  if (!collector?.isRegistered) collectors.set(registry, (collector = new Collector(registry)));
+  if (!collector?.isRegistered) {
+    collector = new Collector(registry);
+    collectors.set(registry, collector);
+  }
   return collector.add(name ?? sources.node.cluster, sources);
 }

@@ -104,7 +104,8 @@ export function percentileOf(rows: readonly Rates[], share: number): number | un
   const buckets = bucketsOf(rows);
   let rank = share * sum(buckets, count => count);
   for (const [i, count] of buckets.entries()) {
-    const [low = 0, high = low] = [LATENCY_BOUNDS_MS[i - 1], LATENCY_BOUNDS_MS[i]];
+    const low = LATENCY_BOUNDS_MS[i - 1] ?? 0;
+    const high = LATENCY_BOUNDS_MS[i] ?? low;
     if (count > 0 && rank <= count) return low + ((high - low) * rank) / count;
     rank -= count;
   }
@@ -114,7 +115,9 @@ export function percentileOf(rows: readonly Rates[], share: number): number | un
 function bucketsOf(rows: readonly Rates[]): number[] {
   const buckets: number[] = [];
   for (const { latency, seconds } of rows) {
-    latency?.buckets.forEach((count, i) => (buckets[i] = (buckets[i] ?? 0) + count / seconds));
+    latency?.buckets.forEach((count, i) => {
+      buckets[i] = (buckets[i] ?? 0) + count / seconds;
+    });
   }
   return buckets;
 }

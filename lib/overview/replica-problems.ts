@@ -37,7 +37,8 @@ export function findReplicaProblems(
 ): (Problem | undefined)[] {
   const handled = replicas.map(({ rates = [] }) => rates.filter(({ direction }) => direction === 'handled'));
   const measured = handled.flat().filter(({ count }) => count >= MIN_EVIDENCE);
-  const [slow, failing] = [new Set<Rates>(), new Set<Rates>()];
+  const slow = new Set<Rates>();
+  const failing = new Set<Rates>();
   // Per pattern, because replicas may get different mixes of cheap and expensive ones.
   for (const rows of groupBy(measured, row => JSON.stringify([row.kind, row.pattern, row.queue])).values()) {
     const latencies = rows.map(row => percentileOf([row], 0.5));

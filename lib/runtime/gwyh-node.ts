@@ -136,7 +136,8 @@ export class GwyhNode {
    */
   start(): Promise<void> {
     if (this.isClosed) return Promise.reject(new GwyhClosedError('The node was closed. Create a new GwyhNode.'));
-    return (this.starting ??= this.open());
+    this.starting ??= this.open();
+    return this.starting;
   }
 
   /** The bound address. The port can change if `bind` is not set. Throws a GwyhClosedError before `start()`. */
@@ -282,7 +283,8 @@ export class GwyhNode {
     if (this.broadcast === OWN_BROADCAST) return this.takeOwnBroadcast(payload, options, pattern, routedAs);
     const outer = this.parts.overriddenEvent;
     try {
-      const event = (this.parts.overriddenEvent = { routedAs, isTaken: false });
+      const event = { routedAs, isTaken: false };
+      this.parts.overriddenEvent = event;
       const sending = this.broadcast(payload, options);
       if (event.isTaken) this.meters.emitted(pattern).countBroadcast();
       if (!event.isTaken || routedAs === undefined) return sending;
@@ -336,7 +338,9 @@ export class GwyhNode {
     return new Promise((resolve, reject) => {
       let reply = NO_BYTES;
       this.call('first', name, payload, options, {
-        next: bytes => void (reply = bytes),
+        next: bytes => {
+          reply = bytes;
+        },
         complete: member => resolve({ member, payload: reply }),
         error: reject,
       });
@@ -522,7 +526,8 @@ export class GwyhNode {
    */
   async rotateKeys(keys: readonly string[] | string): Promise<void> {
     const parsed = parseKeys(keys, this.settings.logger);
-    const rotation = ++this.rotations;
+    this.rotations++;
+    const rotation = this.rotations;
     const keyring = await makeKeyring(this.settings.cluster, parsed);
     if (this.state !== 'running') {
       throw new GwyhClosedError('The node is not running: pass the keys to its constructor, or await start() first.');
@@ -538,7 +543,8 @@ export class GwyhNode {
    * closes the socket. Warns of broadcasts that no peer confirmed. Repeated calls return the same promise.
    */
   close(): Promise<void> {
-    return (this.closing ??= this.shut());
+    this.closing ??= this.shut();
+    return this.closing;
   }
 
   /** A summary without keys, used by `JSON.stringify()` and `console.log()`. */

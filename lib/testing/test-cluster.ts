@@ -94,7 +94,8 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
 
   /** Starts one more application. */
   add(): Promise<App> {
-    const index = this.nextIndex++;
+    const index = this.nextIndex;
+    this.nextIndex++;
     return nodeScope.run(this.scopeOf(index), async () => {
       const app = await this.create(index);
       this.apps[index] = app;
@@ -125,7 +126,8 @@ export class TestCluster<App extends TestApplication = INestApplicationContext> 
         }
         await new Promise(resolve => void system.setTimeout(resolve, 1));
       }
-      const [wasConverged, before] = [this.isConverged() && !isRetrying(), handled()];
+      const wasConverged = this.isConverged() && !isRetrying();
+      const before = handled();
       if (!(await network.runUntil(isBusy, QUIET_MS)) && wasConverged && handled() === before) return;
     }
     const cause = this.isConverged() ? 'events keep arriving' : 'the nodes disagree on membership';

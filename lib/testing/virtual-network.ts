@@ -137,7 +137,8 @@ export class VirtualNetwork implements DatagramNetwork {
 
   /** Allocates the next host address, starting at `10.0.0.1`. */
   newAddress(): string {
-    const host = this.nextHost++;
+    const host = this.nextHost;
+    this.nextHost++;
     return `10.${(host >> 16) & 255}.${(host >> 8) & 255}.${host & 255}`;
   }
 
@@ -285,7 +286,9 @@ export class VirtualNetwork implements DatagramNetwork {
    */
   async until<T>(promise: Promise<T>, timeoutMs = 60_000): Promise<T> {
     let isSettled = false;
-    const settle = () => void (isSettled = true);
+    const settle = (): void => {
+      isSettled = true;
+    };
     promise.then(settle, settle);
     const end = this.time + timeoutMs;
     while (!(await this.runUntil(() => isSettled, Math.min(PACE_MS, end - this.time)))) {
@@ -349,9 +352,15 @@ export class VirtualNetwork implements DatagramNetwork {
   }
 
   private arrive(from: Host, to: Host, datagram: Uint8Array, isReceived: boolean): void {
-    if (to.listener === undefined) return void this.counts.lost++;
+    if (to.listener === undefined) {
+      this.counts.lost++;
+      return;
+    }
     const at = isReceived ? this.time : this.paths!.received(to.number, datagram.length, this.time);
-    if (at === Infinity) return void this.counts.lost++;
+    if (at === Infinity) {
+      this.counts.lost++;
+      return;
+    }
     if (at > this.time) return this.arriveAt(at, from, to, datagram, true);
     this.counts.arrived++;
     // Receivers decrypt in place, and a duplicate needs the ciphertext. The pool of `Buffer` makes the copy cheap.

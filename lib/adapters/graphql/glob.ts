@@ -7,13 +7,25 @@ export function compileGlob(pattern: string): (name: string) => boolean {
   // Not a regular expression: with several stars, its backtracking could block the process.
   return name => {
     const characters = [...name];
-    let [next, afterStar, starEnd] = [0, -1, 0];
+    let next = 0;
+    let afterStar = -1;
+    let starEnd = 0;
     for (let i = 0; i < characters.length;) {
       const token = tokens[next];
-      if (token === '*') [afterStar, starEnd] = [++next, i];
-      else if (token?.(characters[i]!)) [next, i] = [next + 1, i + 1];
-      else if (afterStar < 0) return false;
-      else [next, i] = [afterStar, ++starEnd];
+      if (token === '*') {
+        next++;
+        afterStar = next;
+        starEnd = i;
+      } else if (token?.(characters[i]!)) {
+        next++;
+        i++;
+      } else if (afterStar < 0) {
+        return false;
+      } else {
+        starEnd++;
+        next = afterStar;
+        i = starEnd;
+      }
     }
     return tokens.slice(next).every(token => token === '*');
   };

@@ -102,7 +102,8 @@ export class GwyhPubSub<Events extends object = Record<string, any>> extends Pub
     if (typeof onMessage !== 'function') throw new GwyhArgumentError('onMessage', onMessage, 'use a function.');
     const pattern = (options as { pattern?: boolean } | null)?.pattern ? name : undefined;
     const listener = (event: BusEvent): unknown => onMessage(payloadOf(event, pattern, this.pubSubOptions));
-    this.subscriptions.set(++this.lastId, this.bus.subscribe(name, pattern !== undefined, listener));
+    this.lastId++;
+    this.subscriptions.set(this.lastId, this.bus.subscribe(name, pattern !== undefined, listener));
     return this.lastId;
   }
 

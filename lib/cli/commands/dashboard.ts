@@ -8,7 +8,8 @@ export async function dashboard(flags: GlobalFlags & { readonly port: number }):
   let starting: ReturnType<typeof startDashboard> | undefined;
   try {
     return await visit(flags, OBSERVING, async node => {
-      const { url } = await (starting = startDashboard(node, { port: flags.port, background: true }));
+      starting = startDashboard(node, { port: flags.port, background: true });
+      const { url } = await starting;
       await join(node, flags);
       print(flags.json ? toJson({ url }) : `Live map: ${url} (Ctrl-C to stop)`);
       return new Promise<never>(() => undefined);

@@ -68,7 +68,10 @@ async function diagnose(flags: GlobalFlags): Promise<Finding[]> {
     };
   });
   let previous = Promise.resolve(true);
-  const inTurn = (seed: string): Promise<boolean> => (previous = previous.then(() => answers(seed, flags)));
+  const inTurn = (seed: string): Promise<boolean> => {
+    previous = previous.then(() => answers(seed, flags));
+    return previous;
+  };
   return [...joining, ...(await checkOtherSeeds(otherSeeds, inTurn)), ...cluster];
 }
 

@@ -28,11 +28,15 @@ export function watch(filter: unknown, flags: WatchFlags): Promise<number> {
       const show = ({ payload, origin, hops }: BroadcastMeta & { payload: Uint8Array }): void => {
         const { pattern, data, metadata: headers } = decode(payload);
         if (remaining === 0 || !matches(filter, pattern)) return;
-        if (stdout.writableLength > MAX_UNWRITTEN_BYTES) return void skipped++;
+        if (stdout.writableLength > MAX_UNWRITTEN_BYTES) {
+          skipped++;
+          return;
+        }
         const time = new Date().toISOString();
         if (flags.json) print(toJson({ time, origin, hops, pattern, data, headers }));
         else print([time, shortId(origin.id), origin.zone ?? '-', pattern ?? '(bytes)', toJson(data)].join('  '));
-        if (--remaining === 0) resolve(Exit.ok);
+        remaining--;
+        if (remaining === 0) resolve(Exit.ok);
       };
       if (typeof filter !== 'string') return void node.onBroadcast((payload, meta) => show({ ...meta, payload }));
       // Emitters then send nothing else, which matters on a slow link.

@@ -24,7 +24,9 @@ function atLevel(level: Finding['level']): (check: Finding['check'], message: st
   return (check, message, fix) => ({ check, level, message, fix });
 }
 
-export const [ok, warn, fail] = [atLevel('ok'), atLevel('warn'), atLevel('fail')];
+export const ok = atLevel('ok');
+export const warn = atLevel('warn');
+export const fail = atLevel('fail');
 
 const MAX_LISTED = 8;
 

@@ -28,7 +28,9 @@ export class ClusterMap {
       maxZoom: 4,
     });
     this.graph.on('tap', '.member', event => onSelect(event.target.id()));
-    this.graph.on('scrollzoom pinchzoom dragpan', () => void (this.isFitted = false));
+    this.graph.on('scrollzoom pinchzoom dragpan', () => {
+      this.isFitted = false;
+    });
     this.graph.on('resize', () => this.isFitted && this.fit());
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () =>
       this.graph.style(mapStyle(this.density)),
@@ -38,7 +40,10 @@ export class ClusterMap {
   draw(members: readonly MemberView[], selectedId: string | undefined, originId: string | undefined): void {
     const { graph } = this;
     const density = densityOf(members.length);
-    if (density !== this.density) graph.style(mapStyle((this.density = density)));
+    if (density !== this.density) {
+      this.density = density;
+      graph.style(mapStyle(density));
+    }
     // The map has no size while the other view is shown.
     if (graph.width() !== graph.container()!.clientWidth) graph.resize();
     const elements = [...nodesOf(members, selectedId, originId, density), ...edgesOf(members, selectedId)];
@@ -135,7 +140,8 @@ function edgesOf(members: readonly MemberView[], selectedId: string | undefined)
   const add = (source: MemberView | undefined, target: MemberView, kind: string): void => {
     const pair = [source?.id, target.id].sort().join();
     if (source === undefined || edges.has(pair)) return;
-    const [near, far] = target.id === selectedId ? [target, source] : [source, target];
+    const near = target.id === selectedId ? target : source;
+    const far = target.id === selectedId ? source : target;
     const ends = [...near.links.filter(({ id }) => id === far.id), ...far.links.filter(({ id }) => id === near.id)];
     const loss = Math.max(0, ...ends.map(({ lossShare }) => lossShare));
     const isChosen = near.id === selectedId && ends.length > 0;

@@ -39,12 +39,14 @@ export function layOutGraph(count: number, edges: readonly Edge[], isVertical: b
   const ranks: Slot[][] = [];
   const add = (rank: number, breadth: number): Slot => {
     const slot = { rank, breadth, at: 0, neighbours: [] };
-    (ranks[rank] ??= []).push(slot);
+    ranks[rank] ??= [];
+    ranks[rank].push(slot);
     return slot;
   };
   const boxes = depthsOf(count, edges).map(depth => add(2 * depth, BOX[across]));
   const chains = edges.map(([from, to]) => {
-    const [first, last] = [boxes[from], boxes[to]];
+    const first = boxes[from];
+    const last = boxes[to];
     const step = Math.sign(last.rank - first.rank) || 1;
     const between = Array.from({ length: Math.max(1, Math.abs(last.rank - first.rank) - 1) }, (_, i) =>
       add(first.rank + step * (i + 1), i === 0 ? LABEL[across] : 0),
@@ -83,10 +85,8 @@ export function layOutGraph(count: number, edges: readonly Edge[], isVertical: b
     const steps = chain.slice(1).map((to, i) => {
       const from = chain[i];
       const sign = Math.sign(to.rank - from.rank);
-      const [a, b] = [
-        centreOf(from.rank) + (sign * depthOf(from.rank)) / 2,
-        centreOf(to.rank) - (sign * depthOf(to.rank)) / 2,
-      ];
+      const a = centreOf(from.rank) + (sign * depthOf(from.rank)) / 2;
+      const b = centreOf(to.rank) - (sign * depthOf(to.rank)) / 2;
       // A loop leaves and returns on two lanes.
       const lane = isLoop ? 22 * i - 11 : 0;
       const p = i === 0 ? portOf(from, to) + 11 * Number(isLoop) + lane : from.at + lane;

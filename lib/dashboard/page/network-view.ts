@@ -33,7 +33,8 @@ export class NetworkView {
         compare(a.service, b.service) ||
         compare(a.name, b.name),
     );
-    const members = (this.members = all.filter(({ isVisitor }) => !isVisitor));
+    const members = all.filter(({ isVisitor }) => !isVisitor);
+    this.members = members;
     const { id: lastId, name: lastName } = this.selected ?? {};
     // A restarted member has a new id.
     const selected =

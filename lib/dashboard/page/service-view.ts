@@ -54,7 +54,9 @@ function drawList(services: readonly ChartedService[], selected: ChartedService 
 /** In full, because the list and the boxes cut them off. */
 function drawProblems(problems: readonly Problem[]): void {
   const texts = problems.map(({ text }) => text);
-  setChildren(byId('service-problems'), 'li', texts).forEach((item, i) => (item.dataset.level = problems[i].level));
+  setChildren(byId('service-problems'), 'li', texts).forEach((item, i) => {
+    item.dataset.level = problems[i].level;
+  });
 }
 
 /** The events that the service emits or handles. */

@@ -55,7 +55,8 @@ export function writeIpv4(text: string, into: Uint8Array, at: number): boolean {
       digits = 0;
       value = 0;
     } else {
-      if (code < ZERO || code > ZERO + 9 || ++digits > 3) return false;
+      digits++;
+      if (code < ZERO || code > ZERO + 9 || digits > 3) return false;
       value = 10 * value + code - ZERO;
     }
   }

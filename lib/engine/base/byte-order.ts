@@ -25,7 +25,11 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
 
 /** Big-endian. In code that runs only now and then, the checks in the methods of `Buffer` cost several times as much. */
 export function writeUint(bytes: Uint8Array, at: number, length: number, value: number): void {
-  for (let i = at + length - 1, rest = value; i >= at; i--, rest = Math.floor(rest / 256)) bytes[i] = rest;
+  let rest = value;
+  for (let i = at + length - 1; i >= at; i--) {
+    bytes[i] = rest;
+    rest = Math.floor(rest / 256);
+  }
 }
 
 export function readUint(bytes: Uint8Array, at: number, length: number): number {

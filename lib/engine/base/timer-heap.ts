@@ -20,7 +20,8 @@ export class TimerHeap {
   /** Sets or moves the timer. A past time is clamped, so that it cannot overtake timers that are already due. */
   set(timer: Timer, at: number): void {
     timer.at = Math.max(at, this.firedAt);
-    timer.sequence = this.sequence++;
+    timer.sequence = this.sequence;
+    this.sequence++;
     if (timer.position < 0) timer.position = this.heap.push(timer) - 1;
     else this.sink(timer);
     this.rise(timer);

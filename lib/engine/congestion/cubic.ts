@@ -64,7 +64,8 @@ export class CubicWindow {
   private since = 0;
 
   begin(bytes: number, now: number): void {
-    this.window = this.bytes = bytes;
+    this.window = bytes;
+    this.bytes = bytes;
     this.atLoss = Infinity;
     this.losses = 0;
     this.since = now;

@@ -41,7 +41,8 @@ export class OneWayDelay {
     const second = Math.abs(difference - this.lastDifference);
     if (!Number.isNaN(second) && (isSteady || !this.isNoiseKnown)) {
       // A plain mean at first.
-      this.noiseMs += Math.max(SMOOTHING, 1 / ++this.samples) * (second / 2 - this.noiseMs);
+      this.samples++;
+      this.noiseMs += Math.max(SMOOTHING, 1 / this.samples) * (second / 2 - this.noiseMs);
     }
     this.last = ms;
     this.lastDifference = difference;

@@ -336,7 +336,8 @@ export class PathMeasurement {
     this.history.reset();
     this.missingBefore = 0;
     this.counterBefore = -1;
-    this.probes.length = this.lostProbes = 0;
+    this.probes.length = 0;
+    this.lostProbes = 0;
     Object.assign(this.reported, newMark());
     Object.assign(this.begun, newMark());
     this.beginRound(now);

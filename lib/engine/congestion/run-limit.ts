@@ -65,7 +65,10 @@ export class RunLimit {
     this.limit = Math.min(this.limit, length >> 1);
     this.trialAt = now + this.pauseMs;
     this.pauseMs = Math.min(MAX_PAUSE_MS, 2 * this.pauseMs);
-    if (length > 2 || ++this.lostPairs < BLACK_HOLE_TRIALS || this.hasReported) return false;
-    return (this.hasReported = true);
+    if (length > 2) return false;
+    this.lostPairs++;
+    if (this.lostPairs < BLACK_HOLE_TRIALS || this.hasReported) return false;
+    this.hasReported = true;
+    return true;
   }
 }

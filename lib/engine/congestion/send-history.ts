@@ -18,7 +18,11 @@ const MARK_MS = 10_000;
  * The fields of a mark: its time, the counter after its last datagram, all bytes up to there, and how much later its
  * datagrams may have left.
  */
-const [TIME, END, TOTAL, LATE, FIELDS] = [0, 1, 2, 3, 4];
+const TIME = 0;
+const END = 1;
+const TOTAL = 2;
+const LATE = 3;
+const FIELDS = 4;
 
 /**
  * Maps a reported packet counter to its send time and cumulative bytes. Datagrams sent at the same time share one mark.
@@ -69,7 +73,12 @@ export class SendHistory {
   }
 
   reset(): void {
-    this.bytes = this.next = this.head = this.count = this.endBefore = this.totalBefore = 0;
+    this.bytes = 0;
+    this.next = 0;
+    this.head = 0;
+    this.count = 0;
+    this.endBefore = 0;
+    this.totalBefore = 0;
   }
 
   private forgetFirst(): void {
@@ -83,7 +92,8 @@ export class SendHistory {
     if (this.count === this.capacity) while (this.count > 0 && this.oldest(TIME) < now - MARK_MS) this.forgetFirst();
     if (this.count === MAX_MARKS) this.forgetFirst();
     else if (this.count === this.capacity) this.grow();
-    const at = this.offsetOf(this.count++);
+    const at = this.offsetOf(this.count);
+    this.count++;
     this.ring[at + TIME] = now;
     this.ring[at + LATE] = 0;
   }

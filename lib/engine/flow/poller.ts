@@ -101,9 +101,10 @@ export class Poller {
     const first = all.length > MAX_LEFT_BEHIND ? (this.round * MAX_LEFT_BEHIND) % all.length : 0;
     const { options, writer } = this.context;
     const leftBehind = all.slice(first, first + MAX_LEFT_BEHIND);
+    this.round++;
     const frame = writePoll(writer, {
       origin: options.id,
-      round: ++this.round,
+      round: this.round,
       sequence: lastSequence,
       held: lastSequence,
       leftBehind,

@@ -141,7 +141,8 @@ export class ProgressReporter {
     let watch = this.watches.get(origin);
     if (watch === undefined) {
       if (this.watches.size >= MAX_WATCHES) return void this.context.counters.drop('origins_full');
-      this.watches.set(origin, (watch = new Watch()));
+      watch = new Watch();
+      this.watches.set(origin, watch);
     }
     watch.activeAt = now;
     this.context.timers.setEarlier(this.timer, now + SAMPLE_MS);

@@ -139,15 +139,18 @@ export class DatagramSize {
     this.stop();
     this.isSameHost = isSameHost;
     this.passedBytes = MIN_DATAGRAM_BYTES;
-    this.failedBytes = this.warnedBytes = Infinity;
-    this.checkedAt = this.raiseAt = -Infinity;
+    this.failedBytes = Infinity;
+    this.warnedBytes = Infinity;
+    this.checkedAt = -Infinity;
+    this.raiseAt = -Infinity;
   }
 
   /** Stops probing. */
   stop(): void {
     this.context.timers.cancel(this.timer);
     this.trial = undefined;
-    this.suspicions = this.largestSent = 0;
+    this.suspicions = 0;
+    this.largestSent = 0;
   }
 
   /** Records a datagram. A repair is a sign of loss. So is control of an untested size, which no report covers. */
@@ -167,7 +170,8 @@ export class DatagramSize {
     // Retransmissions of the base size still arrive when a raised size no longer does.
     const sent = this.raisedSinceReport || this.sentSinceReport;
     if (sent > 0 && missing - this.missingAtReport >= sent) this.suspect(sent, now);
-    this.sentSinceReport = this.raisedSinceReport = 0;
+    this.sentSinceReport = 0;
+    this.raisedSinceReport = 0;
     this.missingAtReport = missing;
   }
 
@@ -217,7 +221,8 @@ export class DatagramSize {
     // After an ICMP error the OS may fragment the next probe, which would then pass.
     const isOnce = isRaise && this.context.options.forbidsFragments !== true;
     const probes = wouldDropFrames ? NARROW_LIMIT_PROBES : LIMIT_PROBES;
-    this.trial = new SizeTrial(bytes, this.trials++, probes, isOnce, isRaise);
+    this.trial = new SizeTrial(bytes, this.trials, probes, isOnce, isRaise);
+    this.trials++;
     this.context.timers.set(this.timer, now);
   }
 
@@ -258,7 +263,8 @@ export class DatagramSize {
     if (this.isBelowAssumed && bytes < this.failedBytes) {
       return this.nextSize === undefined ? this.test(this.failedBytes, now) : this.search(now);
     }
-    this.failedBytes = this.warnedBytes = Infinity;
+    this.failedBytes = Infinity;
+    this.warnedBytes = Infinity;
     this.endCheck(now);
   }
 

@@ -29,7 +29,9 @@ export class LinkRoles {
   }
 
   releaseFeed(): void {
-    this.isFeed = this.isFeedActive = this.isRingFeed = false;
+    this.isFeed = false;
+    this.isFeedActive = false;
+    this.isRingFeed = false;
     this.ownBridge = 0;
   }
 

@@ -100,7 +100,8 @@ export class PeerAddress {
 
   /** A handshake found the peer at another address than this one from the member table. */
   foundAwayFrom(listed: Endpoint): void {
-    this.former = this.listedAt = listed;
+    this.former = listed;
+    this.listedAt = listed;
   }
 
   /** Other nodes have learned the current address. */

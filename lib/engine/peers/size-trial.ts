@@ -52,7 +52,8 @@ export class SizeTrial {
   beginRound(): void {
     this.silentRounds++;
     if (this.hasProbe) return;
-    if (this.rounds++ === 0 || !this.isOnce) this.due.push(this.large);
+    if (this.rounds === 0 || !this.isOnce) this.due.push(this.large);
+    this.rounds++;
     this.due.push(this.small);
   }
 

@@ -96,10 +96,12 @@ export class Transmits {
       const size = first.length;
       const maxBytes = runLimit.maxLength(now) * size;
       let bytes = size;
-      let next = this.packNext(peer, (total += size), now);
+      total += size;
+      let next = this.packNext(peer, total, now);
       while (next !== undefined && next.length <= size && bytes % size === 0 && bytes < maxBytes) {
         bytes += next.length;
-        next = this.packNext(peer, (total += next.length), now);
+        total += next.length;
+        next = this.packNext(peer, total, now);
       }
       const length = Math.ceil(bytes / size);
       if (length > 1) runLimit.onRun(current.remoteIndex, counter, length);

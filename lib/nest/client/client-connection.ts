@@ -42,7 +42,8 @@ export class ClientConnection {
 
   attach(): Attachment {
     const node = this.getNode();
-    return (this.current = { node, internals: internalsOf(node) });
+    this.current = { node, internals: internalsOf(node) };
+    return this.current;
   }
 
   markConnected(): void {

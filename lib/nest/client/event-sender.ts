@@ -123,7 +123,9 @@ export class EventSender {
     this.waiting++;
     const copy = payload.slice();
     const connecting = connection.connect();
-    const stopWaiting = (): void => void this.waiting--;
+    const stopWaiting = (): void => {
+      this.waiting--;
+    };
     connecting.then(stopWaiting, stopWaiting);
     connection.preparing.track(connecting);
     return connecting.then(() => this.emit(route, copy, options, encodedRoute));

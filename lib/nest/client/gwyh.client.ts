@@ -190,7 +190,8 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
   // oxlint-disable-next-line typescript/no-explicit-any -- as in Nest; fits both `void` of 0.1.0 and the promise of 0.2.0
   close(): any {
     if (this.ownGracePeriodMs === undefined) return this.disconnect();
-    return (this.closing ??= this.closeOwnNode(this.ownGracePeriodMs));
+    this.closing ??= this.closeOwnNode(this.ownGracePeriodMs);
+    return this.closing;
   }
 
   private async closeOwnNode(gracePeriodMs: number): Promise<void> {

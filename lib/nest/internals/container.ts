@@ -43,7 +43,10 @@ export function instancesWithStartupHooks(moduleRef: ModuleRef): unknown[] {
 export function boundHandlers(modules: ModulesContainer): (extras: object) => boolean {
   let bound: Set<object> | undefined;
   // On first use, when the controllers have been instantiated.
-  return extras => (bound ??= new Set(extrasOfBoundHandlers(modules))).has(extras);
+  return extras => {
+    bound ??= new Set(extrasOfBoundHandlers(modules));
+    return bound.has(extras);
+  };
 }
 
 function* extrasOfBoundHandlers(modules: ModulesContainer): Iterable<object> {

@@ -42,7 +42,9 @@ export function installHandlerObservers(): void {
     };
   }
   let isCalled = false;
-  const probe: CallHandler = async () => (isCalled = true);
+  const probe: CallHandler = async () => {
+    isCalled = true;
+  };
   new InterceptorsConsumer().intercept([], [], {}, () => undefined, probe).catch(() => undefined);
   expectOfNest(isCalled, 'InterceptorsConsumer.intercept()');
 }

@@ -26,7 +26,10 @@ export class MissedHooks {
   }
 
   private notify(info: MissedInfo): void {
-    if (!this.isAttached) return void (this.held = mergeMissed(this.held, info));
+    if (!this.isAttached) {
+      this.held = mergeMissed(this.held, info);
+      return;
+    }
     for (const call of ON_MISSED.find(this.modules, this.logger)) void call(info);
   }
 }

@@ -57,8 +57,10 @@ export class UndeliveredHooks {
   private add(loss: Loss): void {
     const { clock } = this.node;
     const now = clock.now();
-    if (now - this.searchedAt >= SEARCH_INTERVAL_MS)
-      [this.methods, this.searchedAt] = [ON_UNDELIVERED.find(this.modules, this.settings.logger), now];
+    if (now - this.searchedAt >= SEARCH_INTERVAL_MS) {
+      this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
+      this.searchedAt = now;
+    }
     if (this.methods.length > 0 && this.losses.push(loss) === 1) clock.schedule(now, () => this.flush());
   }
 

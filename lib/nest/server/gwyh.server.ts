@@ -170,7 +170,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     // Let a pending close finish first, or it would undo this call.
     if (this.closing !== undefined) return void this.closing.then(() => this.listen(callback));
     this.isSealed = true;
-    const isDeferred = (this.registration.isDeferred = this.registration.defersStart?.() ?? false);
+    const isDeferred = this.registration.defersStart?.() ?? false;
+    this.registration.isDeferred = isDeferred;
     try {
       // Requests cannot wait for the lifecycle hooks, which may await a reply.
       if (this.servesRequests) this.requestHandlers.serve(isDeferred);

@@ -10,7 +10,10 @@ export class LookupCache<Key, Value> extends Map<Key, Value> {
   /** Stores the value if there is room, and returns it. */
   offer(key: Key, value: Value): Value {
     if (this.size < MAX_ENTRIES) this.set(key, value);
-    else if (++this.refused % REFUSALS === 0) this.clear();
+    else {
+      this.refused++;
+      if (this.refused % REFUSALS === 0) this.clear();
+    }
     return value;
   }
 }

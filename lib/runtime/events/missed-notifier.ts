@@ -46,7 +46,9 @@ export class MissedNotifier {
       this.raised++;
       this.raisedChannels = this.pendingChannels;
       this.pendingChannels = new Set();
-      (this.logs[info.reason] ??= new Coalescer(clock, logOptions)).add(info);
+      const log = this.logs[info.reason] ?? new Coalescer(clock, logOptions);
+      this.logs[info.reason] = log;
+      log.add(info);
       notify(info);
     };
     this.notifications = new Coalescer(clock, {

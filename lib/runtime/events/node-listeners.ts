@@ -39,7 +39,9 @@ class ListenerList<Value, More = void> {
   constructor(private readonly onError: (error: unknown) => void) {}
 
   add(listener: (value: Value, more: More) => unknown): () => void {
-    const remove = (): void => void (this.all = this.all.filter(other => other !== listener));
+    const remove = (): void => {
+      this.all = this.all.filter(other => other !== listener);
+    };
     remove();
     this.all = [...this.all, listener];
     return remove;

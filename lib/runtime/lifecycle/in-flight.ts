@@ -11,7 +11,8 @@ export class InFlight {
   }
 
   end(): void {
-    if (--this.size > 0 || this.idleListeners.length === 0) return;
+    this.size--;
+    if (this.size > 0 || this.idleListeners.length === 0) return;
     for (const listener of this.idleListeners.splice(0)) listener();
   }
 

@@ -56,24 +56,28 @@ export class Messaging {
     private readonly host: MessagingHost,
   ) {
     const { settings, services } = host;
-    const scheduler = (this.scheduler = new Scheduler(settings.network));
+    const scheduler = new Scheduler(settings.network);
+    this.scheduler = scheduler;
     const hooks = {
       beforeRequest: (to: NodeId) => this.events.flushBeforeRequest(to),
       resumeWriters: () => this.resumeWriters(),
     };
-    const messenger = (this.messenger = new Messenger(self, settings, engine, pump, hooks));
+    const messenger = new Messenger(self, settings, engine, pump, hooks);
+    this.messenger = messenger;
     const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
       this.client.routesChanged();
       this.events.profileChanged(id);
       this.sharedNames.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     };
-    const directory = (this.directory = new Directory(engine, messenger, scheduler, services, profileChanged, to =>
+    const directory = new Directory(engine, messenger, scheduler, services, profileChanged, to =>
       this.events.groups.sendVacancies(to),
-    ));
+    );
+    this.directory = directory;
     const reachability = new Reachability(settings, host.labels, engine, scheduler, id => this.abandon(id, false));
     this.reachability = reachability;
-    const join = (this.join = new JoinProgress(engine, scheduler, () => pump.drainSoon()));
+    const join = new JoinProgress(engine, scheduler, () => pump.drainSoon());
+    this.join = join;
     const router = new Router(self, engine, directory, reachability, join, query =>
       this.server.servesOwnCall(query.service),
     );
@@ -151,7 +155,8 @@ export class Messaging {
 
   /** Waits for running handlers, after `Services.drain()`. */
   drain(): Promise<void> {
-    return (this.draining ??= this.awaitHandlers());
+    this.draining ??= this.awaitHandlers();
+    return this.draining;
   }
 
   /** Lets open requests finish within `closeTimeoutMs`, then fails the rest. */

@@ -44,7 +44,8 @@ export class RunningNode {
   ) {
     const { id, settings, listeners, labels } = parts;
     const { network } = settings;
-    const engine = (this.engine = makeEngine(parts, keyring, socket));
+    const engine = makeEngine(parts, keyring, socket);
+    this.engine = engine;
     this.pump = new EnginePump(
       engine,
       network,

@@ -48,7 +48,8 @@ export abstract class Attempts<Call> {
   }
 
   takeId(): number {
-    return ++this.lastId;
+    this.lastId++;
+    return this.lastId;
   }
 
   begin(call: Call, target: Target, now: number): Attempt<Call> {

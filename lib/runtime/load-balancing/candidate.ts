@@ -94,7 +94,8 @@ export class Candidate {
 
   /** Returns the number of open requests. */
   begin(now: number): number {
-    if (this.open++ === 0) this.progressAt = now;
+    if (this.open === 0) this.progressAt = now;
+    this.open++;
     this.health.open++;
     return this.open;
   }

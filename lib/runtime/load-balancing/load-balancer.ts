@@ -103,7 +103,10 @@ export class Balancer {
     candidate.end(outcome, sentAt, depth, now);
     if (outcome !== 'replied' || this.remote.candidates.length === 0) return;
     const ms = now - sentAt + SLACK_MS;
-    if (!candidate.isLocal) return void (this.remoteMs = blend(this.remoteMs, ms, REMOTE_GAIN));
+    if (!candidate.isLocal) {
+      this.remoteMs = blend(this.remoteMs, ms, REMOTE_GAIN);
+      return;
+    }
     this.localMs = blend(this.localMs, ms, LOCAL_GAIN);
     this.remoteMs = Math.min(this.remoteMs, REMOTE_RATIO * this.localMs);
     if (ms <= TOLERANCE * this.remoteMs) this.capacity = Math.max(this.capacity, 2 * depth);

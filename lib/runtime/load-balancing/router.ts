@@ -184,7 +184,9 @@ export class Router {
 
   private createRoute({ service: { key } }: RouteQuery): Route {
     const known = this.measurements.get(key) ?? put(this.measurements, key, new WeakMap(), MAX_ROUTES);
-    return { balancer: new Balancer(this.self.zone, this.rotation++, known), version: -1, starting: [] };
+    const balancer = new Balancer(this.self.zone, this.rotation, known);
+    this.rotation++;
+    return { balancer, version: -1, starting: [] };
   }
 
   private hasLingering(query: RouteQuery, excluded: readonly NodeId[] | undefined): boolean {
@@ -199,7 +201,9 @@ export class Router {
   private fetchProfiles(query: RouteQuery, now: number): boolean {
     let fetches = 0;
     for (const { id } of this.engine.members) {
-      if (this.check(query, id, now) === 'unknown' && ++fetches === MAX_FETCHES) break;
+      if (this.check(query, id, now) !== 'unknown') continue;
+      fetches++;
+      if (fetches === MAX_FETCHES) break;
     }
     return fetches > 0;
   }

@@ -206,7 +206,9 @@ export class BroadcastQueue {
 
   /** Separate from `accepted`, where the closure would allocate a context for every broadcast. */
   private awaitTurnEnd(): Promise<void> {
-    const turnEnd = new Promise<void>(resolve => (this.resolveTurnEnd = resolve));
+    const turnEnd = new Promise<void>(resolve => {
+      this.resolveTurnEnd = resolve;
+    });
     this.turnEnd = turnEnd;
     this.endOfTurn(this.endTurn);
     return turnEnd;

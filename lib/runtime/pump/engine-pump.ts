@@ -201,7 +201,10 @@ export class EnginePump {
 
   /** Timestamp for the next local message, monotonic ms. */
   timeOfMessage(): number {
-    if (this.isTurnDue && ++this.messagesAtOneTime < MESSAGES_AT_ONE_TIME) return this.engine.now;
+    if (this.isTurnDue) {
+      this.messagesAtOneTime++;
+      if (this.messagesAtOneTime < MESSAGES_AT_ONE_TIME) return this.engine.now;
+    }
     this.messagesAtOneTime = 0;
     return this.network.now();
   }
@@ -389,7 +392,8 @@ export class EnginePump {
     if (this.isStopped) return;
     const now = this.network.now();
     const isUnread = this.arrivals > 0 || this.backlog.length > 0;
-    if (isUnread && --this.catchUpTurns > 0 && now < this.catchUpUntil) {
+    if (isUnread) this.catchUpTurns--;
+    if (isUnread && this.catchUpTurns > 0 && now < this.catchUpUntil) {
       this.arrivals = 0;
       return this.network.endOfTurn(this.catchUp);
     }

@@ -13,7 +13,10 @@ const announcers = new WeakMap<object, { since: number; count: number }>();
 /** Counts an announcement and returns whether it is within the limit. */
 export function mayAnnounceAfterStall(network: object, now: number): boolean {
   let known = announcers.get(network);
-  if (known === undefined || now - known.since >= TOGETHER_MS)
-    announcers.set(network, (known = { since: now, count: 0 }));
-  return ++known.count <= MAX_STALL_ANNOUNCEMENTS;
+  if (known === undefined || now - known.since >= TOGETHER_MS) {
+    known = { since: now, count: 0 };
+    announcers.set(network, known);
+  }
+  known.count++;
+  return known.count <= MAX_STALL_ANNOUNCEMENTS;
 }

@@ -126,7 +126,8 @@ export class AllCaller {
         reject(signal!.reason as Error);
       };
       const settle = (result: MemberResult): void => {
-        if (--remaining === 0) {
+        remaining--;
+        if (remaining === 0) {
           signal?.removeEventListener('abort', abort);
           resolve(results);
         }
@@ -142,7 +143,9 @@ export class AllCaller {
         if (signal?.aborted) break;
         let payload = NO_BYTES;
         const observer: ReplyObserver = {
-          next: reply => void (payload = reply),
+          next: reply => {
+            payload = reply;
+          },
           complete: () => settle({ member, payload }),
           error: error => settle({ member, error }),
         };

@@ -248,7 +248,8 @@ export class RequestClient implements CallHost {
     this.waiting.add(call);
     // A call that a member has refused or lost still counts for that member's service.
     if (call.meter === undefined) call.countAt(undefined);
-    this.waitList.add((call.waitKey = waitKeyOf(call)), call, retryAt, now);
+    call.waitKey = waitKeyOf(call);
+    this.waitList.add(call.waitKey, call, retryAt, now);
     return retryAt;
   }
 
@@ -263,7 +264,8 @@ export class RequestClient implements CallHost {
     const { call, member } = attempt;
     this.attempts.end(attempt, 'failed');
     if (call.query.member !== undefined) return this.finish(call, call.errorOf(refusal));
-    (call.excluded ??= []).push(member.id);
+    call.excluded ??= [];
+    call.excluded.push(member.id);
     call.refusal = refusal;
     this.reroute(call);
   }
@@ -273,7 +275,8 @@ export class RequestClient implements CallHost {
     const { mayRepeat } = call;
     this.attempts.end(attempt, 'unanswered');
     call.lostAttempts++;
-    (call.excluded ??= []).push(member.id);
+    call.excluded ??= [];
+    call.excluded.push(member.id);
     if (mayRepeat) this.reroute(call);
     else if (call.attempt === undefined) this.finish(call, call.errorOf('lost', member.id));
   }

@@ -148,7 +148,10 @@ export class RequestServer implements ReplySink {
     this.replies.remove(request);
     const { meter } = request.service;
     if (meter === undefined) return;
-    if (request.startedAt === undefined) return void meter.backlog--;
+    if (request.startedAt === undefined) {
+      meter.backlog--;
+      return;
+    }
     meter.open--;
     if (!request.hasReplied) meter.countRequest(request.startedAt);
     if (request.hasFailed) meter.errors++;
@@ -162,7 +165,8 @@ export class RequestServer implements ReplySink {
 
   private accept(caller: Caller, { id, body, length }: UnicastEvent): void {
     if (caller.requests.has(id)) return;
-    const name = (this.lastName = body && decodeServiceName(body, this.lastName));
+    const name = body && decodeServiceName(body, this.lastName);
+    this.lastName = name;
     const bytes = length - (name?.prefix.length ?? 0);
     if (body === undefined || bytes > this.parts.settings.maxMessageBytes) {
       return this.refuse(caller, Kind.tooLarge, id, encodeSizes(bytes, this.parts.settings.maxMessageBytes));
@@ -188,10 +192,12 @@ export class RequestServer implements ReplySink {
 
   /** The handler gets a request that is already over, so that it holds no memory here and cannot reply. */
   private acceptOneWay({ from, body, length }: UnicastEvent): void {
-    const name = (this.lastName = body && decodeServiceName(body, this.lastName));
+    const name = body && decodeServiceName(body, this.lastName);
+    this.lastName = name;
     const service = name && this.parts.services.find(name);
     if (service === undefined || this.isClosed || length - name!.prefix.length > this.parts.settings.maxMessageBytes) {
-      return void this.counters.requestsRefused++;
+      this.counters.requestsRefused++;
+      return;
     }
     const payload = body!.subarray(name!.prefix.length);
     const request = new ServedRequest(this, service, 0, this.parts.messenger.identify(from), name!.name, payload);
@@ -258,7 +264,8 @@ export class RequestServer implements ReplySink {
   /** Ends requests that a caller gave up while it took this node for down. */
   private expire(): void {
     for (const request of this.openRequests()) {
-      if (++request.silentIntervals > MAX_SILENT_INTERVALS) request.cancel(Kind.unknownRequest);
+      request.silentIntervals++;
+      if (request.silentIntervals > MAX_SILENT_INTERVALS) request.cancel(Kind.unknownRequest);
     }
     if (this.size > 0) this.parts.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
   }

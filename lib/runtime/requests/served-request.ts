@@ -60,7 +60,10 @@ export class ServedRequest implements IncomingRequest {
 
   onCancel(listener: () => void): void {
     if (this.isCancelled) callListener(this.#sink.parts, listener);
-    else (this.#listeners ??= []).push(listener);
+    else {
+      this.#listeners ??= [];
+      this.#listeners.push(listener);
+    }
   }
 
   /** Counts what the handler keeps in memory besides the payload, until the handler ends. */

@@ -61,7 +61,8 @@ export class WaitList {
     // A listener may add calls, which must not keep this loop going.
     let remaining = waiters.size;
     for (const waiter of waiters) {
-      const retryAt = remaining-- > 0 ? waiter.retry(now) : now;
+      const retryAt = remaining > 0 ? waiter.retry(now) : now;
+      remaining--;
       if (retryAt === undefined) continue;
       if (retryAt < Infinity) this.scheduler.at(timer, retryAt);
       return;

@@ -60,7 +60,8 @@ export class Meter {
 
   /** Returns a function to call when the event's handler has ended, if this event is to be timed. Most are not. */
   sample(): (() => void) | undefined {
-    return ++this.untimed < this.stride ? undefined : this.startSample();
+    this.untimed++;
+    return this.untimed < this.stride ? undefined : this.startSample();
   }
 
   read(): PatternStatistics {
@@ -108,7 +109,8 @@ export class Meter {
     this.sampledAt = now;
     this.untimed = 0;
     const run = { startedAt: now };
-    const runs = (this.runs ??= new Set());
+    this.runs ??= new Set();
+    const { runs } = this;
     runs.add(run);
     return () => {
       runs.delete(run);
@@ -119,7 +121,8 @@ export class Meter {
   private observe(ms: number, weight: number): void {
     let index = 0;
     while (index < LATENCY_BOUNDS_MS.length && ms > LATENCY_BOUNDS_MS[index]!) index++;
-    (this.buckets ??= [0, ...LATENCY_BOUNDS_MS.map(() => 0)])[index]! += weight;
+    this.buckets ??= [0, ...LATENCY_BOUNDS_MS.map(() => 0)];
+    this.buckets[index]! += weight;
     this.sumMs += weight * ms;
   }
 }

@@ -92,7 +92,10 @@ export class Meters {
     const remove = (): void => {
       if (!siblings.includes(listing)) return;
       siblings.splice(siblings.indexOf(listing), 1);
-      if (siblings.length > 0) return void (siblings[0]!.isFirst = true);
+      if (siblings.length > 0) {
+        siblings[0]!.isFirst = true;
+        return;
+      }
       listings.delete(key);
       handled.delete(key);
     };

@@ -4,7 +4,8 @@ import { GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../base/reser
 /** How a served or requested name is listed. Undefined for the node's own services, which are not listed. */
 export function patternOfKey(key: string, hasWildcards = false): PatternInfo | undefined {
   const split = key.indexOf('\0');
-  const [namespace, name] = [key.slice(0, split), key.slice(split + 1)];
+  const namespace = key.slice(0, split);
+  const name = key.slice(split + 1);
   const wildcards = hasWildcards || undefined;
   if (namespace === STATUS_NAMESPACE) return undefined;
   if (namespace.startsWith(GROUP_NAMESPACE)) {

@@ -23,7 +23,10 @@ export function warnOfOtherProjects(node: StatusHost, settings: NodeSettings): v
   const { keys, cluster, network, peers, logger } = settings;
   if (keys !== undefined || cluster !== 'default' || network !== udpNetwork) return;
   let own: Buffer | undefined;
-  const ownProject = (): Buffer => (own ??= Buffer.from(describeProject(process.cwd()).slice(-MAX_PROJECT_LENGTH)));
+  const ownProject = (): Buffer => {
+    own ??= Buffer.from(describeProject(process.cwd()).slice(-MAX_PROJECT_LENGTH));
+    return own;
+  };
   const others = new Set<string>();
   const compare = (project: Uint8Array): void => {
     const other = Buffer.from(project).toString().slice(-MAX_PROJECT_LENGTH);

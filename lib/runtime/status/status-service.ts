@@ -103,7 +103,8 @@ export class StatusService {
   }
 
   private async sendProbe(): Promise<string> {
-    const id = `${this.node.id}:${++this.probesSent}`;
+    this.probesSent++;
+    const id = `${this.node.id}:${this.probesSent}`;
     await this.channel.broadcast(Buffer.from(id));
     return id;
   }

@@ -27,7 +27,10 @@ export class BackpressureWarnings {
     const ms = now - Math.max(since, this.countedUntil);
     this.countedUntil = now;
     this.totalMs += ms;
-    if (since - this.periodStart >= LOG_INTERVAL_MS) [this.periodStart, this.periodMs] = [since, 0];
+    if (since - this.periodStart >= LOG_INTERVAL_MS) {
+      this.periodStart = since;
+      this.periodMs = 0;
+    }
     this.periodMs += ms;
     if (this.periodMs < LOGGED_MS || !this.throttle.admit()) return;
     this.logger.warn(

@@ -54,7 +54,8 @@ export class BacklogShares {
       share.waitingSegments >= BURST_SEGMENTS ||
       backlogBytes >= this.maxBytes / 8;
     if (wasLimited || !isMany || queue.isStuck(now, STUCK_MS)) return false;
-    return (share.isSlowed = true);
+    share.isSlowed = true;
+    return true;
   }
 
   remove(queue: HandlerQueue, event: WaitingEvent): void {

@@ -106,7 +106,9 @@ export class GroupHandlers {
 
   /** Directs emitters to other members, and waits up to `timeoutMs` for the events that this node has taken. */
   async drain(timeoutMs: number): Promise<void> {
-    if (this.isServing) await (this.draining ??= this.finish(timeoutMs));
+    if (!this.isServing) return;
+    this.draining ??= this.finish(timeoutMs);
+    await this.draining;
   }
 
   /** Runs the event, or adds it to the backlog. Returns false if that is full. */

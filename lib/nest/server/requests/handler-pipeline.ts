@@ -56,7 +56,8 @@ export class HandlerPipeline implements HandlerObserver {
 
   /** Subscribes to what Nest returned. Resolves when it has ended, and after {@link abandon} also the handler. */
   run(values: Observable<unknown>, observer: Observer<unknown>): Promise<void> {
-    const stop = (this.stop = new Subject());
+    this.stop = new Subject();
+    const { stop } = this;
     return new Promise(resolve => {
       this.onEnd = resolve;
       const finalized = (): void => {
@@ -99,7 +100,8 @@ export class HandlerPipeline implements HandlerObserver {
 
   private watch(stream: Observable<unknown>): Observable<unknown> {
     return new Observable(subscriber => {
-      const streams = (this.streams ??= new Set());
+      this.streams ??= new Set();
+      const { streams } = this;
       streams.add(subscriber);
       this.streamValues = 0;
       subscriber.add(() => {

@@ -118,7 +118,9 @@ export class RequestHandlers {
 
   /** Directs callers to other members, and waits up to `timeoutMs` for running handlers. */
   async drain(timeoutMs: number): Promise<void> {
-    if (this.isServing) await (this.draining ??= this.finish(timeoutMs));
+    if (!this.isServing) return;
+    this.draining ??= this.finish(timeoutMs);
+    await this.draining;
   }
 
   private async finish(timeoutMs: number): Promise<void> {
