@@ -178,7 +178,7 @@ describe('a listener', () => {
 });
 
 describe('the send queue', () => {
-  it('holds a burst at the lead, until half of that is free', () => {
+  it('holds back a burst at the lead, until half of that is free', () => {
     burst(120);
     listener.reportGossip(10);
     lab.queue.retry();
@@ -192,7 +192,7 @@ describe('the send queue', () => {
     expect([lab.queue.length, lab.drains]).toEqual([0, 1]);
   });
 
-  it('holds a burst that lasts', () => {
+  it('holds back a burst that lasts', () => {
     burst(120);
     lab.pass(400);
     listener.reportGossip(1);
@@ -213,14 +213,14 @@ describe('the send queue', () => {
     expect([lab.gossiped.length, lab.leftBehind]).toEqual([151, verdict]);
   });
 
-  it('holds a burst for full handlers, but no channel', () => {
+  it('holds back a burst for full handlers, but no channel', () => {
     listener.reportGossip(1, FULL);
     burst(30);
     lab.emit(null, 1, [CHANNEL]);
     expect([lab.queue.length, lab.leftBehind]).toEqual([6, []]);
   });
 
-  it('holds the burst of a channel at the lead', () => {
+  it('holds back the burst of a channel at the lead', () => {
     times(120, () => lab.emit(null, 1, [CHANNEL]));
     expect(lab.queue.length).toBe(0);
     listener.reportGossip(1);
