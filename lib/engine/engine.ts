@@ -161,7 +161,7 @@ export class GwyhEngine {
       | 'withdraw'
       | 'withdrawLane'
       | 'incompleteFrom'
-      | 'isRelayed'
+      | 'isBypassed'
       | 'isCongested'
     >
   > {

@@ -8,7 +8,7 @@ export const DATA_OVERHEAD = 24;
  */
 export const NETWORK_DATAGRAM_BYTES = 1_200;
 
-/** Max frame size. A frame may be forwarded to any peer, so it must fit the base datagram size. */
+/** Max size of a frame that may be forwarded to any peer. Only new unicast data may be longer. */
 export const MAX_FRAME_BYTES = NETWORK_DATAGRAM_BYTES - DATA_OVERHEAD;
 
 /** Largest datagram sent to an address of the same host, where the path carries 64 KiB. */

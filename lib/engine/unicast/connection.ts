@@ -185,13 +185,13 @@ export class Connection {
     if (isEvent && this.queuedBytes + body.length <= BASE_FRAME_BYTES) this.speculation.planCold(now);
     const isTimed = content !== undefined && this.queuedBytes < MAX_AHEAD_BYTES && this.reviewPath(peer, now);
     // Only members with unicast listen to events.
-    const isDirect =
+    const skipsQueue =
       body.length <= FRAGMENT_BYTES &&
       this.queue?.isEmpty !== false &&
       this.takesMore(stream) &&
       (peer?.supports(Capability.unicast) ?? isEvent);
     let queued: QueuedMessage | undefined;
-    if (isDirect) stream.write(kind, id, body, prefix);
+    if (skipsQueue) stream.write(kind, id, body, prefix);
     else {
       const turn = behind === undefined ? undefined : { behind, until: now + MAX_BEHIND_MS };
       this.queue ??= new MessageQueue();

@@ -232,7 +232,7 @@ export class SendStream {
     const chunk = this.chunks[index]!;
     const { number, sentAt, ackMode } = chunk;
     chunk.first ??= { number, sentAt, ackMode };
-    // The path MTU may have dropped since the first transmission.
+    // A retransmission has the base size, which may be below that of the first transmission.
     if (chunk.end - chunk.start > maxBytes) {
       this.chunks.splice(index + 1, 0, { ...chunk, start: chunk.start + maxBytes });
       this.counts.lost++;

@@ -94,7 +94,7 @@ export class Unicast implements ConnectionHost {
   }
 
   /** Whether a relay carries the stream to the member, and the direct path has not answered since. */
-  isRelayed(id: NodeId): boolean {
+  isBypassed(id: NodeId): boolean {
     return this.connections.get(id)?.selector.name === 'bypassed';
   }
 

@@ -104,7 +104,7 @@ export class Reachability {
     if (path === 'responsive') this.forgetClosedPort(id);
     const health = this.healthOf(id);
     if (health.path !== 'lost' || path === 'responsive') health.path = path;
-    if (path !== 'silent' && !this.engine.unicast.isRelayed(id)) this.logCut(id, path === 'cut', false);
+    if (path !== 'silent' && !this.engine.unicast.isBypassed(id)) this.logCut(id, path === 'cut', false);
   }
 
   /** Logs once that the direct path is cut, and once that it works again. */
@@ -145,7 +145,7 @@ export class Reachability {
   private hasClosedPort(id: NodeId): boolean {
     const member = this.engine.member(id);
     // A firewall that rejects datagrams sends the same report for a member that runs.
-    if (member === undefined || this.engine.unicast.isRelayed(id)) return false;
+    if (member === undefined || this.engine.unicast.isBypassed(id)) return false;
     const reportedAt = this.closedPorts.get(formatEndpoint(member.endpoint)) ?? -Infinity;
     return this.scheduler.now() - reportedAt < UNREACHABLE_MS;
   }

@@ -62,7 +62,7 @@ export class Closing implements HandOverHost {
   release(attempt: Attempt<OutgoingEvent>, now: number): void {
     const { call: event, member } = attempt;
     const { messenger, directory } = this.parts;
-    if (this.released.has(attempt) || event.owner?.confirm) return;
+    if (this.released.has(attempt) || event.tracker?.confirm) return;
     const isOwn = member.id === messenger.self.id;
     const mayMove = event.route.query.member === undefined;
     if (mayMove && isOwn && event.state !== 'sent') {
@@ -78,11 +78,11 @@ export class Closing implements HandOverHost {
 
   /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
   offer(event: OutgoingEvent, now: number): boolean {
-    if (event.owner?.confirm || event.route.query.member !== undefined) return false;
+    if (event.tracker?.confirm || event.route.query.member !== undefined) return false;
     const member = this.adopters.get(orderIdOf(event)!) ?? this.handOvers.findAdopter(event, now);
     if (member === undefined || !this.handOvers.canAdopt(member, now)) return false;
     const followers = this.events.keys.followersOf(event);
-    if (followers.some(({ owner }) => owner?.confirm)) return false;
+    if (followers.some(({ tracker }) => tracker?.confirm)) return false;
     if (event.attempt === undefined) {
       this.events.detach(event);
       event.state = 'offered';

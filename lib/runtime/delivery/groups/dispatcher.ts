@@ -19,7 +19,7 @@ export interface DispatcherHost {
 }
 
 /** The routes of one group that have queued events. Their events leave in the order of their emits. */
-interface Backlog {
+interface QueuedRoutes {
   readonly routes: Set<OutgoingRoute>;
   /** Whether a member is about to become available. Later events of the group then wait too. */
   isHeld: boolean;
@@ -32,7 +32,7 @@ type Choice = Target | 'soon' | undefined;
 
 /** Chooses a member for each event, and holds the events that are `queued`. Times are monotonic ms. */
 export class Dispatcher {
-  private readonly backlogs = new Map<string, Backlog>();
+  private readonly backlogs = new Map<string, QueuedRoutes>();
   /** The routes in which a member has refused events. */
   private readonly limited = new Set<OutgoingRoute>();
   private readonly reviewTimer = new Timer(now => this.review(now));
@@ -51,7 +51,7 @@ export class Dispatcher {
     for (const { routes } of this.backlogs.values()) yield* routes;
   }
 
-  /** Dispatches a new event at once if it can, and returns its member. */
+  /** Dispatches a new event, or the next of a key, at once if it can, and returns its member. */
   add(event: OutgoingEvent, now: number): NodeId | undefined {
     const { route } = event;
     const backlog = this.backlogs.size === 0 ? undefined : this.backlogs.get(orderOf(route));
@@ -98,7 +98,7 @@ export class Dispatcher {
     for (const backlog of this.backlogs.values()) this.flush(backlog, now);
   }
 
-  private enqueue(event: OutgoingEvent): Backlog {
+  private enqueue(event: OutgoingEvent): QueuedRoutes {
     const { route } = event;
     const order = orderOf(route);
     const backlog =
@@ -127,7 +127,7 @@ export class Dispatcher {
   }
 
   /** Looks at one route only, or each new event would cost as much as the group has patterns. */
-  private canMove({ routes: [first] }: Backlog, now: number): boolean {
+  private canMove({ routes: [first] }: QueuedRoutes, now: number): boolean {
     return typeof this.choose(first!.peek()!, now) === 'object';
   }
 
@@ -136,7 +136,7 @@ export class Dispatcher {
   }
 
   /** A route without a member holds up no other. */
-  private flush(backlog: Backlog, now: number): void {
+  private flush(backlog: QueuedRoutes, now: number): void {
     backlog.isDue = false;
     backlog.isHeld = false;
     // The route with the oldest event is last.

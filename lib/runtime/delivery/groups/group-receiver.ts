@@ -151,6 +151,7 @@ export class GroupReceiver implements HeldEventHost {
    */
   private isAwaited({ owner, message }: HeldEvent): boolean {
     if (!owner.handsOver || this.notices !== undefined) return true;
+    // Only an event with a header can be confirmed, so all those count as awaited.
     return message.header !== undefined || message.group === NO_GROUP || readKey(message.payload) !== undefined;
   }
 

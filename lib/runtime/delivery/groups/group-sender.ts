@@ -147,7 +147,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
       case Kind.groupAdopted:
         // The member took this node for gone. A caller cannot learn the outcome from it.
         this.end(attempt, 'withdrawn');
-        if (!event.owner?.confirm) return this.events.succeed(event);
+        if (!event.tracker?.confirm) return this.events.succeed(event);
         event.mayHaveRun = true;
         return this.events.lose(event, 'memberLost', from);
       case Kind.groupUnknown:
@@ -350,7 +350,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   ): void {
     const { route } = attempt.call;
     this.end(attempt, isSuccess ? 'replied' : 'failed');
-    if (isSuccess) this.events.complete(attempt.call, now);
+    if (isSuccess) this.events.succeedAndSendNext(attempt.call, now);
     else this.fail(attempt, 'failed', decodeFailure(body));
     route.progressAt = now;
     route.member = attempt.member.id;

@@ -62,6 +62,7 @@ export class HeldEvent implements IncomingGroupEvent {
     if (this.state !== 'received') return;
     this.state = 'waiting';
     this.line = line;
+    // A view would keep the whole datagram in memory.
     this.message = { ...this.message, payload: new Uint8Array(this.message.payload) };
     this.host.reportWaiting(this);
   }

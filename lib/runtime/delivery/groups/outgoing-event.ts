@@ -22,7 +22,7 @@ export const EVENT_OVERHEAD_BYTES = 512;
  *
  * | State      | The event                                                     | Next                                     |
  * | ---------- | ------------------------------------------------------------- | ---------------------------------------- |
- * | `blocked`  | Waits for an earlier event of its key                         | `queued`                                 |
+ * | `blocked`  | Waits for an earlier event of its key                         | `queued`, `sent`, `offered`              |
  * | `queued`   | Waits for a member                                            | `sent`, `offered`                        |
  * | `sent`     | Is on its way to a member, or runs there                      | `waiting`, `queued` if refused, `paused` |
  * | `waiting`  | Is in a member's backlog                                      | `sent` when it starts, `recalled`        |
@@ -35,13 +35,13 @@ export type EventState = 'blocked' | 'queued' | 'sent' | 'waiting' | 'recalled' 
 
 /** An emitted event, of which each destination gets a copy. */
 export interface GroupEvent extends Pick<GroupMessage, 'sequence' | 'payload'> {
-  readonly owner?: EventOwner | undefined;
+  readonly tracker?: EventTracker | undefined;
 }
 
 export type Failure = Pick<Loss, 'reason'> & Partial<Loss>;
 
 /** Follows the copies of an event for one service. */
-export interface EventOwner {
+export interface EventTracker {
   readonly confirm: boolean;
   /** The unfinished ones. */
   readonly copies: Set<OutgoingEvent>;
@@ -81,7 +81,7 @@ export class OutgoingEvent {
   constructor(
     public route: OutgoingRoute,
     message: GroupMessage,
-    readonly owner: EventOwner | undefined,
+    readonly tracker: EventTracker | undefined,
     readonly admittedAt: number,
   ) {
     this.sequence = message.sequence;

@@ -37,15 +37,15 @@ export class OwnedEvents {
   }
 
   /** Takes an event of this node. Returns undefined, and reports it, if there is no room. */
-  admit(to: Destination, { sequence, payload, owner }: GroupEvent, now: number): OutgoingEvent | undefined {
+  admit(to: Destination, { sequence, payload, tracker }: GroupEvent, now: number): OutgoingEvent | undefined {
     const { group, pattern, zones, application: service } = to;
     const route = this.routes.of(to);
     const header = (zones ?? service) === undefined ? undefined : { zones, service };
-    const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, owner, now);
+    const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, tracker, now);
     this.counters.groupEventsSent++;
     if (!this.budget.admits(route, event.bytes)) return void this.report(event, 'full');
     this.charge(event, now);
-    owner?.copies.add(event);
+    tracker?.copies.add(event);
     return event;
   }
 
@@ -100,17 +100,17 @@ export class OwnedEvents {
   /** The event has run, or has a new owner. */
   succeed(event: OutgoingEvent): void {
     this.finish(event);
-    event.owner?.settle();
+    event.tracker?.settle();
   }
 
   /** The same after its member's report. The next event of its key goes at once, without waiting for a timer. */
-  complete(event: OutgoingEvent, now: number): void {
+  succeedAndSendNext(event: OutgoingEvent, now: number): void {
     const next = this.remove(event);
     if (next !== undefined) {
       next.since = now;
       this.dispatcher.add(next, now);
     }
-    event.owner?.settle();
+    event.tracker?.settle();
   }
 
   lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
@@ -135,7 +135,7 @@ export class OwnedEvents {
   /** Returns the next event of its key, if any. */
   private remove(event: OutgoingEvent): OutgoingEvent | undefined {
     const next = this.keys.remove(event);
-    event.owner?.copies.delete(event);
+    event.tracker?.copies.delete(event);
     this.size--;
     this.budget.charge(event.route, -event.bytes);
     this.host.ended(event);
@@ -157,7 +157,7 @@ export class OwnedEvents {
   }
 
   private report(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
-    const { route, sequence, pattern, header, runs, ranAt, mayHaveRun, error, owner } = event;
+    const { route, sequence, pattern, header, runs, ranAt, mayHaveRun, error, tracker } = event;
     const loss = {
       pattern,
       sequence,
@@ -171,7 +171,7 @@ export class OwnedEvents {
       attempts: runs,
       error,
     };
-    if (owner === undefined) this.lost.add(loss);
-    else owner.settle(loss);
+    if (tracker === undefined) this.lost.add(loss);
+    else tracker.settle(loss);
   }
 }

@@ -26,7 +26,7 @@ interface Share {
   batch: number;
 }
 
-interface Backlog {
+interface MemberBacklog {
   readonly shares: Map<NodeId, Share>;
   /** The `recalled` events, and when they were recalled. */
   recalls: number;
@@ -41,7 +41,7 @@ interface Backlog {
  */
 export class Rebalancer {
   /** These outlast their events, so that an event does not go back and forth between members that other owners keep busy. */
-  private readonly backlogs = new WeakMap<OutgoingRoute, Backlog>();
+  private readonly backlogs = new WeakMap<OutgoingRoute, MemberBacklog>();
   private readonly fullLines = new Map<NodeId, Set<number>>();
   /** The routes that may have `waiting` events. */
   private readonly active = new Set<OutgoingRoute>();

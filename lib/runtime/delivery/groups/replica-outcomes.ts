@@ -27,7 +27,7 @@ export interface LoggedEvent {
   readonly bytes: number;
   /** The replicas whose outcome is not known yet. */
   readonly awaited: Set<NodeId>;
-  readonly owner: {
+  readonly tracker: {
     settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean, error?: HandlerError): void;
   };
 }
@@ -113,7 +113,7 @@ export class ReplicaOutcomes {
   /** Gives the event up for a member that was not sent it, and that raises `missed` instead. */
   skip(event: LoggedEvent, id: NodeId, reason: GwyhUndeliveredReason): void {
     event.entry.members.set(id, 'skipped');
-    event.owner.settleAt(id, reason, false);
+    event.tracker.settleAt(id, reason, false);
   }
 
   /** Replicas skip an event that has timed out, unless its handlers have started. */
@@ -156,7 +156,7 @@ export class ReplicaOutcomes {
     replica.progressAt = this.parts.scheduler.now();
     if (outcome === 'refused' || outcome === 'dropped') event.entry.members.set(from, 'skipped');
     this.remove(event, replica);
-    event.owner.settleAt(from, outcome, outcome === 'failed', error);
+    event.tracker.settleAt(from, outcome, outcome === 'failed', error);
   }
 
   /** The status follows all earlier outcomes. So an older event without one was lost on the way, or its outcome was. */
@@ -196,7 +196,7 @@ export class ReplicaOutcomes {
     const { entry } = event;
     if (entry.members.get(id) !== 'sent') entry.members.set(id, 'skipped');
     this.remove(event, this.replicas.get(id)!);
-    event.owner.settleAt(id, reason, entry.mayHaveRun);
+    event.tracker.settleAt(id, reason, entry.mayHaveRun);
   }
 
   private remove(event: LoggedEvent, replica: Replica): void {

@@ -186,10 +186,10 @@ export class ServiceEmitter implements ServiceEventHost {
     const { messenger, engine } = this.parts;
     const isStranded = ({ member, pattern }: Destination): boolean =>
       !this.recipients.hasPlainHandler(member!, pattern);
-    for (const { owner, route } of this.sender.takeStranded(isStranded)) {
+    for (const { tracker, route } of this.sender.takeStranded(isStranded)) {
       const member = route.query.member!;
       const isDown = !messenger.isLive(member) && engine.member(member)?.state !== 'left';
-      (owner as ServiceEvent).settleAt(member, isDown ? 'memberLost' : 'refused', false);
+      (tracker as ServiceEvent).settleAt(member, isDown ? 'memberLost' : 'refused', false);
     }
   }
 
@@ -249,7 +249,7 @@ export class ServiceEmitter implements ServiceEventHost {
     for (const member of unsupported) event.settle({ reason: 'unsupported', member });
     const wait = this.replicas.send(event, recipients, topic, now);
     const { sequence, payload } = event;
-    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, owner: event }, topic, now));
+    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, tracker: event }, topic, now));
   }
 
   private giveUpExceptCopies(event: ServiceEvent, reason: 'timeout' | 'closed'): void {

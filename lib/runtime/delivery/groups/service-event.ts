@@ -4,7 +4,7 @@ import { encodeGroupMessage, groupEventId, type HandlerError, NO_GROUP } from '.
 import type { LoggedEvent, ReplicaOutcome } from './replica-outcomes.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { GwyhDeliveryError } from './delivery-error.js';
-import { EVENT_OVERHEAD_BYTES, type EventOwner, type Failure, type GroupEvent } from './outgoing-event.js';
+import { EVENT_OVERHEAD_BYTES, type EventTracker, type Failure, type GroupEvent } from './outgoing-event.js';
 import { explainLoss, type Loss, type LostEvents } from './lost-events.js';
 import type { ServiceAddress } from '../log/topic.js';
 
@@ -20,13 +20,13 @@ export interface ServiceEventHost {
 }
 
 /** An event for one service. Collects the outcomes of its recipients, and reports them. */
-export class ServiceEvent implements EventOwner {
+export class ServiceEvent implements EventTracker {
   readonly sequence: number;
   readonly emittedAt: number;
   /** The message that replicas get, and a view of the caller's payload in it. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
-  readonly copies: EventOwner['copies'] = new Set();
+  readonly copies: EventTracker['copies'] = new Set();
   /** Set while it has a place in the log. */
   logged: LoggedEvent | undefined;
   readonly timer = new Timer(() => this.host.expire(this));

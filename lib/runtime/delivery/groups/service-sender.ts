@@ -109,7 +109,7 @@ export class ServiceSender {
     const id = direct.takeSequence(audience.lane, now);
     const entry = new ServiceEntry(address);
     direct.batcher.addForService(audience, topic, body, id, entry, now);
-    return { id, entry, confirm, bytes, awaited: new Set(), owner: event };
+    return { id, entry, confirm, bytes, awaited: new Set(), tracker: event };
   }
 
   private await(event: ServiceEvent, logged: LoggedEvent, id: NodeId, now: number): Consumer | undefined {
