@@ -67,6 +67,11 @@ export class ReceiveStream {
     return isDue;
   }
 
+  /** Makes a pending ack due at once. */
+  expediteAck(now: number): void {
+    if (this.ackAt < Infinity) this.ackAt = now;
+  }
+
   /** @param isDirect whether the ack takes the direct path, and so reports on it. */
   takeAck(isDirect = false): UnicastAck {
     const ranges: number[] = [];

@@ -63,7 +63,7 @@ export class UnicastReceiver {
     if (this.via !== undefined) {
       this.ackVia.add(peer.id);
       // If only the relay's ack were prompt, a good direct path would look silent.
-      if (stream.ackAt < Infinity) stream.ackAt = now;
+      stream.expediteAck(now);
       return 'ack_now';
     }
     // The acks of a stream do the job of a broadcast's NACK.
