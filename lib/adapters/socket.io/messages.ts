@@ -19,7 +19,8 @@ export type OperationName =
   | 'fetchPackets'
   | 'forgetSession'
   | 'handOver'
-  | 'notSent';
+  | 'notSent'
+  | 'lastOperations';
 
 /** Which sockets an operation applies to. */
 export type Selection = [rooms: Room[], except: Room[], flags: BroadcastFlags | undefined];
@@ -32,6 +33,13 @@ export const EVENT_PACKET = 2;
  * the time since the server's previous operation; 0.3.0 does not send it.
  */
 export type OperationData = [id: number, isQuestion: boolean, namespace: string, args: unknown[], idleMs?: number];
+
+/** The last operation of an origin that a member has sent or received, and how many ms ago. */
+export interface LastOperation {
+  readonly origin: string;
+  readonly id: number;
+  readonly ageMs: number;
+}
 
 /** An answer is a `count`, and then that many of `item` or `error`. The data of each is the question's id and a value. */
 export type AnswerName = 'count' | 'item' | 'error';
@@ -51,6 +59,11 @@ export function recoverySelection(name: OperationName, args: unknown[]): Selecti
   const isReplayed =
     name === 'emit' && packet.type === EVENT_PACKET && packet.id === undefined && !selection[2]?.volatile;
   return isReplayed ? selection : undefined;
+}
+
+/** Short, because clients get an origin with every packet. */
+export function originOf(id: MemberId): string {
+  return id.slice(0, 10);
 }
 
 export function encodeMessage(name: OperationName | AnswerName, data: unknown[], maxBytes: number): Uint8Array {

@@ -1,11 +1,11 @@
 import type { Room } from 'socket.io-adapter';
 import type { GwyhNode } from '../../index.js';
-import type { MemberId } from './messages.js';
+import { type LastOperation, type MemberId, originOf } from './messages.js';
 import { type Entry, PacketIndex } from './packet-index.js';
 import { countBelow } from './position-set.js';
 
 /** No packet is expected to reach one server more than this many ms after another. */
-const MAX_LAG_MS = 60_000;
+export const MAX_LAG_MS = 60_000;
 
 /** Above this number of origins, the silent ones are forgotten. */
 const MAX_ORIGINS = 100;
@@ -65,8 +65,8 @@ export class PacketLog extends PacketIndex {
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
     private readonly startSweep: (position: number) => Sweep,
-    /** Gets each new origin, with the id of its last operation before this log's time. */
-    private readonly onNewOrigin: (name: string, floor: number) => void,
+    /** Gets each new origin, with the id and time of its last operation before this log's first. */
+    private readonly onNewOrigin: (name: string, floor: number, sentAt: number) => void,
   ) {
     super();
   }
@@ -77,8 +77,19 @@ export class PacketLog extends PacketIndex {
   }
 
   isActive(member: MemberId): boolean {
-    const origin = this.origins.get(shorten(member));
+    const origin = this.origins.get(originOf(member));
     return origin !== undefined && !this.isSilent(origin);
+  }
+
+  hasOrigin(name: string): boolean {
+    return this.origins.has(name);
+  }
+
+  /** Of the origins whose operations may still be on their way to some server. */
+  lastOperations(): LastOperation[] {
+    const now = this.node.clock.now();
+    const all = Array.from(this.origins, ([origin, { lastId, at }]) => ({ origin, id: lastId, ageMs: now - at }));
+    return all.filter(({ ageMs }) => ageMs <= MAX_LAG_MS);
   }
 
   vector(): Vector {
@@ -87,7 +98,7 @@ export class PacketLog extends PacketIndex {
 
   /** Call it for every operation, so that a skipped id shows a loss. */
   countOperation(from: MemberId, id: number, idleMs = Infinity): void {
-    const [name, at] = [shorten(from), this.node.clock.now()];
+    const [name, at] = [originOf(from), this.node.clock.now()];
     const known = this.origins.get(name);
     const origin = known ?? { lastId: id - 1, floor: id - 1, positions: [], at };
     this.origins.set(name, origin);
@@ -96,12 +107,12 @@ export class PacketLog extends PacketIndex {
     this.startedAt = Math.min(this.startedAt, at);
     origin.lastId = Math.max(origin.lastId, id);
     origin.at = at;
-    if (!known && id > 1 && !this.hasForgottenOrigins) this.onNewOrigin(name, id - 1);
+    if (!known && !this.hasForgottenOrigins) this.onNewOrigin(name, id - 1, at - idleMs);
   }
 
   /** Without an id, the entry is local. */
   add(packet: Omit<Entry, 'key'>, from = this.node.id, id?: number): Entry {
-    const name = shorten(from);
+    const name = originOf(from);
     const origin = id === undefined ? undefined : this.origins.get(name);
     const entry = { key: `${name}.${id ?? `L${this.end}`}`, origin: origin && name, id, ...packet };
     const size = sizeOf(entry);
@@ -194,11 +205,6 @@ function findFirst(positions: readonly number[], test: (position: number) => boo
     else low = middle + 1;
   }
   return positions[low] ?? Infinity;
-}
-
-/** Clients get an origin with every packet. */
-function shorten(id: MemberId): string {
-  return id.slice(0, 10);
 }
 
 /** The estimated memory of an entry. */

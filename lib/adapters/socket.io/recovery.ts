@@ -4,6 +4,7 @@ import { decodeEvent, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { type History, recordRoomChange, truncate } from './client-history.js';
 import { FetchedPackets } from './fetched-packets.js';
+import { Horizon } from './horizon.js';
 import { LentPackets } from './lent-packets.js';
 import { type Answer, encodeMessage, type MemberId, type OperationName, recoverySelection } from './messages.js';
 import type { Entry } from './packet-index.js';
@@ -14,6 +15,9 @@ import { type Link, NO_NAMESPACE, SessionTransfer } from './session-transfer.js'
 import { type Format, Snapshots } from './snapshots.js';
 
 const EXPIRY_INTERVAL_MS = 1_000;
+
+/** The first pause before a server that was behind is asked for a session again, ms. Each further one is twice as long. */
+const CATCH_UP_MS = 250;
 
 /** Longer than any session id or offset. Clients choose what they send. */
 const MAX_ID_LENGTH = 64;
@@ -46,6 +50,13 @@ export interface RecoverableSocket {
 
 type Members = ReadonlyMap<Room, ReadonlySet<string>>;
 
+/** One attempt of a client to get its session. */
+interface Search {
+  readonly namespace: string;
+  readonly pid: string;
+  readonly offset: string;
+}
+
 interface Client extends History {
   readonly socket: RecoverableSocket;
   readonly generation: number;
@@ -56,6 +67,7 @@ interface Client extends History {
 export class Recovery {
   readonly log: PacketLog;
   readonly stats = { ...NO_ATTEMPTS };
+  private readonly horizon: Horizon;
   private readonly fetched: FetchedPackets;
   private readonly lent: LentPackets;
   private readonly sessions: SessionStore;
@@ -68,7 +80,7 @@ export class Recovery {
   /** By origin, the clients that have operations of it which this server has yet to get. */
   private readonly clientsAhead = new Map<string, Set<Client>>();
   /** The latest search for each session, by private id. */
-  private readonly searches = new Map<string, Promise<void>>();
+  private readonly searches = new Map<string, Search>();
   /** The clients whose middlewares are running, by socket id. Their sessions stay in the store. */
   private readonly returning = new Map<string, { nsp: RecoverableNamespace; offset: string; generation: number }>();
   private readonly failureLogs: Partial<Record<Failure, ErrorLog>> = {};
@@ -84,12 +96,24 @@ export class Recovery {
       node,
       settings.maxBytes,
       position => this.sweep(position),
-      (origin, floor) => this.endSessionsBehind(origin, floor),
+      (origin, floor, sentAt) => {
+        this.horizon.setFloor(origin, floor, sentAt);
+        if (floor > 0) this.endSessionsBehind(origin, floor);
+      },
     );
+    this.horizon = new Horizon(node, link, this.log, settings.timeoutMs);
     this.fetched = new FetchedPackets(node, settings.maxBytes);
     this.lent = new LentPackets(node, this.log, settings.maxBytes);
     this.sessions = new SessionStore(this.log, this.fetched, settings.maxBytes);
-    this.snapshots = new Snapshots(node, this.log, this.sessions, this.fetched, this.lent, settings.maxBytes);
+    this.snapshots = new Snapshots(
+      node,
+      this.log,
+      this.horizon,
+      this.sessions,
+      this.fetched,
+      this.lent,
+      settings.maxBytes,
+    );
     this.transfer = new SessionTransfer(node, link, settings.timeoutMs, this.fetched, snapshot =>
       this.snapshots.import(snapshot, pid => this.clients.has(pid)),
     );
@@ -168,9 +192,9 @@ export class Recovery {
   /** Resolves with undefined unless the session and all its packets are available. */
   async restore(nsp: RecoverableNamespace, pid: string, offset: string): Promise<Session | undefined> {
     if (!isId(pid) || !isId(offset)) return this.countFailure(isId(pid) ? 'unknownOffset' : 'unknownSession');
-    const search = this.search(nsp.name, pid, offset);
+    const search = { namespace: nsp.name, pid, offset };
     this.searches.set(pid, search);
-    await search;
+    await this.search(search);
     // The client has given up this attempt for another.
     if (this.searches.get(pid) !== search) return undefined;
     this.searches.delete(pid);
@@ -178,6 +202,7 @@ export class Recovery {
     if (stored === undefined) return this.countFailure('unknownSession');
     const missed = this.sessions.missedBy(stored, offset);
     if (typeof missed === 'string') return this.countFailure(missed);
+    if (!this.horizon.admits(stored)) return this.countFailure('missingEvents');
     this.returning.set(stored.session.sid, { nsp, offset, generation: stored.generation });
     return { ...stored.session, missedPackets: [] };
   }
@@ -198,6 +223,7 @@ export class Recovery {
     this.cancelTimer();
     this.transfer.finishImports();
     for (const snapshot of this.snapshots.exportAll()) this.transfer.handOver(snapshot);
+    this.horizon.close();
   }
 
   /** Goes by private id, because a client's history moves to the store when it disconnects. */
@@ -230,7 +256,7 @@ export class Recovery {
     return sids;
   }
 
-  /** An operation can be too late for a session's last server, and from before this one started. Only the next shows it. */
+  /** Senders up to release 0.5.0 cannot be asked for their last operation. If no server had it, only their next shows the gap. */
   private endSessionsBehind(origin: string, floor: number): void {
     for (const { socket, namespace, ahead } of this.clientsAhead.get(origin) ?? [])
       if (ahead.get(origin)! < floor) this.claim(namespace, socket.pid);
@@ -335,15 +361,37 @@ export class Recovery {
   }
 
   /** Resolves when the store has the session's latest state, if any server has it. */
-  private async search(namespace: string, pid: string, offset: string): Promise<void> {
-    const known = this.claim(namespace, pid);
+  private async search(search: Search): Promise<void> {
+    const known = this.claim(search.namespace, search.pid);
     if (known?.isShared === false) return;
-    const missed = known && this.sessions.missedBy(known, offset);
+    const missed = known && this.sessions.missedBy(known, search.offset);
     // Another server's copy may be complete.
     if (typeof missed === 'string') known!.failure = missed;
+    const { clock } = this.node;
+    const deadline = clock.now() + this.settings.timeoutMs;
+    await this.fetchSession(search, deadline);
+    if (this.sessions.get(search.pid)?.source) await this.horizon.waitUntilKnown(deadline);
+    // What the session's server lacked is probably on its way there.
+    for (let pauseMs = CATCH_UP_MS; this.isBehind(search) && clock.now() + pauseMs < deadline; pauseMs *= 2) {
+      // oxlint-disable-next-line no-await-in-loop -- a backoff
+      await new Promise<void>(resolve => clock.schedule(clock.now() + pauseMs, resolve));
+      // oxlint-disable-next-line no-await-in-loop -- a backoff
+      if (this.isBehind(search)) await this.fetchSession(search, deadline);
+    }
+  }
+
+  /** Whether the client still waits, and its session came from a server that had not got as far as this log's beginning. */
+  private isBehind(search: Search): boolean {
+    const stored = this.sessions.get(search.pid);
+    if (stored === undefined || this.searches.get(search.pid) !== search) return false;
+    return stored.failure !== 'removed' && this.horizon.isBeyond(stored);
+  }
+
+  private fetchSession({ namespace, pid, offset }: Search, deadline: number): Promise<void> {
     const usableGeneration = (stored = this.sessions.get(pid)): number =>
-      stored && !stored.failure ? stored.generation : -1;
-    await this.transfer.fetch([namespace, pid, offset, usableGeneration(), 'keys'], () => usableGeneration() >= 0);
+      stored && !stored.failure && !this.horizon.isBeyond(stored) ? stored.generation : -1;
+    const args = [namespace, pid, offset, usableGeneration(), 'keys'];
+    return this.transfer.fetch(args, deadline, () => usableGeneration() >= 0);
   }
 
   /**

@@ -12,9 +12,11 @@ import {
   type Answer,
   type AnswerName,
   encodeMessage,
+  type LastOperation,
   type MemberId,
   type OperationData,
   type OperationName,
+  originOf,
   recoverySelection,
   type Selection,
 } from './messages.js';
@@ -24,6 +26,9 @@ import { Recovery, type RecoverySettings } from './recovery.js';
 import { NO_NAMESPACE } from './session-transfer.js';
 
 const NAMESPACE = 'gwyh:socket.io';
+
+/** Whoever can send operations serves its name here too, also if it only emits. Releases up to 0.5.0 do not. */
+const SENDERS = 'gwyh:socket.io:senders';
 
 /** A server that has never answered gets a question again after this many ms. See `Newcomers`. */
 const REPEAT_MS = 250;
@@ -64,6 +69,8 @@ export class ServerLink {
   private readonly askers = new Set<MemberId>();
   private lastId = 0;
   private lastSentAt = 0;
+  /** Questions that are not operations count downwards, so that they leave no gap. */
+  private lastDirectId = 0;
   private isListening = false;
   private isAdvertised = false;
   private finding: Promise<MemberId[]> | undefined;
@@ -91,6 +98,8 @@ export class ServerLink {
       if (node.isClosed) this.questions.forEach(each => each.end(new GwyhClosedError('The node was closed.')));
     });
     this.serve(false);
+    const options = { namespace: SENDERS, listWhileDraining: true };
+    node.serve(name, ({ payload, from }) => this.tellLastOperations(payload, from.id), options);
   }
 
   /** Throws a GwyhOptionsError if another server uses the link. */
@@ -144,13 +153,7 @@ export class ServerLink {
   /** The same for an operation that they answer. The observer also gets the errors. */
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void {
     const [id, idleMs] = this.nextId();
-    const question = new Question(this.node, name, timeoutMs, {
-      item: observer.item,
-      end: (error, total) => {
-        this.questions.delete(id);
-        observer.end(error, total);
-      },
-    });
+    const question = this.createQuestion(id, name, timeoutMs, observer);
     const fail = (error: Error): void => question.end(error);
     try {
       if (this.questions.size >= MAX_QUESTIONS) throw new GwyhQueueFullError('request');
@@ -164,6 +167,21 @@ export class ServerLink {
     } catch (error) {
       fail(error as Error);
     }
+  }
+
+  /** Asks every sender, this one included, for the last operations that it knows. They come alone or in arrays. */
+  askSenders(timeoutMs: number, observer: QuestionObserver): void {
+    const id = --this.lastDirectId;
+    const question = this.createQuestion(id, 'lastOperations', timeoutMs, observer);
+    this.questions.set(id, question);
+    observer.item(this.ownLastOperation(), this.node.id);
+    this.node.findMembers(this.name, { namespace: SENDERS, includeSelf: false, timeoutMs }).then(
+      members => {
+        question.expect(members.map(member => member.id));
+        for (const member of members) this.sendTo(member.id, this.encode('lastOperations', [id]), SENDERS);
+      },
+      (error: Error) => question.end(error),
+    );
   }
 
   /** Has this node's server, if any, run an operation of this node. One that the others were not told has no id. */
@@ -182,6 +200,27 @@ export class ServerLink {
   advertiseIfNeeded(): boolean {
     if (!this.isAdvertised && this.canAnswer()) this.serve(true);
     return this.isAdvertised;
+  }
+
+  private createQuestion(id: number, name: OperationName, timeoutMs: number, observer: QuestionObserver): Question {
+    return new Question(this.node, name, timeoutMs, {
+      item: observer.item,
+      end: (error, total) => {
+        this.questions.delete(id);
+        observer.end(error, total);
+      },
+    });
+  }
+
+  private tellLastOperations(question: Uint8Array, asker: MemberId): void {
+    const [id] = decodeEvent(question).data as [number];
+    this.answerInBatches(asker, id, [...this.ownLastOperation(), ...(this.recovery?.log.lastOperations() ?? [])]);
+  }
+
+  /** Empty before the first. */
+  private ownLastOperation(): LastOperation[] {
+    const { id, clock } = this.node;
+    return this.lastId === 0 ? [] : [{ origin: originOf(id), id: this.lastId, ageMs: clock.now() - this.lastSentAt }];
   }
 
   private canAnswer(): boolean {
@@ -293,8 +332,8 @@ export class ServerLink {
   }
 
   /** If the message is not sent, the question times out where it was asked. */
-  private sendTo(to: MemberId, payload: Uint8Array): void {
-    this.node.sendTo(to, this.name, payload, { namespace: NAMESPACE }).catch((error: Error) => {
+  private sendTo(to: MemberId, payload: Uint8Array, namespace = NAMESPACE): void {
+    this.node.sendTo(to, this.name, payload, { namespace }).catch((error: Error) => {
       if (error instanceof GwyhQueueFullError)
         this.errors.add(`An answer to node ${to} was not sent. ${error.message}`);
     });

@@ -28,6 +28,9 @@ export interface Source {
   /** The other server's entries, and then those that this server had beyond the vector. */
   readonly log: PacketIndex;
   readonly vector: Vector;
+  /** When the other server's log began, and when the snapshot arrived, by this server's clock. */
+  readonly startedAt: number;
+  readonly takenAt: number;
   /** Where this server's own log continues it. */
   readonly position: number;
   readonly bytes: number;

@@ -26,6 +26,7 @@ type Part = [index: number, count: number, bytes: Uint8Array];
 export interface Link {
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number;
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void;
+  askSenders(timeoutMs: number, observer: QuestionObserver): void;
   readonly errors: { add(message: string): void };
 }
 
@@ -49,7 +50,7 @@ export class SessionTransfer {
   }
 
   /** Asks all servers for a session. Resolves when no better answer is to be expected. */
-  fetch(args: unknown[], hasCopy: () => boolean): Promise<void> {
+  fetch(args: unknown[], deadline: number, hasCopy: () => boolean): Promise<void> {
     const { clock } = this.node;
     const startedAt = clock.now();
     const answers = new Map<MemberId, Uint8Array[]>();
@@ -66,7 +67,7 @@ export class SessionTransfer {
           ? hasAllAnswers || now >= startedAt + GRACE_MS
           : hasAllAnswers && now >= Math.max(this.lastHandoverAt, failedAt) + GRACE_MS;
         cancelPoll?.();
-        if (hasLatest || isDone || now >= startedAt + this.timeoutMs) resolve();
+        if (hasLatest || isDone || now >= deadline) resolve();
         else cancelPoll = clock.schedule(now + POLL_MS, check);
       };
       const receive = (snapshot: Uint8Array, from: MemberId): void => {

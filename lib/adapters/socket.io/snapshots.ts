@@ -2,12 +2,14 @@ import { decodeEvent, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import type { History } from './client-history.js';
 import type { FetchedPackets } from './fetched-packets.js';
+import type { Horizon } from './horizon.js';
 import type { LentPackets } from './lent-packets.js';
 import { encodeMessage } from './messages.js';
 import { type PackedKeys, packKeys, unpackKeys } from './packed-keys.js';
 import { type Entry, PacketIndex } from './packet-index.js';
 import type { Lag, PacketLog, Vector } from './packet-log.js';
 import { countBelow, PositionSet } from './position-set.js';
+import type { Failure } from './recovery-stats.js';
 import { applyRemoval, continuesSource, type SessionStore, type Source, type Stored } from './session-store.js';
 
 /** The share of `maxRecoveryBytes` that a handover spends on the data of packets that other servers have got too. */
@@ -64,6 +66,7 @@ export class Snapshots {
   constructor(
     private readonly node: GwyhNode,
     private readonly log: PacketLog,
+    private readonly horizon: Horizon,
     private readonly sessions: SessionStore,
     private readonly fetched: FetchedPackets,
     private readonly lent: LentPackets,
@@ -74,7 +77,7 @@ export class Snapshots {
 
   /** One session with the packets that it missed, for the server that its client has returned to. */
   exportOne(stored: Stored, offset: string, format: Format): Uint8Array | undefined {
-    const missed = this.sessions.missedBy(stored, offset);
+    const missed = this.failureOf(stored) ?? this.sessions.missedBy(stored, offset);
     const cut = { ...stored, position: 0, changes: [], earlier: [{ key: offset }] };
     if (typeof missed === 'string')
       return format === 'log' ? undefined : this.encode([{ ...cut, failure: missed }], []);
@@ -111,6 +114,7 @@ export class Snapshots {
         if (continuesSource(this.log.at(position), source!)) entries.push(this.log.at(position));
       const renumbered = group.toReversed().map((stored): Stored => ({
         ...stored,
+        failure: this.failureOf(stored),
         position: countBelow(positions, stored.position),
         changes: stored.changes.map(([position, room]) => [countBelow(positions, position), room]),
       }));
@@ -122,6 +126,7 @@ export class Snapshots {
   *import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): Generator<void, Imported> {
     const [records, items, start, vector, silenceMs, earlierItems = [], packed] = decodeEvent(snapshot)
       .data as Snapshot;
+    const takenAt = this.node.clock.now();
     const { found, lacking } = this.findPackets(packed ? unpackKeys(packed) : []);
     const isComplete = lacking.length === 0;
     const missed = isComplete ? found : [];
@@ -150,16 +155,28 @@ export class Snapshots {
           .filter(lag.includes)
           .map(at => this.log.at(at)),
       );
-    const source = { log, vector, position: this.log.end, bytes, sessions: 0 };
+    const source = { log, vector, startedAt: takenAt - silenceMs, takenAt, position: this.log.end, bytes, sessions: 0 };
     for (const { stored, isRelayed, encodedBytes } of sessions) {
       const { pid } = stored.session;
       stored.source = source;
       if (lag) this.applyRemovals(lag, stored);
       if (!lag || !isComplete) stored.failure ??= 'missingEvents';
-      if (!isConnected(pid) && replaces(stored, this.sessions.get(pid), isComplete && !isRelayed))
+      if (!isConnected(pid) && this.replaces(stored, this.sessions.get(pid), isComplete && !isRelayed))
         this.sessions.add(stored, encodedBytes);
     }
     return { isLatest: isComplete && sessions.every(({ wasShared }) => !wasShared), lacking };
+  }
+
+  /** A snapshot has this server's vector, which would hide a gap between the session's source and this log. */
+  private failureOf(stored: Stored): Failure | undefined {
+    return stored.failure ?? (this.horizon.admits(stored) ? undefined : 'missingEvents');
+  }
+
+  /** Within a generation, the client's last server knows best, but nothing undoes a removal. */
+  private replaces(stored: Stored, known: Stored | undefined, isFirstHand: boolean): boolean {
+    if (known?.generation !== stored.generation) return stored.generation > (known?.generation ?? -1);
+    if (known.failure !== undefined) return known.failure !== 'removed';
+    return isFirstHand || (stored.failure === undefined && this.horizon.isBeyond(known));
   }
 
   private decodeSession(record: Uint8Array, start: number, earlier: Entry[], missed: Entry[]): Decoded {
@@ -247,12 +264,6 @@ export class Snapshots {
       return this.encodeSession({ ...stored, session: { ...session, data: {} }, failure: 'invalidData' }, []);
     }
   }
-}
-
-/** Within a generation, the client's last server knows best, but nothing undoes a removal. */
-function replaces(stored: Stored, known: Stored | undefined, isFirstHand: boolean): boolean {
-  if (known?.generation !== stored.generation) return stored.generation > (known?.generation ?? -1);
-  return known.failure === undefined ? isFirstHand : known.failure !== 'removed';
 }
 
 /** The ascending positions of the entries for any room that one of the sessions has had. */

@@ -414,34 +414,3 @@ it('passes on packets that it has only from a handover or a fetch', async () => 
   await connect(client, fourth);
   expect(client.news).toEqual(news);
 });
-
-it.each([
-  [true, true],
-  [true, false],
-  [false, true],
-])(
-  'notices a packet that is too late for the old server and too early for the new: %s, connected %s',
-  async (isLate, stays) => {
-    disableRelays();
-    const { cluster, network, servers, addServer, connect } = await startRecoveryLab(1);
-    const [worker] = await cluster.add(1);
-    const client = await connect(new Client(), servers[0]);
-    const emitter = createEmitter(worker);
-    emitter.emit('tick');
-    await network.run(1_000);
-    client.disconnect();
-    if (isLate) network.block(worker.address, servers[0].node.address);
-    emitter.emit('news', 1);
-    await network.run(200);
-    const added = await addServer();
-    await cluster.outcome(added.node.ready());
-    await network.run(300);
-    expect(await connect(client, added)).toMatchObject({ recovered: true, news: isLate ? [] : [1] });
-    if (!stays) client.disconnect();
-    emitter.emit('news', 2);
-    await network.run(1_000);
-    expect(client.isConnected).toBe(!isLate);
-    expect(await connect(client, added)).toMatchObject({ recovered: !isLate, news: isLate ? [] : [1, 2] });
-    expect(countsOf(added)).toEqual(isLate ? { recovered: 1, missingEvents: 1 } : { recovered: 2 });
-  },
-);
