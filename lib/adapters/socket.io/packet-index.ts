@@ -57,6 +57,11 @@ export class PacketIndex {
     return sets;
   }
 
+  /** The positions of the packets and removals that except each room. */
+  exceptionsOf(namespace: string, rooms: Iterable<Room>): PositionSet[] {
+    return this.exceptions.getAll(namespace, rooms);
+  }
+
   /** The positions of the packets and gaps in [from, to) for a client with these rooms, newest first. */
   select(namespace: string, rooms: ReadonlySet<Room>, from: number, to: number): Iterable<number> {
     if (from >= to) return [];

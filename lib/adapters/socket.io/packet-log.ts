@@ -20,6 +20,9 @@ const MAX_EVICTED_BYTES = 4 * 2 ** 20;
 /** How many rooms and room changes a sweep visits for each new entry, plus one for each `RECORD_BYTES` of its size. */
 const SWEEP_STEP = 256;
 
+/** How many swept entries leave the index with each new entry. */
+const REMOVAL_STEP = 1_000;
+
 /** A version vector: the id of the last operation of each origin. */
 export type Vector = Map<string, number>;
 
@@ -51,7 +54,9 @@ export function covers(vector: Vector, key: string): boolean {
 export class PacketLog extends PacketIndex {
   firstUnexpired = 0;
   /** The entries before this are evicted. They stay in the index, without their data, until a sweep has passed them. */
-  private firstKept = 0;
+  firstKept = 0;
+  /** No history needs the entries before this. */
+  private firstUnswept = 0;
   private sweep: { readonly position: number; readonly steps: Sweep } | undefined;
   /** When each entry was added, from `start` on. */
   private readonly times: number[] = [];
@@ -121,7 +126,8 @@ export class PacketLog extends PacketIndex {
     this.push(entry);
     this.bytes += size;
     if (this.bytes > this.maxBytes) this.evict();
-    if (this.start < this.firstKept) this.continueSweep(SWEEP_STEP + size / RECORD_BYTES);
+    if (this.firstUnswept < this.firstKept) this.continueSweep(SWEEP_STEP + size / RECORD_BYTES);
+    if (this.start < this.firstUnswept) this.removeSwept();
     return entry;
   }
 
@@ -191,6 +197,11 @@ export class PacketLog extends PacketIndex {
       if (budget <= 0) return;
     }
     this.sweep = undefined;
+    this.firstUnswept = position;
+  }
+
+  private removeSwept(): void {
+    const position = Math.min(this.firstUnswept, this.start + REMOVAL_STEP);
     this.times.splice(0, position - this.start);
     this.removeBefore(position);
   }

@@ -44,17 +44,24 @@ export class PositionSet {
     return mask;
   }
 
-  /** The members of any of the sets, from a position on, ascending. */
-  static union(sets: Iterable<PositionSet>, from: number): number[] {
-    const blocks = new Map<number, number>();
-    for (const { starts, masks } of sets)
-      for (let i = countBelow(starts, startOf(from)); i < starts.length; i++)
-        blocks.set(starts[i]!, (blocks.get(starts[i]!) ?? 0) | masks[i]!);
+  /** The members of any of the included sets and of none of the excluded, from a position on, ascending. */
+  static union(included: Iterable<PositionSet>, excluded: Iterable<PositionSet>, from: number): number[] {
+    const blocks = PositionSet.mergeBlocks(included, from);
+    for (const [start, mask] of PositionSet.mergeBlocks(excluded, from))
+      if (blocks.has(start)) blocks.set(start, blocks.get(start)! & ~mask);
     const positions: number[] = [];
     for (const [start, mask] of [...blocks].sort(([a], [b]) => a - b))
       for (let position = Math.max(start, from); position < start + BLOCK; position++)
         if (mask & bitOf(position)) positions.push(position);
     return positions;
+  }
+
+  private static mergeBlocks(sets: Iterable<PositionSet>, from: number): Map<number, number> {
+    const blocks = new Map<number, number>();
+    for (const { starts, masks } of sets)
+      for (let i = countBelow(starts, startOf(from)); i < starts.length; i++)
+        blocks.set(starts[i]!, (blocks.get(starts[i]!) ?? 0) | masks[i]!);
+    return blocks;
   }
 
   get isEmpty(): boolean {

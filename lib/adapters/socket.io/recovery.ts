@@ -222,7 +222,7 @@ export class Recovery {
   close(): void {
     this.cancelTimer();
     this.transfer.finishImports();
-    for (const snapshot of this.snapshots.exportAll()) this.transfer.handOver(snapshot);
+    for (const snapshot of this.snapshots.exportAll(this.transfer.canSendChunks)) this.transfer.handOver(snapshot);
     this.horizon.close();
   }
 
@@ -428,6 +428,7 @@ export class Recovery {
     this.sessions.expire(now);
     this.fetched.expire(this.settings.durationMs);
     this.lent.expire(this.settings.timeoutMs);
+    if (this.node.isReady) void this.transfer.checkServers();
     this.transfer.dropAbandoned(from => this.log.isActive(from));
     for (const [origin, clients] of this.clientsAhead) if (clients.size === 0) this.clientsAhead.delete(origin);
     this.cancelTimer = this.node.clock.schedule(now + EXPIRY_INTERVAL_MS, () => this.node.isClosed || this.expire());

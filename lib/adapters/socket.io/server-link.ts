@@ -24,6 +24,7 @@ import { Newcomers } from './newcomers.js';
 import { Question, type QuestionObserver } from './question.js';
 import { Recovery, type RecoverySettings } from './recovery.js';
 import { NO_NAMESPACE } from './session-transfer.js';
+import { inChunks, type Steps, takeInTurns } from './steps.js';
 
 const NAMESPACE = 'gwyh:socket.io';
 
@@ -37,6 +38,9 @@ const MAX_QUESTIONS = 100_000;
 
 /** The most sockets or rooms in one message of an answer. */
 const BATCH_ITEMS = 128;
+
+/** How many batches are encoded in one turn of the event loop. */
+const TURN_BATCHES = 16;
 
 /** An answer with this id says that its server has closed. No question has it, so 0.3.0 ignores the answer. */
 const CLOSED = 0;
@@ -139,6 +143,13 @@ export class ServerLink {
       .finally(() => (this.finding = undefined)));
   }
 
+  /** Whether all the other servers are of a release after 0.5.0. */
+  async hasOnlyCurrentServers(): Promise<boolean> {
+    const [servers, senders] = await Promise.all([this.findServers(), this.findSenders()]);
+    const current = new Set(senders);
+    return servers.every(id => current.has(id));
+  }
+
   /** Has the other servers run an operation. Returns its id. */
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number {
     const [id, idleMs] = this.nextId();
@@ -175,10 +186,10 @@ export class ServerLink {
     const question = this.createQuestion(id, 'lastOperations', timeoutMs, observer);
     this.questions.set(id, question);
     observer.item(this.ownLastOperation(), this.node.id);
-    this.node.findMembers(this.name, { namespace: SENDERS, includeSelf: false, timeoutMs }).then(
-      members => {
-        question.expect(members.map(member => member.id));
-        for (const member of members) this.sendTo(member.id, this.encode('lastOperations', [id]), SENDERS);
+    this.findSenders().then(
+      senders => {
+        question.expect(senders);
+        for (const sender of senders) this.sendTo(sender, this.encode('lastOperations', [id]), SENDERS);
       },
       (error: Error) => question.end(error),
     );
@@ -200,6 +211,11 @@ export class ServerLink {
   advertiseIfNeeded(): boolean {
     if (!this.isAdvertised && this.canAnswer()) this.serve(true);
     return this.isAdvertised;
+  }
+
+  private async findSenders(): Promise<MemberId[]> {
+    const members = await this.node.findMembers(this.name, { namespace: SENDERS, includeSelf: false });
+    return members.map(({ id }) => id);
   }
 
   private createQuestion(id: number, name: OperationName, timeoutMs: number, observer: QuestionObserver): Question {
@@ -309,9 +325,16 @@ export class ServerLink {
   }
 
   private answerInBatches(to: MemberId, id: number, values: readonly unknown[]): void {
+    takeInTurns(this.node.clock, this.sendBatches(to, id, values));
+  }
+
+  /** Sends nothing until all is encoded, because the count goes first. */
+  private *sendBatches(to: MemberId, id: number, values: readonly unknown[]): Steps {
     const payloads: Uint8Array[] = [];
-    for (let i = 0; i < values.length; i += BATCH_ITEMS)
-      payloads.push(...this.encodeBatch(id, values.slice(i, i + BATCH_ITEMS)));
+    for (const [i, batch] of inChunks(values, BATCH_ITEMS).entries()) {
+      if (i > 0 && i % TURN_BATCHES === 0) yield;
+      payloads.push(...this.encodeBatch(id, batch));
+    }
     this.answer(to, id, 'count', payloads.length);
     for (const payload of payloads) this.sendTo(to, payload);
   }

@@ -5,6 +5,7 @@ import type { Entry } from './packet-index.js';
 import { PacketRequests } from './packet-requests.js';
 import type { QuestionObserver } from './question.js';
 import type { Imported } from './snapshots.js';
+import { finish, type Steps } from './steps.js';
 
 /** The operations of recovery have no namespace, so that servers without recovery ignore them. */
 export const NO_NAMESPACE = '';
@@ -19,7 +20,7 @@ const KEY_BYTES = 32;
 const GRACE_MS = 1_000;
 const POLL_MS = 50;
 
-type Import = Iterator<void, Imported>;
+type Import = Steps<Imported>;
 
 type Part = [index: number, count: number, bytes: Uint8Array];
 
@@ -27,6 +28,7 @@ export interface Link {
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number;
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void;
   askSenders(timeoutMs: number, observer: QuestionObserver): void;
+  hasOnlyCurrentServers(): Promise<boolean>;
   readonly errors: { add(message: string): void };
 }
 
@@ -37,6 +39,8 @@ export class SessionTransfer {
   /** The handovers that have arrived and are being imported, oldest first. */
   private readonly imports: Import[] = [];
   private lastHandoverAt = -Infinity;
+  /** The members at the last check, unless it found a server that cannot read chunks. */
+  private checkedMembers = new Set<MemberId>();
 
   constructor(
     private readonly node: GwyhNode,
@@ -104,6 +108,18 @@ export class SessionTransfer {
     for (const part of parts) answer.item(part);
   }
 
+  /** Whether all servers can read a snapshot in chunks. False unless `checkServers()` has seen every member. */
+  get canSendChunks(): boolean {
+    return this.node.members().every(({ id }) => this.checkedMembers.has(id));
+  }
+
+  /** Call it regularly, because a handover cannot wait for the result. */
+  async checkServers(): Promise<void> {
+    const members = this.node.members().map(({ id }) => id);
+    const areCurrent = await this.link.hasOnlyCurrentServers().catch(() => false);
+    this.checkedMembers = new Set(areCurrent ? members : []);
+  }
+
   handOver(snapshot: Uint8Array): void {
     // The empty first part arrives quickly, and makes returning clients wait for the rest.
     for (const part of this.split(snapshot, [new Uint8Array()])) {
@@ -155,12 +171,6 @@ export class SessionTransfer {
     for (let at = 0; at < snapshot.length; at += size) chunks.push(snapshot.subarray(at, at + size));
     return chunks.map((bytes, i) => [i, chunks.length, bytes]);
   }
-}
-
-function finish(steps: Import): Imported {
-  let step = steps.next();
-  while (!step.done) step = steps.next();
-  return step.value;
 }
 
 /** Returns the whole message once its last part has come. */

@@ -1,3 +1,4 @@
+import type { Room } from 'socket.io-adapter';
 import { decodeEvent, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import type { History } from './client-history.js';
@@ -11,6 +12,7 @@ import type { Lag, PacketLog, Vector } from './packet-log.js';
 import { countBelow, PositionSet } from './position-set.js';
 import type { Failure } from './recovery-stats.js';
 import { applyRemoval, continuesSource, type SessionStore, type Source, type Stored } from './session-store.js';
+import { inChunks, type Steps } from './steps.js';
 
 /** The share of `maxRecoveryBytes` that a handover spends on the data of packets that other servers have got too. */
 const HANDOVER_SHARE = 1 / 4;
@@ -28,6 +30,8 @@ type Snapshot = [
   earlier?: Entry[],
   /** Follows the `earlier` of a single session. Only for an asker that accepts keys. */
   missed?: PackedKeys,
+  /** In place of the first two elements, so that releases up to 0.5.0 find no sessions. Each chunk is a list of entries. */
+  chunked?: [sessions: Uint8Array[], chunks: Uint8Array[]],
 ];
 
 /** What an asker understands: release 0.4.0, release 0.5.0, or a later one. */
@@ -83,7 +87,7 @@ export class Snapshots {
       return format === 'log' ? undefined : this.encode([{ ...cut, failure: missed }], []);
     if (format === 'keys') {
       this.lent.add(missed);
-      return this.encode([cut], [], packKeys(missed.map(({ key }) => key)));
+      return this.encode([cut], [], { missed: packKeys(missed.map(({ key }) => key)) });
     }
     // Release 0.4.0 would filter the packets again, by the last rooms.
     const packets = missed.map(entry => ({ ...entry, rooms: [], except: [] }));
@@ -92,8 +96,12 @@ export class Snapshots {
       : this.encode([{ ...cut, earlier: [...cut.earlier, ...packets] }], []);
   }
 
-  /** All sessions with their whole histories, since the offsets are not known yet. One snapshot for each source. */
-  *exportAll(): Iterable<Uint8Array> {
+  /**
+   * All sessions with their whole histories, since the offsets are not known yet. One snapshot for each source.
+   *
+   * @param allowsChunks lets the receivers decode a long history in steps.
+   */
+  *exportAll(allowsChunks: boolean): Iterable<Uint8Array> {
     for (const stored of this.sessions.all) this.sessions.truncate(stored, this.log.firstUnexpired);
     const groups = new Map<Source | undefined, Stored[]>();
     // Newest first: the clients that this shutdown has disconnected are about to return.
@@ -118,14 +126,17 @@ export class Snapshots {
         position: countBelow(positions, stored.position),
         changes: stored.changes.map(([position, room]) => [countBelow(positions, position), room]),
       }));
-      yield this.encode(renumbered, entries.toReversed().map(fit).toReversed());
+      const isChunked = allowsChunks && entries.length > STEP_ITEMS;
+      yield this.encode(renumbered, entries.toReversed().map(fit).toReversed(), { isChunked });
     }
   }
 
-  /** Adds the sessions that another server exported. Pauses within a large snapshot, before it changes anything. */
-  *import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): Generator<void, Imported> {
-    const [records, items, start, vector, silenceMs, earlierItems = [], packed] = decodeEvent(snapshot)
+  /** Adds the sessions that another server exported. Pauses within a large snapshot. */
+  *import(snapshot: Uint8Array, isConnected: (pid: string) => boolean): Steps<Imported> {
+    const [plainRecords, items, start, vector, silenceMs, earlierItems = [], packed, chunked] = decodeEvent(snapshot)
       .data as Snapshot;
+    const records = chunked?.[0] ?? plainRecords;
+    const chunks = chunked?.[1] ?? inChunks(items, STEP_ITEMS);
     const takenAt = this.node.clock.now();
     const { found, lacking } = this.findPackets(packed ? unpackKeys(packed) : []);
     const isComplete = lacking.length === 0;
@@ -137,14 +148,15 @@ export class Snapshots {
       for (const entry of entries) log.push(entry);
       bytes += this.sessions.costOfKeeping(entries);
     };
-    for (let i = 0; i < items.length; i += STEP_ITEMS) {
-      if (items.length > STEP_ITEMS) yield;
-      append(items.slice(i, i + STEP_ITEMS).map(item => this.resolve(item)));
+    for (const chunk of chunks) {
+      if (chunks.length > 1) yield;
+      const decoded = Array.isArray(chunk) ? chunk : (decodeEvent(chunk).data as Entry[]);
+      append(decoded.map(item => this.resolve(item)));
     }
     const sessions: Decoded[] = [];
     for (const record of records) {
+      if (records.length > STEP_ITEMS && sessions.length % STEP_ITEMS === 0) yield;
       sessions.push(this.decodeSession(record, start, earlier, missed));
-      if (sessions.length % STEP_ITEMS === 0) yield;
     }
 
     const lag = this.log.beyond(vector, silenceMs);
@@ -156,11 +168,18 @@ export class Snapshots {
           .map(at => this.log.at(at)),
       );
     const source = { log, vector, startedAt: takenAt - silenceMs, takenAt, position: this.log.end, bytes, sessions: 0 };
-    for (const { stored, isRelayed, encodedBytes } of sessions) {
-      const { pid } = stored.session;
+    for (const stored of histories) {
       stored.source = source;
       if (lag) this.applyRemovals(lag, stored);
       if (!lag || !isComplete) stored.failure ??= 'missingEvents';
+    }
+    // What is logged during a pause does not find the remaining sessions in the store.
+    const meanwhile = { from: source.position, includes: (at: number) => continuesSource(this.log.at(at), source) };
+    for (const [i, { stored, isRelayed, encodedBytes }] of sessions.entries()) {
+      if (sessions.length > STEP_ITEMS && i % STEP_ITEMS === 0) yield;
+      const { pid } = stored.session;
+      if (this.log.firstKept > source.position) stored.failure ??= 'missingEvents';
+      this.applyRemovals(meanwhile, stored);
       if (!isConnected(pid) && this.replaces(stored, this.sessions.get(pid), isComplete && !isRelayed))
         this.sessions.add(stored, encodedBytes);
     }
@@ -226,7 +245,11 @@ export class Snapshots {
   }
 
   /** The sessions must have the same source. */
-  private encode(group: Stored[], entries: Entry[], missed?: PackedKeys): Uint8Array {
+  private encode(
+    group: Stored[],
+    entries: Entry[],
+    { missed, isChunked }: { missed?: PackedKeys; isChunked?: boolean } = {},
+  ): Uint8Array {
     const vector = this.log.vector();
     // The log does not know origins from before its time, and may forget silent ones.
     group[0]!.source?.vector.forEach((id, origin) => vector.set(origin, Math.max(id, vector.get(origin) ?? 0)));
@@ -239,11 +262,10 @@ export class Snapshots {
       return index;
     };
     const records = group.flatMap(stored => this.encodeSession(stored, stored.earlier.map(indexOf)));
-    return encodeMessage(
-      'item',
-      [records, entries, 0, vector, this.log.silenceMs, earlier, missed] satisfies Snapshot,
-      Infinity,
-    );
+    const common = [0, vector, this.log.silenceMs, earlier, missed] as const;
+    if (!isChunked) return encodeMessage('item', [records, entries, ...common] satisfies Snapshot, Infinity);
+    const chunks = inChunks(entries, STEP_ITEMS).map(chunk => encodeMessage('item', chunk, Infinity));
+    return encodeMessage('item', [[], [], ...common, [records, chunks]] satisfies Snapshot, Infinity);
   }
 
   private encodeSession(stored: Stored, earlier: number[]): Uint8Array[] {
@@ -266,10 +288,20 @@ export class Snapshots {
   }
 }
 
-/** The ascending positions of the entries for any room that one of the sessions has had. */
+/** The ascending positions of the entries for any room that one of the sessions has had, unless they except all of them. */
 function positionsFor(group: History[], log: PacketIndex, from: number): number[] {
-  const sets = new Set<PositionSet>();
-  for (const { namespace, rooms, changes } of from < log.end ? group : [])
-    for (const set of log.setsOf(namespace, [...rooms, ...changes.map(([, room]) => room)])) sets.add(set);
-  return PositionSet.union(sets, from);
+  if (from >= log.end) return [];
+  const included = new Set<PositionSet>();
+  /** By namespace, the rooms that all sessions have had throughout. */
+  const commonRooms = new Map<string, Set<Room>>();
+  for (const { namespace, rooms, changes } of group) {
+    const changed = changes.map(([, room]) => room);
+    for (const set of log.setsOf(namespace, [...rooms, ...changed])) included.add(set);
+    const common = commonRooms.get(namespace) ?? new Set(rooms);
+    commonRooms.set(namespace, common);
+    for (const room of common) if (!rooms.has(room)) common.delete(room);
+    for (const room of changed) common.delete(room);
+  }
+  const excluded = [...commonRooms].flatMap(([namespace, rooms]) => log.exceptionsOf(namespace, rooms));
+  return PositionSet.union(included, excluded, from);
 }

@@ -2,6 +2,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { PacketIndex } from '../../../lib/adapters/socket.io/packet-index.js';
 import { SessionStore } from '../../../lib/adapters/socket.io/session-store.js';
+import { Snapshots } from '../../../lib/adapters/socket.io/snapshots.js';
+import { GwyhNode } from '../../../lib/runtime/index.js';
 import { Client, startRecoveryLab } from '../../support/nodes/recovery-lab.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -80,6 +82,20 @@ it('spreads an eviction over many emits, while clients leave and return', async 
   io.emit('news', 'new');
   await connectAll(lab, clients, servers[0]);
   expect(clients.map(({ news }) => news)).toEqual(times(600, () => ['old', 'new']));
+});
+
+it('takes many evicted packets out of the index over several emits', async () => {
+  const { io } = await startCrowd(1, 1, { adapter: { maxRecoveryBytes: 4_000_000 } });
+  times(7_000, i => io.local.to('empty').emit('news', i));
+  const starts = [0];
+  const { push } = PacketIndex.prototype;
+  vi.spyOn(PacketIndex.prototype, 'push').mockImplementation(function (entry) {
+    starts.push(this.start);
+    push.call(this, entry);
+  });
+  times(12, () => io.local.to('empty').emit('news', 'x'.repeat(1_000_000)));
+  expect(starts.at(-1)).toBeGreaterThan(7_000);
+  expect(Math.max(...starts.slice(1).map((start, i) => start - starts[i]))).toBe(1_000);
 });
 
 it('does not search the log for an offset that has left it', async () => {
@@ -196,6 +212,84 @@ it.each(['stays', 'closes'])('imports a large handover in steps on a server that
   if (fate === 'closes') await cluster.outcome(servers[1].close());
   await connectAll(lab, clients, target);
   expect(clients[0].news).toEqual(times(5_000, i => i));
+});
+
+it.each([
+  ['of this release', 60, true],
+  ['of this release, but has only just joined', 0, false],
+  ['of release 0.5.0', 60, false],
+])('hands a long history to a server that is %s', async (kind, seconds, allowsChunks) => {
+  const lab = await startCrowd(1, 1);
+  const { network, servers, clients, cluster } = lab;
+  lab.leave();
+  times(2_500, i => lab.io.local.emit('news', i));
+  const { serve } = GwyhNode.prototype;
+  vi.spyOn(GwyhNode.prototype, 'serve').mockImplementation(function (name, handler, options) {
+    const isUnknown = kind.includes('0.5.0') && options.namespace.endsWith(':senders');
+    return isUnknown ? () => {} : serve.call(this, name, handler, options);
+  });
+  await network.run(2_000);
+  const added = await lab.addServer();
+  await network.runUntil(() => added.node.isReady && servers[0].node.members().length > 0, 5_000);
+  network.advance(1_000 * seconds);
+  await network.run(50 * seconds);
+  const exportAll = vi.spyOn(Snapshots.prototype, 'exportAll');
+  await cluster.outcome(servers[0].close());
+  expect(exportAll.mock.calls).toEqual([[allowsChunks]]);
+  await connectAll(lab, clients, added);
+  expect(clients[0].news).toEqual(times(2_500, i => i));
+});
+
+it.each<[string, number, (io, sid: string) => unknown]>([
+  ['nothing', 2_100, () => {}],
+  ['a removal', 2_099, (io, sid) => io.in(sid).socketsLeave('room')],
+])('stores the sessions of a large handover in steps, with %s in between', async (_title, recovered, action) => {
+  const lab = await startCrowd(2, 2_100);
+  const { network, servers, clients } = lab;
+  lab.leave();
+  const add = vi.spyOn(SessionStore.prototype, 'add');
+  void servers[0].close();
+  expect(await network.runUntil(() => add.mock.calls.length > 0, 5_000)).toBe(true);
+  expect(add.mock.calls.length).toBe(2_000);
+  add.mockRestore();
+  action(servers[1].io, clients.at(-1).sid);
+  servers[1].io.emit('news', 1);
+  await connectAll(lab, clients, servers[1]);
+  expect(lab.recovered()).toBe(recovered);
+  expect(clients.filter(({ news }) => news.length === 1)).toHaveLength(recovered);
+});
+
+it.each([
+  ['all sessions', false],
+  ['all but one', true],
+  ['all but one, which joins the room later', true],
+])('hands over packets that except %s: %s', async (title, isNeeded) => {
+  const lab = await startCrowd(2, 5);
+  const { io, clients, servers, cluster } = lab;
+  const sockets = [...io.sockets.sockets.values()];
+  for (const socket of isNeeded ? sockets.slice(0, -1) : sockets) socket.join('muted');
+  // The histories then start after the joins.
+  await lab.network.run(100);
+  lab.leave();
+  await connectAll(lab, clients, servers[0]);
+  clients.at(-1).hears = false;
+  for (const report of REPORTS) io.local.except('muted').emit('news', report);
+  if (title.includes('later')) io.sockets.sockets.get(clients.at(-1).sid).join('muted');
+  const before = bytesSent(servers[0]);
+  await cluster.outcome(io.close());
+  await connectAll(lab, clients, servers[1]);
+  expect(bytesSent(servers[0]) - before > 100_000).toBe(isNeeded);
+  expect(clients.map(({ news }) => news)).toEqual([[], [], [], [], isNeeded ? REPORTS : []]);
+});
+
+it('encodes a large answer over several turns', async () => {
+  const { io, servers, network, cluster, clients } = await startCrowd(2, 2_100);
+  const byTime = {};
+  const read = () => (byTime[network.now()] = (byTime[network.now()] ?? 0) + 1);
+  for (const { data } of io.sockets.sockets.values()) Object.defineProperty(data, 'n', { get: read, enumerable: true });
+  const sockets = await cluster.outcome(servers[1].io.fetchSockets());
+  expect(sockets.map(({ id }) => id)).toEqual(clients.map(({ sid }) => sid));
+  expect(Object.values(byTime)).toEqual([2_048, 52]);
 });
 
 it.each([1_024, 2 ** 20])(

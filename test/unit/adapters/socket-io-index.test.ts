@@ -19,8 +19,11 @@ it.each([0, 2 ** 31 - 100, 2 ** 40])('sets of positions from %i on agree with pl
         return set;
       };
       const union = [...new Set(included.flat())].filter(each => each >= from && each >= removed).sort((a, b) => a - b);
-      const selected = union.filter(each => each < to && !excluded.flat().includes(each)).toReversed();
-      expect(PositionSet.union(included.map(setOf), base + from)).toEqual(union.map(each => base + each));
+      const kept = union.filter(each => !excluded.flat().includes(each));
+      const selected = kept.filter(each => each < to).toReversed();
+      expect(PositionSet.union(included.map(setOf), excluded.map(setOf), base + from)).toEqual(
+        kept.map(each => base + each),
+      );
       expect([...PositionSet.select(included.map(setOf), excluded.map(setOf), base + from, base + to)]).toEqual(
         selected.map(each => base + each),
       );
