@@ -30,6 +30,7 @@ export class Meter {
     calls: number,
     call: (i: number) => unknown,
     isDone = () => true,
+    arrivalMs = 500,
   ): Promise<void> {
     const { network } = this.stage;
     const bytesBefore = this.stage.bytesSent;
@@ -45,7 +46,7 @@ export class Meter {
       if (i % 10 === 9) await run(() => false, 1);
     }
     if (!(await run(isDone, 10_000))) throw new Error(`"${name}" did not finish within 10 s.`);
-    await run(() => false, 500);
+    await run(() => false, arrivalMs);
     const times = await turns.finish();
     if (name !== undefined) this.costs[name] = { calls, ...times, bytes: this.stage.bytesSent - bytesBefore };
   }

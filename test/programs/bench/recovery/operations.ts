@@ -12,6 +12,9 @@ const RUNS = 5;
 /** More small packets than the default log holds. */
 const FULL_LOG = 70_000;
 
+/** So many small packets that the default log just holds them. */
+const NEARLY_FULL_LOG = 60_000;
+
 export interface OperationsResult {
   readonly sizes: { readonly clients: number; readonly costs: Costs }[];
 }
@@ -131,6 +134,16 @@ const SCENARIOS: Record<string, (meter: Meter, clients: Client[]) => Promise<voi
     await missEvents(meter, home);
     await meter.measure('hand over at shutdown, and take over', 1, () => home.io.close());
     await meter.recover('return after a handover, 30 kB missed', clients, other);
+  },
+
+  async longHandover(meter, clients) {
+    const home = await meter.stage.addInstance();
+    await meter.stage.addInstance();
+    await meter.connect(undefined, clients, home);
+    await meter.disconnect(undefined, clients);
+    await meter.measure(undefined, NEARLY_FULL_LOG, i => home.io.to('all').emit('news', i));
+    await meter.measure('hand over a full log of missed events', 1, () => home.io.close(), undefined, 0);
+    await meter.measure('take over a full log of missed events', 1, () => undefined);
   },
 };
 
