@@ -110,7 +110,7 @@ export class GwyhEngine {
 
   /**
    * Sends a copy of the payload to the cluster, or to the nodes in the given zones.
-   * @param isForced whether it is owed its share of the links, and so does not wait for them.
+   * @param isForced whether it is entitled to its share of the links, and so does not wait for them.
    */
   broadcast(now: number, payload: Uint8Array, zones?: readonly string[], isForced = false): BroadcastResult {
     const { dissemination, poller } = this.coordinator;
@@ -306,8 +306,8 @@ export class GwyhEngine {
     if (stream === undefined) return Math.max(baseline, retired) >= sequence;
     const { order, window, isBackfilling } = stream;
     if (order.passed >= sequence || order.isHolding) return order.passed >= sequence;
-    const arrived = order.passed >= 0 ? window.firstUnexcused - 1 : 0;
-    return Math.max(arrived, window.excused, retired, isBackfilling ? 0 : baseline) >= sequence;
+    const arrived = order.passed >= 0 ? window.firstUnaccounted - 1 : 0;
+    return Math.max(arrived, window.accountedUpTo, retired, isBackfilling ? 0 : baseline) >= sequence;
   }
 
   /** The origin's last sequence that is known to precede this node's join. */
@@ -320,7 +320,7 @@ export class GwyhEngine {
     this.coordinator.reconciliation.expectFrom(origin, sequence, this.now);
   }
 
-  /** Bytes that wait for the pacers of the links, or to be drained. */
+  /** Bytes that wait for the token buckets of the links, or to be drained. */
   get waitingBytes(): number {
     return this.coordinator.peers.waitingBytes;
   }

@@ -1,4 +1,4 @@
-import { MAX_FRAME_BYTES, NO_BYTES } from '../base/limits.js';
+import { LOOPBACK_DATAGRAM_BYTES, MAX_FRAME_BYTES, NO_BYTES } from '../base/limits.js';
 import type { NodeId } from '../base/node-id.js';
 import { Timer } from '../base/timer-heap.js';
 import type { EngineContext } from '../context/engine-context.js';
@@ -17,13 +17,14 @@ import {
   writeUnicastAck,
   writeUnicastData,
 } from '../wire/unicast-frames.js';
+import { ACK_DELAY_MS, AckAllowance, type AckDelay, DELAYED_ACK_BYTES } from './ack-delay.js';
 import { LateAcks } from './late-acks.js';
 import { CONFINE_KIND, FRAGMENT_BYTES, MessageParser, PROBE_KIND } from './message-framing.js';
 import { MessageQueue, type QueuedMessage } from './message-queue.js';
 import { EARLY_BACKOFF_MS, PathMonitor } from './path-monitor.js';
-import { ACK_DELAY_MS, PATIENT_ACK_DELAY_MS, PATIENT_BYTES, ReceiveStream } from './receive-stream.js';
+import { ReceiveStream } from './receive-stream.js';
 import { maxRelayedBytes } from './relays.js';
-import { Route, type RouteHost } from './route.js';
+import { PathSelector, type PathSelectorHost } from './path-selector.js';
 import { SendStream } from './send-stream.js';
 import { Speculation, type SpeculationHost } from './speculation.js';
 
@@ -34,7 +35,7 @@ export const UNICAST_EXTRA_BYTES = 131_072;
 export const UNREACHABLE_MS = 20_000;
 
 /**
- * An event is lone if a patient ack would save little: it comes this many ms after the last, or after the ack's delay
+ * An event is lone if a delayed ack would save little: it comes this many ms after the last, or after the ack's delay
  * while the member sends no data that could carry the ack.
  */
 const LONE_MS = 900;
@@ -46,7 +47,7 @@ const LOSS_PROBES = 3;
 const REPEATED_FRAMES = 12;
 
 /**
- * A message is sparse if it comes this long after the last and finds nothing in flight, or if it is patient. That keeps
+ * A message is sparse if it comes this long after the last and finds nothing in flight, or if its ack may wait. That keeps
  * the stream within TCP's initial window, so one that fits a datagram needs no pacing.
  */
 const SPARSE_MS = 5;
@@ -90,8 +91,8 @@ export interface UnicastMessage {
   readonly prefix?: Uint8Array | undefined;
   /** Whether the body never changes, so that it need not be copied. */
   readonly isStable: boolean;
-  /** Whether the sender can wait longer to learn that the message was lost, or that the member is silent. */
-  readonly isPatient?: boolean | undefined;
+  /** How long the sender can wait to learn that the message was lost, or that the member is silent. Default: `normal`. */
+  readonly ackDelay?: AckDelay | undefined;
   /**
    * Set for the application's messages, which seek the quickest path. A `call` is answered, or is an answer. An `event`
    * is not, so its loss shows only in the acks. The loss of an `urgentEvent` is always noticed at once.
@@ -104,7 +105,7 @@ export interface UnicastMessage {
 }
 
 /** What a connection needs from the table of all connections. */
-export interface ConnectionHost extends RouteHost, SpeculationHost {
+export interface ConnectionHost extends PathSelectorHost, SpeculationHost {
   /** The sum over all connections. */
   queuedBytes: number;
   readonly transmits: Pick<Transmits, 'sendAlone'>;
@@ -123,7 +124,7 @@ export class Connection {
   /** When `queuedBytes` was last 0. */
   busySince = 0;
   readonly path: PathMonitor;
-  readonly route: Route;
+  readonly selector: PathSelector;
   readonly parser: MessageParser;
   readonly incoming: ReceiveStream;
   readonly lateAcks = new LateAcks();
@@ -145,10 +146,9 @@ export class Connection {
   private skippedNumber = 0;
   /** Whether this stream has asked the member to confine its own. */
   private hasSentConfine = false;
-  /** The stream offsets up to which data gets tail loss probes, and up to which its acks must not wait long. */
+  /** The stream offset up to which data gets tail loss probes. */
   private urgentUntil = 0;
-  private impatientUntil = 0;
-  private isPatient = false;
+  private readonly acks = new AckAllowance();
   /** When an event was last sent, and data received. */
   private eventAt = -Infinity;
   private receivedAt = -Infinity;
@@ -170,12 +170,12 @@ export class Connection {
   ) {
     const { events, options } = context;
     this.parser = new MessageParser(options.maxMessageBytes + UNICAST_EXTRA_BYTES, (kind, message, body, length) => {
-      if (kind === CONFINE_KIND) this.route.confine();
+      if (kind === CONFINE_KIND) this.selector.confine();
       else events.push({ type: 'unicast', from: id, via: this.via, kind, id: message, body, length });
     });
     this.incoming = new ReceiveStream(this.parser);
-    this.route = new Route(id, context, peers, host);
-    this.speculation = new Speculation(id, context, peers, host, this.route, this.lateAcks);
+    this.selector = new PathSelector(id, context, peers, host);
+    this.speculation = new Speculation(id, context, peers, host, this.selector, this.lateAcks);
     this.path = new PathMonitor(state => events.push({ type: 'unicast_path', id, state }));
   }
 
@@ -190,17 +190,18 @@ export class Connection {
 
   /** Returns the message if it has to wait. */
   send(
-    { lane, kind, id, body, prefix, isStable, isPatient, content, isRestricted, behind }: UnicastMessage,
+    { lane, kind, id, body, prefix, isStable, ackDelay = 'normal', content, isRestricted, behind }: UnicastMessage,
     now: number,
   ): QueuedMessage | undefined {
     const peer = this.peers.get(this.id);
     const isEvent = content === 'event' || content === 'urgentEvent';
-    const isLight = this.queuedBytes + body.length < PATIENT_BYTES;
+    const isLight = this.queuedBytes + body.length < DELAYED_ACK_BYTES;
     // A relayed frame is always acknowledged at once.
-    const isCalm = !this.lateAcks.hasRecentLoss(now) && this.route.name === 'direct';
+    const isCalm = !this.lateAcks.hasRecentLoss(now) && this.selector.name === 'direct';
     const isUrgent = isLight && this.isUrgent(content, now);
-    const mayWait = isPatient === true && isLight && isCalm && !(isUrgent && content === 'urgentEvent');
-    const stream = this.openStream(now, mayWait);
+    const mayWait = isLight && isCalm && !(isUrgent && content === 'urgentEvent');
+    const wanted = mayWait ? ackDelay : 'normal';
+    const stream = this.openStream(now, wanted);
     if (isRestricted) this.confine(stream, content === 'call');
     if (isEvent) this.eventAt = now;
     if (isEvent && this.queuedBytes + body.length <= BASE_FRAME_BYTES) this.speculation.planCold(now);
@@ -220,7 +221,7 @@ export class Connection {
     }
     this.recount();
     const end = stream.acked + this.queuedBytes;
-    if (!mayWait) this.impatientUntil = end;
+    this.acks.record(wanted, end);
     if (isUrgent || isTimed) stream.promptBefore(end);
     if (isUrgent) this.urgentUntil = end;
     return queued;
@@ -228,7 +229,7 @@ export class Connection {
 
   /** Makes sure that the member has something to acknowledge. */
   probe(now: number): void {
-    if (this.queuedBytes === 0 || this.isPatient) this.writeProbe(this.openStream(now, false));
+    if (this.queuedBytes === 0 || this.acks.mode !== 'normal') this.writeProbe(this.openStream(now, 'normal'));
   }
 
   withdraw(message: QueuedMessage): boolean {
@@ -248,7 +249,7 @@ export class Connection {
     this.outgoing = this.queue = this.bulkWriter = undefined;
     this.directNumber = this.skippedNumber = 0;
     this.hasSentConfine = false;
-    this.route.reset();
+    this.selector.reset();
     this.speculation.cancelSearch();
     this.speculation.search.reset();
     this.recount();
@@ -257,9 +258,9 @@ export class Connection {
   /** A new session is established. */
   resume(peer: Peer): void {
     if (this.outgoing === undefined) return;
-    this.outgoing.probe(this.queuedBytes < PATIENT_BYTES ? REPEATED_FRAMES : 1);
+    this.outgoing.probe(this.queuedBytes < DELAYED_ACK_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
-    this.route.connected(peer);
+    this.selector.connected(peer);
     this.restartTimers();
     this.host.activate(this);
   }
@@ -298,7 +299,7 @@ export class Connection {
     if (isRelayed) this.recordRelayedAck(peer, ack, now);
     else this.recordDirectAck(ack, now);
     const roundTripMs = stream.measure(ack, isRelayed, now);
-    const isFormerRelay = isRelayed && this.route.name === 'direct';
+    const isFormerRelay = isRelayed && this.selector.name === 'direct';
     if (roundTripMs !== undefined && !isFormerRelay) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       if (this.lateAcks.isCongested(now)) this.host.budget.drain(now);
@@ -315,13 +316,13 @@ export class Connection {
 
   /** Tops up the peer's outbox. Returns false if data still waits for space there. */
   transmit(now: number): boolean {
-    const { id, outgoing, route } = this;
+    const { id, outgoing, selector } = this;
     const peer = this.peers.get(id);
     let isDone = true;
     if (outgoing !== undefined && this.queuedBytes > 0) {
-      // Earlier releases take a prompt frame for a patient one.
+      // Earlier releases take a prompt frame for one whose ack may be delayed.
       if (peer?.supports(Capability.relay) === false) outgoing.promptBefore((this.urgentUntil = 0));
-      const { relay } = route;
+      const { relay } = selector;
       if (relay !== undefined) isDone = this.sendVia(relay, outgoing, peer, now);
       else if (peer === undefined) this.sendAround(outgoing, now);
       else if (peer.supports(Capability.unicast)) isDone = this.sendData(outgoing, peer, now);
@@ -351,12 +352,12 @@ export class Connection {
     if (!isLossy && !this.host.budget.canPay(0, 1, 'optional', now)) return false;
     if (content === 'urgentEvent') return true;
     if (content !== 'event') return isLossy && this.queuedBytes === 0 && now - this.busySince >= SPARSE_MS;
-    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : PATIENT_ACK_DELAY_MS;
+    const loneMs = now - this.receivedAt < LONE_MS / 2 ? LONE_MS : ACK_DELAY_MS.delayed;
     return isLossy || now - this.eventAt > loneMs;
   }
 
   private confine(stream: SendStream, isBothWays: boolean): void {
-    this.route.confine();
+    this.selector.confine();
     if (!isBothWays || this.hasSentConfine) return;
     this.hasSentConfine = true;
     stream.write(CONFINE_KIND, 0, NO_BYTES);
@@ -364,15 +365,15 @@ export class Connection {
 
   /** Call before a message of the application. Returns whether its ack should measure the round trip. */
   private reviewPath(peer: Peer | undefined, now: number): boolean {
-    const { route } = this;
+    const { selector } = this;
     const heartbeats = peer?.roundTrip;
-    route.reportsCut = true;
-    if (route.directDelay.usualMs === undefined && heartbeats?.smoothedMs !== undefined) {
+    selector.reportsCut = true;
+    if (selector.directDelay.usualMs === undefined && heartbeats?.smoothedMs !== undefined) {
       // The lower of the two, because the last heartbeat may have waited for a pause.
-      route.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs), heartbeats.lastAt);
+      selector.directDelay.sample(Math.min(heartbeats.lastMs, heartbeats.smoothedMs), heartbeats.lastAt);
     }
     this.speculation.planShortcut(now);
-    return route.delay.requestSample(now);
+    return selector.delay.requestSample(now);
   }
 
   private recordDirectAck({ number, lag = 0, hasLost, ranges }: UnicastAck, now: number): void {
@@ -380,16 +381,16 @@ export class Connection {
     else if (this.overdueSince < now && ranges.length === 0) this.lateAcks.recordPause(now - this.overdueSince, now);
     this.directNumber = number - lag;
     if (ranges.length === 0 && this.directNumber > this.skippedNumber) this.skippedNumber = 0;
-    this.route.ackedDirectly(this.directNumber, now);
+    this.selector.ackedDirectly(this.directNumber, now);
   }
 
   private recordRelayedAck(relay: Peer, { number }: UnicastAck, now: number): void {
-    this.route.ackedVia(relay, number, now);
-    this.speculation.search.lastRelay = this.route.relay?.id ?? relay.id;
+    this.selector.ackedVia(relay, number, now);
+    this.speculation.search.lastRelay = this.selector.relay?.id ?? relay.id;
   }
 
   private recordRoundTrip(ms: number, now: number): void {
-    const { delay } = this.route;
+    const { delay } = this.selector;
     delay.sample(ms, now);
     if (delay.hasQueue) this.lateAcks.recordQueue(now);
   }
@@ -403,21 +404,21 @@ export class Connection {
   private slowDownIfCongested(lostNumber: number, now: number): void {
     if (!this.lateAcks.isCongested(now)) return;
     // A stream that its link has had to pace is not light. The link's controller copes better with random loss.
-    const limitedAt = (this.route.relay ?? this.peers.get(this.id))?.flow.limitedAt ?? -Infinity;
+    const limitedAt = (this.selector.relay ?? this.peers.get(this.id))?.flow.limitedAt ?? -Infinity;
     if (now - limitedAt >= PACED_MS) this.outgoing?.slowDown(lostNumber);
   }
 
   /** Prepares for another message. */
-  private openStream(now: number, isPatient: boolean): SendStream {
+  private openStream(now: number, ackDelay: AckDelay): SendStream {
     const stream = (this.outgoing ??= new SendStream(++this.bases.next, this.recordOvertaken));
-    const wasPatient = this.isPatient;
     if (this.queuedBytes === 0) {
-      this.urgentUntil = this.impatientUntil = 0;
+      this.urgentUntil = 0;
+      this.acks.reset();
       stream.promptBefore(0);
     }
-    this.isPatient = isPatient && stream.acked >= this.impatientUntil;
-    if (wasPatient && !this.isPatient) this.retryAt = Infinity;
-    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.isPatient;
+    const isDueSooner = this.acks.request(ackDelay, stream.acked, now);
+    if (isDueSooner) this.retryAt = Infinity;
+    this.isSparse = this.queuedBytes === 0 ? now - this.busySince >= SPARSE_MS : this.acks.mode !== 'normal';
     if (this.queuedBytes === 0) {
       this.path.restart(now);
       this.busySince = now;
@@ -447,11 +448,11 @@ export class Connection {
     for (this.fill(stream, relay, now); stream.canSend; this.fill(stream, relay, now)) {
       // Other streams share the lane, so a light one does not wait for it.
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
-      const mayProbe = peer !== undefined && this.route.isProbeDue(now);
+      const mayProbe = peer !== undefined && this.selector.isProbeDue(now);
       const directBytes = mayProbe ? peer.datagramSize.frameBytes - UNICAST_OVERHEAD : Infinity;
       const data = this.nextData(stream, Math.min(maxRelayedBytes(relay), directBytes), now);
       relays.sendData(relay, this.id, RelayFlag.dial, data);
-      this.route.recordRelayed(data.number);
+      this.selector.recordRelayed(data.number);
       if (mayProbe && this.speculation.payDirectProbe(data.bytes.length, now))
         transmits.sendAlone(peer, this.encode(data), now);
       else this.skippedNumber = data.number;
@@ -482,26 +483,33 @@ export class Connection {
   }
 
   private sendData(stream: SendStream, peer: Peer, now: number): boolean {
-    const maxBytes = peer.datagramSize.frameBytes - UNICAST_OVERHEAD;
-    const isLone = this.isSparse && stream.end - stream.sent <= maxBytes && !stream.hasLost;
+    const { datagramSize } = peer;
+    const baseBytes = datagramSize.frameBytes - UNICAST_OVERHEAD;
+    const isLone = this.isSparse && stream.end - stream.sent <= baseBytes && !stream.hasLost;
     if (isLone && stream.canSend && peer.isQuiet(now)) {
-      this.host.transmits.sendAlone(peer, this.encode(this.nextData(stream, maxBytes, now)), now);
+      this.host.transmits.sendAlone(peer, this.encode(this.nextData(stream, baseBytes, now)), now);
       if (this.queue?.isEmpty !== false && !stream.canSend) return true;
     }
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
+    // Copies take paths whose size is unknown.
+    const isCopied = this.speculation.isSearching || !peer.isSessionCertain(now);
+    const newBytes = isCopied ? baseBytes : datagramSize.unicastFrameBytes - UNICAST_OVERHEAD;
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
       if (peer.outbox.unicastBytesIn(0) >= this.aheadBytes) return false;
       // A refused frame would still use up the slabs of the bulk writer.
-      if (!peer.outbox.hasCapacityFor(MAX_FRAME_BYTES)) break;
+      if (!peer.outbox.hasCapacityFor(newBytes + UNICAST_OVERHEAD)) break;
       if (this.queuedBytes > MIN_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
-      this.peers.send(peer, Priority.unicast, this.encode(this.nextData(stream, maxBytes, now), this.bulkWriter));
+      // The path may no longer carry the raised size, so a retransmission does not use it.
+      if (stream.hasLost && datagramSize.isRaised) datagramSize.suspect(1, now);
+      const data = this.nextData(stream, stream.hasLost ? baseBytes : newBytes, now);
+      this.peers.send(peer, Priority.unicast, this.encode(data, this.bulkWriter));
     }
     return true;
   }
 
   /** Adds the ack that is due on the direct path, if any. */
   private encode(data: UnicastData, writer = this.context.writer): Uint8Array {
-    writer.reset();
+    writer.reset(UNICAST_OVERHEAD + data.bytes.length);
     if (this.incoming.ackAt < Infinity && !this.incoming.hasGap) writeUnicastAck(writer, this.incoming.takeAck(true));
     writeUnicastData(writer, data);
     return writer.take();
@@ -512,10 +520,9 @@ export class Connection {
     const { hasLost } = stream;
     if (hasLost) {
       this.context.counters.unicastRetransmissions++;
-      this.isPatient = false;
-      this.impatientUntil = Math.max(this.impatientUntil, stream.sent);
+      this.acks.revoke(stream.sent);
     }
-    const data = stream.next(maxBytes, now, this.isPatient);
+    const data = stream.next(maxBytes, now, this.acks.mode);
     this.speculation.sendCopies(data, now);
     return data;
   }
@@ -534,7 +541,7 @@ export class Connection {
 
   private writeProbe(stream: SendStream): void {
     stream.write(PROBE_KIND, 0, NO_BYTES);
-    this.impatientUntil = Math.max(this.impatientUntil, stream.end);
+    this.acks.record('normal', stream.end);
     this.recount();
   }
 
@@ -556,7 +563,7 @@ export class Connection {
     this.retryAt = Infinity;
     // A handshake in progress is not silence.
     if (!peer?.isSessionCertain(now) && host.isAnswering(id, now - this.retryMs(outgoing, undefined, now))) return;
-    path.timedOut(peer !== undefined || this.route.relay !== undefined);
+    path.timedOut(peer !== undefined || this.selector.relay !== undefined);
     if (path.state === 'responsive') return;
     // Queued messages stay out of the stream of a silent member, so something else must draw its ack.
     if (outgoing.queuedBytes === 0) this.writeProbe(outgoing);
@@ -574,7 +581,7 @@ export class Connection {
   /** Sends a tail loss probe, or retransmits after the timeout. */
   private retransmit(stream: SendStream, peer: Peer | undefined, now: number): void {
     const { speculation } = this;
-    const { relay } = this.route;
+    const { relay } = this.selector;
     const next = relay ?? peer;
     const silentSince = Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
     this.lossProbes++;
@@ -594,7 +601,7 @@ export class Connection {
 
   /** The wait for a prompt ack. @param next the member or the relay; undefined without a session. */
   private lossProbeMs(next: Peer | undefined, now: number): number {
-    const { roundTripMs, delay } = this.route;
+    const { roundTripMs, delay } = this.selector;
     // A handshake takes two round trips.
     const roundTrips = next === undefined ? 2.5 : 1.25;
     const expectedMs = roundTrips * Math.max(roundTripMs, delay.lastMs) + 1.5;
@@ -603,11 +610,10 @@ export class Connection {
 
   /** The retransmission timeout, with exponential backoff. */
   private retryMs({ roundTrip, oldestSentAt }: SendStream, peer: Peer | undefined, now: number): number {
-    if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.route.roundTripMs);
+    if (peer === undefined) return Math.max(DIAL_RETRY_MS, 1.5 * this.selector.roundTripMs);
     const expectedMs = roundTrip.smoothedMs ?? 2 * (peer.roundTrip.smoothedMs ?? peer.current.answeredAfterMs);
-    // The ack's delay has run since the oldest frame.
-    const patienceMs = this.isPatient ? Math.max(0, (oldestSentAt ?? now) + 1.1 * PATIENT_ACK_DELAY_MS - now) : 0;
-    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + 2 * ACK_DELAY_MS + patienceMs, now);
+    const ackDelayMs = 2 * ACK_DELAY_MS.normal + this.acks.remainingMs(oldestSentAt ?? now, now);
+    return this.path.backOff(expectedMs + 4 * roundTrip.deviationMs + ackDelayMs, now);
   }
 
   private recount(): void {
@@ -628,7 +634,7 @@ export class Connection {
 
   /** When the buffers of a large message are freed, if there are any. */
   private get releaseAt(): number {
-    const isLarge = this.bulkWriter !== undefined || (this.outgoing?.bufferBytes ?? 0) > PATIENT_BYTES;
+    const isLarge = this.bulkWriter !== undefined || (this.outgoing?.bufferBytes ?? 0) > DELAYED_ACK_BYTES;
     return isLarge ? this.busySince + KEEP_BUFFERS_MS : Infinity;
   }
 
@@ -642,7 +648,7 @@ export class Connection {
  * only the latest frames, and fewer than fill a slab, so none of them is overwritten.
  */
 function createBulkWriter(): MessagePackWriter {
-  const slabs = [0, 1].map(() => new ArrayBuffer(MAX_AHEAD_BYTES + 3 * MAX_FRAME_BYTES));
+  const slabs = [0, 1].map(() => new ArrayBuffer(MAX_AHEAD_BYTES + 3 * LOOPBACK_DATAGRAM_BYTES));
   let turn = 0;
   return new MessagePackWriter(MAX_FRAME_BYTES, () => slabs[turn++ % 2]!);
 }

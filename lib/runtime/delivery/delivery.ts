@@ -17,7 +17,8 @@ import { KnownGroups } from './groups/known-groups.js';
 import { type LossListener, LostEvents } from './groups/lost-events.js';
 import { ServiceEmitter } from './groups/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
-import { decodePositions, decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
+import { decodeProgress, EventsDecoder, Flag } from './messages/direct-messages.js';
+import { decodePositions } from './messages/positions-messages.js';
 import type { DeliveryParts } from './messages/delivery-parts.js';
 import { DirectReceiver } from './receiving/direct-receiver.js';
 import { DirectSender } from './direct/direct-sender.js';
@@ -29,7 +30,7 @@ import type { Arrival } from './receiving/inbox.js';
 import { Notices } from './messages/notices.js';
 import type { WaitingDelivery } from '../statistics/delivery-table.js';
 
-const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRelayed];
+const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair];
 
 /** Connects the parts that deliver events on a running node, and passes them their messages. */
 export class Delivery {
@@ -58,8 +59,10 @@ export class Delivery {
     const isHandling = (): boolean =>
       this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
       parts.handlerLoad(sender.self)?.utilization === 1;
-    const pacer = (this.pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling));
-    const sender = (this.sender = new DirectSender(parts, this.notices, pacer));
+    const pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling);
+    const sender = new DirectSender(parts, this.notices, pacer);
+    this.pacer = pacer;
+    this.sender = sender;
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.groupReceiver = new GroupReceiver(parts);
@@ -110,18 +113,24 @@ export class Delivery {
     return [...this.groupSender.listWaiting(now), ...this.services.listWaiting(now)];
   }
 
-  /** What a closing node still waits for: unconfirmed events, its answers, and the profiles that name the groups. */
+  /**
+   * What a closing node still waits for: its own events, the outcomes that it has sent, and profiles that may name
+   * groups.
+   */
   countUnconfirmed(now: number): number {
     const { queue, engine } = this.parts;
-    const events = this.sender.countAwaited(now) + queue.length + engine.unconfirmedMessages + this.pending;
-    const answers = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
-    return events + answers + Number(this.groups.fetchMissingGroups(now));
+    const direct = this.sender.countAwaited(now);
+    const gossiped = queue.length + engine.unconfirmedMessages;
+    const forGroups = this.pending;
+    const outcomes = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
+    const lacksProfiles = this.groups.fetchMissingGroups(now);
+    return direct + gossiped + forGroups + outcomes + Number(lacksProfiles);
   }
 
   /** Call before a request to the member, so that it does not overtake earlier events. */
-  precede(to: NodeId): void {
-    this.sender.precede(to);
-    this.groupSender.precede(to);
+  flushBeforeRequest(to: NodeId): void {
+    this.sender.flushBeforeRequest(to);
+    this.groupSender.flushBeforeRequest(to);
   }
 
   beginDrain(): void {
@@ -137,7 +146,7 @@ export class Delivery {
     this.groupSender.beginHandover();
   }
 
-  /** Counts and logs those that no member has confirmed. */
+  /** Counts and logs the events for groups and services that no member has confirmed. */
   giveUpEvents(): void {
     this.services.stop();
     this.groupSender.stop();
@@ -152,7 +161,7 @@ export class Delivery {
 
   receiveGossiped(lane: string, event: BroadcastEvent): void {
     if (lane !== NOTICE_ZONE) return this.receiver.receiveGossiped(lane, event);
-    // The engine has counted it like a channel's message.
+    // The engine cannot tell a notice from a channel's message, and has counted it as a delivered broadcast.
     this.parts.engine.context.counters.broadcastsDelivered--;
     this.notices.receive(event);
   }
@@ -172,7 +181,7 @@ export class Delivery {
   profileChanged(id: NodeId): void {
     this.sender.flush();
     this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
-    this.failedEmitters.tell(id);
+    this.failedEmitters.sendPositions(id);
     this.updateGroups(id);
   }
 
@@ -189,7 +198,7 @@ export class Delivery {
   abandoned(id: NodeId): void {
     this.sender.flush();
     this.sender.audiences.pathChanged(id, undefined, this.parts.scheduler.now());
-    if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.tell(id);
+    if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.sendPositions(id);
     this.groupReceiver.abandoned(id);
     this.groupSender.abandoned(id);
     this.serviceReceiver.abandoned(id);
@@ -205,34 +214,46 @@ export class Delivery {
     this.groupSender.wake();
   }
 
+  /** @param isByNotice whether gossip has carried the message. */
   private dispatch(
     from: NodeId,
     kind: number,
     id: number,
     body: Uint8Array | undefined,
     arrival: Arrival,
-    isDetoured: boolean,
+    isByNotice: boolean,
   ): void {
     const { engine, scheduler } = this.parts;
     if (body === undefined) return engine.context.counters.drop('message_refused');
     const now = scheduler.now();
-    if (kind === Kind.events) {
-      const message = this.decoder.decode(id, body);
-      if (message !== undefined && !(message.flags & Flag.farewell))
-        this.failedEmitters.heard(from, message.count > 0, now);
-      if (message !== undefined) return this.receiver.receiveEvents(from, message, arrival, isDetoured, now);
-    } else if (kind === Kind.eventProgress) {
-      const progress = decodeProgress(body);
-      if (progress !== undefined) return this.sender.receive(from, progress, now);
-    } else if (kind === Kind.eventPositions) {
-      const message = decodePositions(body, now);
-      if (message?.lacks !== undefined) return this.failedEmitters.repair(from, message, now);
-      if (message !== undefined) return this.receiver.receivePositions(from, message, isDetoured, now);
-    } else if (kind === Kind.eventsRelayed) {
-      const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
-      const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
-      if (message !== undefined) return this.receiver.receiveRelayed(origin, message, from, now);
-    } else return;
-    engine.context.counters.drop('malformed');
+    switch (kind) {
+      case Kind.events: {
+        const message = this.decoder.decode(id, body);
+        if (message === undefined) return this.dropMalformed();
+        if (!(message.flags & Flag.farewell)) this.failedEmitters.heard(from, message.count > 0, now);
+        return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
+      }
+      case Kind.eventProgress: {
+        const progress = decodeProgress(body);
+        if (progress === undefined) return this.dropMalformed();
+        return this.sender.receive(from, progress, now);
+      }
+      case Kind.eventPositions: {
+        const message = decodePositions(from, body, now);
+        if (message === undefined) return this.dropMalformed();
+        if (message.type === 'repairRequest') return this.failedEmitters.sendRepair(from, message, now);
+        return this.receiver.receivePositions(from, message, isByNotice, now);
+      }
+      case Kind.eventsRepair: {
+        const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
+        if (message === undefined) return this.dropMalformed();
+        const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
+        return this.receiver.receiveRepair(origin, message, from, now);
+      }
+    }
+  }
+
+  private dropMalformed(): void {
+    this.parts.engine.context.counters.drop('malformed');
   }
 }

@@ -4,7 +4,7 @@ import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
 import { channelOf, zoneOfChannel } from '../events/channel.js';
 import { QUIET_MS, SMALL_BYTES } from '../pump/engine-pump.js';
-import type { Route } from './direct/audiences.js';
+import type { Addressing } from './direct/audiences.js';
 import type { DirectSender } from './direct/direct-sender.js';
 import type { GossipSender } from './gossip/gossip-sender.js';
 import type { GroupEmitter } from './groups/group-emitter.js';
@@ -14,13 +14,16 @@ import { afterBoth, type Pacer } from './pacing/pacer.js';
 /** Probes show how gossip spreads, so they are always gossiped. */
 const PROBE_LANE = zoneOfChannel(PROBE_CHANNEL);
 
-/** Of small events that are emitted at one time, backpressure is judged for the first, and then for every so many. */
+/** In a burst of small events, the pacer is asked for the first, and then once in so many. */
 const CHECKED_EVENTS = 16;
 
 /** Undefined for all zones. */
 type Zones = readonly string[] | undefined;
 
-/** Takes each event of this node: logs it, passes it to its carriers, and asks the pacer about its promise. */
+/**
+ * Takes each event of this node: gossips it or sends it directly, passes it to the groups, and asks the pacer whether
+ * to wait.
+ */
 export class Emitter {
   private sentAt = -Infinity;
   private ownSequence = 0;
@@ -42,8 +45,8 @@ export class Emitter {
   emit(payload: Uint8Array, zones: Zones, pattern?: string, routedAs?: string): Promise<void> {
     const { direct, groups, parts } = this;
     const now = parts.pump.timeOfMessage();
-    const route = this.findRoute(zones, routedAs, now);
-    const { topic, audience } = route;
+    const addressing = this.address(zones, routedAs, now);
+    const { topic, audience } = addressing;
     const groupPattern = routedAs === undefined ? undefined : pattern;
     const isGossiped = payload.length >= audience.gossipFromBytes;
     let wait: Promise<void> | undefined;
@@ -51,40 +54,46 @@ export class Emitter {
       parts.queue.throwIfFull(audience.lane.name, payload);
       this.gossip.sendFence(audience.lane, now);
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
-      wait = this.gossip.send(route, payload, zones, now);
+      wait = this.gossip.send(addressing, payload, zones, now);
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern, now);
       this.deliverToSelf(payload, zones, sequence);
-    } else this.deliverToSelf(payload, zones, this.sendDirectly(route, payload, groupPattern, now));
+    } else {
+      const sequence = this.sendDirectly(addressing, payload, groupPattern, now);
+      this.deliverToSelf(payload, zones, sequence);
+    }
     if (pattern !== undefined) parts.meters.emitted(pattern).countBroadcast();
     if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
       this.countUnwanted(groupPattern, routedAs, zones);
-    wait = afterBoth(wait, this.checkListeners(route, isGossiped, payload.length, now));
+    wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
     if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
     const accepted = parts.queue.accepted(payload.length);
     return wait ?? accepted;
   }
 
-  /** The rest of an event whose broadcast was left to an overridden `broadcast()`. */
+  /**
+   * For a subclass that overrides `broadcast()`: that method sends the event to the listeners, and this one to the
+   * groups.
+   */
   emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
     const { now } = this.parts.engine;
-    const { topic, audience } = this.findRoute(zones, routedAs, now);
+    const { topic, audience } = this.address(zones, routedAs, now);
     this.direct.batcher.add(audience, topic, payload, 0, pattern, now);
     if (!audience.isWanted) this.countUnwanted(pattern, routedAs, zones);
     return this.groups.emit(pattern, topic, payload);
   }
 
-  private findRoute(zones: Zones, pattern: string | undefined, now: number): Route {
+  private address(zones: Zones, pattern: string | undefined, now: number): Addressing {
     const { audiences } = this.direct;
     const lane = channelOf(zones) ?? APPLICATION_LANE;
     if (lane !== APPLICATION_LANE) zones = undefined;
-    // An incomplete list may lack members that only gossip reaches.
+    // Until the member list is complete, only gossip is sure to reach every listener.
     const isKnown = this.parts.join.hasMemberList(now) && lane !== PROBE_LANE;
     return isKnown ? audiences.find(lane, pattern, zones, now) : audiences.toEveryone(lane, pattern, zones);
   }
 
   /** Returns the event's sequence. */
   private sendDirectly(
-    { topic, audience }: Route,
+    { topic, audience }: Addressing,
     payload: Uint8Array,
     groupPattern: string | undefined,
     now: number,
@@ -99,19 +108,25 @@ export class Emitter {
     const sequence = direct.takeSequence(lane, now);
     engine.context.counters.broadcastsSent++;
     direct.batcher.add(audience, topic, payload, sequence, groupPattern, now);
-    // With nothing to send, the node stays quiet for the copy that a queue group gets next.
+    // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
     if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) direct.flush();
     else pump.drainAfterMessage(payload.length);
     this.sentAt = now;
     return sequence;
   }
 
-  private checkListeners(route: Route, isGossiped: boolean, bytes: number, now: number): Promise<void> | undefined {
-    const { topic, audience } = route;
-    const isBatched = ++audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
+  private checkListeners(
+    addressing: Addressing,
+    isGossiped: boolean,
+    bytes: number,
+    now: number,
+  ): Promise<void> | undefined {
+    const { topic, audience } = addressing;
+    audience.unchecked++;
+    const isBatched = audience.unchecked < CHECKED_EVENTS && now === audience.checkedAt && bytes <= SMALL_BYTES;
     if (isBatched) return undefined;
-    const listeners = isGossiped ? this.gossip.listenersOf(route) : audience.listeners;
-    for (const listener of listeners) listener.countOffered(audience.unchecked, now);
+    const listeners = isGossiped ? this.gossip.listenersOf(addressing) : audience.listeners;
+    for (const listener of listeners) listener.countEvents(audience.unchecked, now);
     audience.unchecked = 0;
     const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);
     audience.checkedAt = wait === undefined ? now : -Infinity;
@@ -130,7 +145,7 @@ export class Emitter {
     const { settings, messenger } = this.parts;
     if (!settings.deliverToSelf || zones?.includes(settings.zone) === false) return;
     const { self } = messenger;
-    // An event that waits for the links has no sequence of its own yet.
+    // Gossiped events that are still queued all have the same sequence so far, but the application needs ascending ones.
     this.ownSequence = Math.max(this.ownSequence + 1, sequence);
     // `Buffer.slice()` would share memory, which the caller may change.
     const event = new BroadcastEvent(self, this.ownSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);

@@ -1,8 +1,9 @@
-import { Capability, type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
+import { type GwyhEngine, type NodeId, put, Timer } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { nearestName } from '../config/spelling.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import type { Messenger } from '../messaging/messenger.js';
+import { Supports } from './features.js';
 import {
   type Base,
   type Catalog,
@@ -83,6 +84,7 @@ export class Directory {
   private readonly announced = new Map<NodeId, number>();
   /** Members that were not told of the old profiles. */
   private readonly spared = new Set<NodeId>();
+  /** Before this time, every new link is told of all profiles. */
   private sparesFrom = 0;
   private changes = 0;
   private pausedUntil = 0;
@@ -118,7 +120,8 @@ export class Directory {
 
   /** Whether the member is known to run a version without unicast. */
   isUnsupported(id: NodeId): boolean {
-    return this.unsupported.has(id) || this.engine.peer(id)?.supports(Capability.unicast) === false;
+    const peer = this.engine.peer(id);
+    return this.unsupported.has(id) || (peer !== undefined && !Supports.unicast(peer));
   }
 
   has(id: NodeId): boolean {
@@ -197,11 +200,10 @@ export class Directory {
     const references = decodeReferences(body);
     if (references === undefined) return false;
     if (kind === Kind.want) this.sendProfiles(from, references);
-    else
-      this.request(
-        from,
-        references.filter(each => this.want(from, each)),
-      );
+    else {
+      const missing = references.filter(each => this.want(from, each));
+      this.request(from, missing);
+    }
     return true;
   }
 
@@ -257,9 +259,10 @@ export class Directory {
       const source = [...wanted.sources].filter(id => this.messenger.isLive(id)).at(-1);
       if (source === undefined) {
         this.wanted.delete(owner);
-        if (this.unanswered.add(owner).size > MAX_ABSENT)
-          this.unanswered.delete(this.unanswered.values().next().value!);
-      } else if (source !== owner || ownersAsked++ < MAX_OWNERS_ASKED) {
+        this.unanswered.add(owner);
+        if (this.unanswered.size > MAX_ABSENT) this.unanswered.delete(this.unanswered.values().next().value!);
+      } else if (source !== owner || ownersAsked < MAX_OWNERS_ASKED) {
+        if (source === owner) ownersAsked++;
         wanted.sources.delete(source);
         wanted.asked = source;
         wanted.askedAt = now;
@@ -287,7 +290,9 @@ export class Directory {
     const { tags } = this.profileOf(owner);
     const wanted = this.wanted.get(owner);
     this.unanswered.delete(owner);
-    this.replace(record, (wanted?.version === version ? wanted.sources : new Set<NodeId>()).add(source));
+    const holders = wanted?.version === version ? wanted.sources : new Set<NodeId>();
+    holders.add(source);
+    this.replace(record, holders);
     if (version >= (wanted?.version ?? 0)) this.wanted.delete(owner);
     if (this.messenger.isLive(owner)) {
       this.announceSoon();
@@ -299,7 +304,9 @@ export class Directory {
     const before = this.entries.get(record.owner)?.record ?? record;
     if (before !== record) this.replaced.push({ ...before, catalog: { json: before.catalog.json } });
     if (this.replaced.length > MAX_REPLACED) this.replaced.shift();
-    const change = record.version > 0 ? ++this.changes : 0;
+    const isAnnounced = record.version > 0;
+    if (isAnnounced) this.changes++;
+    const change = isAnnounced ? this.changes : 0;
     this.entries.set(record.owner, { record, change, at: this.scheduler.now(), holders });
   }
 
@@ -319,7 +326,10 @@ export class Directory {
     return entry.edited.line;
   }
 
-  /** By catalog and by service, the replica that the receiver most likely has: announced first, and not asked for. */
+  /**
+   * Finds bases for edits, by catalog and by service: the earliest profile that the receiver has not asked for, and so
+   * has.
+   */
   private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
     const replicas = new Map<string, Entry>();
     let latest = 0;
@@ -354,16 +364,14 @@ export class Directory {
     const records = references.flatMap(({ owner }) => this.entries.get(owner)?.record ?? []);
     this.beforeProfiles(to);
     const versions = new Map(references.map(({ owner, version }) => [owner, version]));
-    // A member announces its revision only once it is ready. The capability came with the same release.
-    const takesEdits =
-      this.engine.peer(to)?.supports(Capability.relay) ?? this.profileOf(to).catalog.interest?.revision;
+    const takesEdits = Supports.catalogEdits(this.engine.peer(to), this.profileOf(to).catalog.interest);
     let replicas: Map<string, Entry> | undefined;
     const lines = new Map<Catalog, string>();
     const lineOf = (record: ProfileRecord): string => {
       const version = versions.get(record.owner)!;
       if (!takesEdits || version === WHOLE) return record.catalog.json;
       replicas ??= this.findReplicas(versions);
-      // The catalog of a node that is still starting only resembles those of its service.
+      // A starting node's catalog equals no other yet, but resembles those of its service.
       const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
       if (!replica) return this.editedLineOf(record, version);
       if (!lines.has(record.catalog)) lines.set(record.catalog, encodeEdited(record.catalog, replica.record));

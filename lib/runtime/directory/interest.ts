@@ -1,16 +1,11 @@
 import { compilePattern } from '../messaging/wildcards.js';
+import { REVISION } from './features.js';
 
 /** The lane of the application's events. A channel's lane is the channel's reserved zone. */
 export const APPLICATION_LANE = '';
 
 /** Earlier states of a lane that are kept, to tell what this node listened to when an event was emitted. */
 const MAX_HISTORY = 32;
-
-/** Of the delivery protocol: 2 since release 0.6.0, and 1 in 0.5.0. Release 0.4.0 announces none, which counts as 0. */
-export const REVISION = 2;
-
-/** From this revision on, a replica takes the events for its service from the emitter's log. */
-export const SERVICE_LOG_REVISION = 2;
 
 /** The event patterns that a listener handles. */
 export interface Patterns {
@@ -98,7 +93,7 @@ export class OwnInterest {
     private readonly onChange: () => void,
   ) {}
 
-  /** Before that, changes need no epoch, so replicas end up with equal catalogs. */
+  /** Until the interest is announced, changes do not raise the epoch, so replicas end up with equal catalogs. */
   get isAnnounced(): boolean {
     return this.joinedAt < Infinity;
   }
@@ -130,7 +125,9 @@ export class OwnInterest {
     const { listeners } = this.lanes.get(lane)!;
     listeners.set(listener, patterns);
     this.update(lane);
-    return () => void (listeners.delete(listener) && this.update(lane));
+    return () => {
+      if (listeners.delete(listener)) this.update(lane);
+    };
   }
 
   /** Whether an event that was emitted at that time is promised to this node, and still wanted. */
@@ -141,7 +138,7 @@ export class OwnInterest {
     );
   }
 
-  /** Since when events are promised to this node that an emitter with an older epoch would not have sent. */
+  /** Since when this node has wanted events that an emitter which knows only that epoch has not sent it. */
   grownAt(lane: string, knownEpoch: number): number {
     const changes = this.lanes.get(lane)?.changes ?? [];
     const pause = changes.findLastIndex(({ interest }) => interest === undefined);

@@ -1,9 +1,10 @@
-import { announcesInterest, isObserverId, type MemberEvent, type NodeId, usesBridges } from '../../../engine/index.js';
+import { isObserverId, type MemberEvent, type NodeId, put, usesBridges } from '../../../engine/index.js';
 import { LookupCache } from '../../base/lookup-cache.js';
 import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
+import { Supports } from '../../directory/features.js';
 import { APPLICATION_LANE, type Interest, LaneInterest } from '../../directory/interest.js';
 import { isVisitor } from '../../members/visitor.js';
-import { markOf } from '../messages/direct-messages.js';
+import { settledKeyOf } from '../messages/positions-messages.js';
 import type { Lane } from '../log/lane.js';
 import { ListenerSender, type ListenerHost, type Recipient } from './listener-sender.js';
 import { loggedServiceOf, type ServiceAddress, Topic } from '../log/topic.js';
@@ -13,8 +14,8 @@ const SMALL_AUDIENCE = 16;
 const MAX_AUDIENCE = 64;
 
 /**
- * With more listeners than this, gossip spares the emitter most uploads of a large event. Bystanders then carry it too, so
- * the size grows with the members per listener.
+ * With more listeners than this, a large event is gossiped, which spares the emitter most uploads. Bystanders then carry it
+ * too, so "large" is this size times the number of members per listener.
  */
 const FEW_LISTENERS = 4;
 const LARGE_BYTES = 65_536;
@@ -41,12 +42,13 @@ export interface Audience {
   readonly bystanders: ReadonlySet<LaneInterest>;
   /** False if no instance of the application wants the events. */
   readonly isWanted: boolean;
-  /** When the pacer last looked at its listeners, and the events since. */
+  /** When the pacer last checked the listeners, and the number of events since then. */
   checkedAt: number;
   unchecked: number;
 }
 
-export interface Route {
+/** An event's topic, and who gets it. */
+export interface Addressing {
   readonly topic: Topic;
   readonly audience: Audience;
 }
@@ -71,7 +73,7 @@ export class Audiences {
   private readonly unknown = new Set<Member>();
   /** Whether the interest of all members was known once. Members that come up later are newcomers. */
   private hasMatched = false;
-  private readonly routes = new LookupCache<string, Route>();
+  private readonly addressings = new LookupCache<string, Addressing>();
   /** By lane, zones, and which of the `interests` match. Replicas share their interest. */
   private readonly audiences = new Map<string, Audience>();
   /** By service, so that patterns with ids do not walk all members. */
@@ -80,32 +82,32 @@ export class Audiences {
 
   constructor(private readonly host: AudiencesHost) {}
 
-  find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Route {
+  find(lane: string, pattern: string | undefined, zones: readonly string[] | undefined, now: number): Addressing {
     if (this.down.size > 0) this.forgetDown(now);
     // A plain pattern or a lane is its own key, unless it could be mistaken for another.
     const name = pattern ?? lane;
     const isPlain = zones === undefined && (pattern === undefined || name.charCodeAt(0) > 32);
     const key = isPlain ? name : ` ${JSON.stringify([pattern, zones])}`;
-    const known = this.routes.get(key);
+    const known = this.addressings.get(key);
     if (known !== undefined) return known;
     const topic = new Topic(lane, pattern, zones?.slice());
-    const route = { topic, audience: this.audienceOf(topic) };
-    return topic.pattern === pattern ? this.routes.offer(key, route) : route;
+    const addressing = { topic, audience: this.audienceOf(topic) };
+    return topic.pattern === pattern ? this.addressings.offer(key, addressing) : addressing;
   }
 
-  /** The route of an event for one service. Members whose interest is not known yet catch up on it. */
-  findService({ service, pattern, zones }: ServiceAddress, now: number): Route {
+  /** The addressing of an event for one service. Members whose interest is not known yet catch up on it. */
+  findService({ service, pattern, zones }: ServiceAddress, now: number): Addressing {
     if (this.down.size > 0) this.forgetDown(now);
     const key = ` ${JSON.stringify([pattern, zones, service])}`;
-    const known = this.routes.get(key);
+    const known = this.addressings.get(key);
     if (known !== undefined) return known;
     const topic = new Topic(APPLICATION_LANE, pattern, zones, service);
-    const route = { topic, audience: this.matchService(topic) };
-    return topic.pattern === pattern ? this.routes.offer(key, route) : route;
+    const addressing = { topic, audience: this.matchService(topic) };
+    return topic.pattern === pattern ? this.addressings.offer(key, addressing) : addressing;
   }
 
-  /** The route of an event that is gossiped whoever listens. */
-  toEveryone(name: string, pattern?: string, zones?: readonly string[]): Route {
+  /** The addressing of an event that is gossiped whoever listens. */
+  toEveryone(name: string, pattern?: string, zones?: readonly string[]): Addressing {
     const topic = new Topic(name, pattern, zones?.slice());
     return { topic, audience: this.cache(JSON.stringify([name, zones]), () => this.gossiped(topic, new Set())) };
   }
@@ -124,7 +126,7 @@ export class Audiences {
   settledIn(lane: string): string[] {
     return [...this.members.values()].slice(0, MAX_SETTLED).flatMap(({ id, interest, listeners }) => {
       const epoch = interest?.lanes.get(lane)?.epoch;
-      return epoch === undefined || listeners.get(lane)?.isSettled === false ? [] : markOf(id, epoch);
+      return epoch === undefined || listeners.get(lane)?.isSettled === false ? [] : settledKeyOf(id, epoch);
     });
   }
 
@@ -140,7 +142,7 @@ export class Audiences {
       member.silentSince = Math.min(member.silentSince, now);
       this.down.add(member);
       // It has failed before it was ready, and will be greeted if it returns.
-      if (member.interest === undefined && announcesInterest(id)) return this.forget(id);
+      if (member.interest === undefined && Supports.interest(id)) return this.forget(id);
     } else if (wasDown && !member.isDown) {
       member.silentSince = Infinity;
       this.down.delete(member);
@@ -173,7 +175,7 @@ export class Audiences {
     if (member === undefined || member.isDown) return;
     member.silentSince = isSilent === false ? Infinity : Math.min(member.silentSince, now);
     for (const listener of member.listeners.values())
-      if (isSilent === undefined || (!isSilent && listener.isDetoured)) listener.resume(isSilent === undefined, now);
+      if (isSilent === undefined || (!isSilent && listener.usesNotices)) listener.resume(isSilent === undefined, now);
   }
 
   private add(id: NodeId, zone: string, now: number): Member {
@@ -182,7 +184,7 @@ export class Audiences {
     const member: Member = { id, zone, service: undefined, ...state, listeners: new Map() };
     this.members.set(id, member);
     // A newcomer catches up once it is ready. Until then, however long that takes, it costs the others nothing.
-    if (!this.hasMatched || !announcesInterest(id)) this.unknown.add(member);
+    if (!this.hasMatched || !Supports.interest(id)) this.unknown.add(member);
     return member;
   }
 
@@ -227,7 +229,7 @@ export class Audiences {
   }
 
   private invalidate(): void {
-    this.routes.clear();
+    this.addressings.clear();
     this.audiences.clear();
     this.replicas.clear();
     this.interests = undefined;
@@ -243,9 +245,7 @@ export class Audiences {
 
   private cache(key: string, create: () => Audience): Audience {
     if (this.audiences.size > MAX_CACHED) this.audiences.clear();
-    let audience = this.audiences.get(key);
-    if (audience === undefined) this.audiences.set(key, (audience = create()));
-    return audience;
+    return this.audiences.get(key) ?? put(this.audiences, key, create());
   }
 
   private gossiped(topic: Topic, bystanders: ReadonlySet<LaneInterest>): Audience {
@@ -267,7 +267,7 @@ export class Audiences {
     return { ...this.gossiped(topic, new Set()), listeners, gossipFromBytes: Infinity };
   }
 
-  /** A member that listens to everything names its plain handlers separately, unless it is still starting. */
+  /** An interest in everything does not show a member's handlers. Its catalog lists them, unless it is still starting. */
   private mayHandle({ id, interest, isVisitor: isTool }: Member, { lane, pattern }: Topic): boolean {
     if (interest?.lanes.get(lane)?.patterns !== undefined) return true;
     const { catalog } = this.host.parts.directory.profileOf(id);

@@ -1,12 +1,6 @@
-import {
-  announcesInterest,
-  isObserverId,
-  type MemberEvent,
-  type NodeId,
-  RESPONSIVE_MS,
-  Timer,
-} from '../../../engine/index.js';
+import { isObserverId, type MemberEvent, type NodeId, RESPONSIVE_MS, Timer } from '../../../engine/index.js';
 import { hasRoom } from '../../base/memory-share.js';
+import { Supports } from '../../directory/features.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
@@ -18,7 +12,7 @@ import { Batcher } from '../log/batcher.js';
 import { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
 import { gossipFarewell } from './farewell.js';
-import { DETOUR_MS, type ListenerSender } from './listener-sender.js';
+import { FALLBACK_MS, type ListenerSender } from './listener-sender.js';
 import type { Notices } from '../messages/notices.js';
 
 const REVIEW_MS = 1_000;
@@ -29,7 +23,7 @@ const NOTICED_MS = 2_000;
 /** A request waits for events that were gossiped within this many ms before it. */
 const RECENT_MS = 1_000;
 
-/** A direct event leaves one sequence free for so many bytes of the queued gossip before it. */
+/** Queued gossip has no sequences yet. A direct event after it leaves one sequence free for every so many queued bytes. */
 const RESERVED_BYTES = 256;
 
 /** Sends this node's events straight to their listeners. See docs/internals/protocol/direct-events.md. */
@@ -41,7 +35,7 @@ export class DirectSender {
   private closingSince = Infinity;
   private wasHeardWhileClosing = false;
   hasSaidFarewell = false;
-  private toldAt = -Infinity;
+  private gapSignalledAt = -Infinity;
   /** The listeners that have something to confirm. */
   private readonly active = new Set<ListenerSender>();
   private readonly reviewTimer = new Timer(now => this.review(now));
@@ -60,7 +54,8 @@ export class DirectSender {
 
   /** The longest queue of a listener that is not down. */
   get longestQueue(): { waiting: number; waitingBytes: number } {
-    let [waiting, waitingBytes] = [0, 0];
+    let waiting = 0;
+    let waitingBytes = 0;
     for (const { member, backlog } of this.active) {
       if (member.isDown || member.isVisitor) continue;
       waiting = Math.max(waiting, backlog.events - backlog.eventsInFlight);
@@ -82,7 +77,8 @@ export class DirectSender {
     const { engine, queue } = this.parts;
     if (lane.followsGossip) lane.offset += Math.ceil(queue.memoryOf(lane.name) / RESERVED_BYTES);
     engine.now = now;
-    return engine.lastSequence + ++lane.offset;
+    lane.offset++;
+    return engine.lastSequence + lane.offset;
   }
 
   /** Sends the events that have waited for queued gossip. */
@@ -91,13 +87,13 @@ export class DirectSender {
   }
 
   /** Call before a request to the member, so that it does not overtake the application's events. */
-  precede(to: NodeId): void {
+  flushBeforeRequest(to: NodeId): void {
     this.flush();
     const { now } = this.parts.engine;
     const lane = this.log.lanes.get(APPLICATION_LANE);
     const hasGossiped = lane !== undefined && now - lane.gossipedAt < RECENT_MS;
     if (hasGossiped || this.log.waiting > 0)
-      this.audiences.listenerOf(to, APPLICATION_LANE)?.precedeRequest(hasGossiped, now);
+      this.audiences.listenerOf(to, APPLICATION_LANE)?.announceBeforeRequest(hasGossiped, now);
   }
 
   receive(from: NodeId, progress: Progress, now: number): void {
@@ -115,9 +111,9 @@ export class DirectSender {
     const { id } = event.member;
     this.flush();
     this.audiences.forgetDown(now);
-    if (event.type === 'up' && !this.audiences.get(id)) this.tellEarlierRelease(event.member, now);
+    if (event.type === 'up' && !this.audiences.get(id)) this.signalGapToOldMember(event.member, now);
     this.audiences.memberChanged(event, now);
-    // A newcomer needs the offset, so the next gossiped event gets a fence.
+    // Makes the next gossiped event send a fence, from which a newcomer learns the offset.
     for (const lane of this.log.lanes.values()) lane.fence.offset = 0;
     for (const listener of this.active) if (listener.member.id === id) this.pacer.update(listener, now);
   }
@@ -134,12 +130,12 @@ export class DirectSender {
   countAwaited(now: number): number {
     if (this.hasSaidFarewell) return 0;
     this.flush();
-    // A node that is cut off has nobody to leave its events with yet.
+    // While no link answers, a farewell would reach nobody, so all unconfirmed events count.
     const { hasHeardLink } = this;
     this.wasHeardWhileClosing ||= hasHeardLink;
     let count = hasHeardLink ? 0 : this.log.unconfirmed;
     for (const listener of this.active) {
-      if (listener.isSettled || listener.isAbandoned(now) || listener.isUnreachable(DETOUR_MS, now)) continue;
+      if (listener.isSettled || listener.isAbandoned(now) || listener.isUnreachable(FALLBACK_MS, now)) continue;
       count = Math.max(count, 1, this.wasHeardWhileClosing ? listener.backlog.events : 0);
       listener.pollUnlessAsked(now);
     }
@@ -184,15 +180,15 @@ export class DirectSender {
   }
 
   /** A member of an earlier release cannot catch up on direct events. A gap in the broadcast stream makes it raise `missed`. */
-  private tellEarlierRelease({ id, incarnation }: MemberEvent['member'], now: number): void {
+  private signalGapToOldMember({ id, incarnation }: MemberEvent['member'], now: number): void {
     // An incarnation begins as the time of the start.
     const uptimeMs = this.parts.settings.network.wallClock() - incarnation;
     // A node that has just joined may have got its list from a link that had not heard of the member yet.
     const isInTime = uptimeMs < NOTICED_MS && !this.parts.join.isJoining(now);
-    if (announcesInterest(id) || isObserverId(id) || isInTime) return;
-    const since = Math.max(now - uptimeMs, this.toldAt);
+    if (Supports.interest(id) || isObserverId(id) || isInTime) return;
+    const since = Math.max(now - uptimeMs, this.gapSignalledAt);
     if (![...this.log.lanes.values()].some(({ positions }) => positions.all.some(({ at }) => at > since))) return;
-    this.toldAt = now;
+    this.gapSignalledAt = now;
     this.parts.engine.skipSequence(now);
     this.parts.pump.drainSoon();
   }
@@ -218,13 +214,16 @@ export class DirectSender {
     if (this.isAlone && batch.entry === undefined) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
-  /** Drops half of the largest backlog if emits no longer follow its listener. Returns false if the emitter is too fast. */
+  /**
+   * Makes room for an event by halving the largest backlogs that waiting does not bound. Returns false if there is no
+   * room.
+   */
   makeRoom({ listeners }: Audience, payloadBytes: number, now: number): boolean {
     const bytes = payloadBytes + ENTRY_BYTES;
     const limit = this.parts.settings.maxSendQueueBytes;
     while (this.log.waitingMemory + bytes > limit) {
       const unpaced = [...this.active].filter(
-        each => each.backlog.waitingMemory > 0 && (each.isOutrun || each.isAbandoned(now)),
+        each => each.backlog.waitingMemory > 0 && (each.isOverloaded || each.isAbandoned(now)),
       );
       if (unpaced.length === 0) {
         const held = Math.max(0, ...listeners.map(({ backlog }) => backlog.waitingMemory));
@@ -239,7 +238,7 @@ export class DirectSender {
 
   private drop(listener: ListenerSender, test: (batch: Batch) => boolean, now: number): void {
     listener.backlog.removeWhile(test, listener.member.isVisitor ? 'unwanted' : 'dropped');
-    if (!listener.member.isDown) listener.leaveBehind(listener.isUnreachable(DETOUR_MS, now) ? 'silent' : 'slow');
+    if (!listener.member.isDown) listener.leaveBehind(listener.isUnreachable(FALLBACK_MS, now) ? 'silent' : 'slow');
     this.pacer.release(listener, now);
     listener.transmit(now);
   }
@@ -249,7 +248,7 @@ export class DirectSender {
     this.flush();
     for (const listener of this.active) {
       const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
-      // Half at a time, because each gap raises `missed`.
+      // Drops the older half at once, because each separate gap raises `missed`.
       if (isExpired && listener.isAbandoned(now)) this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
       listener.review(now);
       if (listener.isAtRest) this.active.delete(listener);

@@ -1,8 +1,10 @@
 import type { NodeId, UnicastMessage } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
-import { encodeEventsHeader, encodePositions, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
+import { encodeEventsHeader, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
+import { encodePositions, type Greeting } from '../messages/positions-messages.js';
 import { type Batch, contentOf, isTooLong } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
 import type { GossipOrder } from '../log/gossip-order.js';
@@ -16,22 +18,28 @@ import type { Place, Topic } from '../log/topic.js';
 /** In flight to one listener: its high-water mark, but at most these events. */
 const WINDOW_EVENTS = 16_384;
 
-/** A report is requested this often within a backlog's mark, after this many events, or with the first batch after this many ms. */
-const REPORTS_PER_MARK = 4;
+/**
+ * A report is requested this often per high-water mark of bytes, after this many events, or with the first batch after
+ * this many ms.
+ */
+const REPORTS_PER_WINDOW = 4;
 const REPORT_EVENTS = 2_048;
 const REPORT_MS = 2_000;
 
 /** Without such a batch, an empty message requests it after this many ms. */
 const POLL_MS = 2_500;
 
-/** A listener that is silent for this long gets its events by gossip, ms. Shorter silences are mostly pauses. */
-export const DETOUR_MS = 1_000;
+/** A listener that is silent for this long gets its events as notices, ms. Shorter silences are mostly pauses. */
+export const FALLBACK_MS = 1_000;
 
-/** The detour carries this much until the listener answers, so that a dead one costs the cluster little. */
+/** Notices carry this much until the listener answers, so that a dead one costs the cluster little. */
 const PROBE_BYTES = 16_384;
 const PROBE_INTERVAL_MS = 5_000;
 
-/** A listener is told of events that have waited this long for it, at this interval, ms. Within the promised 15 s. */
+/**
+ * A listener is told of events that have waited this long for it, at this interval, ms. It then raises `missed` within
+ * 15 s.
+ */
 const LATE_MS = 9_000;
 const LATE_INTERVAL_MS = 4_000;
 
@@ -79,16 +87,19 @@ type Path =
 export class ListenerSender extends PacedListener {
   readonly backlog: Backlog;
   private path: Path = { state: 'direct' };
-  /** Until the member has said since when it listens: the epoch that was known before. */
-  private greeting: number | undefined;
+  /** Set while a greeting is unanswered: the epoch that was known before. No events are sent meanwhile. */
+  private greetedEpoch: number | undefined;
   /** The last sequence in the unicast stream, which retransmits by itself. */
   private inStream = 0;
+  /** The backlog's base at the last report. If it has risen since, the listener may not know of a gap. */
   private polledBase = 0;
+  /** Whether a poll has followed the last event. */
   private isPolled = true;
   /** The last request for a report, and what was sent after it. */
-  private readonly request = { at: -Infinity, isOpen: false, bytes: 0, events: 0 };
+  private readonly reportRequest = { at: -Infinity, isOpen: false, bytes: 0, events: 0 };
   /** When the listener may next be told that its events are overdue. */
   private lateAt = -Infinity;
+  /** The waiting batch, or the gossiped sequence, that the last request was made to wait for. */
   private announced: number | Batch | undefined;
 
   constructor(
@@ -120,10 +131,13 @@ export class ListenerSender extends PacedListener {
   }
 
   get isSettled(): boolean {
-    return this.backlog.isSettled && this.greeting === undefined;
+    return this.backlog.isSettled && this.greetedEpoch === undefined;
   }
 
-  /** Whether it needs no further review. A listener takes an emitter for failed unless a poll follows the last event. */
+  /**
+   * Whether it needs no further review. That takes a poll after the last event, or the listener would think that this
+   * node has failed.
+   */
   get isAtRest(): boolean {
     return (this.isSettled && this.isPolled) || this.isDormant;
   }
@@ -142,32 +156,32 @@ export class ListenerSender extends PacedListener {
 
   push(batch: Batch, now: number): void {
     if (this.backlog.events === 0) this.idleAt = now;
-    if (this.backlog.events === 0 && !this.request.isOpen) this.request.at = now;
+    if (this.backlog.events === 0 && !this.reportRequest.isOpen) this.reportRequest.at = now;
     this.backlog.push(batch);
     this.transmit(now);
   }
 
   /** The member may have been promised events before this node knew that it listens. Asks it since when. */
   greet(knownEpoch: number, now: number): void {
-    this.greeting = Math.min(this.greeting ?? knownEpoch, knownEpoch);
+    this.greetedEpoch = Math.min(this.greetedEpoch ?? knownEpoch, knownEpoch);
     if (this.path.state === 'probing') this.path.probedAt = -Infinity;
     else this.poll(now);
   }
 
   receive(progress: Progress, now: number): void {
-    const { last, wish, epoch } = progress;
+    const { last, request, epoch } = progress;
     const { backlog, lane } = this;
     const { bytes } = backlog;
     backlog.confirm(Math.min(last, lane.last), this.member.isVisitor ? 'unwanted' : 'confirmed');
     this.recordReport(progress, bytes - backlog.bytes, now);
     if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
-    this.request.isOpen = false;
+    this.reportRequest.isOpen = false;
     if (this.path.state === 'probing' && !this.member.isDown) this.path = { state: 'gossip' };
-    if (this.greeting !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
-    else if (wish === 'gap') backlog.rewind();
+    if (this.greetedEpoch !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
+    else if (request === 'gap') backlog.rewind();
     const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
     this.polledBase = backlog.base;
-    if (!this.transmit(now) && (wish !== undefined || hasNewGap)) this.poll(now);
+    if (!this.transmit(now) && (request !== undefined || hasNewGap)) this.poll(now);
   }
 
   /** The direct path works again, or its stream was discarded. */
@@ -181,7 +195,7 @@ export class ListenerSender extends PacedListener {
     if (!this.isSettled && !this.transmit(now)) this.poll(now);
   }
 
-  get isDetoured(): boolean {
+  get usesNotices(): boolean {
     return this.path.state !== 'direct';
   }
 
@@ -191,27 +205,30 @@ export class ListenerSender extends PacedListener {
     const { unicast } = this.host.parts.engine;
     const isAcknowledged = unicast.queuedFor(member.id) === 0;
     if (!member.isDown && !member.isVisitor && isAcknowledged) backlog.markArrived(this.inStream);
-    const hasFailed =
-      path.state === 'gossip' ? this.request.isOpen && now - this.request.at >= REPORT_MS : path.state === 'direct';
-    // Gossip would cross a full link many times over.
-    const isSilent = now - member.silentSince >= DETOUR_MS && !unicast.isCongested(member.id, now);
-    if (hasFailed && (member.isDown || isSilent)) {
+    // Whether the present way is one that `probing` should replace if the member is silent.
+    const isInDoubt =
+      path.state === 'gossip'
+        ? this.reportRequest.isOpen && now - this.reportRequest.at >= REPORT_MS
+        : path.state === 'direct';
+    // A congested path is not silent for this purpose, because gossip would put several copies on it.
+    const isSilent = now - member.silentSince >= FALLBACK_MS && !unicast.isCongested(member.id, now);
+    if (isInDoubt && (member.isDown || isSilent)) {
       this.path = { state: 'probing', probedAt: -Infinity, wasCutOff: false };
     }
     if (this.path.state === 'probing') {
       const isDue =
         this.path.probedAt === -Infinity || (!member.isDown && now - this.path.probedAt >= PROBE_INTERVAL_MS);
       const canGossip = this.host.canGossip(member.id, member.silentSince);
-      // If this node was cut off itself, the direct path gets a moment to recover too.
+      // If this node has only just been reconnected, the direct path gets one more review to recover too.
       if (isDue && canGossip && !this.path.wasCutOff) {
         this.path.probedAt = now;
-        // Members outside the service would raise `missed` if they were cut off until the notices have expired.
+        // Not for a service's events: every member gets a notice, and one that misses it raises `missed`.
         if (!backlog.isForService) this.probe(now);
       }
       this.path.wasCutOff = !canGossip;
       return;
     }
-    if (now - this.request.at >= (path.state === 'gossip' && !this.request.isOpen ? DETOUR_MS : POLL_MS))
+    if (now - this.reportRequest.at >= (path.state === 'gossip' && !this.reportRequest.isOpen ? FALLBACK_MS : POLL_MS))
       this.poll(now);
     const { oldest } = backlog;
     if (oldest === undefined || now < Math.max(oldest.at + LATE_MS, this.lateAt)) return;
@@ -226,36 +243,46 @@ export class ListenerSender extends PacedListener {
   }
 
   pollUnlessAsked(now: number): void {
-    if (!this.request.isOpen) this.poll(now);
+    if (!this.reportRequest.isOpen) this.poll(now);
   }
 
   /** Tells the listener of events that are not in its unicast stream, so that it holds the next request for them. */
-  precedeRequest(hasGossiped: boolean, now: number): void {
+  announceBeforeRequest(hasGossiped: boolean, now: number): void {
     const latest = this.backlog.next ?? (hasGossiped ? this.lastGossiped : this.announced);
     if (latest !== this.announced) this.poll(now);
     this.announced = latest;
   }
 
   private sendPoll(flags: number, now: number): void {
-    const { backlog, lane, greeting } = this;
+    const { backlog, lane, greetedEpoch } = this;
     this.recordRequest(now);
     this.isPolled = true;
-    if (greeting === undefined) {
+    if (greetedEpoch === undefined) {
       const last = backlog.next === undefined ? lane.last : backlog.previous;
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
     }
     const positions = lane.positions.for(this.interest, this.member);
     const { engine, messenger } = this.host.parts;
     const after = Math.min(this.lastWanted(lane.gossiped), engine.lastSequence);
-    const message = { origin: messenger.self.id, lane: lane.name, positions };
-    this.send(0, Kind.eventPositions, 0, encodePositions({ ...message, greeting: [greeting, now, after] }, now));
+    const message: Greeting = {
+      type: 'greeting',
+      origin: messenger.self.id,
+      lane: lane.name,
+      positions,
+      knownEpoch: greetedEpoch,
+      sentAt: now,
+      after,
+    };
+    this.send(0, Kind.eventPositions, 0, encodePositions(message, now));
   }
 
   private probe(now: number): void {
     const { backlog } = this;
     backlog.rewind();
-    for (let bytes = 0; this.greeting === undefined && this.hasNext;) {
-      if ((bytes += backlog.next!.payloads.length) > PROBE_BYTES) break;
+    let bytes = 0;
+    while (this.greetedEpoch === undefined && this.hasNext) {
+      bytes += backlog.next!.payloads.length;
+      if (bytes > PROBE_BYTES) break;
       this.sendNext(Flag.more, now);
     }
     this.sendPoll(Flag.more, now);
@@ -264,7 +291,7 @@ export class ListenerSender extends PacedListener {
   /** Sends what the window allows. Returns whether that was anything. */
   transmit(now: number): boolean {
     const { backlog } = this;
-    if (this.greeting !== undefined || this.path.state === 'probing' || this.member.isDown) return false;
+    if (this.greetedEpoch !== undefined || this.path.state === 'probing' || this.member.isDown) return false;
     let hasSent = false;
     while (this.hasNext && (backlog.isRetransmitting || this.hasWindow(now))) {
       this.sendNext(0, now);
@@ -283,12 +310,13 @@ export class ListenerSender extends PacedListener {
   private hasWindow(now: number): boolean {
     const { bytesInFlight, eventsInFlight } = this.backlog;
     if ((this.room < 0 && !this.host.isClosing) || eventsInFlight >= WINDOW_EVENTS) return false;
-    return bytesInFlight < INITIAL_BYTES || bytesInFlight < this.markAt(now);
+    return bytesInFlight < INITIAL_BYTES || bytesInFlight < this.highWaterMarkAt(now);
   }
 
-  /** A listener of release 0.4.0 cannot let direct events pass gossiped ones. */
+  /** The last gossiped event that the listener must deliver first. One that cannot pass any has to wait for all. */
   private lastWanted(order: GossipOrder): number {
-    return order.last(this.member.zone, this.member.interest?.revision ? this.interest : undefined);
+    const { zone, interest } = this.member;
+    return order.last(zone, Supports.passingGossip(interest) ? this.interest : undefined);
   }
 
   private get lastGossiped(): number {
@@ -305,14 +333,14 @@ export class ListenerSender extends PacedListener {
     backlog.advance();
     this.isPolled = false;
     if (this.path.state === 'direct') this.inStream = last;
-    this.request.bytes += payloads.length;
-    this.request.events += count;
+    this.reportRequest.bytes += payloads.length;
+    this.reportRequest.events += count;
     const isAsking =
-      this.request.bytes >= this.markAt(now) / REPORTS_PER_MARK ||
-      this.request.events >= REPORT_EVENTS ||
-      now - this.request.at >= REPORT_MS;
+      this.reportRequest.bytes >= this.highWaterMarkAt(now) / REPORTS_PER_WINDOW ||
+      this.reportRequest.events >= REPORT_EVENTS ||
+      now - this.reportRequest.at >= REPORT_MS;
     if (isAsking) this.recordRequest(now);
-    // A longer event is alone in its batch.
+    // An event that may exceed a listener's limit is always alone in its batch.
     const isTooLarge = count === 1 && isTooLong(topic, payloads, member.interest?.maxBytes ?? Infinity);
     const wanted = this.lastWanted(after);
     const passes = Math.min(QUEUED, after.last(member.zone));
@@ -337,15 +365,15 @@ export class ListenerSender extends PacedListener {
     const after = backlog.next === undefined ? this.lastGossiped : 0;
     const { epoch } = interest;
     const message = { flags, epoch, previous, last, after, ageMs: 0, count: 0, topic: lane.topic, payloads: NO_BYTES };
-    // The notice of a delay must not wait behind the events.
+    // The warning of a delay must not wait behind the events.
     this.send(flags & Flag.late ? 0 : lane.unicastLane, Kind.events, last, NO_BYTES, encodeEventsHeader(message));
   }
 
   /** Keeps the body and the prefix. */
   private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, topic?: Topic): void {
     const { parts, notices, isFlushing, isClosing } = this.host;
-    if (this.isDetoured) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
-    const isPatient = kind === Kind.events && !isClosing;
+    if (this.usesNotices) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
+    const ackDelay = kind === Kind.events && !isClosing ? 'delayed' : 'normal';
     const content = topic && (topic.isUrgent ? 'urgentEvent' : 'event');
     const isRestricted = topic?.zones !== undefined;
     const message: UnicastMessage = {
@@ -355,7 +383,7 @@ export class ListenerSender extends PacedListener {
       body,
       prefix,
       isStable: true,
-      isPatient,
+      ackDelay,
       content,
       isRestricted,
       behind: undefined,
@@ -370,15 +398,19 @@ export class ListenerSender extends PacedListener {
   }
 
   private recordRequest(now: number): void {
-    if (!this.request.isOpen || this.path.state !== 'gossip') this.request.at = now;
-    this.request.isOpen = true;
-    this.request.bytes = this.request.events = 0;
+    if (!this.reportRequest.isOpen || this.path.state !== 'gossip') this.reportRequest.at = now;
+    this.reportRequest.isOpen = true;
+    this.reportRequest.bytes = 0;
+    this.reportRequest.events = 0;
   }
 
-  /** Adds the events that were emitted since that time or gossiped event. Those that have left the log become a gap. */
+  /**
+   * Takes the answer to a greeting, and adds the events that the listener expects. Those that have left the log become
+   * a gap.
+   */
   private catchUp({ since = Infinity, gossiped = NaN, baseline = 0 }: Progress): void {
     const { backlog, lane, interest, member } = this;
-    this.greeting = undefined;
+    this.greetedEpoch = undefined;
     this.inStream = 0;
     for (const { sequence, at } of lane.expired.for(interest, member)) {
       // The backlog may still hold what the log has dropped.
@@ -387,13 +419,13 @@ export class ListenerSender extends PacedListener {
       backlog.removeWhile(({ last, count }) => last - count < sequence, 'dropped');
       backlog.base = Math.max(backlog.base, sequence);
     }
-    const isOwed = ({ topic, topics, last, at, after, broadcastSequence, entry }: Batch): boolean =>
+    const isExpected = ({ topic, topics, last, at, after, broadcastSequence, entry }: Batch): boolean =>
       last > backlog.base &&
       topic.lane === lane.name &&
       ((at >= since && broadcastSequence >= baseline) ||
         after.last(member.zone) >= gossiped ||
-        entry?.isOwedTo(member.id) === true) &&
+        entry?.isExpectedBy(member.id) === true) &&
       (topics ?? [topic]).some(each => each.isFor(interest, member));
-    backlog.merge(this.host.log.filter(isOwed));
+    backlog.merge(this.host.log.filter(isExpected));
   }
 }

@@ -3,7 +3,7 @@ import { APPLICATION_LANE } from '../../directory/interest.js';
 import type { Recipient } from '../direct/listener-sender.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type HandlerReport, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
-import { PATIENCE_RATIO } from '../pacing/patience.js';
+import { WAIT_RATIO } from '../pacing/wait-budget.js';
 import type { Ledger } from './ledger.js';
 
 /** A full link also carries duplicates, so its listener looks this much slower than it is. */
@@ -26,13 +26,13 @@ export class GossipListener extends PacedListener {
   /** The sequence from which its backlog could overflow an outbox or the repair caches. */
   limit = Infinity;
   reportedAt = 0;
-  /** Whether its rate stands for the audience. */
+  /** Whether other listeners may be compared with it. */
   isTypical = false;
   private settled = 0;
   /** The highest sequence that has arrived, and the ledger's totals there. */
   private confirmed = 0;
   private totals = { events: 0, bytes: 0 };
-  /** The time in which it was polled in vain. A stall of this node, or one lost report, does not count. */
+  /** How long its polls have gone unanswered, ms. A stall of this node, or one lost report, does not count. */
   private silentMs = 0;
   private polledAt = Infinity;
   /** Since when its reports have shown that it keeps up. */
@@ -78,9 +78,10 @@ export class GossipListener extends PacedListener {
     this.settled = progress.settled;
     this.limit = Math.min(progress.settled + maxUnsettled, progress.arrived + maxInFlight);
     this.reportedAt = now;
-    [this.silentMs, this.polledAt] = [0, Infinity];
+    this.silentMs = 0;
+    this.polledAt = Infinity;
     this.recordReport(lane === APPLICATION_LANE ? this.readHandlers(progress) : {}, confirmedBytes, now);
-    this.patience.ratio = PATIENCE_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
+    this.waitBudget.ratio = WAIT_RATIO * (this.room < Infinity ? 1 : DUPLICATES_RATIO);
     if (this.settled < this.parts.engine.poller.evicted && this.isOverflowing) this.leaveBehind('slow');
     const isBehind = this.isBehind(1, 0, now) || this.room < Infinity;
     this.caughtUpAt = isBehind ? Infinity : Math.min(this.caughtUpAt, now);
@@ -90,13 +91,13 @@ export class GossipListener extends PacedListener {
   review(now: number): void {
     if (this.leftBehind !== 'slow') return;
     if (now - this.caughtUpAt >= RECOVERY_MS) this.leftBehind = undefined;
-    // Polls tell it that it was left behind, and its full link loses many of them.
+    // The listener learns from polls that it was left behind. Its full link loses many, so they are repeated.
     else if (this.caughtUpAt === Infinity && this.reportedAt > now - POLL_MS) this.requestPoll();
   }
 
   /** Its reports come only with the polls, so its backlog looks larger than it is. */
-  protected override markAt(now: number): number {
-    return 1.5 * super.markAt(now);
+  protected override highWaterMarkAt(now: number): number {
+    return 1.5 * super.highWaterMarkAt(now);
   }
 
   override isBehind(share: number, unsent: number, now: number): boolean {

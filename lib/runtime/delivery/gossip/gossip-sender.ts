@@ -1,14 +1,21 @@
-import { BYSTANDER_POSITION, type GossipProgress, type NodeId, NOTICE_ZONE, Timer } from '../../../engine/index.js';
+import {
+  BYSTANDER_POSITION,
+  type GossipProgress,
+  type NodeId,
+  NOTICE_ZONE,
+  put,
+  Timer,
+} from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { channelOf } from '../../events/channel.js';
 import { Kind } from '../../messaging/messages.js';
-import type { Route } from '../direct/audiences.js';
+import type { Addressing } from '../direct/audiences.js';
 import type { DirectSender } from '../direct/direct-sender.js';
 import type { Recipient } from '../direct/listener-sender.js';
 import type { GossipRun } from '../log/gossip-order.js';
 import type { Lane } from '../log/lane.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
-import { encodePositions } from '../messages/direct-messages.js';
+import { encodePositions } from '../messages/positions-messages.js';
 import type { Notices } from '../messages/notices.js';
 import type { Pacer } from '../pacing/pacer.js';
 import { GossipLane } from './gossip-lane.js';
@@ -18,14 +25,17 @@ import { GossipListener, POLL_MS } from './gossip-listener.js';
 const FORGET_MS = 5_000;
 const FORGET_LEFT_BEHIND_MS = 30_000;
 
-/** Events are a burst when this part of the lead was sent within `POLL_MS`, or without the send queue running empty. */
+/**
+ * Events are a burst when this share of a full backlog was sent within `POLL_MS`, or without the send queue running
+ * empty.
+ */
 const BURST_SHARE = 1 / 4;
 
 /** Gossips this node's events, and follows their listeners. See docs/internals/protocol/flow-control.md. */
 export class GossipSender {
-  /** From then on, the handlers' backlog is a better place for events than the send queue. */
+  /** A closing node no longer holds events back for full handlers, since its send queue is about to be lost. */
   isClosing = false;
-  /** Those with events that can still be retransmitted. */
+  /** The lanes with events that can still be retransmitted. */
   private readonly lanes = new Map<Lane, GossipLane>();
   /** Members that have reported, and want none of these events. */
   private readonly bystanders = new Set<NodeId>();
@@ -33,6 +43,7 @@ export class GossipSender {
   /** No followed listener's backlog is full before this sequence. */
   private limit = Infinity;
   private burst = { from: 0, at: 0 };
+  /** The listener for which the application's events were last held back. */
   private heldFor: GossipListener | undefined;
 
   constructor(
@@ -44,7 +55,7 @@ export class GossipSender {
 
   /** Copies the payload. Returns a promise if the emit should wait for the links. */
   send(
-    { topic, audience }: Route,
+    { topic, audience }: Addressing,
     payload: Uint8Array,
     zones: readonly string[] | undefined,
     now: number,
@@ -53,10 +64,14 @@ export class GossipSender {
     const { length } = payload;
     const isSent = this.parts.queue.trySend(payload, zones);
     const run = lane.runFor(topic.zones, bystanders);
-    if (isSent) return void this.recordSent(lane, run, length);
+    if (isSent) {
+      this.recordSent(lane, run, length);
+      return undefined;
+    }
     const sent = this.parts.queue.enqueue(payload, zones, () => {
       this.recordSent(lane, run, length);
-      if (--run.queued === 0) this.direct.resume(this.parts.engine.now);
+      run.queued--;
+      if (run.queued === 0) this.direct.resume(this.parts.engine.now);
       this.pacer.update(this.laneOf(lane), this.parts.engine.now);
     });
     run.queued++;
@@ -72,7 +87,7 @@ export class GossipSender {
     this.recordSent(lane, lane.runFor(undefined, bystanders), bytes);
   }
 
-  listenersOf({ topic, audience }: Route): GossipListener[] {
+  listenersOf({ topic, audience }: Addressing): GossipListener[] {
     return [...this.laneOf(audience.lane).listeners.values()].filter(
       ({ member }) =>
         topic.zones?.includes(member.zone) !== false &&
@@ -82,7 +97,7 @@ export class GossipSender {
 
   /**
    * Whether a message may be sent now. Only a burst is held back, and only when a followed listener's backlog is
-   * full. A steady stream that outruns a listener leaves it behind instead, or its delay would grow without end.
+   * full. A steady stream that is too fast for a listener leaves it behind instead, or its delay would grow without end.
    */
   admits(zones: readonly string[] | undefined, now: number): boolean {
     const { engine, queue } = this.parts;
@@ -101,10 +116,11 @@ export class GossipSender {
         if (!isFull || (isEvent && zones?.includes(listener.member.zone) === false) || !listener.isFollowed(now))
           continue;
         if (isBurst) {
-          this.pacer.hold((this.heldFor = listener), [...listeners.values()], now);
+          this.heldFor = listener;
+          this.pacer.hold(listener, [...listeners.values()], now);
           return false;
         }
-        if (listener.isOutrun && listener.areHandlersFull) listener.leaveBehind('slow');
+        if (listener.isOverloaded && listener.areHandlersFull) listener.leaveBehind('slow');
       }
     }
     this.limit = limit;
@@ -147,7 +163,7 @@ export class GossipSender {
     if (lane.fence.offset === offset) return;
     this.direct.flush();
     const positions = lane.positions.all.filter(({ sequence }) => sequence > lane.fence.last);
-    const body = encodePositions({ origin: this.direct.self, lane: lane.name, positions, offset }, now);
+    const body = encodePositions({ type: 'fence', origin: this.direct.self, lane: lane.name, positions, offset }, now);
     this.notices.send(undefined, Kind.eventPositions, 0, body, lane.name);
     lane.fence = { last: lane.last, offset };
   }
@@ -160,9 +176,7 @@ export class GossipSender {
   }
 
   private laneOf(lane: Lane): GossipLane {
-    let found = this.lanes.get(lane);
-    if (found === undefined) this.lanes.set(lane, (found = new GossipLane(lane, this.parts.queue)));
-    return found;
+    return this.lanes.get(lane) ?? put(this.lanes, lane, new GossipLane(lane, this.parts.queue));
   }
 
   private forget({ listeners }: GossipLane, id: NodeId, now: number): void {

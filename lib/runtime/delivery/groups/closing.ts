@@ -1,10 +1,12 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { type Attempt, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import { REVIEW_MS } from './dispatcher.js';
 import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
+import { orderIdOf } from './key-order.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 import type { OwnedEvents } from './owned-events.js';
 import type { Rebalancer } from './rebalancer.js';
@@ -15,7 +17,7 @@ interface Sender {
   takeId(): number;
   end(attempt: Attempt<OutgoingEvent>, outcome: Outcome): void;
   move(attempt: Attempt<OutgoingEvent>): boolean;
-  tell(attempt: Attempt<OutgoingEvent>, kind: number): void;
+  sendAbout(attempt: Attempt<OutgoingEvent>, kind: number): void;
   countAttempts(event: OutgoingEvent, member: NodeId): number;
 }
 
@@ -65,19 +67,19 @@ export class Closing implements HandOverHost {
     const mayMove = event.route.query.member === undefined;
     if (mayMove && isOwn && event.state !== 'sent') {
       if (event.state === 'waiting') this.rebalancer.recall(event, undefined, now);
-    } else if (mayMove && !isOwn && directory.profileOf(member.id).catalog.handling.adopts) {
+    } else if (mayMove && !isOwn && Supports.adoption(directory.profileOf(member.id).catalog.handling)) {
       if (this.offer(event, now)) this.released.add(attempt);
     } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
-      // Such a member runs the event, but would make no further attempt.
+      // A member that cannot adopt the event still runs it. That is enough if there is no further attempt to make.
       this.released.add(attempt);
-      this.sender.tell(attempt, Kind.groupRelease);
+      this.sender.sendAbout(attempt, Kind.groupRelease);
     }
   }
 
   /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
   offer(event: OutgoingEvent, now: number): boolean {
     if (event.owner?.confirm || event.route.query.member !== undefined) return false;
-    const member = this.adopters.get(event.orderId!) ?? this.handOvers.findAdopter(event, now);
+    const member = this.adopters.get(orderIdOf(event)!) ?? this.handOvers.findAdopter(event, now);
     if (member === undefined || !this.handOvers.canAdopt(member, now)) return false;
     const followers = this.events.keys.followersOf(event);
     if (followers.some(({ owner }) => owner?.confirm)) return false;
@@ -91,7 +93,7 @@ export class Closing implements HandOverHost {
 
   /** Passes an event on, or has it wait, if a member has taken its key over. Returns whether one has. */
   followKey(event: OutgoingEvent, now: number): boolean {
-    if (!this.adopters.has(event.orderId!)) return false;
+    if (!this.adopters.has(orderIdOf(event)!)) return false;
     if (!this.offer(event, now)) this.events.pauses.add(event, now + REVIEW_MS);
     return true;
   }
@@ -132,7 +134,7 @@ export class Closing implements HandOverHost {
   }
 
   handedOver(handOver: HandOver): void {
-    const { orderId } = handOver.events[0];
+    const orderId = orderIdOf(handOver.events[0]);
     if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
     // The followers go first, or each would be let into the queue.
     for (const event of unfinished(handOver).toReversed()) {

@@ -1,5 +1,6 @@
-import { announcesInterest, type NodeId, Timer } from '../../../engine/index.js';
+import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
+import { Supports } from '../../directory/features.js';
 import { JOIN_MS, PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { decodeAge, decodeVacancies, type Vacancy } from '../../messaging/group-messages.js';
@@ -56,8 +57,8 @@ interface AskedMember {
 export class GroupEmitter {
   /** Called when a member has told since when it is in its groups. */
   onAge: ((id: NodeId, since: number) => void) | undefined;
-  /** The members that were told of the vacant groups, and of how many. */
-  private readonly told = new Map<NodeId, number>();
+  /** How many vacant groups each member was sent. */
+  private readonly vacanciesSent = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
   private forgottenAt = -Infinity;
   private readonly asked = new Map<NodeId, AskedMember>();
@@ -98,10 +99,14 @@ export class GroupEmitter {
   /** Numbers an event for one service. */
   takeSequence(): number {
     if (!this.hasEmitted) this.parts.scheduler.after(this.surveyTimer, 0);
-    return ++this.direct.log.groupSequence;
+    this.direct.log.groupSequence++;
+    return this.direct.log.groupSequence;
   }
 
-  /** An event without room for the two bytes that mark it as routed would run on every member of a group. */
+  /**
+   * Two bytes mark an event as one that groups get separately. Without room for them, every member of a group would
+   * run it.
+   */
   refuseUnrouted(pattern: string, payload: Uint8Array): Error | undefined {
     if (!this.hasGroups(pattern, undefined)) return undefined;
     return new GwyhMessageTooLargeError(payload.length + 2, this.parts.settings.maxMessageBytes);
@@ -113,7 +118,8 @@ export class GroupEmitter {
 
   ready(now: number): void {
     if (this.readyAt < Infinity) return;
-    [this.readyAt, this.surveyedAt] = [now, now + JOIN_MS];
+    this.readyAt = now;
+    this.surveyedAt = now + JOIN_MS;
     if (this.hasEmitted) this.survey(now);
   }
 
@@ -125,7 +131,7 @@ export class GroupEmitter {
     const { zone } = messenger.identify(id);
     const { catalog } = messenger.isLive(id) ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
-    if (catalog === EMPTY_PROFILE.catalog) this.told.delete(id);
+    if (catalog === EMPTY_PROFILE.catalog) this.vacanciesSent.delete(id);
     const service = directory.nameOf(id)?.service;
     if (service !== undefined) this.known.update(id, zone, catalog, now, service);
     if (this.asked.has(id)) return;
@@ -157,8 +163,11 @@ export class GroupEmitter {
       this.onAge?.(id, since);
       // The age was rounded up to a whole millisecond.
       const joinedBy = now - ageMs + 1;
-      if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);
-      else [asked.since, asked.joinedBy] = [since, joinedBy];
+      if (asked === undefined) this.catchUp(this.known.subscriptionsOf(id), this.catchUpStart(since), joinedBy);
+      else {
+        asked.since = since;
+        asked.joinedBy = joinedBy;
+      }
     }
     if (asked === undefined) return;
     asked.hasAnswered = true;
@@ -171,8 +180,8 @@ export class GroupEmitter {
   sendVacancies(to: NodeId): void {
     const { engine, messenger } = this.parts;
     const vacancies = this.known.listVacancies((engine.member(to)?.changedAt ?? Infinity) + JOIN_MS, engine.now);
-    if (vacancies.length === (this.told.get(to) ?? 0)) return;
-    if (engine.member(to) !== undefined) this.told.set(to, vacancies.length);
+    if (vacancies.length === (this.vacanciesSent.get(to) ?? 0)) return;
+    if (engine.member(to) !== undefined) this.vacanciesSent.set(to, vacancies.length);
     while (vacancies.length > 0)
       messenger.send(to, Kind.groupsVacant, 0, Buffer.from(JSON.stringify(vacancies.splice(0, VACANCIES_PER_MESSAGE))));
   }
@@ -180,7 +189,7 @@ export class GroupEmitter {
   learnVacancies(vacancies: readonly Vacancy[], now: number): void {
     // The margin keeps members from reminding each other of a group that they are about to forget.
     const recent = vacancies.filter(each => each[3] < FORGET_MS - JOIN_MS);
-    this.catchUp(this.known.addVacancies(recent, now), this.owedSince(now));
+    this.catchUp(this.known.addVacancies(recent, now), this.catchUpStart(now));
     this.forget(now);
   }
 
@@ -194,7 +203,7 @@ export class GroupEmitter {
     return this.asked.size > 0 || this.fetchMissingProfiles(now);
   }
 
-  /** The same for the members that were there at this node's join. */
+  /** Whether profiles of the members that were there at this node's join are missing. If so, asks for them. */
   fetchMissingProfiles(now: number): boolean {
     const { engine, directory, join } = this.parts;
     if (!this.hasEmitted || !this.isNew(now)) return false;
@@ -204,7 +213,7 @@ export class GroupEmitter {
     // A member of an earlier release may have no profile.
     const unknown = members.filter(({ id }) => !directory.has(id));
     if (isLarge && now < this.readyAt + GOSSIP_MS) return unknown.length > 0;
-    const asked = unknown.filter(({ id }) => !isLarge || announcesInterest(id)).slice(0, MAX_MEMBERS_ASKED);
+    const asked = unknown.filter(({ id }) => !isLarge || Supports.interest(id)).slice(0, MAX_MEMBERS_ASKED);
     return asked.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
   }
 
@@ -231,7 +240,7 @@ export class GroupEmitter {
     for (const { id, zone, catalog, since, joinedBy } of members.sort((a, b) => a.since - b.since)) {
       this.asked.delete(id);
       this.known.update(id, zone, catalog, now);
-      this.catchUp(this.known.subscriptionsOf(id), this.owedSince(since), joinedBy);
+      this.catchUp(this.known.subscriptionsOf(id), this.catchUpStart(since), joinedBy);
     }
     for (const { id } of members) this.memberChanged(id);
   }
@@ -246,8 +255,8 @@ export class GroupEmitter {
     else this.parts.scheduler.after(this.surveyTimer, SURVEY_POLL_MS);
   }
 
-  /** A member from the time of the survey may have replaced one that this node never saw. */
-  private owedSince(joinedAt: number): number {
+  /** A member that joined while this node was new may have replaced one that it never saw, so its group gets all events. */
+  private catchUpStart(joinedAt: number): number {
     return this.isNew(joinedAt) ? -Infinity : joinedAt;
   }
 

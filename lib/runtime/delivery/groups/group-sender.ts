@@ -1,4 +1,5 @@
 import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { type Backoff, backoffOf, countAttempts, type Handling } from '../../directory/handling.js';
 import { type Attempt, Attempts, isWritten } from '../../load-balancing/attempts.js';
 import type { Outcome } from '../../load-balancing/candidate.js';
@@ -21,7 +22,7 @@ import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from './group-receiver.js';
 import type { Destination, KnownGroups } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
-import type { GroupEvent, OutgoingEvent, Route } from './outgoing-event.js';
+import type { GroupEvent, OutgoingEvent, OutgoingRoute } from './outgoing-event.js';
 import { OwnedEvents } from './owned-events.js';
 import { Rebalancer } from './rebalancer.js';
 import { Registrations } from './registrations.js';
@@ -156,7 +157,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   }
 
   /** Events need not wait for the registration at a member that is trusted with a request. */
-  precede(to: NodeId): void {
+  flushBeforeRequest(to: NodeId): void {
     if (this.events.dispatcher.isEmpty || this.registrations.has(to)) return;
     this.registrations.confirm(to);
     this.events.dispatcher.flushAll(this.parts.scheduler.now());
@@ -329,7 +330,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
 
   protected write(event: OutgoingEvent, to: NodeId, id: number): QueuedMessage | undefined {
     if (event === this.adopted) return undefined;
-    const hasHeader = event.header !== undefined && this.handlingOf(to).adopts === true;
+    const hasHeader = event.header !== undefined && Supports.adoption(this.handlingOf(to));
     const kind = hasHeader ? Kind.groupEventWithHeader : Kind.groupEvent;
     const isRestricted = event.route.destination.zones !== undefined;
     return this.parts.messenger.send(to, kind, id, hasHeader ? event.body : event.plainBody, EVENT_LANE, isRestricted);
@@ -338,7 +339,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   protected confirm(attempts: readonly Attempt<OutgoingEvent>[]): void {
     // The checks of one round must have left before the next, or they would pile up.
     const idle = attempts.filter(({ member }) => this.parts.messenger.queuedInLane(member.id, EVENT_LANE) === 0);
-    for (const attempt of idle) this.tell(attempt, Kind.groupCheck);
+    for (const attempt of idle) this.sendAbout(attempt, Kind.groupCheck);
   }
 
   private receiveDone(
@@ -349,7 +350,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   ): void {
     const { route } = attempt.call;
     this.end(attempt, isSuccess ? 'replied' : 'failed');
-    if (isSuccess) this.events.succeed(attempt.call);
+    if (isSuccess) this.events.complete(attempt.call, now);
     else this.fail(attempt, 'failed', decodeFailure(body));
     route.progressAt = now;
     route.member = attempt.member.id;
@@ -377,7 +378,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
    * order, and reports each start. So of those that it held, only the oldest can have ended its process unreported.
    */
   private assess(member: NodeId): [attempt: Attempt<OutgoingEvent>, isFree: boolean][] {
-    const withBacklog = new Set<Route>();
+    const withBacklog = new Set<OutgoingRoute>();
     return [...this.to(member)].map(attempt => {
       const event = attempt.call;
       const isBehind = withBacklog.has(event.route);
@@ -387,7 +388,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     });
   }
 
-  tell({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
+  sendAbout({ member, id }: Attempt<OutgoingEvent>, kind: number): void {
     this.parts.messenger.send(member.id, kind, id, NO_BYTES, EVENT_LANE);
   }
 
@@ -401,7 +402,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   /** The member skips the event unless its handlers have started. */
   private revoke(attempt: Attempt<OutgoingEvent>): void {
     this.end(attempt, 'unanswered');
-    this.tell(attempt, Kind.groupWithdraw);
+    this.sendAbout(attempt, Kind.groupWithdraw);
   }
 
   /** The event had not started when its member was last heard. */

@@ -11,6 +11,7 @@ import {
 } from '../../messaging/group-messages.js';
 import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { GroupRoute } from './group-route.js';
+import type { KeyLine } from './key-order.js';
 import type { Loss } from './lost-events.js';
 
 /** Estimated memory of an unfinished event besides its body. */
@@ -48,7 +49,7 @@ export interface EventOwner {
   settle(failure?: Failure): void;
 }
 
-export type Route = GroupRoute<OutgoingEvent>;
+export type OutgoingRoute = GroupRoute<OutgoingEvent>;
 
 /** An event for one group that this node answers for. Times are monotonic ms. */
 export class OutgoingEvent {
@@ -75,10 +76,10 @@ export class OutgoingEvent {
   returns = 0;
   refusals = 0;
   /** Set while it has a place in the order of its key. */
-  orderId: string | undefined;
+  keyLine: KeyLine | undefined;
 
   constructor(
-    public route: Route,
+    public route: OutgoingRoute,
     message: GroupMessage,
     readonly owner: EventOwner | undefined,
     readonly admittedAt: number,

@@ -1,9 +1,10 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { AVOIDED_FAILURES } from '../../load-balancing/load-balancer.js';
 import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
-import type { OutgoingEvent, Route } from './outgoing-event.js';
+import type { OutgoingEvent, OutgoingRoute } from './outgoing-event.js';
 import type { Registrations } from './registrations.js';
 
 /** An event is moved only after it has waited this long, ms. Moving changes the order, and a burst ends by itself. */
@@ -40,10 +41,10 @@ interface Backlog {
  */
 export class Rebalancer {
   /** These outlast their events, so that an event does not go back and forth between members that other owners keep busy. */
-  private readonly backlogs = new WeakMap<Route, Backlog>();
+  private readonly backlogs = new WeakMap<OutgoingRoute, Backlog>();
   private readonly fullLines = new Map<NodeId, Set<number>>();
   /** The routes that may have `waiting` events. */
-  private readonly active = new Set<Route>();
+  private readonly active = new Set<OutgoingRoute>();
   /** The `waiting` events with a key. They move only when their key does. */
   private readonly keyed = new Set<OutgoingEvent>();
   private readonly roundTimer = new Timer(now => this.rebalance(now));
@@ -65,7 +66,10 @@ export class Rebalancer {
     event.state = 'waiting';
     event.since = now;
     (this.fullLines.get(id) ?? put(this.fullLines, id, new Set())).add(line);
-    if (event.key !== undefined) return void this.keyed.add(event);
+    if (event.key !== undefined) {
+      this.keyed.add(event);
+      return;
+    }
     share.line = line;
     share.events.add(event);
     this.active.add(event.route);
@@ -97,12 +101,12 @@ export class Rebalancer {
   }
 
   /** The stream to the member was discarded, perhaps with its report of room. */
-  abandoned(id: NodeId, routes: Iterable<Route>): void {
+  abandoned(id: NodeId, routes: Iterable<OutgoingRoute>): void {
     this.fullLines.delete(id);
     for (const route of routes) this.backlogs.get(route)?.shares.delete(id);
   }
 
-  private shareOf(route: Route, id: NodeId): Share {
+  private shareOf(route: OutgoingRoute, id: NodeId): Share {
     if (!this.backlogs.has(route))
       this.backlogs.set(route, { shares: new Map(), recalls: 0, recalledAt: 0, settledAt: 0 });
     const { shares } = this.backlogs.get(route)!;
@@ -114,7 +118,7 @@ export class Rebalancer {
     else this.shareOf(event.route, event.attempt!.member.id).events.delete(event);
   }
 
-  private endRecall(route: Route): void {
+  private endRecall(route: OutgoingRoute): void {
     const backlog = this.backlogs.get(route)!;
     const now = this.parts.scheduler.now();
     backlog.recalls--;
@@ -142,7 +146,7 @@ export class Rebalancer {
   }
 
   /** The members that have room, those of this node's zone first. */
-  private findTakers(route: Route, now: number): NodeId[] {
+  private findTakers(route: OutgoingRoute, now: number): NodeId[] {
     const { router, directory } = this.parts;
     const { shares } = this.backlogs.get(route)!;
     const takers: NodeId[] = [];
@@ -151,7 +155,7 @@ export class Rebalancer {
       const share = shares.get(member.id);
       const isFull = share !== undefined && (share.events.size > 0 || this.fullLines.get(member.id)?.has(share.line!));
       // A member of an earlier release does not report waiting events, and so would always seem to have room.
-      if (isFull || !directory.profileOf(member.id).catalog.handling.adopts) continue;
+      if (isFull || !Supports.adoption(directory.profileOf(member.id).catalog.handling)) continue;
       const isFailing = 1 - candidate.successRate(now) > AVOIDED_FAILURES;
       if (isFailing) this.schedule(now + MIN_WAIT_MS);
       if (isFailing || health.path !== 'responsive' || health.isSuspect) continue;
@@ -162,7 +166,7 @@ export class Rebalancer {
   }
 
   /** Takes up to half of the longest backlog. */
-  private moveTo(taker: NodeId, route: Route, donors: [NodeId, Share][], now: number): void {
+  private moveTo(taker: NodeId, route: OutgoingRoute, donors: [NodeId, Share][], now: number): void {
     let longest: Set<OutgoingEvent> | undefined;
     for (const [id, { events }] of donors) {
       const [oldest] = events;

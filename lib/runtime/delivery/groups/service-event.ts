@@ -23,7 +23,7 @@ export interface ServiceEventHost {
 export class ServiceEvent implements EventOwner {
   readonly sequence: number;
   readonly emittedAt: number;
-  /** As replicas get it, and the part of that which the caller gave. */
+  /** The message that replicas get, and a view of the caller's payload in it. */
   readonly body: Uint8Array;
   readonly payload: Uint8Array;
   readonly copies: EventOwner['copies'] = new Set();
@@ -49,7 +49,11 @@ export class ServiceEvent implements EventOwner {
     this.emittedAt = host.parts.scheduler.now();
     this.body = encodeGroupMessage({ ...emitted, group: NO_GROUP, attempt: 1, pattern: address.pattern });
     this.payload = this.body.subarray(this.body.length - emitted.payload.length);
-    if (confirm) this.outcome = new Promise((resolve, reject) => (this.caller = { resolve, reject }));
+    if (confirm) {
+      this.outcome = new Promise((resolve, reject) => {
+        this.caller = { resolve, reject };
+      });
+    }
   }
 
   /** More than the copy for a group takes, so that a full queue fits when the service appears. */
@@ -67,6 +71,7 @@ export class ServiceEvent implements EventOwner {
     this.open = outcomes;
   }
 
+  /** Takes the outcome of one recipient. */
   settle(failure?: Failure): void {
     if (failure === undefined) this.hasRun = true;
     else {
@@ -78,10 +83,10 @@ export class ServiceEvent implements EventOwner {
       this.losses.push({ ...loss, payload: undefined });
       this.host.lost.add(loss);
     }
-    if (--this.open === 0) this.finish();
+    this.countOutcome();
   }
 
-  /** The same for a replica's plain handlers. */
+  /** Takes the outcome of a replica's plain handlers. */
   settleAt(member: NodeId, outcome: ReplicaOutcome, mayHaveRun: boolean, error?: HandlerError): void {
     const isUnsettled = this.open === 1 && !this.hasRun && this.losses.length === 0;
     const wasNotTaken = outcome === 'refused' || outcome === 'memberLost';
@@ -89,7 +94,12 @@ export class ServiceEvent implements EventOwner {
     else if (isUnsettled && wasNotTaken && !mayHaveRun && !this.mayHaveRun) this.host.returned(this);
     else if (outcome !== 'refused') this.settle({ reason: outcome, member, mayHaveRun, error });
     else if (isUnsettled) this.settle({ reason: 'memberLost', member, mayHaveRun: true });
-    else if (--this.open === 0) this.finish();
+    else this.countOutcome();
+  }
+
+  private countOutcome(): void {
+    this.open--;
+    if (this.open === 0) this.finish();
   }
 
   private finish(): void {

@@ -2,7 +2,8 @@ import type { NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { parseJson } from '../../base/parse-json.js';
 import type { Directory } from '../../directory/directory.js';
-import { isStrings, type LaneInterest, SERVICE_LOG_REVISION } from '../../directory/interest.js';
+import { Supports } from '../../directory/features.js';
+import { isStrings, type LaneInterest } from '../../directory/interest.js';
 import { zoneOfChannel } from '../../events/channel.js';
 
 /** A late cache invalidation means stale reads. */
@@ -32,8 +33,8 @@ export interface Place {
 
 /** See `Place.service`. */
 export function loggedServiceOf(id: NodeId, directory: Directory): string | undefined {
-  const revision = directory.profileOf(id).catalog.interest?.revision ?? 0;
-  return revision >= SERVICE_LOG_REVISION ? directory.nameOf(id)?.service : undefined;
+  const { interest } = directory.profileOf(id).catalog;
+  return Supports.serviceLog(interest) ? directory.nameOf(id)?.service : undefined;
 }
 
 /** What decides who gets a message. */
@@ -62,12 +63,13 @@ export class Topic {
     return new Topic(lane, typeof pattern === 'string' ? pattern : undefined, zones, service);
   }
 
-  /** The form on the wire. Up to release 0.5.0, a member takes the topic of a service for one without any zone. */
+  /** The form on the wire. A service's topic has an empty list where older releases read the zones, so they ignore it. */
   get key(): string {
     if (this.json !== undefined) return this.json;
     const { lane, pattern, zones, service } = this;
     const fields = service === undefined ? [lane, pattern] : [lane, pattern, [], service];
-    return (this.json = JSON.stringify(zones === undefined ? fields : [...fields, zones]));
+    this.json = JSON.stringify(zones === undefined ? fields : [...fields, zones]);
+    return this.json;
   }
 
   /** Tells the topics of one lane apart, and is cheaper than `key` if patterns contain ids. */
@@ -88,7 +90,8 @@ export class Topic {
   }
 
   get bytes(): Buffer {
-    return (this.encoded ??= Buffer.from(this.key));
+    this.encoded ??= Buffer.from(this.key);
+    return this.encoded;
   }
 
   isFor(interest: LaneInterest | undefined, place: Place): boolean {
@@ -130,8 +133,9 @@ export class Positions {
 
   record(topic: Topic, sequence: number, at: number): void {
     const last = this.entries.at(-1);
-    if (last?.topic === topic) advance(last, sequence, at);
-    else if (this.entries.push({ topic, sequence, at }) > this.growth * (this.compacted + 4)) this.compact();
+    if (last?.topic === topic) return advance(last, sequence, at);
+    this.entries.push({ topic, sequence, at });
+    if (this.entries.length > this.growth * (this.compacted + 4)) this.compact();
   }
 
   compact(): void {
@@ -143,7 +147,8 @@ export class Positions {
       if (position === undefined && byId.size === MAX_POSITIONS) {
         // The older topics become one position that concerns every listener, which errs towards reporting.
         const topic = new Topic(each.topic.lane);
-        position = rest = byId.get(topic.id) ?? { ...each, topic };
+        rest = byId.get(topic.id) ?? { ...each, topic };
+        position = rest;
         byId.set(topic.id, rest);
         this.hasOverflowed = true;
       }

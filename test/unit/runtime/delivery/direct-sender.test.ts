@@ -37,10 +37,10 @@ describe('the window', () => {
     lab.emit();
     listener.confirm(0, { room: -1 });
     lab.emit();
-    listener.confirm(0, { room: -1, wish: 'gap' });
-    expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, isPatient: true })));
+    listener.confirm(0, { room: -1, request: 'gap' });
+    expect(listener.take()).toMatchObject(times(2, () => ({ last: 1, ackDelay: 'delayed' })));
     lab.sender.beginClose(lab.time);
-    expect(listener.take()).toMatchObject([{ last: 2, isPatient: false }, { count: 0 }]);
+    expect(listener.take()).toMatchObject([{ last: 2, ackDelay: 'normal' }, { count: 0 }]);
   });
 });
 
@@ -75,7 +75,7 @@ describe('a listener', () => {
     burst(3);
     burst(1);
     listener.take();
-    listener.confirm(0, { wish: 'idle' });
+    listener.confirm(0, { request: 'idle' });
     expect(listener.take()).toMatchObject([{ count: 0, last: 4, after: 0, flags: Flag.report | Flag.more }]);
   });
 
@@ -130,9 +130,9 @@ describe('a listener', () => {
   it('cannot report on a lane without events, or without listening', () => {
     start({}, { lanes: [CHANNEL] });
     lab.emit();
-    for (const lane of ['', CHANNEL]) listener.confirm(1, { lane, wish: 'idle' });
+    for (const lane of ['', CHANNEL]) listener.confirm(1, { lane, request: 'idle' });
     bystander.become('left');
-    bystander.confirm(1, { wish: 'idle' });
+    bystander.confirm(1, { request: 'idle' });
     bystander.discardStream();
     expect([listener.inbox, bystander.inbox]).toEqual([[], []]);
   });
@@ -145,7 +145,7 @@ describe('a listener', () => {
   ])('is polled once before requests that could overtake events: %s', (_, act, polls) => {
     act();
     listener.take();
-    times(2, () => lab.sender.precede(listener.id));
+    times(2, () => lab.sender.flushBeforeRequest(listener.id));
     expect(listener.take()).toHaveLength(polls);
   });
 });
@@ -299,7 +299,7 @@ describe('a full send queue', () => {
   it.each([
     ['down', [], () => listener.become('down')],
     ['silent', ['silent'], () => [burst(1), listener.setPath('silent'), lab.pass(1_500)]],
-    ['outrun', ['slow'], () => times(2, () => [burst(5), lab.pass(500)])],
+    ['overloaded', ['slow'], () => times(2, () => [burst(5), lab.pass(500)])],
   ])('drops the oldest events of a listener that is %s', (_, reasons, act) => {
     lab.add({ names: ['c'] }).become('down');
     lab.emit('c');
@@ -351,7 +351,7 @@ it('the confirmation of a tool does not count', () => {
   expect(lab.sender.discardUnconfirmed()).toBe(1);
 });
 
-const detoured = () =>
+const takeNotices = () =>
   listener
     .take()
     .filter(({ isGossiped }) => isGossiped)
@@ -365,7 +365,7 @@ describe('around a silent path', () => {
   });
 
   it('gossip carries 16 KiB after a second, and again every 5 s', () => {
-    expect([500, 1_000, 4_000, 1_000].map(ms => (lab.pass(ms), burst(1), detoured()))).toEqual([
+    expect([500, 1_000, 4_000, 1_000].map(ms => (lab.pass(ms), burst(1), takeNotices()))).toEqual([
       [],
       [1, 'poll'],
       [],
@@ -376,20 +376,20 @@ describe('around a silent path', () => {
   it('gossip carries nothing while the path is congested', () => {
     listener.hasQueue = true;
     lab.pass(4_000);
-    expect(detoured()).toEqual([]);
+    expect(takeNotices()).toEqual([]);
     listener.hasQueue = false;
     lab.pass(1_000);
-    expect(detoured()).toEqual([1, 'poll']);
+    expect(takeNotices()).toEqual([1, 'poll']);
   });
 
   it('gossip carries the rest while the listener answers', async () => {
     lab.pass(1_500);
-    detoured();
+    takeNotices();
     listener.confirm(1);
-    expect(detoured()).toEqual([2, 3]);
+    expect(takeNotices()).toEqual([2, 3]);
     listener.confirm(2);
     listener.discardStream();
-    expect(times(3, () => (lab.pass(1_000), detoured()))).toEqual([['poll'], [], [3, 'poll']]);
+    expect(times(3, () => (lab.pass(1_000), takeNotices()))).toEqual([['poll'], [], [3, 'poll']]);
     listener.confirm(3);
     expect(await isPending(burst(4))).toBe(true);
   });
@@ -415,7 +415,7 @@ describe('around a silent path', () => {
   it('a member that is down is probed once', () => {
     listener.become('down');
     lab.pass(500);
-    expect(detoured()).toEqual([1, 'poll']);
+    expect(takeNotices()).toEqual([1, 'poll']);
     listener.confirm(0);
     listener.setPath('responsive');
     lab.pass(60_000);
@@ -428,7 +428,7 @@ describe('around a silent path', () => {
     bystander.setPath('silent');
     lab.pass(3_500);
     bystander.setPath('responsive');
-    expect(times(2, () => (lab.pass(1_000), detoured()))).toEqual([[], [1, 'poll']]);
+    expect(times(2, () => (lab.pass(1_000), takeNotices()))).toEqual([[], [1, 'poll']]);
   });
 });
 
@@ -442,7 +442,9 @@ describe('a new listener', () => {
     const late = lab.add();
     lab.emit();
     late.confirm(0);
-    expect(late.inbox).toMatchObject([{ greeting: [-1, lab.time, 0], isPatient: false }]);
+    expect(late.inbox).toMatchObject([
+      { type: 'greeting', knownEpoch: -1, sentAt: lab.time, after: 0, ackDelay: 'normal' },
+    ]);
     late.confirm(0, { epoch: 0, since: lab.time });
     late.confirm(0, { epoch: 0, since: 0 });
     expect(late.takeEvents()).toEqual([2, 4]);
@@ -504,7 +506,9 @@ describe('a new listener', () => {
     listener.take();
     listener.announce({ names: ['c'], epoch: 1 });
     lab.pass(1_000);
-    expect(listener.inbox).toMatchObject([{ isGossiped: true, greeting: [0, lab.time, 0] }]);
+    expect(listener.inbox).toMatchObject([
+      { isGossiped: true, type: 'greeting', knownEpoch: 0, sentAt: lab.time, after: 0 },
+    ]);
   });
 });
 
@@ -527,7 +531,7 @@ describe('a backlog', () => {
 
   it('is sent again from a reported gap', () => {
     times(2, () => lab.emit());
-    listener.confirm(1, { wish: 'gap' });
+    listener.confirm(1, { request: 'gap' });
     expect(listener.takeEvents()).toEqual([1, 2, 2]);
   });
 
@@ -573,7 +577,7 @@ describe('a poll', () => {
   ])('names the last gossiped event unless that is queued: %s', (areLinksFull, after) => {
     lab.areLinksFull = areLinksFull;
     lab.gossip();
-    listener.confirm(0, { wish: 'idle' });
+    listener.confirm(0, { request: 'idle' });
     expect(listener.take()).toMatchObject([{ after }]);
   });
 

@@ -10,11 +10,11 @@ beforeEach(() => {
 });
 
 const poll = () => emitter.sendEvent(3, { count: 0 });
-const told = (member = other) => member.take('eventPositions').map(({ positions }) => positions[0].sequence);
+const takePositions = (member = other) => member.take('eventPositions').map(({ positions }) => positions[0].sequence);
 
 function askFor(lacks, member = other) {
   member.sendPositions({}, { origin: emitter.id, lacks });
-  return member.take('eventsRelayed').map(({ last }) => last);
+  return member.take('eventsRepair').map(({ last }) => last);
 }
 
 describe('other listeners', () => {
@@ -25,12 +25,12 @@ describe('other listeners', () => {
   ])('are told once of an emitter that %s, after %i ms', (_, ms, act) => {
     act();
     lab.pass(ms - 1);
-    expect(told()).toEqual([]);
+    expect(takePositions()).toEqual([]);
     lab.pass(1);
-    expect([told(), told(emitter)]).toEqual([[3], []]);
+    expect([takePositions(), takePositions(emitter)]).toEqual([[3], []]);
     poll();
     emitter.become('down');
-    expect(told()).toEqual([]);
+    expect(takePositions()).toEqual([]);
   });
 
   it.each([
@@ -40,7 +40,7 @@ describe('other listeners', () => {
   ])('are not told of an emitter that %s', (_, act) => {
     act();
     lab.pass(10_000);
-    expect(told()).toEqual([]);
+    expect(takePositions()).toEqual([]);
   });
 
   it('are told when they join or lose their stream, until the emitter is back', () => {
@@ -50,9 +50,13 @@ describe('other listeners', () => {
     other.become('down');
     other.discardStream();
     lab.delivery.profileChanged('unknown');
-    expect([told(), told(lab.add()), told(lab.add({ names: ['b'] }))]).toEqual([[3, 3], [3], []]);
+    expect([takePositions(), takePositions(lab.add()), takePositions(lab.add({ names: ['b'] }))]).toEqual([
+      [3, 3],
+      [3],
+      [],
+    ]);
     emitter.sendEvent(4);
-    expect(told(lab.add())).toEqual([]);
+    expect(takePositions(lab.add())).toEqual([]);
   });
 
   it.each([
@@ -100,10 +104,10 @@ describe('events are passed on', () => {
 it('a listener asks for the events that it lacks, and takes just those, in order', () => {
   for (const a of [3, 5]) other.sendPositions({ a }, { origin: emitter.id });
   emitter.sendPositions({ a: 5 });
-  expect([other.take('eventPositions'), emitter.inbox]).toMatchObject([[{ lacks: 3 }], []]);
+  expect([other.take('eventPositions'), emitter.inbox]).toMatchObject([[{ type: 'repairRequest', received: 3 }], []]);
   for (const last of [3, 5, 4, 5, 6])
     for (const { id } of [emitter, lab.self])
-      other.send('eventsRelayed', last, Buffer.concat([Buffer.from(id, 'hex'), encodeEvent(last)]));
+      other.send('eventsRepair', last, Buffer.concat([Buffer.from(id, 'hex'), encodeEvent(last)]));
   expect(lab.delivered).toEqual(['d1', 'd2', 'd3', 'd4', 'd5']);
 });
 
@@ -120,6 +124,6 @@ it.each([
   const [{ kept }] = lab.delivery.receiver.inboxesOf(emitter.id);
   expect(askFor(3)).toHaveLength(count);
   expect(
-    bytes * kept.toArray().filter(({ message }) => buffers.includes(message.payloads.buffer)).length,
+    bytes * kept.batches.toArray().filter(({ message }) => buffers.includes(message.payloads.buffer)).length,
   ).toBeLessThanOrEqual(2 ** 18);
 });

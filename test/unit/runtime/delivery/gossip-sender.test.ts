@@ -182,7 +182,7 @@ describe('the send queue', () => {
     burst(120);
     listener.reportGossip(10);
     lab.queue.retry();
-    bystander.isDetoured = true;
+    bystander.isByNotice = true;
     bystander.sendEvent(1, { flags: Flag.report });
     expect([lab.queue.length, bystander.take('eventProgress').length]).toEqual([20, 1]);
     listener.reportGossip(60);
@@ -351,7 +351,7 @@ it.each([
   expect(lab.leftBehind).toEqual(verdict);
 });
 
-it('an old member without handlers is a yardstick for a channel', () => {
+it("an old member without handlers counts in the comparison of a channel's listeners", () => {
   const old = lab.add(null, { isOld: true });
   lab.emit(null, 1, [CHANNEL]);
   listener.reportGossip(2, { isHandling: true });

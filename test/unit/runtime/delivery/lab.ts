@@ -2,14 +2,13 @@ import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
 import { Delivery } from '../../../../lib/runtime/delivery/delivery.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
 import {
-  decodePositions,
   decodeProgress,
   encodeEvents,
-  encodePositions,
   encodeProgress,
   EventsDecoder,
 } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
+import { decodePositions } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/directory/interest.js';
 import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
 import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
@@ -93,9 +92,9 @@ class Member {
     const { kind, id, body } = message;
     const decode = {
       [Kind.events]: () => new EventsDecoder().decode(id, body),
-      [Kind.eventsRelayed]: () => new EventsDecoder().decode(id, body.subarray(16)),
+      [Kind.eventsRepair]: () => new EventsDecoder().decode(id, body.subarray(16)),
       [Kind.eventProgress]: () => decodeProgress(body),
-      [Kind.eventPositions]: () => decodePositions(body, this.lab.time),
+      [Kind.eventPositions]: () => decodePositions(this.lab.self.id, body, this.lab.time),
       [Kind.groupEvent]: () => decodeGroupMessage(body),
       [Kind.groupEventWithHeader]: () => decodeWithHeader(body),
       [Kind.groupOffer]: () => decodeWithHeader(body),
@@ -164,7 +163,7 @@ class Member {
   send(name, id = 0, body = NO_BYTES) {
     const { delivery } = this.lab;
     const message = { from: this.id, kind: Kind[name], id, body, length: body.length };
-    if (!this.isDetoured) return this.lab.receive(message);
+    if (!this.isByNotice) return this.lab.receive(message);
     const notify = payload => delivery.receiveGossiped(NOTICE_ZONE, { origin: this, payload });
     return new Notices(this.id, { notify }).send(undefined, message.kind, id, body);
   }
@@ -184,14 +183,12 @@ class Member {
     this.lab.delivery.receiveGossiped(lane, new BroadcastEvent(this, sequence, 1, this.id, bytes, 0, bytes.length));
   }
 
-  /** @param byPattern the last sequence of each pattern. */
+  /** @param byPattern the last sequence of each pattern. Further fields are as on the wire. */
   sendPositions(byPattern, { at = this.lab.time, zones, ...more } = {}) {
-    const positions = Object.entries(byPattern).map(([pattern, sequence]) => ({
-      topic: new Topic('', pattern, zones),
-      sequence,
-      at,
-    }));
-    this.send('eventPositions', 0, encodePositions({ origin: this.id, lane: '', positions, ...more }, this.lab.time));
+    const positions = Object.entries(byPattern)
+      .map(([pattern, sequence]) => [new Topic('', pattern, zones).key, sequence, this.lab.time - at])
+      .sort((a, b) => b[1] - a[1]);
+    this.send('eventPositions', 0, Buffer.from(JSON.stringify({ origin: this.id, lane: '', positions, ...more })));
   }
 
   reportGossip(arrived, more) {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Flag, markOf, QUEUED } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { Flag, QUEUED } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { settledKeyOf } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { CHANNEL, encodeEvent, Lab, times } from './lab.js';
 
@@ -34,7 +35,7 @@ describe('direct events', () => {
   });
 
   it('are confirmed by gossip if they came that way', () => {
-    emitter.isDetoured = true;
+    emitter.isByNotice = true;
     poll(0);
     expect(reports()).toMatchObject([{ isGossiped: true }]);
   });
@@ -57,9 +58,9 @@ describe('direct events', () => {
     emitter.sendEvent(2);
     emitter.sendEvent(3);
     poll(3);
-    expect(reports().map(({ wish }) => wish)).toEqual(['gap', 'gap']);
+    expect(reports().map(({ request }) => request)).toEqual(['gap', 'gap']);
     lab.pass(2_300);
-    expect([lab.delivered, reports().map(({ wish }) => wish)]).toEqual([[], ['idle', 'idle']]);
+    expect([lab.delivered, reports().map(({ request }) => request)]).toEqual([[], ['idle', 'idle']]);
   });
 
   it.each(['', CHANNEL])('follow the report of those that the emitter has dropped, in lane %j', lane => {
@@ -101,7 +102,7 @@ describe('missed', () => {
     [
       'a greeting by gossip',
       'delayed after 25 s',
-      () => [(emitter.isDetoured = true), emitter.sendPositions({}, { greeting: [-1, 0] })],
+      () => [(emitter.isByNotice = true), emitter.sendPositions({}, { greeting: [-1, 0] })],
     ],
     ['the notice of a delay', 'delayed after 0 s', () => poll(1, { flags: Flag.late })],
     [
@@ -144,7 +145,7 @@ describe('missed', () => {
     [
       'a farewell for another epoch',
       'delayed after 9 s',
-      () => emitter.sendPositions({ a: 1 }, { settled: [markOf(lab.self.id, 1)] }),
+      () => emitter.sendPositions({ a: 1 }, { settled: [settledKeyOf(lab.self.id, 1)] }),
     ],
   ])('for %s is raised as %s', (_, expected, act) => {
     act();
@@ -160,7 +161,7 @@ describe('missed', () => {
     ['its own events', () => emitter.sendPositions({ a: 1 }, { origin: lab.self.id })],
     [
       'a farewell that names this node',
-      () => [poll(1), emitter.sendPositions({ a: 1 }, { settled: [markOf(lab.self.id, 0)] })],
+      () => [poll(1), emitter.sendPositions({ a: 1 }, { settled: [settledKeyOf(lab.self.id, 0)] })],
     ],
   ])('is not raised for %s', (_, act) => {
     act();

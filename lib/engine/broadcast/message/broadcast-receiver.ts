@@ -12,7 +12,7 @@ import { Ordering } from './ordering.js';
 import { type IncompleteMessage, Reassembly } from './reassembly.js';
 
 /** Raises events for complete and lost messages that are addressed to this node. */
-export class Delivery {
+export class BroadcastReceiver {
   readonly reassembly: Reassembly;
   readonly ordering: Ordering;
   private readonly run = new MessageRun();
@@ -136,7 +136,7 @@ export class Delivery {
     const zones = received ?? stream.scopes?.find(message.sequence)?.zones;
     if (!this.isAddressed(zones)) return;
     events.push({ type: 'message_lost', message: { origin: this.streams.originOf(stream), ...message } });
-    if (message.sequence <= stream.window.excused) return;
+    if (message.sequence <= stream.window.accountedUpTo) return;
     this.missed(message.reason === 'stalled' ? 'lost' : 'overload', stream, zones);
   }
 
