@@ -1,11 +1,11 @@
 import type { Room } from 'socket.io-adapter';
 import type { GwyhNode } from '../../index.js';
-import type { MemberId } from './messages.js';
+import { type LastOperation, type MemberId, originOf } from './messages.js';
 import { type Entry, PacketIndex } from './packet-index.js';
 import { countBelow } from './position-set.js';
 
 /** No packet is expected to reach one server more than this many ms after another. */
-const MAX_LAG_MS = 60_000;
+export const MAX_LAG_MS = 60_000;
 
 /** Above this number of origins, the silent ones are forgotten. */
 const MAX_ORIGINS = 100;
@@ -19,6 +19,9 @@ const MAX_EVICTED_BYTES = 4 * 2 ** 20;
 
 /** How many rooms and room changes a sweep visits for each new entry, plus one for each `RECORD_BYTES` of its size. */
 const SWEEP_STEP = 256;
+
+/** How many swept entries leave the index with each new entry. */
+const REMOVAL_STEP = 1_000;
 
 /** A version vector: the id of the last operation of each origin. */
 export type Vector = Map<string, number>;
@@ -51,7 +54,9 @@ export function covers(vector: Vector, key: string): boolean {
 export class PacketLog extends PacketIndex {
   firstUnexpired = 0;
   /** The entries before this are evicted. They stay in the index, without their data, until a sweep has passed them. */
-  private firstKept = 0;
+  firstKept = 0;
+  /** No history needs the entries before this. */
+  private firstUnswept = 0;
   private sweep: { readonly position: number; readonly steps: Sweep } | undefined;
   /** When each entry was added, from `start` on. */
   private readonly times: number[] = [];
@@ -65,8 +70,8 @@ export class PacketLog extends PacketIndex {
     private readonly node: GwyhNode,
     private readonly maxBytes: number,
     private readonly startSweep: (position: number) => Sweep,
-    /** Gets each new origin, with the id of its last operation before this log's time. */
-    private readonly onNewOrigin: (name: string, floor: number) => void,
+    /** Gets each new origin, with the id and time of its last operation before this log's first. */
+    private readonly onNewOrigin: (name: string, floor: number, sentAt: number) => void,
   ) {
     super();
   }
@@ -77,8 +82,19 @@ export class PacketLog extends PacketIndex {
   }
 
   isActive(member: MemberId): boolean {
-    const origin = this.origins.get(shorten(member));
+    const origin = this.origins.get(originOf(member));
     return origin !== undefined && !this.isSilent(origin);
+  }
+
+  hasOrigin(name: string): boolean {
+    return this.origins.has(name);
+  }
+
+  /** Of the origins whose operations may still be on their way to some server. */
+  lastOperations(): LastOperation[] {
+    const now = this.node.clock.now();
+    const all = Array.from(this.origins, ([origin, { lastId, at }]) => ({ origin, id: lastId, ageMs: now - at }));
+    return all.filter(({ ageMs }) => ageMs <= MAX_LAG_MS);
   }
 
   vector(): Vector {
@@ -87,7 +103,7 @@ export class PacketLog extends PacketIndex {
 
   /** Call it for every operation, so that a skipped id shows a loss. */
   countOperation(from: MemberId, id: number, idleMs = Infinity): void {
-    const [name, at] = [shorten(from), this.node.clock.now()];
+    const [name, at] = [originOf(from), this.node.clock.now()];
     const known = this.origins.get(name);
     const origin = known ?? { lastId: id - 1, floor: id - 1, positions: [], at };
     this.origins.set(name, origin);
@@ -96,12 +112,12 @@ export class PacketLog extends PacketIndex {
     this.startedAt = Math.min(this.startedAt, at);
     origin.lastId = Math.max(origin.lastId, id);
     origin.at = at;
-    if (!known && id > 1 && !this.hasForgottenOrigins) this.onNewOrigin(name, id - 1);
+    if (!known && !this.hasForgottenOrigins) this.onNewOrigin(name, id - 1, at - idleMs);
   }
 
   /** Without an id, the entry is local. */
   add(packet: Omit<Entry, 'key'>, from = this.node.id, id?: number): Entry {
-    const name = shorten(from);
+    const name = originOf(from);
     const origin = id === undefined ? undefined : this.origins.get(name);
     const entry = { key: `${name}.${id ?? `L${this.end}`}`, origin: origin && name, id, ...packet };
     const size = sizeOf(entry);
@@ -110,7 +126,8 @@ export class PacketLog extends PacketIndex {
     this.push(entry);
     this.bytes += size;
     if (this.bytes > this.maxBytes) this.evict();
-    if (this.start < this.firstKept) this.continueSweep(SWEEP_STEP + size / RECORD_BYTES);
+    if (this.firstUnswept < this.firstKept) this.continueSweep(SWEEP_STEP + size / RECORD_BYTES);
+    if (this.start < this.firstUnswept) this.removeSwept();
     return entry;
   }
 
@@ -180,6 +197,11 @@ export class PacketLog extends PacketIndex {
       if (budget <= 0) return;
     }
     this.sweep = undefined;
+    this.firstUnswept = position;
+  }
+
+  private removeSwept(): void {
+    const position = Math.min(this.firstUnswept, this.start + REMOVAL_STEP);
     this.times.splice(0, position - this.start);
     this.removeBefore(position);
   }
@@ -194,11 +216,6 @@ function findFirst(positions: readonly number[], test: (position: number) => boo
     else low = middle + 1;
   }
   return positions[low] ?? Infinity;
-}
-
-/** Clients get an origin with every packet. */
-function shorten(id: MemberId): string {
-  return id.slice(0, 10);
 }
 
 /** The estimated memory of an entry. */

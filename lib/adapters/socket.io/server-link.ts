@@ -12,9 +12,11 @@ import {
   type Answer,
   type AnswerName,
   encodeMessage,
+  type LastOperation,
   type MemberId,
   type OperationData,
   type OperationName,
+  originOf,
   recoverySelection,
   type Selection,
 } from './messages.js';
@@ -22,8 +24,12 @@ import { Newcomers } from './newcomers.js';
 import { Question, type QuestionObserver } from './question.js';
 import { Recovery, type RecoverySettings } from './recovery.js';
 import { NO_NAMESPACE } from './session-transfer.js';
+import { inChunks, type Steps, takeInTurns } from './steps.js';
 
 const NAMESPACE = 'gwyh:socket.io';
+
+/** Whoever can send operations serves its name here too, also if it only emits. Releases up to 0.5.0 do not. */
+const SENDERS = 'gwyh:socket.io:senders';
 
 /** A server that has never answered gets a question again after this many ms. See `Newcomers`. */
 const REPEAT_MS = 250;
@@ -32,6 +38,9 @@ const MAX_QUESTIONS = 100_000;
 
 /** The most sockets or rooms in one message of an answer. */
 const BATCH_ITEMS = 128;
+
+/** How many batches are encoded in one turn of the event loop. */
+const TURN_BATCHES = 16;
 
 /** An answer with this id says that its server has closed. No question has it, so 0.3.0 ignores the answer. */
 const CLOSED = 0;
@@ -64,6 +73,8 @@ export class ServerLink {
   private readonly askers = new Set<MemberId>();
   private lastId = 0;
   private lastSentAt = 0;
+  /** Questions that are not operations count downwards, so that they leave no gap. */
+  private lastDirectId = 0;
   private isListening = false;
   private isAdvertised = false;
   private finding: Promise<MemberId[]> | undefined;
@@ -91,6 +102,8 @@ export class ServerLink {
       if (node.isClosed) this.questions.forEach(each => each.end(new GwyhClosedError('The node was closed.')));
     });
     this.serve(false);
+    const options = { namespace: SENDERS, listWhileDraining: true };
+    node.serve(name, ({ payload, from }) => this.tellLastOperations(payload, from.id), options);
   }
 
   /** Throws a GwyhOptionsError if another server uses the link. */
@@ -130,6 +143,13 @@ export class ServerLink {
       .finally(() => (this.finding = undefined)));
   }
 
+  /** Whether all the other servers are of a release after 0.5.0. */
+  async hasOnlyCurrentServers(): Promise<boolean> {
+    const [servers, senders] = await Promise.all([this.findServers(), this.findSenders()]);
+    const current = new Set(senders);
+    return servers.every(id => current.has(id));
+  }
+
   /** Has the other servers run an operation. Returns its id. */
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number {
     const [id, idleMs] = this.nextId();
@@ -144,13 +164,7 @@ export class ServerLink {
   /** The same for an operation that they answer. The observer also gets the errors. */
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void {
     const [id, idleMs] = this.nextId();
-    const question = new Question(this.node, name, timeoutMs, {
-      item: observer.item,
-      end: (error, total) => {
-        this.questions.delete(id);
-        observer.end(error, total);
-      },
-    });
+    const question = this.createQuestion(id, name, timeoutMs, observer);
     const fail = (error: Error): void => question.end(error);
     try {
       if (this.questions.size >= MAX_QUESTIONS) throw new GwyhQueueFullError('request');
@@ -164,6 +178,21 @@ export class ServerLink {
     } catch (error) {
       fail(error as Error);
     }
+  }
+
+  /** Asks every sender, this one included, for the last operations that it knows. They come alone or in arrays. */
+  askSenders(timeoutMs: number, observer: QuestionObserver): void {
+    const id = --this.lastDirectId;
+    const question = this.createQuestion(id, 'lastOperations', timeoutMs, observer);
+    this.questions.set(id, question);
+    observer.item(this.ownLastOperation(), this.node.id);
+    this.findSenders().then(
+      senders => {
+        question.expect(senders);
+        for (const sender of senders) this.sendTo(sender, this.encode('lastOperations', [id]), SENDERS);
+      },
+      (error: Error) => question.end(error),
+    );
   }
 
   /** Has this node's server, if any, run an operation of this node. One that the others were not told has no id. */
@@ -182,6 +211,32 @@ export class ServerLink {
   advertiseIfNeeded(): boolean {
     if (!this.isAdvertised && this.canAnswer()) this.serve(true);
     return this.isAdvertised;
+  }
+
+  private async findSenders(): Promise<MemberId[]> {
+    const members = await this.node.findMembers(this.name, { namespace: SENDERS, includeSelf: false });
+    return members.map(({ id }) => id);
+  }
+
+  private createQuestion(id: number, name: OperationName, timeoutMs: number, observer: QuestionObserver): Question {
+    return new Question(this.node, name, timeoutMs, {
+      item: observer.item,
+      end: (error, total) => {
+        this.questions.delete(id);
+        observer.end(error, total);
+      },
+    });
+  }
+
+  private tellLastOperations(question: Uint8Array, asker: MemberId): void {
+    const [id] = decodeEvent(question).data as [number];
+    this.answerInBatches(asker, id, [...this.ownLastOperation(), ...(this.recovery?.log.lastOperations() ?? [])]);
+  }
+
+  /** Empty before the first. */
+  private ownLastOperation(): LastOperation[] {
+    const { id, clock } = this.node;
+    return this.lastId === 0 ? [] : [{ origin: originOf(id), id: this.lastId, ageMs: clock.now() - this.lastSentAt }];
   }
 
   private canAnswer(): boolean {
@@ -270,9 +325,16 @@ export class ServerLink {
   }
 
   private answerInBatches(to: MemberId, id: number, values: readonly unknown[]): void {
+    takeInTurns(this.node.clock, this.sendBatches(to, id, values));
+  }
+
+  /** Sends nothing until all is encoded, because the count goes first. */
+  private *sendBatches(to: MemberId, id: number, values: readonly unknown[]): Steps {
     const payloads: Uint8Array[] = [];
-    for (let i = 0; i < values.length; i += BATCH_ITEMS)
-      payloads.push(...this.encodeBatch(id, values.slice(i, i + BATCH_ITEMS)));
+    for (const [i, batch] of inChunks(values, BATCH_ITEMS).entries()) {
+      if (i > 0 && i % TURN_BATCHES === 0) yield;
+      payloads.push(...this.encodeBatch(id, batch));
+    }
     this.answer(to, id, 'count', payloads.length);
     for (const payload of payloads) this.sendTo(to, payload);
   }
@@ -293,8 +355,8 @@ export class ServerLink {
   }
 
   /** If the message is not sent, the question times out where it was asked. */
-  private sendTo(to: MemberId, payload: Uint8Array): void {
-    this.node.sendTo(to, this.name, payload, { namespace: NAMESPACE }).catch((error: Error) => {
+  private sendTo(to: MemberId, payload: Uint8Array, namespace = NAMESPACE): void {
+    this.node.sendTo(to, this.name, payload, { namespace }).catch((error: Error) => {
       if (error instanceof GwyhQueueFullError)
         this.errors.add(`An answer to node ${to} was not sent. ${error.message}`);
     });

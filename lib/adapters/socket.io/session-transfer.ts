@@ -5,6 +5,7 @@ import type { Entry } from './packet-index.js';
 import { PacketRequests } from './packet-requests.js';
 import type { QuestionObserver } from './question.js';
 import type { Imported } from './snapshots.js';
+import { finish, type Steps } from './steps.js';
 
 /** The operations of recovery have no namespace, so that servers without recovery ignore them. */
 export const NO_NAMESPACE = '';
@@ -19,13 +20,15 @@ const KEY_BYTES = 32;
 const GRACE_MS = 1_000;
 const POLL_MS = 50;
 
-type Import = Iterator<void, Imported>;
+type Import = Steps<Imported>;
 
 type Part = [index: number, count: number, bytes: Uint8Array];
 
 export interface Link {
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number;
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void;
+  askSenders(timeoutMs: number, observer: QuestionObserver): void;
+  hasOnlyCurrentServers(): Promise<boolean>;
   readonly errors: { add(message: string): void };
 }
 
@@ -36,6 +39,8 @@ export class SessionTransfer {
   /** The handovers that have arrived and are being imported, oldest first. */
   private readonly imports: Import[] = [];
   private lastHandoverAt = -Infinity;
+  /** The members at the last check, unless it found a server that cannot read chunks. */
+  private checkedMembers = new Set<MemberId>();
 
   constructor(
     private readonly node: GwyhNode,
@@ -49,7 +54,7 @@ export class SessionTransfer {
   }
 
   /** Asks all servers for a session. Resolves when no better answer is to be expected. */
-  fetch(args: unknown[], hasCopy: () => boolean): Promise<void> {
+  fetch(args: unknown[], deadline: number, hasCopy: () => boolean): Promise<void> {
     const { clock } = this.node;
     const startedAt = clock.now();
     const answers = new Map<MemberId, Uint8Array[]>();
@@ -66,7 +71,7 @@ export class SessionTransfer {
           ? hasAllAnswers || now >= startedAt + GRACE_MS
           : hasAllAnswers && now >= Math.max(this.lastHandoverAt, failedAt) + GRACE_MS;
         cancelPoll?.();
-        if (hasLatest || isDone || now >= startedAt + this.timeoutMs) resolve();
+        if (hasLatest || isDone || now >= deadline) resolve();
         else cancelPoll = clock.schedule(now + POLL_MS, check);
       };
       const receive = (snapshot: Uint8Array, from: MemberId): void => {
@@ -101,6 +106,18 @@ export class SessionTransfer {
     const parts = snapshot ? this.split(snapshot, []) : [];
     answer.count(parts.length);
     for (const part of parts) answer.item(part);
+  }
+
+  /** Whether all servers can read a snapshot in chunks. False unless `checkServers()` has seen every member. */
+  get canSendChunks(): boolean {
+    return this.node.members().every(({ id }) => this.checkedMembers.has(id));
+  }
+
+  /** Call it regularly, because a handover cannot wait for the result. */
+  async checkServers(): Promise<void> {
+    const members = this.node.members().map(({ id }) => id);
+    const areCurrent = await this.link.hasOnlyCurrentServers().catch(() => false);
+    this.checkedMembers = new Set(areCurrent ? members : []);
   }
 
   handOver(snapshot: Uint8Array): void {
@@ -154,12 +171,6 @@ export class SessionTransfer {
     for (let at = 0; at < snapshot.length; at += size) chunks.push(snapshot.subarray(at, at + size));
     return chunks.map((bytes, i) => [i, chunks.length, bytes]);
   }
-}
-
-function finish(steps: Import): Imported {
-  let step = steps.next();
-  while (!step.done) step = steps.next();
-  return step.value;
 }
 
 /** Returns the whole message once its last part has come. */
