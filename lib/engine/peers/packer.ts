@@ -95,6 +95,8 @@ export class Packer {
       slab.set(frame, start + length);
       length += frame.length;
       frames++;
+      // The next frame may be a retransmission.
+      if (frame.length > MAX_FRAME_BYTES) break;
     }
     if (frames === 0) {
       if (!outbox.isEmpty) this.context.timers.setEarlier(peer.paced, readyAt);

@@ -1,6 +1,6 @@
 import type { Endpoint } from '../base/endpoint.js';
 import { Fifo } from '../base/fifo.js';
-import { NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
+import { DATA_OVERHEAD, NETWORK_DATAGRAM_BYTES } from '../base/limits.js';
 import type { EngineContext } from '../context/engine-context.js';
 import type { Handshakes } from '../crypto/handshake/handshakes.js';
 import { Packer } from './packer.js';
@@ -116,7 +116,8 @@ export class Transmits {
   /** A datagram that directly follows the last one in memory. Probes go alone, or their refusal would affect data. */
   private packNext(peer: Peer, total: number, now: number): Uint8Array | undefined {
     const { outbox, datagramSize } = peer;
-    const max = Math.max(NETWORK_DATAGRAM_BYTES, datagramSize.bytes);
+    // A frame may have been queued before the size dropped.
+    const max = Math.max(NETWORK_DATAGRAM_BYTES, datagramSize.bytes, DATA_OVERHEAD + outbox.nextUnicastBytes);
     if (outbox.isEmpty || datagramSize.hasProbe) return undefined;
     return total + max <= MAX_RUN_BYTES && this.packer.hasRoomFor(max) ? this.pack(peer, 'next', now) : undefined;
   }

@@ -38,3 +38,37 @@ describe('the memory of datagrams that have left', () => {
     expect(other.datagram.byteOffset).toBe(stray.datagram.byteOffset + stray.datagram.length);
   });
 });
+
+describe('unicast frames above the base size', () => {
+  /** A peer on a fast link that takes long runs. */
+  function fastPeer(lab: EngineLab) {
+    const peer = lab.meet(1);
+    Object.defineProperty(peer.flow, 'wantsRuns', { value: true });
+    peer.flow.readyAt = now => now;
+    peer.flow.shouldRequestReport = () => false;
+    peer.runLimit.maxLength = () => 64;
+    return peer;
+  }
+
+  it('leave whole after the size in use has dropped, also at the end of the memory', () => {
+    const lab = new EngineLab();
+    const transmits = transmitsOf(lab);
+    const peer = fastPeer(lab);
+    for (let i = 0; i < 8; i++) transmits.sendOffPath(peer, ELSEWHERE, new Uint8Array(1_000), 0);
+    for (let i = 0; i < 7; i++) lab.peers.send(peer, Priority.unicast, new Uint8Array(8_900));
+    const sizes = [];
+    for (let next = transmits.next(0, true); next !== undefined; next = transmits.next(0, true)) {
+      if (next.to !== ELSEWHERE) sizes.push(next.datagram.length / 8_924);
+    }
+    expect(sizes).toEqual([6, 1]);
+  });
+
+  it('share no datagram with a frame that may be a retransmission', () => {
+    const lab = new EngineLab();
+    const transmits = transmitsOf(lab);
+    const peer = fastPeer(lab);
+    Object.defineProperty(peer.datagramSize, 'bytes', { value: 8_952 });
+    for (const bytes of [3_000, 1_000]) lab.peers.send(peer, Priority.unicast, new Uint8Array(bytes));
+    expect([0, 1].map(() => transmits.next(0, false)?.datagram.length)).toEqual([3_024, 1_024]);
+  });
+});
