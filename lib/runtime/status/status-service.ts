@@ -132,7 +132,7 @@ export class StatusService {
     const { network } = this.settings;
     const pause = (): Promise<void> => new Promise(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
     // A relay may have carried the pings.
-    const isRelayed = (): boolean => this.engine()?.unicast.isBypassed(to) === true;
+    const isBypassed = (): boolean => this.engine()?.unicast.isBypassed(to) === true;
     for (const until = network.now() + options.timeoutMs; isBypassed(); await pause())
       if (network.now() >= until) return 'unreachable';
     const peer = this.engine()?.peer(to);
