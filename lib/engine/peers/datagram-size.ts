@@ -112,14 +112,9 @@ export class DatagramSize {
     return this.capped(NETWORK_DATAGRAM_BYTES) - DATA_OVERHEAD;
   }
 
-  /** Whether a search has found a size above the base. */
-  get isRaised(): boolean {
-    return this.bytes > this.base;
-  }
-
   /** Longest frame of new unicast data, bytes. Unlike other frames, it is never forwarded to a narrower path. */
   get unicastFrameBytes(): number {
-    return this.isRaised ? this.bytes - DATA_OVERHEAD : this.frameBytes;
+    return this.bytes > this.base ? this.bytes - DATA_OVERHEAD : this.frameBytes;
   }
 
   get isChecking(): boolean {

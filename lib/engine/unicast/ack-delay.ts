@@ -27,8 +27,8 @@ export function isDelayed(mode: AckMode): boolean {
 /** How long a member may hold back its acks. The strictest unacknowledged message decides. Times are monotonic ms. */
 export class AckAllowance {
   mode: AckDelay = 'normal';
-  /** When the mode last became stricter. */
-  private tightenedAt = -Infinity;
+  /** When the mode last ceased to be `deferred`. */
+  private deferredUntil = -Infinity;
   /** The stream offsets at which the last normal and the last delayed message end. */
   private normalUntil = 0;
   private delayedUntil = 0;
@@ -46,7 +46,7 @@ export class AckAllowance {
     else if (acked < this.delayedUntil && wanted === 'deferred') this.mode = 'delayed';
     else this.mode = wanted;
     const isStricter = ACK_DELAY_MS[this.mode] < ACK_DELAY_MS[before];
-    if (isStricter && before === 'deferred') this.tightenedAt = now;
+    if (isStricter && before === 'deferred') this.deferredUntil = now;
     return isStricter;
   }
 
@@ -57,15 +57,22 @@ export class AckAllowance {
   }
 
   /** A frame was lost, so acks are normal until everything up to the offset has arrived. */
-  revoke(sent: number): void {
+  revoke(sent: number, now: number): void {
+    if (this.mode === 'deferred') this.deferredUntil = now;
     this.mode = 'normal';
     this.record('normal', sent);
+  }
+
+  /** Moves the start of a silence past the time for which the member was allowed to defer its ack. */
+  skipDeferral(silentSince: number, now: number): number {
+    if (this.mode !== 'deferred') return Math.max(silentSince, this.deferredUntil);
+    return Math.min(now, silentSince + ACK_DELAY_MS.deferred);
   }
 
   /** How much longer than normal the ack of the oldest frame may still take, ms. */
   remainingMs(oldestSentAt: number, now: number): number {
     if (this.mode === 'normal') return 0;
-    const since = Math.max(oldestSentAt, this.tightenedAt);
+    const since = Math.max(oldestSentAt, this.deferredUntil);
     return Math.max(0, since + 1.1 * ACK_DELAY_MS[this.mode] - now);
   }
 }

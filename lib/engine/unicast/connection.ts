@@ -445,7 +445,7 @@ export class Connection {
       if (!peer.outbox.hasCapacityFor(newBytes + UNICAST_OVERHEAD)) break;
       if (this.queuedBytes > MIN_AHEAD_BYTES) this.bulkWriter ??= createBulkWriter();
       // The path may no longer carry the raised size, so a retransmission does not use it.
-      if (stream.hasLost && datagramSize.isRaised) datagramSize.suspect(1, now);
+      if (stream.newlyLostBytes > baseBytes) datagramSize.suspect(1, now);
       const data = this.nextData(stream, stream.hasLost ? baseBytes : newBytes, now);
       this.peers.send(peer, Priority.unicast, this.encode(data, this.bulkWriter));
     }
@@ -465,7 +465,7 @@ export class Connection {
     const { hasLost } = stream;
     if (hasLost) {
       this.context.counters.unicastRetransmissions++;
-      this.acks.revoke(stream.sent);
+      this.acks.revoke(stream.sent, now);
     }
     const data = stream.next(maxBytes, now, this.acks.mode);
     this.speculation.sendCopies(data, now);
@@ -532,7 +532,7 @@ export class Connection {
     const { speculation, retransmission } = this;
     const { relay } = this.selector;
     const next = relay ?? peer;
-    const silentSince = Math.min(this.path.progressAt, stream.oldestSentAt ?? now);
+    const silentSince = this.acks.skipDeferral(Math.min(this.path.progressAt, stream.oldestSentAt ?? now), now);
     // What congestion control still holds back is not lost, unless the link has stopped reporting too.
     const isHeld = next !== undefined && next.outbox.unicastBytesIn(relay ? RELAY_LANE : 0) > 0;
     if (isHeld && now - Math.max(next.flow.path.reportedAt, this.path.progressAt) < EARLY_BACKOFF_MS) return;

@@ -92,6 +92,12 @@ export class SendStream {
     return this.counts.lost > 0;
   }
 
+  /** The size of the next lost chunk, unless it has been retransmitted before. Otherwise 0. */
+  get newlyLostBytes(): number {
+    const chunk = this.hasLost ? this.chunks.find(({ state }) => state === 'lost') : undefined;
+    return chunk === undefined || chunk.first !== undefined ? 0 : chunk.end - chunk.start;
+  }
+
   get canSend(): boolean {
     if (this.counts.in_flight >= this.window.frames && !this.isProbing) return false;
     if (this.hasLost) return true;

@@ -59,7 +59,7 @@ describe('direct events', () => {
   ])('that are %s, every %i ms, all arrive when the path narrows to %i bytes', async (_, gapMs, mtu) => {
     const { cluster, paths, emit } = await start(8_952, 8_972);
     paths.mtu = mtu;
-    expect(await emit(gapMs > 100 ? 2 : 200, gapMs, [5_000])).toBeLessThan(1_000);
+    expect(await emit(gapMs > 100 ? 3 : 200, gapMs, [5_000])).toBeLessThan(1_000);
     // The emitter has found out by now, so no event waits for a retransmission.
     expect(await emit(10, gapMs, [5_000])).toBeLessThan(10);
     expect(cluster.complaints).toEqual([]);

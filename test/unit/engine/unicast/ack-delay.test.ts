@@ -42,7 +42,7 @@ describe('AckAllowance', () => {
 
   it('keeps acks normal after a loss, until what was sent has arrived', () => {
     const acks = after('deferred');
-    acks.revoke(100);
+    acks.revoke(100, 0);
     acks.request('deferred', 99, 0);
     expect(acks.mode).toBe('normal');
   });

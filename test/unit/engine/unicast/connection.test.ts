@@ -195,3 +195,40 @@ it('probes a narrow direct path with a frame that fits it', () => {
   expect(direct).toMatchObject([{ size: 500 - UNICAST_OVERHEAD }]);
   expect(relayed[1].size).toBeGreaterThan(500);
 });
+
+describe('the time for which an ack was deferred', () => {
+  it('is no silence, so one lost report stays in the zones of its ends', () => {
+    const { send, wait, connection } = createConnection({ zone: 'third' });
+    send(0, { ackDelay: 'deferred', isRestricted: true });
+    const { direct, relayed } = wait(1_500);
+    expect(direct.length).toBeGreaterThan(0);
+    expect([relayed, connection.selector.isConfined]).toEqual([[], true]);
+  });
+
+  it('does not widen the search when the ack of a later event is a little late', () => {
+    const [withReport, alone] = [true, false].map(hasReport => {
+      const { send, wait } = createConnection();
+      if (hasReport) send(0, { ackDelay: 'deferred' });
+      wait(400);
+      send(10, { content: 'urgentEvent' });
+      const { direct, relayed } = wait(60);
+      return { probes: direct.length, copies: relayed.map(({ flags }) => flags) };
+    });
+    expect(alone.probes).toBeGreaterThan(0);
+    expect(withReport).toEqual(alone);
+  });
+});
+
+describe('a lost frame above the base size', () => {
+  it('is one sign that the path has narrowed, in however many pieces it is retransmitted', () => {
+    const { member, send, ack, wait } = createConnection();
+    const signs = [];
+    Object.defineProperty(member.datagramSize, 'bytes', { value: 8_952 });
+    member.datagramSize.suspect = count => void signs.push(count);
+    send(4_000);
+    const [later] = send(10).direct;
+    ack(member, { number: later.number, end: 1 }, { ranges: [later.end - later.size, later.end] });
+    expect(wait(10).direct.length).toBe(4);
+    expect(signs).toEqual([1]);
+  });
+});
