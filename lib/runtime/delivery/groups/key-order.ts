@@ -1,17 +1,5 @@
 import { put } from '../../../engine/index.js';
-import type { OutgoingEvent } from './outgoing-event.js';
-
-/** The unfinished events of one key. */
-export interface KeyLine {
-  readonly scope: string;
-  /** The one that may proceed. */
-  current: OutgoingEvent;
-  /** Those that follow it, from index `head` on, in the order of their emits. */
-  events: OutgoingEvent[];
-  head: number;
-  /** Those of them that were given up while they waited. */
-  ended: number;
-}
+import type { KeyLine, OutgoingEvent } from './outgoing-event.js';
 
 /** Lets one event of each emitter, group and key proceed at a time. Holds nothing for a key without unfinished events. */
 export class KeyOrder {

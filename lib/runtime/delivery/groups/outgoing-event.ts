@@ -11,7 +11,6 @@ import {
 } from '../../messaging/group-messages.js';
 import type { WaitingDelivery } from '../../statistics/delivery-table.js';
 import type { GroupRoute } from './group-route.js';
-import type { KeyLine } from './key-order.js';
 import type { Loss } from './lost-events.js';
 
 /** Estimated memory of an unfinished event besides its body. */
@@ -50,6 +49,18 @@ export interface EventTracker {
 }
 
 export type OutgoingRoute = GroupRoute<OutgoingEvent>;
+
+/** The unfinished events of one key. `KeyOrder` maintains it. */
+export interface KeyLine {
+  readonly scope: string;
+  /** The one that may proceed. */
+  current: OutgoingEvent;
+  /** Those that follow it, from index `head` on, in the order of their emits. */
+  events: OutgoingEvent[];
+  head: number;
+  /** Those of them that were given up while they waited. */
+  ended: number;
+}
 
 /** An event for one group that this node answers for. Times are monotonic ms. */
 export class OutgoingEvent {
