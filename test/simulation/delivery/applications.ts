@@ -16,9 +16,9 @@ export const outcomeOf = observable =>
     error => error,
   );
 
-/** A cluster for `startApp()`, whose time passes in steps of 25 ms. */
+/** A cluster for `startApp()`, whose time passes in steps of 25 ms. Only promise callbacks run between them. */
 export const createAppCluster = (seed = 1, conditions = {}) =>
-  Object.assign(new NodeCluster(seed, { conditions }), { stepMs: 25 });
+  Object.assign(new NodeCluster(seed, { conditions }), { stepMs: 25, endStep: () => new Promise(setImmediate) });
 
 /** Starts an application, without waiting for its join. Its peers are the first two that it can reach. */
 export async function startApp(cluster, service, controllers = [], { providers = [], imports = [], ...own } = {}) {

@@ -86,7 +86,7 @@ export function emitEvents(
   zones?: string[],
   pattern = deployment.nextPattern(),
 ) {
-  const { network, events } = deployment;
+  const { network } = deployment;
   const { node } = origin;
   const emittedAt = network.now();
   for (let i = 0; i < count; i++) {
@@ -95,7 +95,7 @@ export function emitEvents(
     payload.writeUInt32BE(number);
     payload[4] = Number(pattern?.slice(1) ?? 0);
     (pattern === undefined ? node.broadcast(payload, { zones }) : node.emitEvent(pattern, payload, { zones })).then(
-      () => events.push({ number, origin, zones, pattern, at: network.now(), emittedAt }),
+      () => deployment.events.push({ number, origin, zones, pattern, at: network.now(), emittedAt }),
       () => {},
     );
   }

@@ -25,6 +25,8 @@ export class NodeCluster {
   onStep = () => {};
   /** The default of `pass()`. */
   stepMs: number | undefined;
+  /** Runs the promise callbacks after a step of `pass()`, and then what they made due at that instant. */
+  endStep = (): Promise<unknown> => this.network.run(0);
   private readonly defaults;
   private readonly createNode;
 
@@ -140,7 +142,7 @@ export class NodeCluster {
   async pass(ms: number, stepMs = this.stepMs) {
     if (stepMs === undefined) return void (await this.until(() => false, ms));
     const { network } = this;
-    for (const end = network.now() + ms; network.now() < end; await network.run(0)) network.advance(stepMs);
+    for (const end = network.now() + ms; network.now() < end; await this.endStep()) network.advance(stepMs);
   }
 
   /** Lets time pass in steps of 50 ms, and of 500 ms after 20 s, until the condition holds. Returns whether it does. */
