@@ -23,8 +23,8 @@ async function observe({ work = () => undefined, extras = {}, emit = client => c
   };
   const [first, last] = [await run(12), await run(4)];
   return summarize(
-    instances.map(({ node, address }, i) => ({
-      member: { id: node.id, address, zone: node.zone, tags: {}, state: 'up' },
+    instances.map(({ node, host }, i) => ({
+      member: { id: node.id, address: host, zone: node.zone, tags: {}, state: 'up' },
       status: last[i],
       rates: ratesBetween(first[i], last[i]),
       advertised: [],

@@ -158,7 +158,7 @@ it('a group that starts behind a partition gets the events for its service since
   ]) {
     const controllers = [on('a', { queue }, ({ id }) => void ran.push([queue, id]))];
     hidden.push(await startApp(cluster, service, controllers, { peers: [seed.host] }));
-    cluster.network.partition([seed, ...hidden].map(({ address }) => address));
+    cluster.network.partition([seed, ...hidden].map(({ host }) => host));
   }
   await cluster.pass(1_000);
   await confirm(shop, { id: 2 });

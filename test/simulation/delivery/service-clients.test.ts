@@ -163,12 +163,12 @@ describe('a client for one service', () => {
 describe('a confirmed event', () => {
   it('names the group and the replica that failed', async () => {
     await join('billing', [on('a', {}, record)]);
-    const { node, address } = await join('billing', [on('a', {}, fail), on('a', GROUP, fail)]);
+    const { node, host } = await join('billing', [on('a', {}, fail), on('a', GROUP, fail)]);
     const error = await confirm('a');
     expect(error.failures).toEqual(
       ['workers', undefined].map(group => ({ group, member: node.id, reason: 'failed', mayHaveRun: true })),
     );
-    expect(error.message).toMatch(new RegExp(`may have run.*"workers".*${address}`));
+    expect(error.message).toMatch(new RegExp(`may have run.*"workers".*${host}`));
     expect(shop.node.statistics().patterns).toMatchObject([{ pattern: 'a', count: 1, errors: 1 }]);
   });
 

@@ -2,8 +2,9 @@ import { Injectable } from '@nestjs/common';
 import { MessagePattern } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GwyhModule, GwyhServer } from '../../../lib/index.js';
+import { GwyhModule, GwyhNode, GwyhServer } from '../../../lib/index.js';
 import { handler, moduleOf } from '../../unit/nest/applications.js';
+import { KEYS } from '../../support/nodes/node-cluster.js';
 import { createAppCluster, on, outcomeOf, settle, startApp } from './applications.js';
 
 let cluster, shop;
@@ -62,7 +63,7 @@ describe('a request without a handler', () => {
 
   it('has no member while the only one has joined, but not registered its handlers', async () => {
     const logger = { log() {}, warn() {}, error() {} };
-    const node = cluster.create({ service: 'billing', peers: [shop.host], logger });
+    const node = new GwyhNode({ network: cluster.network, service: 'billing', peers: [shop.host], keys: KEYS, logger });
     const server = new GwyhServer(node, { requests: true, logger });
     await settle(cluster, node.ready());
     await cluster.pass(1_000);

@@ -3,7 +3,7 @@ import { GwyhNode } from '../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 import { Instance } from './instance.js';
 
-const KEYS = [`hex:${'5e0c91d7'.repeat(8)}`];
+export const KEYS = [`hex:${'5e0c91d7'.repeat(8)}`];
 
 /** Resolves to the instances that were running at the latest `start()`. */
 export const DNS_NAME = 'app.test';
