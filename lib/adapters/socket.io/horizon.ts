@@ -1,8 +1,8 @@
 import type { GwyhNode } from '../../index.js';
+import type { Link } from './link.js';
 import type { LastOperation } from './messages.js';
 import { MAX_LAG_MS, type PacketLog } from './packet-log.js';
 import type { Stored } from './session-store.js';
-import type { Link } from './session-transfer.js';
 
 /**
  * Where this server's log begins: the last operation of each origin that it does not get. A session from another server

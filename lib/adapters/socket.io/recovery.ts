@@ -6,12 +6,13 @@ import { type History, recordRoomChange, truncate } from './client-history.js';
 import { FetchedPackets } from './fetched-packets.js';
 import { Horizon } from './horizon.js';
 import { LentPackets } from './lent-packets.js';
+import type { Link } from './link.js';
 import { type Answer, encodeMessage, type MemberId, type OperationName, recoverySelection } from './messages.js';
 import type { Entry } from './packet-index.js';
 import { covers, PacketLog, type Sweep } from './packet-log.js';
 import { EXPLANATIONS, type Failure, NO_ATTEMPTS } from './recovery-stats.js';
 import { continuesSource, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
-import { type Link, NO_NAMESPACE, SessionTransfer } from './session-transfer.js';
+import { NO_NAMESPACE, SessionTransfer } from './session-transfer.js';
 import { type Format, Snapshots } from './snapshots.js';
 
 const EXPIRY_INTERVAL_MS = 1_000;

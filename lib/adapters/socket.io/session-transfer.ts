@@ -1,9 +1,9 @@
 import { decodeEvent, type GwyhNode } from '../../index.js';
 import type { FetchedPackets } from './fetched-packets.js';
-import type { Answer, MemberId, OperationName } from './messages.js';
+import type { Link } from './link.js';
+import type { Answer, MemberId } from './messages.js';
 import type { Entry } from './packet-index.js';
 import { PacketRequests } from './packet-requests.js';
-import type { QuestionObserver } from './question.js';
 import type { Imported } from './snapshots.js';
 import { finish, type Steps } from './steps.js';
 
@@ -23,14 +23,6 @@ const POLL_MS = 50;
 type Import = Steps<Imported>;
 
 type Part = [index: number, count: number, bytes: Uint8Array];
-
-export interface Link {
-  tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number;
-  ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void;
-  askSenders(timeoutMs: number, observer: QuestionObserver): void;
-  hasOnlyCurrentServers(): Promise<boolean>;
-  readonly errors: { add(message: string): void };
-}
 
 /** Carries snapshots between servers, in parts that fit a message. */
 export class SessionTransfer {
