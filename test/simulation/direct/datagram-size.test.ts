@@ -39,11 +39,11 @@ async function start(maxDatagramBytes: number, mtu: number) {
 
 describe('direct events', () => {
   it.each([
-    [1_200, Infinity, 1_200],
+    [1_200, 65_000, 1_200],
     [8_952, 1_200, 1_200],
     [8_952, 1_472, 1_452],
     [8_952, 8_972, 8_952],
-    [16_384, Infinity, 16_384],
+    [16_384, 65_000, 16_384],
   ])('with a limit of %i bytes on a path that carries %i fill datagrams of %i', async (limit, mtu, size) => {
     const { cluster, emit, shareOf } = await start(limit, mtu);
     await emit(60, 5, [50_000]);
