@@ -1,3 +1,4 @@
+/* oxlint-disable vitest/expect-expect, vitest/valid-title, vitest/valid-describe-callback -- The callers give titles and bodies. */
 import { describe, it } from 'vitest';
 
 const RELEASE = { tags: ['release'] };

@@ -2,8 +2,9 @@ import { describe, expect } from 'vitest';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { eachCase } from '../../support/release-cases.js';
 
+const cases = seeds => [0.1, 0.3].flatMap(loss => seeds.map(seed => [loss, seed]));
+
 describe('a broadcast', () => {
-  const cases = seeds => [0.1, 0.3].flatMap(loss => seeds.map(seed => [loss, seed]));
   eachCase(cases([1]), cases([2, 3]))(
     'reaches all 50 nodes at a loss of %d, each exactly once: seed %i',
     (loss, seed) => {

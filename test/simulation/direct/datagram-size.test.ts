@@ -5,6 +5,8 @@ import { recordingPaths } from '../../support/nodes/recording-paths.js';
 
 const SIZES = [50, 1_300, 5_000, 700, 20_000, 9_000];
 
+const sum = datagrams => datagrams.reduce((total, { bytes }) => total + bytes, 0);
+
 /** An emitter and a listener. `emit()` broadcasts events, and resolves with the longest delay among them. */
 async function start(maxDatagramBytes: number, mtu: number) {
   const paths = recordingPaths(1, mtu);
@@ -31,7 +33,6 @@ async function start(maxDatagramBytes: number, mtu: number) {
   await emit(60, 20);
   /** The share of the bytes of the last `emit()` that went in datagrams of about this size. */
   const shareOf = (size: number) => {
-    const sum = datagrams => datagrams.reduce((total, { bytes }) => total + bytes, 0);
     return sum(paths.sent.filter(({ bytes }) => bytes <= size && bytes > size - 64)) / sum(paths.sent);
   };
   return { cluster, paths, emitter, emit, shareOf };

@@ -39,17 +39,17 @@ describe('the memory of datagrams that have left', () => {
   });
 });
 
-describe('unicast frames above the base size', () => {
-  /** A peer on a fast link that takes long runs. */
-  function fastPeer(lab: EngineLab) {
-    const peer = lab.meet(1);
-    Object.defineProperty(peer.flow, 'wantsRuns', { value: true });
-    peer.flow.readyAt = now => now;
-    peer.flow.shouldRequestReport = () => false;
-    peer.runLimit.maxLength = () => 64;
-    return peer;
-  }
+/** A peer on a fast link that takes long runs. */
+function fastPeer(lab: EngineLab) {
+  const peer = lab.meet(1);
+  Object.defineProperty(peer.flow, 'wantsRuns', { value: true });
+  peer.flow.readyAt = now => now;
+  peer.flow.shouldRequestReport = () => false;
+  peer.runLimit.maxLength = () => 64;
+  return peer;
+}
 
+describe('unicast frames above the base size', () => {
   it('leave whole after the size in use has dropped, also at the end of the memory', () => {
     const lab = new EngineLab();
     const transmits = transmitsOf(lab);
