@@ -52,7 +52,7 @@ export class GroupLab extends Lab {
     });
   }
 
-  emitToGroup({ key, owner, pattern = 'a', group = 'g', ...more } = {}) {
+  emitToGroup({ key, tracker, pattern = 'a', group = 'g', ...more } = {}) {
     const destination = { routeKey: JSON.stringify([group, pattern, more]), group, pattern, ...more };
     this.lastSequence++;
     this.owner.send(
@@ -60,7 +60,7 @@ export class GroupLab extends Lab {
       {
         sequence: this.lastSequence,
         payload: key === undefined ? NO_BYTES : encodeEvent(pattern, 0, { [KEY_HEADER]: key }),
-        owner,
+        tracker,
       },
       undefined,
       this.time,

@@ -8,7 +8,7 @@ let lab;
 beforeEach(() => (lab = new GroupLab()));
 
 const close = () => lab.delivery.beginHandover();
-const createOwner = confirm => ({ confirm, copies: new Set(), settle: vi.fn<() => void>() });
+const createTracker = confirm => ({ confirm, copies: new Set(), settle: vi.fn<() => void>() });
 
 describe('an event that a member holds', () => {
   it('ends without a report once the member has adopted it', () => {
@@ -27,10 +27,10 @@ describe('an event that a member holds', () => {
   it.each([
     ['of an earlier release', ['groupRelease'], OLD, undefined],
     ['of an earlier release with attempts', [], OLD_RETRYING, undefined],
-    ['whose outcome a caller awaits', [], ONCE, createOwner(true)],
-  ])('%s is followed by %j', (_, kinds, profile, owner) => {
+    ['whose outcome a caller awaits', [], ONCE, createTracker(true)],
+  ])('%s is followed by %j', (_, kinds, profile, tracker) => {
     const member = lab.addWorker(profile);
-    lab.emitToGroup({ owner });
+    lab.emitToGroup({ tracker });
     takeEvents(member);
     close();
     lab.pass(1_000);
@@ -49,12 +49,12 @@ describe('an event that a member holds', () => {
   });
 
   it('ends once if its outcome crosses the hand-over', () => {
-    const [member, owner] = [lab.addWorker(), createOwner(false)];
-    lab.emitToGroup({ owner });
+    const [member, tracker] = [lab.addWorker(), createTracker(false)];
+    lab.emitToGroup({ tracker });
     close();
     lab.answer(member, takeEvents(member), 'groupDone');
     lab.answer(member, member.take('groupHandOver'), 'groupDeclined');
-    expect([owner.settle.mock.calls, lab.delivery.pending]).toEqual([[[]], 0]);
+    expect([tracker.settle.mock.calls, lab.delivery.pending]).toEqual([[[]], 0]);
   });
 
   it('is reported if no answer comes from that member', () => {
@@ -81,7 +81,7 @@ function offerRefused(...profiles) {
   const members = profiles.map(profile => lab.addWorker(profile));
   const [first, ...others] = members;
   for (const other of others) other.path = 'silent';
-  lab.emitToGroup({ owner: (lab.eventOwner = createOwner(false)) });
+  lab.emitToGroup({ tracker: (lab.tracker = createTracker(false)) });
   lab.answer(first, takeEvents(first), 'groupRefused');
   close();
   for (const other of others) other.path = 'responsive';
@@ -116,9 +116,9 @@ describe('an event that no member holds', () => {
 
   it('ends once if it is given up while it is offered', () => {
     const [member] = offerRefused(ONCE);
-    for (const copy of lab.eventOwner.copies) lab.owner.giveUp(copy, 'closed');
+    for (const copy of lab.tracker.copies) lab.owner.giveUp(copy, 'closed');
     lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
-    expect([lab.eventOwner.settle.mock.calls.length, lab.delivery.pending]).toEqual([1, 0]);
+    expect([lab.tracker.settle.mock.calls.length, lab.delivery.pending]).toEqual([1, 0]);
   });
 
   it('costs no search for an adopter in each review while there is none', () => {

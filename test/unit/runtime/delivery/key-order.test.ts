@@ -7,7 +7,7 @@ let lab;
 beforeEach(() => (lab = new GroupLab()));
 
 const emit = (key, more) => lab.emitToGroup({ key, ...more });
-const createOwner = () => ({ confirm: true, copies: new Set(), settle: vi.fn<() => void>() });
+const createTracker = () => ({ confirm: true, copies: new Set(), settle: vi.fn<() => void>() });
 
 function finish(member, name = 'groupDone', body) {
   const events = takeEvents(member);
@@ -47,11 +47,11 @@ describe('the events of a key', () => {
   });
 
   it('skip one that was given up while it was blocked', () => {
-    const [member, owner] = [lab.addWorker(), createOwner()];
-    for (const each of [undefined, owner, undefined]) emit('k', { owner: each });
-    for (const copy of owner.copies) lab.owner.giveUp(copy, 'timeout');
+    const [member, tracker] = [lab.addWorker(), createTracker()];
+    for (const each of [undefined, tracker, undefined]) emit('k', { tracker: each });
+    for (const copy of tracker.copies) lab.owner.giveUp(copy, 'timeout');
     expect([finish(member), finish(member), lab.delivery.pending]).toEqual([[1], [3], 0]);
-    expect(owner.settle.mock.calls).toMatchObject([[{ reason: 'timeout', mayHaveRun: false }]]);
+    expect(tracker.settle.mock.calls).toMatchObject([[{ reason: 'timeout', mayHaveRun: false }]]);
   });
 
   it('are all reported, in order, when the node stops', () => {
@@ -114,14 +114,15 @@ describe('cost', () => {
   });
 
   it('in memory is not kept for events that were given up behind a stuck one', () => {
-    const owner = createOwner();
+    const tracker = createTracker();
     lab.addWorker();
     emit('k');
     times(1_000, () => {
-      emit('k', { owner });
-      for (const copy of owner.copies) lab.owner.giveUp(copy, 'timeout');
+      emit('k', { tracker });
+      for (const copy of tracker.copies) lab.owner.giveUp(copy, 'timeout');
     });
-    const [{ events }] = lab.owner.events.keys.keys.values();
+    const [lines] = lab.owner.events.keys.scopes.values();
+    const [{ events }] = lines.values();
     expect(events.length).toBeLessThan(100);
   });
 });
