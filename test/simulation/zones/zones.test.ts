@@ -48,7 +48,7 @@ it.each(STRATEGIES)('with %s, events for different zones keep their order and re
     });
   }
   await deployment.pass(500);
-  const others = [...deployment.inZone('b'), ...deployment.inZone('c')];
+  const others = [...inZone(deployment, 'b'), ...inZone(deployment, 'c')];
   expect(others.map(({ node }) => node.metrics().broadcastsElsewhere)).toEqual(Array(7).fill(0));
   expect(faultsIn(deployment)).toEqual([]);
   expect(worstLatencyMs(deployment)).toBeLessThan(150);
