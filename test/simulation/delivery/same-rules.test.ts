@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { alwaysGossip } from '../../support/nodes/gossip-only.js';
 import { addHost, createSwitch, emitLoop, joinAll, upTo } from '../direct/switch.js';
+import { eachCase } from '../../support/release-cases.js';
 
 describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
   async function start(handlerMs: number, server = {}, options = {}) {
@@ -171,7 +172,7 @@ describe('an emitter that starts while a group has no member', () => {
   });
 });
 
-it.each([20, 36])('scripts hand over or count their group events under loss, among %i members', async size => {
+eachCase([20], [36])('scripts hand over or count their group events under loss, among %i members', async size => {
   const hosts = createSwitch();
   const workers = [];
   for (const i of upTo(size))

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect } from 'vitest';
 import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { eachCase } from '../../support/release-cases.js';
 
@@ -18,16 +18,16 @@ function behind({ nodes }: VirtualCluster): number {
 }
 
 // Who was told of it by others took over the old address again, though it had a link with it at the new one, and told that to all.
-it('a node that moves is known to all under its new address, with the default strategy and 5 % loss', () => {
-  const counts = [2, 8, 9, 16, 17, 34, 36, 40].map(seed => {
+eachCase([2, 8], [9, 16, 17, 34, 36, 40])(
+  'a node that moves is known to all under its new address, with the default strategy and 5 %% loss (seed %d)',
+  seed => {
     const cluster = start(25, seed, 0.05, 'nearest');
     cluster.advance(20_000);
     cluster.nodes[5]!.move(ELSEWHERE);
     cluster.advance(60_000);
-    return behind(cluster);
-  });
-  expect(counts).toEqual(Array(8).fill(0));
-});
+    expect(behind(cluster)).toBe(0);
+  },
+);
 
 // One that looked for it at the old address accused it there. So all took that address over, and accused it again and again.
 eachCase([8], [10, 22])(
