@@ -5,6 +5,8 @@ import { recordingPaths } from '../../support/nodes/recording-paths.js';
 
 const SIZES = [50, 1_300, 5_000, 700, 20_000, 9_000];
 
+const sum = datagrams => datagrams.reduce((total, { bytes }) => total + bytes, 0);
+
 /** An emitter and a listener. `emit()` broadcasts events, and resolves with the longest delay among them. */
 async function start(maxDatagramBytes: number, mtu: number) {
   const paths = recordingPaths(1, mtu);
@@ -31,7 +33,6 @@ async function start(maxDatagramBytes: number, mtu: number) {
   await emit(60, 20);
   /** The share of the bytes of the last `emit()` that went in datagrams of about this size. */
   const shareOf = (size: number) => {
-    const sum = datagrams => datagrams.reduce((total, { bytes }) => total + bytes, 0);
     return sum(paths.sent.filter(({ bytes }) => bytes <= size && bytes > size - 64)) / sum(paths.sent);
   };
   return { cluster, paths, emitter, emit, shareOf };
@@ -39,11 +40,11 @@ async function start(maxDatagramBytes: number, mtu: number) {
 
 describe('direct events', () => {
   it.each([
-    [1_200, Infinity, 1_200],
+    [1_200, 65_000, 1_200],
     [8_952, 1_200, 1_200],
     [8_952, 1_472, 1_452],
     [8_952, 8_972, 8_952],
-    [16_384, Infinity, 16_384],
+    [16_384, 65_000, 16_384],
   ])('with a limit of %i bytes on a path that carries %i fill datagrams of %i', async (limit, mtu, size) => {
     const { cluster, emit, shareOf } = await start(limit, mtu);
     await emit(60, 5, [50_000]);
