@@ -179,6 +179,11 @@ export class DatagramSize {
     if (bytes > this.passedBytes || now - this.checkedAt >= LIMIT_RECHECK_MS) this.test(bytes, now);
   }
 
+  /** Tests the size that every path must carry, in place of any other test. */
+  checkBase(now: number): void {
+    if (this.trial?.bytes !== NETWORK_DATAGRAM_BYTES) this.test(NETWORK_DATAGRAM_BYTES, now);
+  }
+
   /** A larger datagram would have been of use. */
   wantLarger(now: number): void {
     if (this.trial !== undefined) return;

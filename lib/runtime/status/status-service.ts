@@ -24,9 +24,7 @@ const MAX_PROBES = 8;
 const MAX_PROBE_ID_BYTES = 64;
 const MAX_PATH_TIMEOUT_MS = 60_000;
 
-/** Upper bounds of the engine's test of one datagram size. Each round also takes a round trip. */
-const SIZE_ROUNDS = 32;
-const SIZE_ROUND_MS = 30;
+const POLL_MS = 30;
 
 /** The part of the node that the status handlers use. */
 export interface StatusHost {
@@ -129,23 +127,26 @@ export class StatusService {
     } catch (error) {
       return error instanceof GwyhTimeoutError ? 'narrow' : 'unreachable';
     }
-    const { network } = this.settings;
-    const pause = (): Promise<void> => new Promise(resolve => network.schedule(network.now() + SIZE_ROUND_MS, resolve));
     // A relay may have carried the pings.
     const isBypassed = (): boolean => this.engine()?.unicast.isBypassed(to) === true;
-    for (const until = network.now() + options.timeoutMs; isBypassed(); await pause())
-      if (network.now() >= until) return 'unreachable';
-    const peer = this.engine()?.peer(to);
-    if (peer === undefined) return 'ok';
+    await this.waitWhile(isBypassed, options.timeoutMs);
+    if (isBypassed()) return 'unreachable';
+    const size = this.engine()?.peer(to)?.datagramSize;
+    if (size === undefined) return 'ok';
     // Requests stop a few bytes short of the full size, so have the engine probe that too. The ping wakes it.
-    const { datagramSize } = peer;
-    datagramSize.suspect(Infinity, network.now());
+    const isNarrow = (): boolean => size.isKnownToFail(NETWORK_DATAGRAM_BYTES);
+    if (!isNarrow()) size.checkBase(this.settings.network.now());
     await ping(0);
-    const waitMs = Math.min(options.timeoutMs, SIZE_ROUNDS * (SIZE_ROUND_MS + (peer.roundTrip.smoothedMs ?? 0)));
-    for (const until = network.now() + waitMs; datagramSize.isChecking && network.now() < until;) {
-      await pause();
+    await this.waitWhile(() => size.isChecking && !isNarrow(), options.timeoutMs);
+    return isNarrow() ? 'narrow' : 'ok';
+  }
+
+  private async waitWhile(condition: () => boolean, maxMs: number): Promise<void> {
+    const { network } = this.settings;
+    const until = network.now() + maxMs;
+    while (condition() && network.now() < until) {
+      await new Promise<void>(resolve => network.schedule(network.now() + POLL_MS, resolve));
     }
-    return datagramSize.isKnownToFail(NETWORK_DATAGRAM_BYTES) ? 'narrow' : 'ok';
   }
 }
 

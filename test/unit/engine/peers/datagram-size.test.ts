@@ -109,6 +109,18 @@ describe('the search for a larger datagram size', () => {
     expect(path.busyFor(1_000)).toContain(1_452);
   });
 
+  it.each([
+    [1_199, true],
+    [1_200, false],
+  ])('gives way to a check of the base size, on a path that carries %i bytes', (mtu, isNarrow) => {
+    const path = Object.assign(new Path(), { mtu });
+    path.busyFor(10);
+    path.size.checkBase(path.now);
+    expect(path.busyFor(10)).toContain(1_200);
+    path.busyFor(2_000);
+    expect(path.size.isKnownToFail(1_200)).toBe(isNarrow);
+  });
+
   it('ignores a token that is not its own', () => {
     const path = new Path();
     path.busyFor(10, () => true);
