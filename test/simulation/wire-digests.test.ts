@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Keyring } from '../../lib/engine/crypto/keyring.js';
 import { REJECT_AFTER_MS } from '../../lib/engine/crypto/session-limits.js';
 import { VirtualCluster } from '../support/engine/virtual-cluster.js';
-import { Hosts, upTo } from './direct/hosts.js';
+import { addHost, createSwitch, joinAll, upTo } from './direct/switch.js';
 
 /** Broadcasts from the first node, and waits until all others have received everything. */
 function deliver(cluster: VirtualCluster, count: number, bytes = 100): void {
@@ -92,16 +92,16 @@ describe('every datagram of whole nodes', () => {
     ['closing after direct events', undefined, true],
     ['closing after group events', 'workers', true],
   ])('%s', async (_name, queue, closes) => {
-    const hosts = new Hosts(1, 2);
+    const hosts = createSwitch(1, 2);
     const digest = hashDatagrams(hosts.network);
-    const add = handlers => hosts.add(handlers, { service: 'app', server: { queue }, mbit: 20 });
+    const add = handlers => addHost(hosts, handlers, { service: 'app', server: { queue }, mbit: 20 });
     const [emitter, ...listeners] = [await add({}), await add({ 'job.*': null }), await add({ 'job.*': null })];
-    await hosts.join();
+    await joinAll(hosts);
     for (const id of upTo(60)) {
       void emitter.emit(`job.${id % 2}`, id, [10, 10, 10, 2_000, 30_000][id % 5]);
       if (id % 20 === 0) await hosts.pass(300);
     }
-    if (closes) emitter.instance.close();
+    if (closes) emitter.close();
     await hosts.pass(4_000, 10);
     expect(listeners.flatMap(({ got }) => got)).toHaveLength(queue ? 60 : 120);
     expect(digest()).toMatchSnapshot();
