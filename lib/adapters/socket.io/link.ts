@@ -1,11 +1,12 @@
-import type { OperationName } from './messages.js';
+import type { LastOperation, OperationName } from './messages.js';
 import type { QuestionObserver } from './question.js';
 
 /** What recovery uses of `ServerLink`. */
 export interface Link {
   tell(name: OperationName, namespace: string, args: unknown[], onError: (error: Error) => void): number;
   ask(name: OperationName, namespace: string, args: unknown[], timeoutMs: number, observer: QuestionObserver): void;
-  askSenders(timeoutMs: number, observer: QuestionObserver): void;
+  askSenders(timeoutMs: number, onEnd: (error: Error | undefined) => void): void;
+  ownLastOperation(): LastOperation[];
   hasOnlyCurrentServers(): Promise<boolean>;
   readonly errors: { add(message: string): void };
 }

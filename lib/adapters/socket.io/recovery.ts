@@ -4,16 +4,17 @@ import { decodeEvent, type GwyhNode } from '../../index.js';
 import { ErrorLog } from '../error-log.js';
 import { type History, recordRoomChange, truncate } from './client-history.js';
 import { FetchedPackets } from './fetched-packets.js';
-import { Horizon } from './horizon.js';
+import { Horizon, wasDue } from './horizon.js';
 import { LentPackets } from './lent-packets.js';
 import type { Link } from './link.js';
 import { type Answer, encodeMessage, type MemberId, type OperationName, recoverySelection } from './messages.js';
 import type { Entry } from './packet-index.js';
 import { covers, PacketLog, type Sweep } from './packet-log.js';
 import { EXPLANATIONS, type Failure, NO_ATTEMPTS } from './recovery-stats.js';
-import { continuesSource, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
+import { continuesSource, type LogPeriod, SessionStore, type SessionToPersist, type Stored } from './session-store.js';
 import { NO_NAMESPACE, SessionTransfer } from './session-transfer.js';
 import { type Format, Snapshots } from './snapshots.js';
+import { Waits } from './waits.js';
 
 const EXPIRY_INTERVAL_MS = 1_000;
 
@@ -62,18 +63,20 @@ interface Client extends History {
   readonly socket: RecoverableSocket;
   readonly generation: number;
   readonly serial: number;
+  readonly previousLog: LogPeriod | undefined;
 }
 
 /** Connection state recovery for one server. See docs/internals/protocol/socket-io-recovery.md. */
 export class Recovery {
   readonly log: PacketLog;
   readonly stats = { ...NO_ATTEMPTS };
-  private readonly horizon: Horizon;
+  readonly horizon: Horizon;
   private readonly fetched: FetchedPackets;
   private readonly lent: LentPackets;
   private readonly sessions: SessionStore;
   private readonly snapshots: Snapshots;
   private readonly transfer: SessionTransfer;
+  private readonly pauses: Waits;
   /** Connected clients by private session id. */
   private readonly clients = new Map<string, Client>();
   private readonly clientsById = new Map<string, Client>();
@@ -99,7 +102,7 @@ export class Recovery {
       position => this.sweep(position),
       (origin, floor, sentAt) => {
         this.horizon.setFloor(origin, floor, sentAt);
-        if (floor > 0) this.endSessionsBehind(origin, floor);
+        if (floor > 0) this.endSessionsBehind(origin, floor, sentAt);
       },
     );
     this.horizon = new Horizon(node, link, this.log, settings.timeoutMs);
@@ -118,6 +121,7 @@ export class Recovery {
     this.transfer = new SessionTransfer(node, link, settings.timeoutMs, this.fetched, snapshot =>
       this.snapshots.import(snapshot, pid => this.clients.has(pid)),
     );
+    this.pauses = new Waits(node);
     this.expire();
   }
 
@@ -179,13 +183,25 @@ export class Recovery {
   persist(session: SessionToPersist): void {
     const client = this.clients.get(session.pid);
     if (client === undefined) return;
-    const { socket, namespace, earlier, position, rooms, changes, ahead, generation } = client;
+    const { socket, namespace, earlier, position, rooms, changes, ahead, generation, previousLog } = client;
     // The socket leaves its rooms next, but the session keeps them.
     this.detach(socket.id);
     const expiresAt = this.node.clock.now() + this.settings.durationMs;
     const bytes = tryEncode([session, changes, ahead], this.settings.maxBytes)?.length ?? 0;
     this.sessions.add(
-      { session, namespace, ahead, earlier, position, rooms, changes, expiresAt, generation, isShared: false },
+      {
+        session,
+        namespace,
+        ahead,
+        earlier,
+        position,
+        rooms,
+        changes,
+        expiresAt,
+        generation,
+        previousLog,
+        isShared: false,
+      },
       bytes,
     );
   }
@@ -196,7 +212,7 @@ export class Recovery {
     const search = { namespace: nsp.name, pid, offset };
     this.searches.set(pid, search);
     await this.search(search);
-    // The client has given up this attempt for another.
+    // The client has given up this attempt for another, or this server has closed.
     if (this.searches.get(pid) !== search) return undefined;
     this.searches.delete(pid);
     const stored = this.claim(nsp.name, pid);
@@ -222,6 +238,9 @@ export class Recovery {
   /** Hands the sessions to the other servers. */
   close(): void {
     this.cancelTimer();
+    // A further question would end the connection that the client has made elsewhere.
+    this.searches.clear();
+    this.pauses.endAll();
     this.transfer.finishImports();
     for (const snapshot of this.snapshots.exportAll(this.transfer.canSendChunks)) this.transfer.handOver(snapshot);
     this.horizon.close();
@@ -257,14 +276,14 @@ export class Recovery {
     return sids;
   }
 
-  /** Senders up to release 0.5.0 cannot be asked for their last operation. If no server had it, only their next shows the gap. */
-  private endSessionsBehind(origin: string, floor: number): void {
-    for (const { socket, namespace, ahead } of this.clientsAhead.get(origin) ?? [])
-      if (ahead.get(origin)! < floor) this.claim(namespace, socket.pid);
-    for (const stored of this.sessions.all) {
-      const lastId = Math.max(stored.ahead.get(origin) ?? 0, stored.source?.vector.get(origin) ?? 0);
-      if (lastId > 0 && lastId < floor) stored.failure ??= 'missingEvents';
-    }
+  /** If neither the sender nor any server has told of an operation, only the sender's next shows the gap. */
+  private endSessionsBehind(origin: string, floor: number, sentAt: number): void {
+    const lacksFloor = ({ ahead, source, previousLog }: Pick<Stored, 'ahead' | 'source' | 'previousLog'>): boolean => {
+      const lastId = Math.max(ahead.get(origin) ?? 0, source?.vector.get(origin) ?? 0);
+      return lastId > 0 ? lastId < floor : previousLog !== undefined && wasDue(sentAt, previousLog);
+    };
+    for (const client of this.clients.values()) if (lacksFloor(client)) this.claim(client.namespace, client.socket.pid);
+    for (const stored of this.sessions.all) if (lacksFloor(stored)) stored.failure ??= 'missingEvents';
   }
 
   private removeSessions(entry: Entry): void {
@@ -278,12 +297,13 @@ export class Recovery {
     if (isLocal) for (const stored of ended) this.revokeCopies(stored);
   }
 
-  /** Looks at the session again, because packets and removals may have come while middlewares ran. */
+  /** Looks at the session again, because packets, removals and other copies may have come while middlewares ran. */
   private resume(socket: RecoverableSocket): Entry[] {
     const { offset = '', generation } = this.returning.get(socket.id) ?? {};
     this.returning.delete(socket.id);
     const stored = this.sessions.get(socket.pid);
-    const missed = stored && stored.generation === generation && this.sessions.missedBy(stored, offset);
+    const isUsable = stored !== undefined && stored.generation === generation && this.horizon.admits(stored);
+    const missed = isUsable && this.sessions.missedBy(stored, offset);
     if (!Array.isArray(missed)) {
       // It is too late to refuse the session. The client gets nothing and reconnects, and that attempt is counted.
       socket.conn.write = () => undefined;
@@ -305,6 +325,7 @@ export class Recovery {
     const ahead = new Map<string, number>();
     for (const [origin, id] of [...(stored?.ahead ?? []), ...(stored?.source?.vector ?? [])])
       if (id > (ahead.get(origin) ?? own!.get(origin) ?? 0)) ahead.set(origin, id);
+    const period = stored?.source ?? stored?.previousLog;
     const client: Client = {
       socket,
       namespace: socket.nsp.name,
@@ -315,6 +336,8 @@ export class Recovery {
       ahead,
       generation: stored ? stored.generation + 1 : 0,
       serial: this.connections++,
+      // A copy, because a source holds its packets.
+      previousLog: period && { startedAt: period.startedAt, takenAt: period.takenAt },
     };
     this.clients.set(socket.pid, client);
     this.clientsById.set(socket.id, client);
@@ -368,24 +391,39 @@ export class Recovery {
     const missed = known && this.sessions.missedBy(known, search.offset);
     // Another server's copy may be complete.
     if (typeof missed === 'string') known!.failure = missed;
-    const { clock } = this.node;
-    const deadline = clock.now() + this.settings.timeoutMs;
+    const deadline = this.node.clock.now() + this.settings.timeoutMs;
     await this.fetchSession(search, deadline);
-    if (this.sessions.get(search.pid)?.source) await this.horizon.waitUntilKnown(deadline);
-    // What the session's server lacked is probably on its way there.
-    for (let pauseMs = CATCH_UP_MS; this.isBehind(search) && clock.now() + pauseMs < deadline; pauseMs *= 2) {
-      // oxlint-disable-next-line no-await-in-loop -- a backoff
-      await new Promise<void>(resolve => clock.schedule(clock.now() + pauseMs, resolve));
-      // oxlint-disable-next-line no-await-in-loop -- a backoff
-      if (this.isBehind(search)) await this.fetchSession(search, deadline);
-    }
+    if (this.candidateOf(search)?.source) await this.horizon.waitUntilKnown(deadline);
+    await this.refetchWhileBehind(search, deadline);
   }
 
-  /** Whether the client still waits, and its session came from a server that had not got as far as this log's beginning. */
-  private isBehind(search: Search): boolean {
+  /** What the session's server lacked is probably on its way there. */
+  private async refetchWhileBehind(search: Search, deadline: number): Promise<void> {
+    const { clock } = this.node;
+    let fetching: Promise<void> | undefined;
+    for (let pauseMs = CATCH_UP_MS; this.isBehind(search) && clock.now() + pauseMs < deadline; pauseMs *= 2) {
+      // oxlint-disable-next-line no-await-in-loop -- a backoff
+      await this.pauses.until(clock.now() + pauseMs);
+      if (!this.isBehind(search)) break;
+      fetching = this.fetchSession(search, deadline);
+      // oxlint-disable-next-line no-await-in-loop -- a server that does not answer must not hold up the next question
+      await Promise.race([fetching, this.pauses.until(clock.now() + 2 * pauseMs)]);
+    }
+    // The packets of a complete copy may still be on their way.
+    await fetching;
+  }
+
+  /** The stored session, if the client still waits for it and waiting can help. */
+  private candidateOf(search: Search): Stored | undefined {
+    if (this.searches.get(search.pid) !== search) return undefined;
     const stored = this.sessions.get(search.pid);
-    if (stored === undefined || this.searches.get(search.pid) !== search) return false;
-    return stored.failure !== 'removed' && this.horizon.isBeyond(stored);
+    return stored?.failure === 'removed' || stored?.failure === 'invalidData' ? undefined : stored;
+  }
+
+  /** Whether the candidate came from a server that had not got as far as this log's beginning. */
+  private isBehind(search: Search): boolean {
+    const stored = this.candidateOf(search);
+    return stored !== undefined && this.horizon.isBeyond(stored);
   }
 
   private fetchSession({ namespace, pid, offset }: Search, deadline: number): Promise<void> {

@@ -180,12 +180,11 @@ export class ServerLink {
     }
   }
 
-  /** Asks every sender, this one included, for the last operations that it knows. They come alone or in arrays. */
-  askSenders(timeoutMs: number, observer: QuestionObserver): void {
+  /** Asks the other senders for the last operations that they know. `receiveDirect()` passes those to the horizon. */
+  askSenders(timeoutMs: number, onEnd: (error: Error | undefined) => void): void {
     const id = --this.lastDirectId;
-    const question = this.createQuestion(id, 'lastOperations', timeoutMs, observer);
+    const question = this.createQuestion(id, 'lastOperations', timeoutMs, { item: () => undefined, end: onEnd });
     this.questions.set(id, question);
-    observer.item(this.ownLastOperation(), this.node.id);
     this.findSenders().then(
       senders => {
         question.expect(senders);
@@ -193,6 +192,12 @@ export class ServerLink {
       },
       (error: Error) => question.end(error),
     );
+  }
+
+  /** Empty before the first. */
+  ownLastOperation(): LastOperation[] {
+    const { id, clock } = this.node;
+    return this.lastId === 0 ? [] : [{ origin: originOf(id), id: this.lastId, ageMs: clock.now() - this.lastSentAt }];
   }
 
   /** Has this node's server, if any, run an operation of this node. One that the others were not told has no id. */
@@ -233,12 +238,6 @@ export class ServerLink {
     this.answerInBatches(asker, id, [...this.ownLastOperation(), ...(this.recovery?.log.lastOperations() ?? [])]);
   }
 
-  /** Empty before the first. */
-  private ownLastOperation(): LastOperation[] {
-    const { id, clock } = this.node;
-    return this.lastId === 0 ? [] : [{ origin: originOf(id), id: this.lastId, ageMs: clock.now() - this.lastSentAt }];
-  }
-
   private canAnswer(): boolean {
     for (const namespace of this.namespaces.values()) if (!namespace.onlyEmits) return true;
     return false;
@@ -249,8 +248,9 @@ export class ServerLink {
     if (this.isAdvertised !== this.canAnswer()) this.serve(!this.isAdvertised);
     const [id, before] = [++this.lastId, this.lastSentAt];
     this.lastSentAt = this.node.clock.now();
-    this.recovery?.log.countOperation(this.node.id, id);
-    return [id, Math.ceil(this.lastSentAt - before)];
+    const idleMs = Math.ceil(this.lastSentAt - before);
+    this.recovery?.log.countOperation(this.node.id, id, idleMs);
+    return [id, idleMs];
   }
 
   /** A closed server is not waited for, but may still ask. An open one has clients until it closes, also while the node drains. */
@@ -291,6 +291,8 @@ export class ServerLink {
     const [id, value] = data as [number, unknown];
     if (pattern === 'count' || pattern === 'item' || pattern === 'error') {
       if (id === CLOSED) this.questions.forEach(each => each.giveUp(from));
+      // Also from a sender that the question has given up.
+      if (id < 0 && pattern === 'item') this.recovery?.horizon.addReports(value as LastOperation | LastOperation[]);
       return this.questions.get(id)?.receive(from, pattern, value);
     }
     const verdict = this.newcomers.judgeRepeat(from, id);

@@ -22,15 +22,20 @@ export interface Stored extends History {
   failure?: Failure;
   /** If the session came from another server, the history points into that server's log. */
   source?: Source;
+  /** Of the server that the client had before this one. */
+  readonly previousLog?: LogPeriod | undefined;
 }
 
-export interface Source {
+/** When another server's log began, and when its snapshot arrived, by this server's clock. */
+export interface LogPeriod {
+  readonly startedAt: number;
+  readonly takenAt: number;
+}
+
+export interface Source extends LogPeriod {
   /** The other server's entries, and then those that this server had beyond the vector. */
   readonly log: PacketIndex;
   readonly vector: Vector;
-  /** When the other server's log began, and when the snapshot arrived, by this server's clock. */
-  readonly startedAt: number;
-  readonly takenAt: number;
   /** Where this server's own log continues it. */
   readonly position: number;
   readonly bytes: number;

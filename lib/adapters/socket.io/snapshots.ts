@@ -191,11 +191,12 @@ export class Snapshots {
     return stored.failure ?? (this.horizon.admits(stored) ? undefined : 'missingEvents');
   }
 
-  /** Within a generation, the client's last server knows best, but nothing undoes a removal. */
+  /** Within a generation, the client's last server knows best unless it is behind, and nothing undoes a removal. */
   private replaces(stored: Stored, known: Stored | undefined, isFirstHand: boolean): boolean {
     if (known?.generation !== stored.generation) return stored.generation > (known?.generation ?? -1);
     if (known.failure !== undefined) return known.failure !== 'removed';
-    return isFirstHand || (stored.failure === undefined && this.horizon.isBeyond(known));
+    if (this.horizon.isBeyond(known)) return isFirstHand || stored.failure === undefined;
+    return isFirstHand && (stored.failure === 'removed' || !this.horizon.isBeyond(stored));
   }
 
   private decodeSession(record: Uint8Array, start: number, earlier: Entry[], missed: Entry[]): Decoded {

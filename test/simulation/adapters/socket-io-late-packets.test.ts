@@ -1,8 +1,10 @@
 // A packet is too late for a client's old server, and from before its new one started.
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { createEmitter } from '../../../lib/adapters/socket.io/index.js';
-import { GwyhNode } from '../../../lib/runtime/index.js';
+import { GwyhNode, GwyhQueueFullError } from '../../../lib/runtime/index.js';
 import { Client, startRecoveryLab } from '../../support/nodes/recovery-lab.js';
+
+const WITH_MIDDLEWARES = { skipMiddlewares: false };
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -34,13 +36,14 @@ function interceptChannels() {
 }
 
 /** The client has left the first server, which lacks the worker's packet 1. */
-async function startWithLatePacket({ size = 1, isFirst = false, canBeAsked = true } = {}) {
+async function startWithLatePacket({ size = 1, isFirst = false, canBeAsked = true, recovery = {} } = {}) {
   const hold = interceptChannels();
-  const lab = await startRecoveryLab(size);
+  const lab = await startRecoveryLab(size, { recovery });
   const { cluster, network, servers } = lab;
   const [worker] = await cluster.add(1);
   if (!canBeAsked) vi.spyOn(worker, 'serve').mockReturnValue(() => {});
   const client = await lab.connect(new Client(), servers[0]);
+  const { data } = servers[0].io.sockets.sockets.get(client.sid);
   const emitter = createEmitter(worker);
   if (!isFirst) emitter.emit('tick');
   await network.run(2_000);
@@ -54,7 +57,7 @@ async function startWithLatePacket({ size = 1, isFirst = false, canBeAsked = tru
     await network.run(300);
     return added;
   }
-  return { ...lab, worker, emitter, client, release, addServer };
+  return { ...lab, worker, emitter, client, data, hold, release, addServer };
 }
 
 const SITUATIONS: [string, object, (lab) => unknown][] = [
@@ -132,15 +135,160 @@ it('waits for a sender that is slow to tell its last operation', async () => {
   expect(await connect(client, added)).toMatchObject({ recovered: true, news: [1] });
 });
 
-it('ends the session if only the next packet of a sender of release 0.5.0 shows the gap', async () => {
-  const { network, emitter, client, addServer, connect } = await startWithLatePacket({ canBeAsked: false });
+it('asks the senders again after an error', async () => {
+  const { network, client, release, addServer, connect } = await startWithLatePacket();
+  const findMembers = vi.spyOn(GwyhNode.prototype, 'findMembers').mockRejectedValue(new GwyhQueueFullError('request'));
   const added = await addServer();
-  await connect(client, added);
+  await network.run(2_000);
+  expect(findMembers.mock.calls.length).toBeLessThan(30);
+  findMembers.mockRestore();
+  network.schedule(network.now() + 1_500, release);
+  expect(await connect(client, added)).toMatchObject({ recovered: true, news: [1] });
+});
+
+it('uses the answer of a sender that it had given up', async () => {
+  const { cluster, network, worker, client, addServer, connect } = await startWithLatePacket();
+  const sendTo = vi.spyOn(worker, 'sendTo').mockResolvedValue();
+  const added = await addServer();
+  const members = added.node.members().map(each => (each.id === worker.id ? { ...each, state: 'suspect' } : each));
+  const suspicion = vi.spyOn(added.node, 'members').mockReturnValue(members);
+  await network.run(6_000);
+  const answers = [...sendTo.mock.calls];
+  sendTo.mockRestore();
+  suspicion.mockRestore();
+  await cluster.outcome(Promise.all(answers.map(args => worker.sendTo(...args))));
+  await network.run(100);
+  expect(await connect(client, added)).toMatchObject({ recovered: false, news: [] });
+});
+
+it('waits for a packet that its own node sent before it had a server', async () => {
+  const { network, worker, client, release, serveOn, connect } = await startWithLatePacket({ isFirst: true });
+  const added = serveOn({ node: worker }, {});
+  await network.run(300);
+  network.schedule(network.now() + 1_500, release);
+  expect(await connect(client, added)).toMatchObject({ recovered: true, news: [1] });
+});
+
+const RETURNS: [string, (lab, server) => unknown][] = [
+  ['is connected', () => {}],
+  ['has left again', ({ client }) => client.disconnect()],
+  ['has recovered there twice', ({ client, connect }, server) => connect(client, server)],
+];
+
+describe.each([true, false])('only the next packet of a sender of release 0.5.0 shows the gap; first: %s', isFirst => {
+  it.each(RETURNS)('ends the session of a client that %s', async (_title, action) => {
+    const lab = await startWithLatePacket({ isFirst, canBeAsked: false });
+    const { network, emitter, client, addServer, connect } = lab;
+    const added = await addServer();
+    const local = await connect(new Client(), added);
+    await connect(client, added);
+    await action(lab, added);
+    emitter.emit('news', 2);
+    await network.run(1_000);
+    expect([client.isConnected, local.isConnected]).toEqual([false, true]);
+    expect(await connect(client, added)).toMatchObject({ recovered: false, news: [] });
+    expect(countsOf(added).missingEvents).toBe(1);
+  });
+
+  it('does not recover a client whose middleware is running', async () => {
+    const lab = await startWithLatePacket({ isFirst, canBeAsked: false, recovery: WITH_MIDDLEWARES });
+    const { network, emitter, client, addServer } = lab;
+    const added = await addServer();
+    added.io.use((_socket, next) => {
+      emitter.emit('news', 2);
+      network.schedule(network.now() + 1_000, () => next());
+    });
+    client.connect(added);
+    await network.run(2_000);
+    expect(client).toMatchObject({ isOpen: false, recovered: false, news: [] });
+  });
+});
+
+it('keeps a moved client when a sender of release 0.5.0 was last active before its old server started', async () => {
+  const { network, emitter, release, addServer, connect } = await startWithLatePacket({ canBeAsked: false });
+  release();
+  const client = await connect(new Client(), await addServer());
+  await connect(client, await addServer());
   emitter.emit('news', 2);
   await network.run(1_000);
-  expect(client.isConnected).toBe(false);
-  expect(await connect(client, added)).toMatchObject({ recovered: false, news: [] });
-  expect(countsOf(added)).toEqual({ recovered: 1, missingEvents: 1 });
+  expect(client).toMatchObject({ isConnected: true, recovered: true, news: [2] });
+});
+
+/** The second server has the packet, and a copy of the session from an attempt that it refused. */
+async function startWithRelayedCopy() {
+  const lab = await startWithLatePacket({ size: 2, recovery: WITH_MIDDLEWARES });
+  lab.servers[1].io.use((_socket, next) => next(new Error('refused')));
+  lab.client.connect(lab.servers[1]);
+  await lab.network.run(500);
+  return { ...lab, added: await lab.addServer() };
+}
+
+it('keeps a complete copy when the old server answers without the packet during a middleware', async () => {
+  const { network, servers, client, added, connect } = await startWithRelayedCopy();
+  added.io.use((_socket, next) => network.schedule(network.now() + 2_000, () => next()));
+  servers[0].freeze(1_500);
+  expect(await connect(client, added)).toMatchObject({ recovered: true, news: [1] });
+});
+
+it('prefers a removal on the old server to a complete copy', async () => {
+  const { servers, client, added, hold, connect } = await startWithRelayedCopy();
+  for (const { node } of [servers[1], added]) hold(servers[0].node, node);
+  servers[0].io.local.socketsLeave('room');
+  servers[0].freeze(300);
+  await connect(client, added);
+  expect(countsOf(added)).toEqual({ removed: 1 });
+});
+
+it('stops asking for a session when it closes', async () => {
+  const { cluster, network, servers, client, addServer, connect } = await startWithLatePacket();
+  const added = await addServer();
+  const restoreSession = vi.spyOn(added.io.sockets.adapter, 'restoreSession');
+  client.connect(added);
+  await network.run(1_000);
+  await cluster.outcome(added.io.close());
+  await network.run(10);
+  expect(restoreSession).toHaveResolvedWith(null);
+  await connect(client, servers[0]);
+  await network.run(5_000);
+  expect(client).toMatchObject({ isConnected: true, recovered: true });
+});
+
+it('asks the old server again while another is frozen', async () => {
+  const { network, servers, client, release, addServer, connect } = await startWithLatePacket({ size: 2 });
+  const added = await addServer();
+  servers[1].freeze(10_000);
+  const startedAt = network.now();
+  network.schedule(startedAt + 600, release);
+  expect(await connect(client, added)).toMatchObject({ recovered: true, news: [1] });
+  expect(network.now() - startedAt).toBeLessThan(2_500);
+});
+
+it('waits for the packets of a later answer on a slow network', async () => {
+  const { network, client, release, addServer } = await startWithLatePacket();
+  const added = await addServer();
+  client.connect(added);
+  await network.run(100);
+  release();
+  network.conditions = () => ({ latencyMs: 200 });
+  await network.run(3_000);
+  expect(client).toMatchObject({ recovered: true, news: [1] });
+});
+
+describe.each([true, false])('the sender answers: %s', answers => {
+  it.each<[string, (lab) => unknown]>([
+    ['removed', ({ servers }) => servers[0].io.socketsLeave('room')],
+    ['invalidData', ({ data }) => (data.self = data)],
+  ])('refuses a session at once for the reason %s', async (reason, action) => {
+    const lab = await startWithLatePacket();
+    const { network, worker, client, addServer, connect } = lab;
+    action(lab);
+    if (!answers) vi.spyOn(worker, 'sendTo').mockResolvedValue();
+    const added = await addServer();
+    const startedAt = network.now();
+    await connect(client, added);
+    expect(countsOf(added)).toEqual({ [reason]: 1 });
+    expect(network.now() - startedAt).toBeLessThan(100);
+  });
 });
 
 it('does not wait for a packet from before the old server started', async () => {

@@ -100,5 +100,5 @@ export async function startRecoveryLab(
   const servers = [];
   while (servers.length < size) servers.push(await addServer());
   await cluster.converge();
-  return { cluster, network, servers, addServer, replaceServer, connect };
+  return { cluster, network, servers, addServer, replaceServer, serveOn, connect };
 }
