@@ -436,9 +436,7 @@ export class Connection {
       if (this.queue?.isEmpty !== false && !stream.canSend) return true;
     }
     this.aheadBytes = Math.min(MAX_AHEAD_BYTES, Math.max(MIN_AHEAD_BYTES, AHEAD_MS * peer.flow.drainRate));
-    // Copies take paths whose size is unknown.
-    const isCopied = this.speculation.isSearching || !peer.isSessionCertain(now);
-    const newBytes = isCopied ? baseBytes : datagramSize.unicastFrameBytes - UNICAST_OVERHEAD;
+    const newBytes = this.usesPathSize(peer, now) ? datagramSize.unicastFrameBytes - UNICAST_OVERHEAD : baseBytes;
     for (this.fill(stream, peer, now); stream.canSend; this.fill(stream, peer, now)) {
       if (peer.outbox.unicastBytesIn(0) >= this.aheadBytes) return false;
       // A refused frame would still use up the slabs of the bulk writer.
@@ -458,6 +456,15 @@ export class Connection {
     this.receiver.piggybackAck(writer);
     writeUnicastData(writer, data);
     return writer.take();
+  }
+
+  /** Whether new data fills the largest datagrams that the path carries. Otherwise it keeps to the base size. */
+  private usesPathSize(peer: Peer, now: number): boolean {
+    // Copies take paths whose size is unknown.
+    if (this.speculation.isSearching || !peer.isSessionCertain(now)) return false;
+    // A small call would gain little, and its caller would wait for a retransmission once the path has narrowed.
+    const hasEvents = this.eventAt >= this.busySince;
+    return hasEvents || this.queuedBytes >= MIN_AHEAD_BYTES;
   }
 
   /** Takes the next transmission, and sends its speculative copies. */

@@ -225,7 +225,7 @@ describe('a lost frame above the base size', () => {
     const signs = [];
     Object.defineProperty(member.datagramSize, 'bytes', { value: 8_952 });
     member.datagramSize.suspect = count => void signs.push(count);
-    send(4_000);
+    send(4_000, { content: 'event' });
     const [later] = send(10).direct;
     ack(member, { number: later.number, end: 1 }, { ranges: [later.end - later.size, later.end] });
     expect(wait(10).direct.length).toBe(4);
