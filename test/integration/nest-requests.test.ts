@@ -2,8 +2,8 @@ import { NestFactory } from '@nestjs/core';
 import { MessagePattern, RpcException } from '@nestjs/microservices';
 import { firstValueFrom, lastValueFrom, Observable, toArray } from 'rxjs';
 import { expect, it } from 'vitest';
-import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
-import { handler, moduleOf, startCluster } from '../../unit/nest/applications.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../lib/index.js';
+import { handler, moduleOf, startCluster } from '../unit/nest/applications.js';
 
 const logger = { log() {}, warn() {}, error() {} };
 
