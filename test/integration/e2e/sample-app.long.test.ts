@@ -32,7 +32,7 @@ describe('the demo, one round', { timeout: TIMEOUT }, () => {
     expect(run.remains).toEqual([]);
   });
 
-  it('fails when an event does not arrive, and names it', async () => {
+  it('fails when an event does not arrive, and names it', { tags: ['release'] }, async () => {
     const wires = mkdtempSync(join(tmpdir(), 'gwyh-wires-'));
     onTestFinished(() => rmSync(wires, { recursive: true }));
     const cutWire = new URL('fixtures/cut-wire.mjs', import.meta.url).href;
@@ -67,7 +67,7 @@ describe('the demo, one round', { timeout: TIMEOUT }, () => {
     expect(run.remains).toEqual([]);
   });
 
-  it('fails when it is ended before there is a verdict', async () => {
+  it('fails when it is ended before there is a verdict', { tags: ['release'] }, async () => {
     const run = new DemoRun(['--once']);
     await run.shows('homie   zone');
     run.kill('SIGTERM');
@@ -87,7 +87,7 @@ describe('the demo, endless', { timeout: TIMEOUT }, () => {
     expect(run.remains).toEqual([]);
   });
 
-  it('takes its homies along when it is killed', async () => {
+  it('takes its homies along when it is killed', { tags: ['release'] }, async () => {
     const run = new DemoRun([]);
     await run.shows('Ready after');
     run.kill('SIGKILL');

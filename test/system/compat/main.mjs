@@ -1,6 +1,7 @@
-// Checks the working tree against the releases: npm run test:system -- compat [<part of a scenario's name>...]
+// Checks the working tree against the releases: npm run test:system -- compat [--quick] [<part of a scenario's name>...]
 // To add a scenario, write a function that takes a Cluster and a list of releases and throws on failure, and list it here.
 import { randomBytes } from 'node:crypto';
+import { parseArgs } from 'node:util';
 import { Cluster } from './cluster.mjs';
 import { CURRENT, installVersions, RELEASES } from './installations.mjs';
 import { cache } from './scenarios/cache.mjs';
@@ -27,7 +28,8 @@ const since = release => ALL.slice(ALL.indexOf(release));
 
 /**
  * `options` are the module options of the scenario's instances. A scenario that `blocks` this process runs before the
- * clusters, whose steps it would delay. The longest scenarios come first.
+ * clusters, whose steps it would delay. One that `isRepeat` also runs with a later release, and `--quick` skips it.
+ * The longest scenarios come first.
  */
 const SCENARIOS = [
   // 0.3.0 to 0.5.0 have the same sample app.
@@ -46,6 +48,7 @@ const SCENARIOS = [
     releases: [release],
     run: rollingUpgrade,
     options: { requests: true },
+    isRepeat: release !== ALL.at(-1),
   })),
   {
     name: 'rolling upgrade under events, requests and invalidations',
@@ -74,6 +77,7 @@ const SCENARIOS = [
     releases: [release],
     run: services,
     options: { subscriptions: 1, requests: true },
+    isRepeat: release !== ALL.at(-1),
   })),
   {
     name: 'requests, tags and channels across old nodes',
@@ -99,8 +103,10 @@ const SCENARIOS = [
 
 const titleOf = ({ name, releases }) => (releases.length > 0 ? `${name} (${releases.join(', ')})` : name);
 
-const parts = process.argv.length > 2 ? process.argv.slice(2) : [''];
-const selected = SCENARIOS.filter(scenario => parts.some(part => titleOf(scenario).includes(part)));
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { quick: { type: 'boolean' } } });
+const parts = positionals.length > 0 ? positionals : [''];
+const offered = SCENARIOS.filter(({ isRepeat }) => !(isRepeat && values.quick));
+const selected = offered.filter(scenario => parts.some(part => titleOf(scenario).includes(part)));
 if (selected.length === 0) throw new Error(`No such scenario. Choose from: ${SCENARIOS.map(titleOf).join('; ')}`);
 
 const versions = [...new Set(selected.flatMap(({ releases }) => releases)), CURRENT];
