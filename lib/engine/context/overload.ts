@@ -13,6 +13,10 @@ export const MIN_WINDOW_RATIO = 1 / 16;
 /** Doubling time of the window after an overload, ms. Faster recovery causes the next overload. */
 export const WINDOW_DOUBLING_MS = 500;
 
+/** After a stall, a node counts as behind for twice its length, within these limits, ms. */
+const MIN_RECOVERY_MS = 500;
+const MAX_RECOVERY_MS = 3_000;
+
 /**
  * Shrinks the receive window while the node is overloaded. Data then waits in the senders' bounded priority queues
  * instead of in the local socket, ahead of heartbeats.
@@ -23,7 +27,7 @@ export class Overload {
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;
-  private stalledAt = -Infinity;
+  private recoveredAt = -Infinity;
 
   /** Records the processing delay of an input. */
   waited(ms: number, now: number): void {
@@ -40,12 +44,15 @@ export class Overload {
 
   /** Records a timer's lateness. It leaves the window alone, because less input would not shorten a stall. */
   woke(lateMs: number, now: number): void {
-    if (lateMs >= OVERLOAD_MS) this.stalledAt = now;
+    if (lateMs < OVERLOAD_MS) return;
+    // The longer the stall, the more input has piled up.
+    const recoveryMs = Math.min(Math.max(MIN_RECOVERY_MS, 2 * lateMs), MAX_RECOVERY_MS);
+    this.recoveredAt = Math.max(this.recoveredAt, now + recoveryMs);
   }
 
   /** Whether the node is still recovering from an overload or a stall. */
   isBehind(now: number): boolean {
-    return now - this.stalledAt < WINDOW_DOUBLING_MS || (this.ratio < 1 && this.windowRatio(now) < 1);
+    return now < this.recoveredAt || (this.ratio < 1 && this.windowRatio(now) < 1);
   }
 
   metrics(now: number): Record<string, number> {

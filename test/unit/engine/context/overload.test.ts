@@ -27,6 +27,24 @@ describe('a node whose timer is late', () => {
     expect([overload.windowRatio(1_000), overload.isBehind(1_000)]).toEqual([1, true]);
     expect(overload.isBehind(1_000 + WINDOW_DOUBLING_MS)).toBe(false);
   });
+
+  it.each([
+    [OVERLOAD_MS - 1, 0],
+    [OVERLOAD_MS, 500],
+    [250, 500],
+    [900, 1_800],
+    [60_000, 3_000],
+  ])('by %i ms is behind for %i ms', (lateMs, behindMs) => {
+    overload.woke(lateMs, 100_000);
+    expect(overload.isBehind(100_000 + Math.max(0, behindMs - 1))).toBe(behindMs > 0);
+    expect(overload.isBehind(100_000 + behindMs)).toBe(false);
+  });
+
+  it('does not recover sooner because a short stall follows a long one', () => {
+    overload.woke(1_000, 10_000);
+    overload.woke(OVERLOAD_MS, 10_100);
+    expect(overload.isBehind(11_999)).toBe(true);
+  });
 });
 
 describe('an overloaded node', () => {
