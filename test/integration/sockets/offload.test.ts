@@ -71,7 +71,9 @@ describe.runIf(HAS_OFFLOAD)('segmentation offload', () => {
     const log = line => lines.push(line);
     const cluster = await startCluster([true], { network, logger: { log, warn: log, error: log } });
     await expectBurst(cluster);
-    expect(lines).toEqual([expect.stringMatching(/, offloaded socket\.$/), expect.stringMatching(/now off.*EIO/)]);
+    // On a slow machine, the burst itself causes backpressure.
+    const others = lines.filter(line => !line.startsWith('Backpressure delays emits'));
+    expect(others).toEqual([expect.stringMatching(/, offloaded socket\.$/), expect.stringMatching(/now off.*EIO/)]);
     expect(cluster.nodes[0].metrics()).toMatchObject({ socketOffload: 0, sendErrors: 0, datagramsLost: 0 });
   });
 
