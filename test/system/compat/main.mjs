@@ -28,7 +28,7 @@ const since = release => ALL.slice(ALL.indexOf(release));
 
 /**
  * `options` are the module options of the scenario's instances. A scenario that `blocks` this process runs before the
- * clusters, whose steps it would delay. One that `isRepeat` also runs with a later release, and `--quick` skips it.
+ * clusters, whose steps it would delay. With `--quick`, one that `isSlow` runs only with the latest release.
  * The longest scenarios come first.
  */
 const SCENARIOS = [
@@ -48,22 +48,23 @@ const SCENARIOS = [
     releases: [release],
     run: rollingUpgrade,
     options: { requests: true },
-    isRepeat: release !== ALL.at(-1),
+    isSlow: true,
   })),
   {
     name: 'rolling upgrade under events, requests and invalidations',
     releases: ['0.2.0'],
     run: rollingUpgrade,
     options: { requests: true },
+    isSlow: true,
   },
-  { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade },
+  { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade, isSlow: true },
   {
     name: 'hubs and restricted events',
     releases: ALL,
     run: zones,
     options: { strategy: 'hub-and-spoke', subscriptions: 3 },
   },
-  { name: 'command line', releases: since('0.2.0'), run: commandLine, options: { requests: true } },
+  { name: 'command line', releases: since('0.2.0'), run: commandLine, options: { requests: true }, isSlow: true },
   // One feed each makes a ring, so each version has to relay the others' events.
   {
     name: 'mixed ring with padded runs and size probes',
@@ -77,7 +78,7 @@ const SCENARIOS = [
     releases: [release],
     run: services,
     options: { subscriptions: 1, requests: true },
-    isRepeat: release !== ALL.at(-1),
+    isSlow: true,
   })),
   {
     name: 'requests, tags and channels across old nodes',
@@ -105,7 +106,7 @@ const titleOf = ({ name, releases }) => (releases.length > 0 ? `${name} (${relea
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { quick: { type: 'boolean' } } });
 const parts = positionals.length > 0 ? positionals : [''];
-const offered = SCENARIOS.filter(({ isRepeat }) => !(isRepeat && values.quick));
+const offered = values.quick ? SCENARIOS.flatMap(shorten) : SCENARIOS;
 const selected = offered.filter(scenario => parts.some(part => titleOf(scenario).includes(part)));
 if (selected.length === 0) throw new Error(`No such scenario. Choose from: ${SCENARIOS.map(titleOf).join('; ')}`);
 
@@ -118,6 +119,12 @@ const queue = selected.filter(({ blocks, run }) => !blocks && run !== sampleApp)
 const blocking = runEach(selected.filter(({ blocks }) => blocks));
 const samples = runEach(selected.filter(({ run }) => run === sampleApp));
 await Promise.all([blocking, Promise.all([blocking, samples])].map(start => start.then(() => runEach(queue))));
+
+function shorten(scenario) {
+  if (!scenario.isSlow) return [scenario];
+  const latest = ALL.at(-1);
+  return scenario.releases.includes(latest) ? [{ ...scenario, releases: [latest] }] : [];
+}
 
 async function runEach(scenarios) {
   while (scenarios.length > 0) await runScenario(scenarios.shift());
