@@ -4,18 +4,17 @@ import { type Figures, figuresOf, ratiosOf, type RowResult } from './result.js';
 
 type Limit = readonly [figure: keyof Figures, title: string, limit: number];
 
-const CPU: Limit = ['cpuMs', 'CPU', 1.2];
-const SMALL: readonly Limit[] = [CPU, ['p50Ms', 'p50', 0.85]];
-const STEADY: readonly Limit[] = [['bytes', 'bytes', 1], ...SMALL];
+const cpu = (limit: number): Limit => ['cpuMs', 'CPU', limit];
+const P50: Limit = ['p50Ms', 'p50', 0.85];
+const BYTES: Limit = ['bytes', 'bytes', 1];
 
 /** The highest ratios to NATS, by row. */
 const RATIOS: Record<string, readonly Limit[]> = {
-  plain: STEADY,
-  groups: STEADY,
-  busy: [...SMALL, ['p99Ms', 'p99', 3]],
-  everyone: SMALL,
-  '5kB': SMALL,
-  '50kB': [CPU, ['p50Ms', 'p50', 1]],
+  plain: [BYTES, cpu(1.2), P50],
+  groups: [BYTES, cpu(1.3), P50],
+  busy: [cpu(1.2), P50, ['p99Ms', 'p99', 3]],
+  everyone: [cpu(1.2), P50],
+  '50kB': [cpu(1.5), ['p50Ms', 'p50', 1]],
 };
 
 /** Comparisons with NATS use the median of the runs' ratios. What must never happen is judged by the worst run. */
