@@ -14,9 +14,8 @@ export const services: Section<ServicesResult> = {
       distinct(results.flatMap(result => result[field] ?? [])).join(' or ');
     return [
       `${SERVICES_LOAD}
-With plain handlers, both replicas of that service handle each event. In a queue group, one does. In the case of six
-replicas, there is a single service, and every replica handles every event. The objects of 5 kB and 50 kB are lists of small
-records, and their size is that of their JSON.`,
+With plain handlers, both replicas of that service handle each event. In a queue group, one does. Large objects are
+lists of small records, and their size is that of their JSON.`,
       `Each replica is a Nest process. All share a network namespace, on a non-loopback address with an MTU of 1,500 and no
 delay. NATS is Nest's NATS transport with nats-server ${all('natsVersion')}, and is not encrypted. The transports ${results[0]?.isConcurrent ? 'run at the same time in two namespaces' : 'take turns'}, with
 new processes and the same Poisson arrivals. Each measurement lasts ${all('seconds')} s and follows ${all('warmUpSeconds')} s of warm-up.
@@ -24,14 +23,12 @@ If a transport is more than a second behind at the end, its CPU and traffic coun
       `- **CPU**, **bytes** and **packets** are per emitted event, for all processes and the broker. Traffic includes headers.
 - **Latency** is the time from \`emit()\` to a handler in another process.
 - **At first** is a period of the same length at the start of the load. **Full GCs** are per process.
-- **Idle CPU** is per Nest process, when nothing is emitted. It includes a share of the broker's.
-  Nearly all of NATS's figure can be a single garbage collection. To exclude that, add \`--only idle --warm-up 120 --seconds 60\`.
 - **Lost** counts the handler calls that are missing when no event has arrived for ${SILENCE_SECONDS} s. **Warnings** counts the warnings and
   errors logged under load. Both are totals over all runs.
 - **gwyh / NATS** is the ratio within each run.`,
       markdownTable(SERVICES_HEAD, mergeRows(results.flatMap(({ rows }) => rows)).flatMap(serviceCells)),
       `At five times the rate, the two transports together use most of two cores, so their p99 includes waiting for a core.
-To run one alone, add \`--only busy --transports gwyh\`.`,
+To run one alone, add \`--only busy --transports gwyh\`. \`--help\` lists further cases, such as \`idle\`.`,
     ];
   },
 };
