@@ -1,4 +1,4 @@
-import { type GwyhEngine, Timer } from '../../engine/index.js';
+import { type GwyhEngine, type MemberEvent, Timer } from '../../engine/index.js';
 import type { Scheduler } from '../messaging/scheduler.js';
 import { SILENCE_MS } from '../warnings/connection-warnings.js';
 
@@ -13,6 +13,8 @@ const COMPARE_MS = 8;
 
 /** Tells events and requests whether the member list is still incomplete. Times are monotonic ms. */
 export class JoinProgress {
+  /** Whether the node has met members, and the last of them was reported down. */
+  hasLostAllMembers = false;
   private wasListed = false;
   private readyAt = Infinity;
   private joinedAt = Infinity;
@@ -35,7 +37,8 @@ export class JoinProgress {
     this.compareMembers(now);
   }
 
-  memberChanged(now: number): void {
+  memberChanged({ type }: MemberEvent, now: number): void {
+    this.hasLostAllMembers = type === 'down' && this.engine.members.length === 0;
     // The member list arrives in pages, some of them after the node is ready.
     if (now >= this.readyAt && now < this.joinedAt)
       this.joinedAt = Math.min(now + PROPAGATION_MS, this.readyAt + JOIN_MS);

@@ -125,7 +125,7 @@ export class Messaging {
   }
 
   memberChanged(event: MemberEvent): void {
-    this.join.memberChanged(this.scheduler.now());
+    this.join.memberChanged(event, this.scheduler.now());
     this.client.routesChanged();
     this.directory.memberChanged(event.member.id);
     this.reachability.memberChanged(event);
