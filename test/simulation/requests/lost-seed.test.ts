@@ -37,4 +37,14 @@ describe('a node whose only member crashes before the node is ready', () => {
     await cluster.until(() => caller.members().length > 0);
     expect(text((await ask()).outcome.payload)).toBe('books');
   });
+
+  it('lets requests wait until that member is down', async () => {
+    const { cluster, seed, caller } = await meetSeed();
+    seed.crash();
+    const outcomes = [];
+    const keep = outcome => outcomes.push(outcome);
+    caller.request('list', bytes()).then(keep, keep);
+    await cluster.pass(2_000);
+    expect(outcomes).toEqual([]);
+  });
 });
