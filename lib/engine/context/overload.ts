@@ -27,7 +27,7 @@ export class Overload {
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;
-  private recoveredAt = -Infinity;
+  private behindUntil = -Infinity;
 
   /** Records the processing delay of an input. */
   waited(ms: number, now: number): void {
@@ -47,12 +47,12 @@ export class Overload {
     if (lateMs < OVERLOAD_MS) return;
     // The longer the stall, the more input has piled up.
     const recoveryMs = Math.min(Math.max(MIN_RECOVERY_MS, 2 * lateMs), MAX_RECOVERY_MS);
-    this.recoveredAt = Math.max(this.recoveredAt, now + recoveryMs);
+    this.behindUntil = Math.max(this.behindUntil, now + recoveryMs);
   }
 
   /** Whether the node is still recovering from an overload or a stall. */
   isBehind(now: number): boolean {
-    return now < this.recoveredAt || (this.ratio < 1 && this.windowRatio(now) < 1);
+    return now < this.behindUntil || (this.ratio < 1 && this.windowRatio(now) < 1);
   }
 
   metrics(now: number): Record<string, number> {

@@ -157,7 +157,7 @@ export class Router {
       .map(([id, reason]) => ({ id, ...this.directory.nameOf(id), reason }));
   }
 
-  /** A node that loses its members just before it is ready fails calls as it would just after. */
+  /** Whether calls wait for the join. They stop waiting once every member that this node has met is down. */
   private awaitsJoin(now: number): boolean {
     return this.join.isJoining(now) && !this.join.hasLostAllMembers;
   }
