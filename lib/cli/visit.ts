@@ -1,11 +1,12 @@
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { GWYH_VISITOR, GwyhNode, type GwyhNodeOptionsInput, GwyhNotReadyError } from '../runtime/index.js';
+import { hasMemberList } from '../runtime/node-internals.js';
 import type { GlobalFlags } from './arguments.js';
 import { CommandError, Exit } from './exit.js';
 import { printError, stdout } from './output.js';
 
-/** The member list is taken for complete when it has not grown for this long. */
+/** The member list is taken for complete when it matches that of a link, and has not grown for this long. */
 const SETTLE_MS = 300;
 const LINK_WAIT_MS = 2_000;
 
@@ -64,7 +65,8 @@ export async function join(node: GwyhNode, { timeout }: GlobalFlags): Promise<vo
     throw new CommandError(message, Exit.unreachable);
   }
   const deadline = performance.now() + timeout;
-  for (let known = 0; node.members().length > known && performance.now() < deadline;) {
+  let known = 0;
+  while ((node.members().length > known || !hasMemberList(node)) && performance.now() < deadline) {
     known = node.members().length;
     await delay(SETTLE_MS);
   }

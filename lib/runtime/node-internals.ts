@@ -62,6 +62,11 @@ export function setLossListener(node: GwyhNode, listener: (loss: Loss) => void):
   if (node.meters instanceof Meters) node['parts'].onLoss = listener;
 }
 
+/** See `JoinProgress.hasMemberList()`. A node that is not running has nothing to wait for. */
+export function hasMemberList(node: GwyhNode): boolean {
+  return !node.isRunning || node['running']!.messaging.hasMemberList;
+}
+
 /** See `Messaging.settleEvents()`. */
 export async function settleEvents(node: GwyhNode): Promise<void> {
   if (node.meters instanceof Meters && node.isRunning) await node['running']!.messaging.settleEvents();

@@ -211,7 +211,7 @@ it('every file belongs to a listed part and layer', () => {
   );
 });
 
-it('the command line and the dashboard import only entry points and the spelling helpers', () => {
+it('the command line and the dashboard import only entry points and a few helpers', () => {
   const targets = importsOf(library)
     .filter(
       ({ file, target, isPackage }) =>
@@ -223,6 +223,7 @@ it('the command line and the dashboard import only entry points and the spelling
       'index.ts',
       'runtime/index.ts',
       'runtime/config/spelling.ts',
+      'runtime/node-internals.ts',
       'overview/index.ts',
       'overview/views.ts',
       'dashboard/index.ts',

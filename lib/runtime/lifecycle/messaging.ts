@@ -104,6 +104,10 @@ export class Messaging {
     return { ...client.counters, ...server.counters, ...gauges, ...events.metrics };
   }
 
+  get hasMemberList(): boolean {
+    return this.join.hasMemberList(this.scheduler.now());
+  }
+
   sendTo(member: NodeId, query: Query): void {
     this.client.assertOpen();
     this.oneWay.send(member, query);

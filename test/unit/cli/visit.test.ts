@@ -1,5 +1,7 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { addressOptions, BRIEF, LASTING } from '../../../lib/cli/visit.js';
+import { instancesOf } from '../../../lib/cli/survey.js';
+import { addressOptions, BRIEF, join, LASTING } from '../../../lib/cli/visit.js';
 import { GWYH_VISITOR, GwyhInspector, GwyhNode } from '../../../lib/runtime/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
 
@@ -12,6 +14,28 @@ it.each([
   [{ GWYH_BIND: '[::]:7000', GWYH_PEERS: 'seed' }, '[::]:0', undefined],
 ])('with %j, binds %s and overrides the seeds with %s', (environment, bind, peers) => {
   expect(addressOptions({}, environment)).toEqual({ bind, peers });
+});
+
+it('waits for the member list, even if that stops growing for a while', async () => {
+  const network = new VirtualNetwork({ seed: 1, conditions: { loss: 0.1 } });
+  const shared = { network, keys: `hex:${'ab'.repeat(32)}`, peers: '10.0.0.1' };
+  const logger = { log() {}, warn() {}, error() {} };
+  for (let i = 1; i <= 40; i++) await new GwyhNode({ ...shared, logger, bind: `10.0.0.${i}` }).start();
+  await network.run(6_000);
+  // A visitor is ready before it has the list if a page of that is lost.
+  let visitor;
+  for (let i = 1; i <= 50; i++) {
+    visitor = new GwyhNode({ ...shared, ...BRIEF, logger, zone: GWYH_VISITOR, bind: `10.0.1.${i}` });
+    await visitor.start();
+    network.advanceUntil(() => visitor.isReady, 10_000);
+    if (instancesOf(visitor).length < 40) break;
+  }
+  expect(instancesOf(visitor).length).toBeLessThan(40);
+  const listed = join(visitor, { timeout: 60_000 }).then(() => instancesOf(visitor).length);
+  // The network stands still, as it seems to on a very slow host.
+  await delay(500);
+  await network.run(4_000);
+  expect(await listed).toBe(40);
 });
 
 it.each([1, 2])('visits 20 busy nodes without suspicion or missed events (seed %i)', async seed => {
