@@ -239,9 +239,11 @@ export class Connection {
   /** A new session is established. */
   resume(peer: Peer): void {
     if (this.outgoing === undefined) return;
-    this.outgoing.probe(this.queuedBytes < DELAYED_ACK_BYTES ? REPEATED_FRAMES : 1);
     this.path.reconnected();
     this.selector.connected(peer);
+    // What a relay carries has not waited for this session.
+    if (this.selector.relay === undefined)
+      this.outgoing.probe(this.queuedBytes < DELAYED_ACK_BYTES ? REPEATED_FRAMES : 1);
     this.retransmission.reset();
     this.host.activate(this);
   }
@@ -261,8 +263,7 @@ export class Connection {
     if (isRelayed) this.recordRelayedAck(peer, ack, now);
     else this.recordDirectAck(ack, now);
     const roundTripMs = stream.measure(ack, isRelayed, now);
-    const isFormerRelay = isRelayed && this.selector.name === 'direct';
-    if (roundTripMs !== undefined && !isFormerRelay) this.recordRoundTrip(roundTripMs, now);
+    if (roundTripMs !== undefined && this.isOfCurrentPath(stream, peer, ack)) this.recordRoundTrip(roundTripMs, now);
     if (stream.onAck(ack, now, Math.min(peer.roundTrip.shortestMs, peer.current.answeredAfterMs))) {
       if (this.lateAcks.isCongested(now)) this.host.budget.drain(now);
       else this.host.budget.earn(stream.acked - acked);
@@ -355,7 +356,17 @@ export class Connection {
 
   private recordRelayedAck(relay: Peer, { number }: UnicastAck, now: number): void {
     this.selector.ackedVia(relay, number, now);
-    this.speculation.search.lastRelay = this.selector.relay?.id ?? relay.id;
+    const { search } = this.speculation;
+    // The later acks of a search come from slower relays.
+    search.lastRelay = this.selector.relay?.id ?? search.lastRelay ?? relay.id;
+  }
+
+  /** Whether both the frame and its ack took the stream's path. Samples of other paths would look like a queue. */
+  private isOfCurrentPath(stream: SendStream, peer: Peer, { lag = 0 }: UnicastAck): boolean {
+    const { relay } = this.selector;
+    if (relay === undefined) return peer.id === this.id && lag === 0;
+    // Without a lag the frame has arrived directly, and the ack may answer the relay's copy of an earlier one.
+    return peer === relay && (lag > 0 || stream.chunkCount === 1);
   }
 
   private recordRoundTrip(ms: number, now: number): void {
@@ -417,9 +428,10 @@ export class Connection {
       if (Math.min(this.queuedBytes, relay.outbox.unicastBytesIn(RELAY_LANE)) >= MIN_AHEAD_BYTES) return false;
       const mayProbe = peer !== undefined && this.selector.isProbeDue(now);
       const directBytes = mayProbe ? peer.datagramSize.frameBytes - UNICAST_OVERHEAD : Infinity;
+      const { lostNumber } = stream;
       const data = this.nextData(stream, Math.min(maxRelayedBytes(relay), directBytes), now);
       relays.sendData(relay, this.id, RelayFlag.dial, data);
-      this.selector.recordRelayed(data.number);
+      this.selector.recordRelayed(data.number, lostNumber);
       if (mayProbe && this.speculation.payDirectProbe(data.bytes.length, now))
         transmits.sendAlone(peer, this.encode(data), now);
       else this.skippedNumber = data.number;
@@ -550,7 +562,10 @@ export class Connection {
     speculation.planAfterTimeout(retransmission.expiries, now - silentSince, stream.acked < this.urgentUntil, now);
     if (isHeld && !speculation.isSearching) return;
     this.slowDownIfCongested(stream.lastNumber, now);
-    stream.probe();
+    // If the path is cut, all that follows the oldest chunk is lost too, and would wait another round trip.
+    const { count, bytes } = stream.oldestWithin(BASE_FRAME_BYTES);
+    const isLonger = count > 1 && speculation.payLongerSearch(bytes - stream.oldestBytes, now);
+    stream.probe(isLonger ? count : 1);
     if (isHeld) this.sendAround(stream, now);
   }
 

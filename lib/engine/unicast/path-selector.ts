@@ -5,12 +5,19 @@ import type { PeerTable } from '../peers/peer-table.js';
 import type { Peer } from '../peers/peer.js';
 import { marginOf, PathDelay } from './path-delay.js';
 import { CUT_MS, CUT_WITHOUT_SESSION_MS } from './path-monitor.js';
-import { DIAL_MS } from './relay-search.js';
+import { Probation } from './probation.js';
+import { DIAL_MS, NEAR_MS } from './relay-search.js';
 import type { Relays } from './relays.js';
 
 /** Probes of a silent direct path start at the first interval, and slow down to the second, ms. */
 const MIN_PROBE_MS = 75;
 const MAX_PROBE_MS = 2_000;
+
+/** During a probation, each probe comes this long after the answer to the last was due, ms. */
+const PROBATION_PROBE_MS = 400;
+
+/** A relay whose round trip is over this multiple of the direct one is slower than retransmissions. */
+const MAX_PROBATION_STRETCH = 3;
 
 /** A path is reported as cut only after this many probes. Random loss of 30 % explains that once in 50,000 times. */
 const CUT_PROBES = 16;
@@ -43,7 +50,7 @@ interface RelayState {
  * | ---------- | ---------------- | ------------------- | --------------------------------------------------- |
  * | `direct`   | The direct path  |                     | Its ack is not clearly later than the relay's       |
  * | `bypassed` | A relay          | Has not answered    | A relay's ack is first, or a probe stays unanswered |
- * | `relayed`  | A relay          | Answers, but later  | Its ack is clearly later than the relay's           |
+ * | `relayed`  | A relay          | Answers, but worse  | Its ack is clearly later, or it is on probation     |
  */
 type State = { readonly name: 'direct' } | RelayState;
 
@@ -58,6 +65,7 @@ export class PathSelector {
   reportsCut = false;
   readonly directDelay = new PathDelay();
   private state = DIRECT;
+  private readonly probation = new Probation();
   private zones: 'any' | 'confined' | 'lifted' = 'any';
   private isCutReported = false;
   /** The newest frame that has been acknowledged, and when that first happened. */
@@ -98,6 +106,11 @@ export class PathSelector {
     return this.zones === 'confined';
   }
 
+  /** Whether the stream stays on its relay because the direct path loses many frames. */
+  get isOnProbation(): boolean {
+    return this.probation.isActive && this.roundTripMs <= MAX_PROBATION_STRETCH * this.directRoundTripMs;
+  }
+
   /** Whether the direct path has just lost the stream, and may soon win it back. */
   get isUnsettled(): boolean {
     return this.state.name === 'bypassed' && !this.isCutReported;
@@ -116,14 +129,14 @@ export class PathSelector {
   isProbeDue(now: number): boolean {
     const { state } = this;
     if (state.name === 'direct') return false;
-    const intervalMs = state.name === 'relayed' ? MAX_PROBE_MS : MIN_PROBE_MS + (now - state.since) / 8;
-    return now - state.probedAt >= Math.min(MAX_PROBE_MS, intervalMs);
+    return now - state.probedAt >= Math.min(MAX_PROBE_MS, this.probeIntervalMs(state, now));
   }
 
   recordProbe(now: number): void {
     const { state } = this;
     if (state.name === 'direct') return;
     if (state.name === 'relayed' && state.probes > 0) {
+      this.probation.recordLostProbe();
       this.state = { ...state, name: 'bypassed', since: now, probes: 1, probedAt: now };
       return;
     }
@@ -131,7 +144,12 @@ export class PathSelector {
     state.probedAt = now;
   }
 
-  recordRelayed(number: number): void {
+  /** @param lostNumber the frame that this one retransmits, or 0. */
+  recordRelayed(number: number, lostNumber = 0): void {
+    const { state, isOnProbation: wasOnProbation } = this;
+    this.probation.recordRelayed(number, lostNumber);
+    // The relay has failed, so the direct path gets its chance at once.
+    if (wasOnProbation && !this.isOnProbation && state.name !== 'direct') state.probedAt = -Infinity;
     this.relayedNumber = number;
   }
 
@@ -142,7 +160,9 @@ export class PathSelector {
     if (state.name !== 'direct') {
       const isLate = now - this.ackedAt > marginOf(this.roundTripMs);
       const hasLost = number < this.ackedNumber || (number === this.ackedNumber && isLate);
-      this.state = hasLost ? { ...state, name: 'relayed', since: now, probes: 0 } : DIRECT;
+      if (state.probes > 0) this.probation.recordAnsweredProbe();
+      const isWorse = hasLost || this.isOnProbation;
+      this.state = isWorse ? { ...state, name: 'relayed', since: now, probes: 0 } : DIRECT;
     }
     this.recordAck(number, now);
   }
@@ -154,7 +174,7 @@ export class PathSelector {
     if (state.name === 'direct') {
       // The frame left before the stream returned, so the direct path had no chance to be first.
       if (number <= this.relayedNumber) return;
-      this.state = { name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity };
+      this.depart(relay, number, now);
     } else if (state.relay !== relay) {
       this.state = { ...state, relay, delay: new PathDelay() };
     }
@@ -165,7 +185,7 @@ export class PathSelector {
   connected(peer: Peer): void {
     const { state } = this;
     this.confirmDirect();
-    if (state.name === 'bypassed' && peer.connectedAt >= state.since) this.state = DIRECT;
+    if (state.name === 'bypassed' && peer.connectedAt >= state.since && !this.isOnProbation) this.state = DIRECT;
   }
 
   /** The stream was abandoned, and the next one numbers its frames anew. */
@@ -173,7 +193,12 @@ export class PathSelector {
     this.state = DIRECT;
     this.ackedNumber = 0;
     this.relayedNumber = 0;
+    this.probation.reset();
     this.context.timers.cancel(this.timer);
+  }
+
+  private get directRoundTripMs(): number {
+    return this.directDelay.usualMs ?? this.host.expectedRoundTripMs(this.id);
   }
 
   /** The state, after giving up a relay that is gone, no longer allowed, or no longer known to be quicker. */
@@ -186,6 +211,19 @@ export class PathSelector {
     const isOutdated = state.name === 'relayed' && this.peers.get(this.id) === undefined;
     if (isGone || isForbidden || isOutdated) this.state = DIRECT;
     return this.state;
+  }
+
+  /** Moves the stream off the direct path, because the relay's ack of that frame was first. */
+  private depart(relay: Peer, number: number, now: number): void {
+    // On a near path, a retransmission is as quick as a relay.
+    const isStrikePossible = this.relayedNumber > 0 && this.directRoundTripMs > NEAR_MS;
+    this.probation.recordDeparture(isStrikePossible ? number - this.relayedNumber : Infinity);
+    this.state = { name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity };
+  }
+
+  private probeIntervalMs({ name, since }: RelayState, now: number): number {
+    if (name === 'bypassed') return MIN_PROBE_MS + (now - since) / 8;
+    return this.isOnProbation ? this.roundTripMs + PROBATION_PROBE_MS : MAX_PROBE_MS;
   }
 
   /** Returns whether the ack is the first for its frame. */

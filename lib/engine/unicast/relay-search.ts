@@ -28,19 +28,19 @@ const RELAY_HOPS = 2;
  *
  * - `cold`: the direct path needs a handshake, or a NAT may have closed it.
  * - `loss`: the path has just lost a frame at random.
- * - `overdue`: a prompt ack is overdue for the `count`th time.
- * - `silence`: nothing has been acknowledged for `ms`. Its first copy may be free.
+ * - `overdue`: a prompt ack is overdue for the `count`th time. The first copy may be free.
+ * - `silence`: nothing has been acknowledged for `ms`. The first copy may be free.
  * - `shortcut`: the round trip of `ms` is long, and another path may be quicker.
  */
 export type Occasion =
   | { readonly name: 'cold' | 'loss' }
-  | { readonly name: 'overdue'; readonly count: number }
+  | { readonly name: 'overdue'; readonly count: number; readonly hasFreeCopy: boolean }
   | { readonly name: 'silence'; readonly ms: number; readonly hasFreeCopy: boolean }
   | { readonly name: 'shortcut'; readonly ms: number };
 
 /** Sends copies of a frame for one member through this node's links. Times are monotonic ms. */
 export class RelaySearch {
-  /** The link that last brought an ack. It is tried first. */
+  /** The link that last carried the stream, or else the first that brought an ack. It is tried first. */
   lastRelay: NodeId | undefined;
   private silenceAt = -Infinity;
   private shortcutAt = -Infinity;
@@ -81,13 +81,7 @@ export class RelaySearch {
       case 'loss':
         return this.copy(data, this.rotate(links, 0).slice(0, 1), RelayFlag.dial, 'optional', now);
       case 'overdue':
-        return this.copy(
-          data,
-          this.rotate(links, FEW_LINKS * (occasion.count - 2)).slice(0, FEW_LINKS),
-          0,
-          'urgent',
-          now,
-        );
+        return this.repair(data, links, occasion.count, occasion.hasFreeCopy, now);
       case 'silence':
         return this.seekWay(data, links, occasion.ms, occasion.hasFreeCopy, now);
       case 'shortcut':
@@ -107,6 +101,15 @@ export class RelaySearch {
       const confined = isConfined || isInZone ? RelayFlag.confined : 0;
       this.relays.sendData(link, this.id, RelayFlag.spread | confined, data);
     }
+  }
+
+  /** One copy mostly suffices, so the second must not use up what the next loss needs. */
+  private repair(data: UnicastData, candidates: Peer[], count: number, hasFreeCopy: boolean, now: number): void {
+    const [first, ...others] = this.rotate(candidates, count - 2).slice(0, FEW_LINKS);
+    if (first === undefined) return;
+    if (hasFreeCopy) this.relays.sendData(first, this.id, 0, data);
+    else this.copy(data, [first], 0, 'urgent', now);
+    this.copy(data, others, 0, 'optional', now);
   }
 
   private seekWay(data: UnicastData, candidates: Peer[], silentMs: number, hasFreeCopy: boolean, now: number): void {

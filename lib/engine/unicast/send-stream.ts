@@ -88,13 +88,22 @@ export class SendStream {
     return chunk === undefined ? 0 : chunk.end - chunk.start;
   }
 
+  get chunkCount(): number {
+    return this.chunks.length;
+  }
+
   get hasLost(): boolean {
     return this.counts.lost > 0;
   }
 
+  /** The last transmission of the next lost chunk, or 0. */
+  get lostNumber(): number {
+    return this.nextLost?.number ?? 0;
+  }
+
   /** The size of the next lost chunk, unless it has been retransmitted before. Otherwise 0. */
   get newlyLostBytes(): number {
-    const chunk = this.hasLost ? this.chunks.find(({ state }) => state === 'lost') : undefined;
+    const chunk = this.nextLost;
     return chunk === undefined || chunk.first !== undefined ? 0 : chunk.end - chunk.start;
   }
 
@@ -201,6 +210,13 @@ export class SendStream {
     for (const chunk of this.chunks.slice(0, count)) if (chunk.state === 'in_flight') this.setState(chunk, 'lost');
   }
 
+  /** The oldest chunks that fit one frame of that size. */
+  oldestWithin(maxBytes: number): { count: number; bytes: number } {
+    const beyond = this.chunks.findIndex(({ end }) => end - this.acked > maxBytes);
+    const count = beyond < 0 ? this.chunks.length : beyond;
+    return { count, bytes: (this.chunks[count - 1]?.end ?? this.acked) - this.acked };
+  }
+
   /** That frame was lost to congestion. */
   slowDown(lostNumber: number): void {
     this.window.reduce(lostNumber, this.lastNumber, this.counts.in_flight + this.counts.lost);
@@ -210,6 +226,10 @@ export class SendStream {
   release(): void {
     this.buffer = NO_BYTES;
     this.bufferOffset = this.end;
+  }
+
+  private get nextLost(): Chunk | undefined {
+    return this.hasLost ? this.chunks.find(({ state }) => state === 'lost') : undefined;
   }
 
   private get sendLimit(): number {

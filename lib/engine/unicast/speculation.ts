@@ -19,6 +19,9 @@ const IDLE_MS = 15_000;
 /** Shorter silences are mostly pauses of the member, ms. */
 const SILENCE_MS = 100;
 
+/** From this round trip on, saving one is worth the bytes of a longer search, ms. */
+const DISTANT_MS = 100;
+
 export interface SpeculationHost {
   readonly budget: SpeculationBudget;
   readonly relays: Relays;
@@ -80,7 +83,10 @@ export class Speculation {
     if (silentMs >= DIAL_MS) this.selector.liftConfinement();
     if (silentMs < SILENCE_MS) {
       // One late ack is mostly a pause, or a single loss that the probe repairs.
-      if (isUrgent && count > 1) this.plan({ name: 'overdue', count });
+      if (!isUrgent || count === 1) return;
+      // A near path is never raced, so this is its only copy. It follows a timeout, or a probe that was paid for.
+      const hasFreeCopy = this.selector.roundTripMs <= NEAR_MS && this.lateAcks.hasRandomLoss(now);
+      this.plan({ name: 'overdue', count, hasFreeCopy });
     } else if (this.search.isSilenceDue(silentMs, now)) {
       // An empty budget must not keep a cut or lossy path from its relay. These copies are as rare as retransmissions.
       const hasFreeCopy = silentMs >= DIAL_MS || this.lateAcks.hasRandomLoss(now);
@@ -104,9 +110,17 @@ export class Speculation {
     return !this.isUnderPressure(now) && this.host.budget.pay(bytes, 1, 'urgent', now);
   }
 
+  /** Returns whether the planned search may carry that many bytes besides the oldest chunk. */
+  payLongerSearch(bytes: number, now: number): boolean {
+    if (!this.isSearching || this.selector.roundTripMs < DISTANT_MS || this.isUnderPressure(now)) return false;
+    return this.host.budget.pay(bytes, 1, 'optional', now);
+  }
+
   /** Returns whether a relayed frame of that size should try the direct path too. */
   payDirectProbe(bytes: number, now: number): boolean {
-    if (!this.selector.isProbeDue(now) || !this.host.budget.pay(bytes, 1, 'urgent', now)) return false;
+    // A probation can last, and its relay works, so its probes leave the reserve to other members.
+    const urgency = this.selector.isOnProbation ? 'optional' : 'urgent';
+    if (!this.selector.isProbeDue(now) || !this.host.budget.pay(bytes, 1, urgency, now)) return false;
     this.selector.recordProbe(now);
     return true;
   }

@@ -71,7 +71,7 @@ export function testPaths(seeds: number[], isFull: boolean) {
     const faults = Object.keys(FAULTS);
     const routes = isFull
       ? product(faults, [6], ['lan', 'metro', 'regions'], [50, 1_000])
-      : product(faults, [6], ['metro'], [50]);
+      : product(faults, [6], ['metro', 'regions'], [50]);
     it.each([...routes, ...(isFull ? product(faults, [30], ['metro'], [200]) : [])])(
       'events avoid a route that is %s, among %i members (%s, every %i ms)',
       async (fault, size, layout, gapMs) => {

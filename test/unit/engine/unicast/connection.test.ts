@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CONFINE_KIND } from '../../../../lib/engine/unicast/message-framing.js';
 import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
-import { UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast-frames.js';
+import { RelayFlag, UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast-frames.js';
 import { UnicastLab } from '../../../support/engine/unicast-lab.js';
 
 /** A connection with a clock, and one link that can relay. */
@@ -55,6 +55,57 @@ describe('a connection', () => {
     expect(wait(99).relayed).toEqual([]);
     ack(relay, wait(200).relayed[0]);
     expect([connection.selector.relay, connection.queuedBytes]).toEqual([relay, 0]);
+  });
+
+  it.each([
+    [100, 3],
+    [99, 1],
+  ])('at a round trip of %i ms, a search carries %i of three small messages', (ms, count) => {
+    const { lab, send, wait } = createConnection();
+    lab.roundTripMs = ms;
+    const [first] = [send(), send(), send()].flatMap(({ direct }) => direct);
+    expect(wait(900).relayed[0].size).toBe(count * first.size);
+  });
+
+  it('prefers the relay that answered a search first', () => {
+    const { lab, member, send, ack, wait } = createConnection();
+    const [quick, slow] = [lab.link(3, { ms: 2 }), lab.link(4, { ms: 3 })];
+    const [frame] = send().direct;
+    for (const peer of [member, quick, slow]) ack(peer, frame);
+    send();
+    wait(99);
+    const vias = new Set(wait(200).relayed.flatMap(({ via, flags }) => (flags === RelayFlag.dial ? via : [])));
+    expect(vias).toEqual(new Set([2, 3]));
+  });
+
+  it.each([
+    ['relay', 1, 2, true],
+    ['relay', 0, 2, false],
+    ['relay', 0, 1, true],
+    ['member', 1, 1, false],
+  ])(
+    'with an ack from the %s, a lag of %i and %i frames in flight, measures the relay: %s',
+    (from, lag, count, isMeasured) => {
+      const setup = createConnection();
+      const { connection, send, ack, bypass } = setup;
+      bypass();
+      const { delay } = connection.selector;
+      delay.usualMs = undefined;
+      // A later direct ack must not win the stream back here.
+      connection.selector.ackedDirectly = () => undefined;
+      const frames = Array.from({ length: count }, () => send(10, { content: 'urgentEvent' }).relayed[0]);
+      ack(setup[from], frames.at(-1), { lag });
+      expect(delay.usualMs !== undefined).toBe(isMeasured);
+    },
+  );
+
+  it('does not repeat relayed frames when a session is established', () => {
+    const { connection, member, send, ack, bypass } = createConnection();
+    ack(member, { ...bypass(), number: 0 });
+    send();
+    connection.resume(member);
+    expect(send().relayed).toHaveLength(1);
+    expect(connection.selector.name).toBe('relayed');
   });
 
   it('sends one frame in a burst on the direct path too while a relay carries the stream', () => {

@@ -140,6 +140,17 @@ describe('a shortcut', () => {
 
 describe('an overdue ack', () => {
   it.each([
+    [1.5, true, true],
+    [1.6, true, false],
+    [1.5, false, false],
+  ])('on a path of %d ms, with random loss %s, has a free copy: %s', (ms, hasLoss, hasFreeCopy) => {
+    const { lateAcks, speculation, send } = createSpeculation({ ms });
+    if (hasLoss) lateAcks.recordLoss(0);
+    speculation.planAfterTimeout(2, 10, true, 0);
+    expect(send()).toMatchObject({ name: 'overdue', hasFreeCopy });
+  });
+
+  it.each([
     [1, 99, true, undefined],
     [2, 99, false, undefined],
     [2, 99, true, 'overdue'],
