@@ -55,11 +55,13 @@ export function testPaths(seeds: number[], isFull: boolean) {
         for (const [i, round] of (await delaysAfterIdling(seed, size, layout, seconds)).entries()) {
           // Members that have never met have no keys, so their first event takes up to two relays.
           const ratio = i === 0 && layout === 'metro' && size > 6 ? 3 : 1.5;
+          // In a large cluster, the two links that search often find no way, and the event waits for the handshake.
+          const share = i === 0 && size > 30 ? 0.8 : 0.9;
           expect(round).toHaveLength(size === 6 ? 30 : 96);
           expect(
             quantile(
               round.map(({ ms, bestMs }) => ms - ratio * bestMs),
-              0.9,
+              share,
             ),
           ).toBeLessThanOrEqual(3);
           // A handshake takes four crossings.
