@@ -5,7 +5,6 @@ import { bareEvents, events } from './events.js';
 import { eventFaults, requestFaults } from './faults.js';
 import { keys } from './keys.js';
 import { patterns } from './patterns.js';
-import { recovery } from './recovery.js';
 import { requests } from './requests.js';
 import type { Section } from './section.js';
 import { services } from './services.js';
@@ -22,7 +21,6 @@ const SECTIONS: readonly Section<unknown>[] = [
   requests,
   requestFaults,
   websockets,
-  recovery,
   zones,
   bottleneck,
 ];
@@ -44,7 +42,7 @@ for run in 1 2 3 4 5; do npm run --silent bench -- bare --json; done > ${RESULTS
 npm run report
 \`\`\`
 
-\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`patterns\`, \`keys\` and \`recovery\` always do five runs.`;
+\`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`patterns\` and \`keys\` always do five runs.`;
 
 export function benchmarksPage(saved: SavedRuns): string {
   const sections = SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {
