@@ -108,8 +108,9 @@ export function residentMib(pids: readonly number[]): number {
   return kib / 1_024;
 }
 
+/** A time that has passed counts as 0, because Node.js 24 warns of negative timeouts. */
 export function pause(ms: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, ms));
+  return new Promise(resolve => setTimeout(resolve, Math.max(0, ms)));
 }
 
 export async function until(
