@@ -98,7 +98,9 @@ export function testPaths(seeds: number[]) {
     };
     expect([...listeners, newcomer].flatMap(findLate), `${label}`).toEqual([]);
     // An event that moves from one worker's backlog to another loses its place.
-    const moved = isLimited ? emitter.node.metrics().groupEventsRerouted : 0;
+    // After the emitter has closed, the workers own its events, and so count the moves.
+    const moves = [emitter, ...workers].map(({ node }) => node.metrics().groupEventsRerouted);
+    const moved = isLimited ? moves.reduce((a, b) => a + b) : 0;
     expect(workers.flatMap(findLate).length, `${label}`).toBeLessThanOrEqual(moved);
     // Nobody reports a loss, and no emit waits for more than a second.
     expect(
