@@ -64,6 +64,7 @@ async function simulate(seed) {
     if (fault === 'start') await start('billing');
     else
       Object.assign(victim, { isHealthy: false, failedAt: now(), isDead: fault === 'crash', returns: fault === 'cut' });
+    if (fault === 'cut') victim.hadJoined = victim.instance.node.members().length > 0;
     if (fault === 'stop') void victim.instance.app.close();
     if (fault === 'crash' || fault === 'cut') separate(cluster, victim.instance);
     if (fault === 'cut')
@@ -108,7 +109,8 @@ function* findViolations({ pattern, mode, runs, outcome, at, endedAt, timeoutMs 
       forAll.length > 0 || reports.some(({ group, member }) => !group && member === replica.instance.node.id);
     if (own.length > 1) yield 'ran twice on a replica';
     if (replica.isHealthy && replica.startedAt + 3_000 <= at && !hasRun(own) && !isReported) yield 'skipped a replica';
-    const wasListening = replica.startedAt + 3_000 <= at;
+    // A replica that is cut off before it has met any member is unknown to the emitter, and joins when it returns.
+    const wasListening = replica.startedAt + 3_000 <= at && replica.hadJoined;
     // An event that is withdrawn from the handlers' backlog has arrived, and its caller is told.
     const isWithdrawn = reports.some(
       ({ reason, member }) => reason === 'timeout' && member === replica.instance.node.id,
