@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CONFINE_KIND } from '../../../../lib/engine/unicast/message-framing.js';
 import { SendStream } from '../../../../lib/engine/unicast/send-stream.js';
 import { RelayFlag, UNICAST_OVERHEAD } from '../../../../lib/engine/wire/unicast-frames.js';
@@ -98,6 +98,26 @@ describe('a connection', () => {
       expect(delay.usualMs !== undefined).toBe(isMeasured);
     },
   );
+
+  it.each([
+    [0, true],
+    [1, false],
+  ])('with a direct ack and a lag of %i, measures the direct path: %s', (lag, isMeasured) => {
+    const { connection, member, send, ack } = createConnection();
+    const [frame] = send(10, { content: 'urgentEvent' }).direct;
+    connection.selector.delay.usualMs = undefined;
+    ack(member, frame, { lag });
+    expect(connection.selector.delay.usualMs !== undefined).toBe(isMeasured);
+  });
+
+  it('tells the path selector which frame a relayed retransmission replaces', () => {
+    const { connection, send, wait, bypass } = createConnection();
+    bypass();
+    const [{ number }] = send().relayed;
+    const recordRelayed = vi.spyOn(connection.selector, 'recordRelayed');
+    wait(400);
+    expect(recordRelayed).toHaveBeenCalledWith(number + 1, number);
+  });
 
   it('does not repeat relayed frames when a session is established', () => {
     const { connection, member, send, ack, bypass } = createConnection();

@@ -242,3 +242,14 @@ describe('a probe', () => {
     expect([401, 100, 100].map(bytes => speculation.payDirectProbe(bytes, 0))).toEqual([false, true, false]);
   });
 });
+
+it.each([
+  [true, false],
+  [false, true],
+])('with probation %s, a probe of the direct path may use the reserve: %s', (isOnProbation, isPaid) => {
+  const { lab, selector, speculation, bypass } = createSpeculation();
+  bypass();
+  Object.defineProperty(selector, 'isOnProbation', { value: isOnProbation });
+  lab.spendDownTo(8_192);
+  expect(speculation.payDirectProbe(100, 0)).toBe(isPaid);
+});
