@@ -16,16 +16,26 @@ const QUICK = [
   'integration/sockets/{entry-points,fake-timers,offload,request-context}',
 ].map(pattern => `test/${pattern}.test.ts`);
 
+/** The property tests that `npm run test:release` runs with many seeds. */
+const SEEDED = [
+  'adapters/socket-io-recovery-model',
+  'cache/coherence',
+  'delivery/{paths,promise,services}',
+  'direct/isolation',
+  'groups/{backlog,keys,random-groups}',
+].map(pattern => `test/simulation/${pattern}.test.ts`);
+
 const ALL = ['test/**/*.test.ts'];
 /** By `--mode`. Without a mode, a path selects any test but a long one. */
 const FILES = {
   quick: { include: QUICK, exclude: [] },
   long: { include: ALL, exclude: QUICK },
   simulation: { include: ['test/simulation/**/*.test.ts'], exclude: QUICK },
+  seeds: { include: SEEDED, exclude: [] },
   test: { include: ALL, exclude: ['**/*.long.test.ts'] },
 };
 
-/** What makes `--mode simulation` quicker than `--mode long`. Child processes of other tests would inherit the flags. */
+/** What makes the modes `simulation` and `seeds` quicker. Child processes of other tests would inherit the flags. */
 const FAST_SIMULATIONS = {
   server: {
     deps: { external: ['../lib/', './programs/', './support/engine/'].map(folder => startsWith(pathOf(folder))) },
@@ -55,6 +65,6 @@ export default defineConfig(({ mode }) => ({
     testTimeout: ['long', 'simulation'].includes(mode) ? 900_000 : 120_000,
     hookTimeout: 120_000,
     reporters: ['default', pathOf('./support/closing-line.reporter.ts')],
-    ...(mode === 'simulation' && FAST_SIMULATIONS),
+    ...(['simulation', 'seeds'].includes(mode) && FAST_SIMULATIONS),
   },
 }));
