@@ -32,7 +32,7 @@ function incomplete(nodes: readonly VirtualNode[]) {
   };
 }
 
-describe('three messages of 16 MiB at once', () => {
+describe('three messages of 16 MiB at once', { tags: ['release'] }, () => {
   it('arrive whole everywhere, and nothing of them is left', () => {
     const { nodes, network } = cluster(4, 16 * MIB);
     const messages = nodes.slice(0, 3).map((_, i) => messageOf(16 * MIB, i));
@@ -83,7 +83,7 @@ describe('a message of 2 MiB', () => {
   });
 });
 
-describe('large messages', () => {
+describe('large messages', { tags: ['release'] }, () => {
   it('of 64 MiB both arrive, although the cache holds only one', () => {
     const stallMs = 1_500;
     const made = cluster(2, 64 * MIB);

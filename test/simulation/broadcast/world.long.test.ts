@@ -74,7 +74,7 @@ describe('a run', () => {
   });
 });
 
-describe('every scenario', () => {
+describe('every scenario', { tags: ['release'] }, () => {
   it.each(['quiet', 'many-origins', 'large', 'growth'] as const)('%s is sound at 2 %% loss', scenario => {
     const result = run({ scenario, nodes: 30, origins: 10, warmUp: 3, messages: 6, loss: 0.02 });
     expect(isSound(result)).toBe(true);

@@ -29,7 +29,7 @@ const mostLinks = (nodes: readonly VirtualNode[]) => Math.max(...nodes.map(node 
 const sessionsPerNode = (world: RegionWorld) =>
   world.cluster.nodes.reduce((sum, node) => sum + node.engine.metrics().sessions!, 0) / NODES;
 
-describe('120 nodes in eight regions that are zones', () => {
+describe('120 nodes in eight regions that are zones', { tags: ['release'] }, () => {
   const world = new RegionWorld(NODES, ownZones);
   const { cluster } = world;
 

@@ -33,7 +33,12 @@ const since = release => ALL.slice(ALL.indexOf(release));
  */
 const SCENARIOS = [
   // 0.3.0 to 0.5.0 have the same sample app.
-  { name: 'released sample apps', releases: ALL.filter(each => !['0.3.0', '0.4.0'].includes(each)), run: sampleApp },
+  {
+    name: 'released sample apps',
+    releases: ALL.filter(each => !['0.3.0', '0.4.0'].includes(each)),
+    run: sampleApp,
+    isSlow: true,
+  },
   ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes, blocks: true })),
   { name: 'known changes to types', releases: [], run: knownChanges, blocks: true },
   {
