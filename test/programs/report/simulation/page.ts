@@ -36,8 +36,8 @@ In a checkout of the repository:
 npm run simulate -- system --nodes 100 --loss 0.02  # one run of whole nodes
 npm run simulate -- --help                          # the scenarios for bare engines
 rm ${RESULTS}/simulation.jsonl
-npm run report -- simulate --max-nodes 100          # the small clusters, about four minutes
-npm run report -- simulate                          # also 300 and 1,000 whole nodes, and 5,000 engines: up to 12 GB
+npm run report -- simulate --max-nodes 100          # the small clusters, four to ten minutes
+npm run report -- simulate                          # also 300 and 1,000 whole nodes, and 5,000 engines: hours, and up to 12 GB
 \`\`\``;
 
 type Result = SimulationResult | SystemResult;
