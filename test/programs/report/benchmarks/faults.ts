@@ -13,7 +13,7 @@ export const requestFaults: Section<FaultsResult> = {
   body(results) {
     const rows = mergeRows(results.flatMap(result => result.rows));
     return [
-      `The gateway and the replicas are Nest processes, each in its own network namespace. All three contenders run at the
+      `The gateway and the replicas are Nest processes, each in its own network namespace. The three setups in the table run at the
 same time on one host, so in the deploy they share its CPU with three starting processes.\n${faultsMethod({ ...results[0]!, rows })}`,
       markdownTable(FAULTS_HEAD, rows.map(faultCells)),
       repeatsText(rows),
