@@ -20,8 +20,12 @@ it('waits for the member list, even if that stops growing for a while', async ()
   const network = new VirtualNetwork({ seed: 1, conditions: { loss: 0.1 } });
   const shared = { network, keys: `hex:${'ab'.repeat(32)}`, peers: '10.0.0.1' };
   const logger = { log() {}, warn() {}, error() {} };
-  for (let i = 1; i <= 40; i++) await new GwyhNode({ ...shared, logger, bind: `10.0.0.${i}` }).start();
-  await network.run(6_000);
+  const nodes = Array.from({ length: 40 }, (_, i) => new GwyhNode({ ...shared, logger, bind: `10.0.0.${i + 1}` }));
+  for (const node of nodes) await node.start();
+  // With loss, a node can take many seconds to join, and no list has it until then.
+  network.advanceUntil(() => nodes.every(node => node.isReady), 30_000);
+  await network.run(1_000);
+  expect(nodes.filter(node => node.members().length < 39)).toHaveLength(0);
   // A visitor is ready before it has the list if a page of that is lost.
   let visitor;
   for (let i = 1; i <= 50; i++) {
@@ -34,7 +38,7 @@ it('waits for the member list, even if that stops growing for a while', async ()
   const listed = join(visitor, { timeout: 60_000 }).then(() => instancesOf(visitor).length);
   // The network stands still, as it seems to on a very slow host.
   await delay(500);
-  await network.run(4_000);
+  await network.run(1_000);
   expect(await listed).toBe(40);
 });
 
