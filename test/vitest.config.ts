@@ -49,6 +49,13 @@ const FAST_SIMULATIONS = {
   ],
 };
 
+/** `npm test` has just compiled the library. Node.js loads and runs that output faster than Vitest does the source. */
+const COMPILED = pathOf('../dist/unbundled/lib/');
+const COMPILED_LIBRARY = {
+  alias: [{ find: /^(\.\.\/)+lib\//, replacement: COMPILED }],
+  server: { deps: { external: [startsWith(COMPILED)] } },
+};
+
 export default defineConfig(({ mode }) => ({
   // The default leaves out .cts files.
   oxc: { include: /\.[cm]?ts$/ },
@@ -65,6 +72,7 @@ export default defineConfig(({ mode }) => ({
     testTimeout: ['long', 'simulation'].includes(mode) ? 900_000 : 120_000,
     hookTimeout: 120_000,
     reporters: ['default', pathOf('./support/closing-line.reporter.ts')],
+    ...(mode === 'quick' && COMPILED_LIBRARY),
     ...(['simulation', 'seeds'].includes(mode) && FAST_SIMULATIONS),
   },
 }));
