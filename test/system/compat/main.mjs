@@ -28,7 +28,7 @@ const since = release => ALL.slice(ALL.indexOf(release));
 
 /**
  * `options` are the module options of the scenario's instances. A scenario that `blocks` this process runs before the
- * clusters, whose steps it would delay. With `--quick`, one that `isSlow` runs only with the latest release.
+ * clusters, whose steps it would delay. `--quick` skips one that `isSlow`.
  * The longest scenarios come first.
  */
 const SCENARIOS = [
@@ -53,7 +53,7 @@ const SCENARIOS = [
     releases: [release],
     run: rollingUpgrade,
     options: { requests: true },
-    isSlow: true,
+    isSlow: release !== ALL.at(-1),
   })),
   {
     name: 'rolling upgrade under events, requests and invalidations',
@@ -68,6 +68,7 @@ const SCENARIOS = [
     releases: ALL,
     run: zones,
     options: { strategy: 'hub-and-spoke', subscriptions: 3 },
+    isSlow: true,
   },
   { name: 'command line', releases: since('0.2.0'), run: commandLine, options: { requests: true }, isSlow: true },
   // One feed each makes a ring, so each version has to relay the others' events.
@@ -98,6 +99,7 @@ const SCENARIOS = [
     releases: ALL,
     run: mixedCluster,
     options: { keys: ['Grüße from 2 Versions'], cluster: 'Shop' },
+    isSlow: true,
   },
   { name: 'queue groups beside releases that ignore them', releases: ['0.1.0', '0.2.0'], run: queueGroups },
   { name: 'clients for one service', releases: since('0.1.0'), run: serviceClients },
@@ -111,7 +113,7 @@ const titleOf = ({ name, releases }) => (releases.length > 0 ? `${name} (${relea
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { quick: { type: 'boolean' } } });
 const parts = positionals.length > 0 ? positionals : [''];
-const offered = values.quick ? SCENARIOS.flatMap(shorten) : SCENARIOS;
+const offered = values.quick ? SCENARIOS.filter(({ isSlow }) => !isSlow) : SCENARIOS;
 const selected = offered.filter(scenario => parts.some(part => titleOf(scenario).includes(part)));
 if (selected.length === 0) throw new Error(`No such scenario. Choose from: ${SCENARIOS.map(titleOf).join('; ')}`);
 
@@ -124,12 +126,6 @@ const queue = selected.filter(({ blocks, run }) => !blocks && run !== sampleApp)
 const blocking = runEach(selected.filter(({ blocks }) => blocks));
 const samples = runEach(selected.filter(({ run }) => run === sampleApp));
 await Promise.all([blocking, Promise.all([blocking, samples])].map(start => start.then(() => runEach(queue))));
-
-function shorten(scenario) {
-  if (!scenario.isSlow) return [scenario];
-  const latest = ALL.at(-1);
-  return scenario.releases.includes(latest) ? [{ ...scenario, releases: [latest] }] : [];
-}
 
 async function runEach(scenarios) {
   while (scenarios.length > 0) await runScenario(scenarios.shift());
