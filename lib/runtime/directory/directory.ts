@@ -46,6 +46,9 @@ const MAX_WANTED = 20_000;
 /** Owners that one retry asks directly. Each may cost a handshake. */
 const MAX_OWNERS_ASKED = 16;
 
+/** Longest wait for a slow source before the owner is dialled, ms. Ends the wait on a stream that is never idle. */
+const SLOW_SOURCE_MS = 30_000;
+
 /** Profiles are not sent to a member for which this much gossip is queued. It asks again. */
 const MAX_QUEUED_BYTES = 4_194_304;
 
@@ -257,6 +260,8 @@ export class Directory {
     for (const [owner, wanted] of this.wanted) {
       if (now < wanted.askedAt + RETRY_MS) continue;
       const source = [...wanted.sources].filter(id => this.messenger.isLive(id)).at(-1);
+      const isLastResort = source === undefined || source === owner;
+      if (isLastResort && this.awaitsSlowSource(wanted, now)) continue;
       if (source === undefined) {
         this.wanted.delete(owner);
         this.unanswered.add(owner);
@@ -272,6 +277,16 @@ export class Directory {
     for (const [source, references] of bySource) this.request(source, references);
     if (this.wanted.size > 0) this.scheduler.after(this.retryTimer, RETRY_MS);
     this.announceSoon();
+  }
+
+  /**
+   * Whether to wait for the source rather than dial the owner. In an overload, every source is slow, and a handshake
+   * between all pairs of members would keep the overload going.
+   */
+  private awaitsSlowSource({ owner, asked, askedAt }: Wanted, now: number): boolean {
+    const needsHandshake = asked !== owner && this.engine.peer(owner) === undefined;
+    if (!needsHandshake || now >= askedAt + SLOW_SOURCE_MS) return false;
+    return this.messenger.isLive(asked) && this.engine.unicast.queuedFor(asked) > 0;
   }
 
   private askAgain(owner: NodeId): void {

@@ -38,3 +38,17 @@ it('spreads the profiles of replicas at a small cost per member', async () => {
   expect(serving.datagrams / plain.datagrams).toBeLessThan(5);
   expect((serving.joinBytes - plain.joinBytes) / SIZE).toBeLessThan(1_000);
 });
+
+it('spreads profiles without a handshake between all members when a round trip takes over a second', async () => {
+  const cluster = new NodeCluster(1, { conditions: { latencyMs: 700 } });
+  const nodes = await cluster.add(40);
+  // Lets the sessions of the join expire.
+  await cluster.pass(90_000);
+  const countPeers = () => nodes.reduce((sum, node) => sum + node.metrics().peers, 0);
+  const before = countPeers();
+  for (const node of nodes) node.setTags({ host: node.id });
+  const knowsAll = node => node.members().filter(({ id, tags }) => tags.host === id).length === nodes.length - 1;
+  expect(await cluster.until(() => nodes.every(knowsAll), 20_000)).toBe(true);
+  await cluster.pass(5_000);
+  expect(countPeers()).toBeLessThan(1.5 * before);
+});

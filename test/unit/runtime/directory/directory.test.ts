@@ -19,7 +19,9 @@ const [SELF, NEXT, LINK, OLD, RECENT] = [...'12345'].map(digit => digit.repeat(3
 function createDirectory() {
   const network = new VirtualNetwork();
   const members = [NEXT, LINK, OLD, RECENT].map(id => ({ id, state: 'up', changedAt: 0 }));
-  const engine = { members, links: [], member: id => members.find(each => each.id === id), peer() {} };
+  const unacknowledged = new Set();
+  const unicast = { queuedFor: id => (unacknowledged.has(id) ? 50 : 0) };
+  const engine = { members, links: [], unicast, member: id => members.find(each => each.id === id), peer() {} };
   const sent = [];
   const messenger = {
     self: { id: SELF },
@@ -39,6 +41,7 @@ function createDirectory() {
   return {
     directory,
     engine,
+    unacknowledged,
     learn: owner =>
       receive(
         owner,
@@ -116,4 +119,36 @@ it.each([
   lab.learn(OLD);
   change(lab);
   expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
+});
+
+describe('while a source has not acknowledged the request for a profile', () => {
+  function askSlowSource() {
+    const lab = createDirectory();
+    lab.unacknowledged.add(LINK);
+    lab.hearOf(OLD, LINK);
+    expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
+    return lab;
+  }
+
+  it.each([
+    ['the source acknowledges it', lab => lab.unacknowledged.clear()],
+    ['the source is down', lab => lab.setState(LINK, 'down')],
+    ['that needs no handshake', lab => (lab.engine.peer = () => ({}))],
+  ])('the owner is asked only when %s', (_, change) => {
+    const lab = askSlowSource();
+    change(lab);
+    expect(lab.namedTo(OLD, Kind.want, 1_100)).toEqual([OLD]);
+  });
+
+  it('the owner is asked after 30 s', () => {
+    const lab = askSlowSource();
+    expect(lab.namedTo(OLD, Kind.want, 24_000)).toEqual([]);
+    expect(lab.namedTo(OLD, Kind.want, 2_000)).toEqual([OLD]);
+  });
+
+  it('another source is asked without a further wait', () => {
+    const lab = askSlowSource();
+    lab.hearOf(OLD, NEXT);
+    expect(lab.namedTo(NEXT, Kind.want, 1_100)).toEqual([OLD]);
+  });
 });
