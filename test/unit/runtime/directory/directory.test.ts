@@ -121,15 +121,15 @@ it.each([
   expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
 });
 
-describe('while a source has not acknowledged the request for a profile', () => {
-  function askSlowSource() {
-    const lab = createDirectory();
-    lab.unacknowledged.add(LINK);
-    lab.hearOf(OLD, LINK);
-    expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
-    return lab;
-  }
+function askSlowSource() {
+  const lab = createDirectory();
+  lab.unacknowledged.add(LINK);
+  lab.hearOf(OLD, LINK);
+  expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
+  return lab;
+}
 
+describe('while a source has not acknowledged the request for a profile', () => {
   it.each([
     ['the source acknowledges it', lab => lab.unacknowledged.clear()],
     ['the source is down', lab => lab.setState(LINK, 'down')],
