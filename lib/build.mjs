@@ -22,8 +22,10 @@ compile('lib/tsconfig.cjs.json');
 writeFileSync('dist/cjs/package.json', JSON.stringify({ type: 'commonjs' }));
 compile('sample-app');
 
+for (const file of ['index.html', 'style.css']) {
+  cpSync(`lib/dashboard/page/${file}`, `${UNBUNDLED}/dashboard/page/${file}`);
+}
 cpSync(`${UNBUNDLED}/dashboard/page`, PAGE, { recursive: true });
-for (const file of ['index.html', 'style.css']) cpSync(`lib/dashboard/page/${file}`, `${PAGE}/${file}`);
 // Copying one file of Cytoscape spares every application the whole package.
 cpSync('node_modules/cytoscape/dist/cytoscape.min.js', `${PAGE}/cytoscape.js`);
 cpSync('node_modules/cytoscape/LICENSE', `${PAGE}/cytoscape.LICENSE`);
