@@ -121,6 +121,16 @@ it.each([
   expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
 });
 
+it('asks an owner again when its stream is discarded with the first request unacknowledged', () => {
+  const lab = createDirectory();
+  lab.unacknowledged.add(OLD);
+  lab.hearOf(OLD, LINK);
+  expect(lab.namedTo(OLD, Kind.want)).toEqual([OLD]);
+  lab.unacknowledged.clear();
+  lab.directory.abandoned(OLD, false);
+  expect(lab.namedTo(OLD, Kind.want)).toEqual([OLD]);
+});
+
 function askSlowSource() {
   const lab = createDirectory();
   lab.unacknowledged.add(LINK);
@@ -144,6 +154,16 @@ describe('while a source has not acknowledged the request for a profile', () => 
     const lab = askSlowSource();
     expect(lab.namedTo(OLD, Kind.want, 24_000)).toEqual([]);
     expect(lab.namedTo(OLD, Kind.want, 2_000)).toEqual([OLD]);
+  });
+
+  it('an owner that comes up meanwhile is not asked either', () => {
+    const lab = askSlowSource();
+    lab.setState(OLD, 'down');
+    expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
+    lab.setState(OLD, 'up');
+    expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
+    lab.unacknowledged.clear();
+    expect(lab.namedTo(OLD, Kind.want, 1_100)).toEqual([OLD]);
   });
 
   it('another source is asked without a further wait', () => {
