@@ -143,6 +143,7 @@ export class Delivery {
     this.serviceReceiver.close();
     this.outcomes.beginHandover();
     this.groupReceiver.close();
+    this.groups.beginClose();
     this.groupSender.beginHandover();
   }
 

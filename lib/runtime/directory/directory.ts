@@ -46,7 +46,7 @@ const MAX_WANTED = 20_000;
 /** Owners that one retry asks directly. Each may cost a handshake. */
 const MAX_OWNERS_ASKED = 16;
 
-/** Longest wait for a slow source before the owner is dialled, ms. Ends the wait on a stream that is never idle. */
+/** The owner is dialled once a slow source has sent no profile for this many ms. Its stream may never be idle. */
 const SLOW_SOURCE_MS = 30_000;
 
 /** Profiles are not sent to a member for which this much gossip is queued. It asks again. */
@@ -129,6 +129,11 @@ export class Directory {
 
   has(id: NodeId): boolean {
     return this.entries.has(id);
+  }
+
+  /** Whether a newer profile of the member has been announced, and has not arrived. */
+  isOutdated(id: NodeId): boolean {
+    return this.wanted.has(id) || this.unanswered.has(id);
   }
 
   /** Returns whether the member's profile may still be on its way. If so, asks the member for it. */

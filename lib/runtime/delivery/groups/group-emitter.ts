@@ -8,6 +8,7 @@ import { Kind } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
 import { countIn } from '../log/discarded-events.js';
 import type { Topic } from '../log/topic.js';
+import { AwaitedProfiles } from './awaited-profiles.js';
 import type { GroupSender } from './group-sender.js';
 import { FORGET_MS, type Gap, groupsOf, type KnownGroups, type Subscription } from './known-groups.js';
 import type { LostEvents } from './lost-events.js';
@@ -65,6 +66,7 @@ export class GroupEmitter {
   private readyAt = Infinity;
   /** From when on the node knows the groups that were there at its join. */
   private surveyedAt = Infinity;
+  private readonly awaitedAtClose: AwaitedProfiles;
   private readonly surveyTimer = new Timer(now => this.survey(now));
   private readonly answersTimer = new Timer(now => this.stopAwaitingAnswers(now));
   private readonly forgetTimer = new Timer(now => this.forget(now));
@@ -76,6 +78,7 @@ export class GroupEmitter {
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
   ) {
+    this.awaitedAtClose = new AwaitedProfiles(parts);
     parts.messenger.on([Kind.groupsVacant], ({ body }) =>
       this.learnVacancies(decodeVacancies(body), parts.scheduler.now()),
     );
@@ -131,6 +134,7 @@ export class GroupEmitter {
     const { zone } = messenger.identify(id);
     const { catalog } = messenger.isLive(id) ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
+    this.awaitedAtClose.memberChanged(id);
     if (catalog === EMPTY_PROFILE.catalog) this.vacanciesSent.delete(id);
     const service = directory.nameOf(id)?.service;
     if (service !== undefined) this.known.update(id, zone, catalog, now, service);
@@ -193,14 +197,22 @@ export class GroupEmitter {
     this.forget(now);
   }
 
+  /** Makes `fetchMissingGroups()` wait for announced profiles, if the log has events that a new group could get. */
+  beginClose(): void {
+    this.direct.flush();
+    const recent = this.direct.log.filter(batch => batch.groupSequence > 0 || batch.entry !== undefined);
+    if (recent.length > 0) this.awaitedAtClose.addOutdated();
+  }
+
   /** Passes on the events that wait for an answer, so that they are counted. */
   stop(): void {
     for (const id of this.asked.keys()) this.learnAge(id);
+    this.awaitedAtClose.giveUp();
   }
 
   /** Whether events were emitted for groups that this node may be about to learn. If so, asks for the profiles. */
   fetchMissingGroups(now: number): boolean {
-    return this.asked.size > 0 || this.fetchMissingProfiles(now);
+    return this.asked.size > 0 || this.fetchMissingProfiles(now) || this.awaitedAtClose.size > 0;
   }
 
   /** Whether profiles of the members that were there at this node's join are missing. If so, asks for them. */

@@ -443,6 +443,7 @@ function createMessaging(lab) {
       profileOf: id => (lab.get(id)?.catalog ? lab.get(id) : EMPTY_PROFILE),
       nameOf: id => (lab.get(id)?.catalog ? lab.get(id) : undefined),
       has: id => lab.get(id).catalog !== undefined,
+      isOutdated: () => false,
       fetch: id => lab.fetched.add(id),
       fetchIfUnknown: id => Boolean(lab.fetched.add(id)),
       sendOwnProfile: to => lab.get(to).record({ kind: Kind.profiles }),

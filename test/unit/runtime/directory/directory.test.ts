@@ -121,6 +121,19 @@ it.each([
   expect(lab.namedTo(OLD, Kind.want)).toEqual([]);
 });
 
+it('counts an announced profile as outdated until it arrives', () => {
+  const lab = createDirectory();
+  const isOutdated = () => lab.directory.isOutdated(OLD);
+  expect(isOutdated()).toBe(false);
+  lab.hearOf(OLD, LINK);
+  expect(isOutdated()).toBe(true);
+  // The owner is the last source, and does not answer either.
+  expect(lab.namedTo(OLD, Kind.want)).toEqual([OLD]);
+  expect(isOutdated()).toBe(true);
+  lab.learn(OLD);
+  expect(isOutdated()).toBe(false);
+});
+
 it('asks an owner again when its stream is discarded with the first request unacknowledged', () => {
   const lab = createDirectory();
   lab.unacknowledged.add(OLD);
