@@ -55,7 +55,7 @@ export class Emitter {
       this.gossip.sendFence(audience.lane, now);
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
       wait = this.gossip.send(addressing, payload, zones, now);
-      if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern, now);
+      if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern);
       this.deliverToSelf(payload, zones, sequence);
     } else {
       const sequence = this.sendDirectly(addressing, payload, groupPattern, now);
@@ -77,7 +77,7 @@ export class Emitter {
   emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
     const { now } = this.parts.engine;
     const { topic, audience } = this.address(zones, routedAs, now);
-    this.direct.batcher.add(audience, topic, payload, 0, pattern, now);
+    this.direct.batcher.add(audience, topic, payload, 0, pattern);
     if (!audience.isWanted) this.countUnwanted(pattern, routedAs, zones);
     return this.groups.emit(pattern, topic, payload);
   }
@@ -107,7 +107,7 @@ export class Emitter {
     }
     const sequence = direct.takeSequence(lane, now);
     engine.context.counters.broadcastsSent++;
-    direct.batcher.add(audience, topic, payload, sequence, groupPattern, now);
+    direct.batcher.add(audience, topic, payload, sequence, groupPattern);
     // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
     if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) direct.flush();
     else pump.drainAfterMessage(payload.length);

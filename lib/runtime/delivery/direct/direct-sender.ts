@@ -49,7 +49,7 @@ export class DirectSender {
     this.self = parts.messenger.self.id;
     this.log = new EventLog(parts.settings.repairCache, parts.scheduler, count => this.countUndelivered(count));
     this.audiences = new Audiences(this);
-    this.batcher = new Batcher(this.log, (batch, audience) => this.sendBatch(batch, audience));
+    this.batcher = new Batcher(this.log, parts.scheduler, (batch, audience) => this.sendBatch(batch, audience));
   }
 
   /** The longest queue of a listener that is not down. */

@@ -322,7 +322,7 @@ export class GroupEmitter {
     if (known.vacantSince < Infinity) this.parts.scheduler.at(this.forgetTimer, known.vacantSince + FORGET_MS + 1);
     if (forgotten.length === 0) return;
     this.direct.flush();
-    this.forgottenAt = now;
+    this.forgottenAt = this.parts.scheduler.now();
     for (const group of new Set(forgotten.map(each => each.group))) {
       const patterns = new Set(forgotten.filter(each => each.group === group).map(each => describeValue(each.pattern)));
       this.parts.settings.logger.log(

@@ -21,7 +21,7 @@ export interface Batch {
   readonly groupPattern: string | undefined;
   count: number;
   payloads: Uint8Array;
-  /** When the last event was emitted, monotonic ms. */
+  /** When it was sealed, monotonic ms. That is in the turn of its last event, and never before that event. */
   at: number;
   readonly after: GossipOrder;
   /** This node's last broadcast sequence at that time, in any lane. */

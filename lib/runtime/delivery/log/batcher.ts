@@ -22,6 +22,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
   /** @param send is given each batch that is not gossiped. */
   constructor(
     private readonly log: EventLog,
+    private readonly clock: { now(): number },
     private readonly send: (batch: Batch, audience: Audience) => void,
   ) {
     this.page = log.pages.take(MAX_BYTES);
@@ -37,14 +38,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
    * @param sequence 0 for a gossiped event.
    * @param pattern the pattern that queue groups match, if the event is for them too.
    */
-  add(
-    audience: Audience,
-    topic: Topic,
-    payload: Uint8Array,
-    sequence: number,
-    pattern: string | undefined,
-    now: number,
-  ): void {
+  add(audience: Audience, topic: Topic, payload: Uint8Array, sequence: number, pattern: string | undefined): void {
     const size = LENGTH_BYTES + payload.length;
     const isAlone = payload.length > MAX_SHARED_BYTES;
     const groupPattern = pattern === topic.pattern ? undefined : pattern;
@@ -67,7 +61,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       groupPattern,
       count: 0,
       payloads: page,
-      at: now,
+      at: Infinity,
       after: audience.lane.gossiped,
       broadcastSequence: sequence - audience.lane.offset,
       holders: 0,
@@ -82,7 +76,6 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     batch.topics?.push(topic);
     batch.topic = topic;
     batch.last = sequence;
-    batch.at = now;
     writeUint(page, this.length, LENGTH_BYTES, payload.length);
     page.set(payload, this.length + LENGTH_BYTES);
     this.length += size;
@@ -133,6 +126,8 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     if (batch === undefined) return;
     this.open = undefined;
     this.length = 0;
+    // The engine's time may be from before the emit. A listener that started in between would never get the events.
+    batch.at = this.clock.now();
     batch.payloads = batch.payloads.subarray(0, length);
     if (batch.page === this.page) {
       if (2 * length < MAX_BYTES) {

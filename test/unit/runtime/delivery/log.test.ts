@@ -16,13 +16,13 @@ let clock, log, batcher, audience, sent, undelivered;
 beforeEach(() => {
   [clock, sent, undelivered] = [new Clock(), [], []];
   log = new EventLog({ maxBytes: 10_000, maxAgeMs: 1_600 }, clock.scheduler, count => undelivered.push(count));
-  batcher = new Batcher(log, batch => sent.push(batch));
+  batcher = new Batcher(log, clock.scheduler, batch => sent.push(batch));
   audience = { lane: log.laneOf('') };
 });
 
 const logged = () => log.filter(() => true);
 const add = (sequence, { to = audience, topic = A, bytes = 1, pattern } = {}) =>
-  batcher.add(to, topic, Buffer.alloc(bytes, sequence), sequence, pattern, clock.time);
+  batcher.add(to, topic, Buffer.alloc(bytes, sequence), sequence, pattern);
 
 function seal(...event) {
   add(...event);
