@@ -65,8 +65,8 @@ export class Feeds {
   private restrictedUntil = 0;
   /** Since when this node has had no subscriber; Infinity while it has one. */
   private unwantedSince = Infinity;
-  /** Whether all chosen feeds have been active at some time. */
-  private hasConnected = false;
+  /** False while a joining node connects to its first feeds: until all are active, or all have stopped responding. */
+  private mayFallBack = false;
   private readonly selectTimer = new Timer(now => this.select(now));
   private readonly retryTimer = new Timer(now => this.connect(now));
   private readonly reviewTimer = new Timer(now => this.review(now));
@@ -247,9 +247,10 @@ export class Feeds {
       if (refusals > 0) member.remember({ refusals: 0 });
       active++;
     }
-    const isDegraded = this.hasConnected && this.addFallbackFeeds(now);
+    this.mayFallBack ||= this.areAllFeedsUnresponsive();
+    const isDegraded = this.mayFallBack && this.addFallbackFeeds(now);
     const isComplete = active === this.chosen.length && !isDegraded;
-    this.hasConnected ||= active > 0 && isComplete;
+    this.mayFallBack ||= active > 0 && isComplete;
     const isHandingOver = now < this.handoverUntil;
     if (isComplete)
       for (const link of this.unchosen()) if (!isHandingOver || link.roles.ownBridge === 0) this.release(link, now);
@@ -330,6 +331,11 @@ export class Feeds {
       lacking--;
     }
     return working.filter(link => this.chosenIds.has(link.id)).length < minFeeds;
+  }
+
+  private areAllFeedsUnresponsive(): boolean {
+    const feeds = this.peers.links.filter(link => link.roles.isFeed);
+    return feeds.length > 0 && feeds.every(feed => feed.isUnresponsive);
   }
 
   private unchosen(): Peer[] {

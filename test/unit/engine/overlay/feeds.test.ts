@@ -326,4 +326,21 @@ describe('fallback feeds', () => {
     lab.advanceTo(200 + FEED_RETRY_MS);
     expect(lab.feedNumbers()).toEqual(chosen);
   });
+
+  it.each([
+    ['are not used while one of its first feeds responds', 1, false],
+    ['are used when none of its first feeds responds', 0, true],
+  ])('of a joining node %s', (_, responding, isUsed) => {
+    startFeeds(5);
+    const numbers = Array.from({ length: 12 }, (_each, i) => i + 1);
+    const peers = numbers.map(number => lab.meet(number));
+    lab.know(0, ...numbers);
+    // The chosen feeds are asked, and none has agreed yet.
+    lab.advanceTo(100);
+    const failed = peers.filter(peer => peer.roles.isFeed).slice(responding);
+    for (const { heartbeat } of failed) Object.assign(heartbeat, { isAnswered: false, pings: 9, firstPingAt: 100 });
+    feeds.peersChanged(200);
+    lab.advanceTo(200);
+    expect(lab.feedNumbers().length > 5).toBe(isUsed);
+  });
 });
