@@ -199,7 +199,10 @@ export class EnginePump {
     return now - this.drainedAt > QUIET_MS;
   }
 
-  /** Timestamp for the next local message, monotonic ms. */
+  /**
+   * Timestamp for the next local message, monotonic ms. It may be from earlier in the turn, so it must not decide
+   * whether an event is older than a listener.
+   */
   timeOfMessage(): number {
     if (this.isTurnDue) {
       this.messagesAtOneTime++;
