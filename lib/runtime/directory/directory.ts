@@ -71,6 +71,8 @@ interface Wanted extends ProfileReference {
   askedAt: number;
   /** Other members that have the profile, the next to ask last. */
   readonly sources: Set<NodeId>;
+  /** The members that have announced this version since it became wanted, asked or not. */
+  readonly announcers: Set<NodeId>;
 }
 
 /** The profiles of all members, spread by gossip over unicast. Silent unless a profile or the membership changes. */
@@ -81,8 +83,8 @@ export class Directory {
   /** Members that were asked for their own profile. */
   private readonly queried = new Set<NodeId>();
   private readonly wanted = new Map<NodeId, Wanted>();
-  /** Owners of wanted profiles that ran out of sources. They are asked when they can be reached again. */
-  private readonly unanswered = new Set<NodeId>();
+  /** Wanted profiles that ran out of sources. Their owners are asked when they can be reached again. */
+  private readonly unanswered = new Map<NodeId, Wanted>();
   /** The last change that was announced to each member. */
   private readonly announced = new Map<NodeId, number>();
   /** Members that were not told of the old profiles. */
@@ -134,6 +136,12 @@ export class Directory {
   /** Whether a newer profile of the member has been announced, and has not arrived. */
   isOutdated(id: NodeId): boolean {
     return this.wanted.has(id) || this.unanswered.has(id);
+  }
+
+  /** Whether the member's profile is outdated, and all members that announced the newer one have left. */
+  haveAnnouncersLeft(id: NodeId): boolean {
+    const missing = this.wanted.get(id) ?? this.unanswered.get(id);
+    return missing !== undefined && [...missing.announcers].every(each => this.engine.member(each)?.state === 'left');
   }
 
   /** Returns whether the member's profile may still be on its way. If so, asks the member for it. */
@@ -245,10 +253,20 @@ export class Directory {
     if (entry?.record.version === version) entry.holders?.add(from);
     if (!this.isNew(reference)) return false;
     const wanted = this.wanted.get(owner);
-    if (wanted?.version === version) wanted.sources.add(from);
+    if (wanted?.version === version) {
+      wanted.sources.add(from);
+      wanted.announcers.add(from);
+    }
     if (wanted === undefined ? this.wanted.size >= MAX_WANTED : wanted.version >= version) return false;
-    // The owner is the last resort.
-    this.wanted.set(owner, { owner, version, asked: from, askedAt: this.scheduler.now(), sources: new Set([owner]) });
+    this.wanted.set(owner, {
+      owner,
+      version,
+      asked: from,
+      askedAt: this.scheduler.now(),
+      // The owner is the last resort.
+      sources: new Set([owner]),
+      announcers: new Set([from]),
+    });
     this.scheduler.after(this.retryTimer, RETRY_MS);
     return true;
   }
@@ -269,8 +287,8 @@ export class Directory {
       if (isLastResort && this.awaitsSlowSource(wanted, now)) continue;
       if (source === undefined) {
         this.wanted.delete(owner);
-        this.unanswered.add(owner);
-        if (this.unanswered.size > MAX_ABSENT) this.unanswered.delete(this.unanswered.values().next().value!);
+        this.unanswered.set(owner, wanted);
+        if (this.unanswered.size > MAX_ABSENT) this.unanswered.delete(this.unanswered.keys().next().value!);
       } else if (source !== owner || ownersAsked < MAX_OWNERS_ASKED) {
         if (source === owner) ownersAsked++;
         wanted.sources.delete(source);

@@ -1,8 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { GwyhServer } from '../../../lib/index.js';
+import { Kind } from '../../../lib/runtime/messaging/messages.js';
 import { settleEvents } from '../../../lib/runtime/node-internals.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
-import { startServer } from './servers.js';
+import { numbers, startServer } from './servers.js';
 
 const WARNING = /^Closing without the current handlers of 1 member\./;
 
@@ -112,6 +113,59 @@ it.each([
   await cluster.outcome(Promise.all([emitter.stop(), remove(lab)]));
   expect(warnings()).toHaveLength(count);
 });
+
+it.each([
+  ['warns of a missing profile while one member that announced it remains', 1, 1],
+  ['logs a missing profile without a warning once all members that announced it have left', 0, 0],
+])('%s', async (_title, remaining, count) => {
+  const { cluster, emitter, worker, warnings } = await startGroup({ isMemberKnown: true });
+  const { directory } = emitter.node['running'].messaging;
+  const { logger } = cluster.instances.find(({ node }) => node === emitter.node);
+  const log = vi.spyOn(logger, 'log');
+  const receive = directory.receive.bind(directory);
+  const spy = vi.spyOn(directory, 'receive');
+  spy.mockImplementation((from, kind, body) => kind === Kind.profiles || receive(from, kind, body));
+  await cluster.pass(600);
+  // No further member announces it.
+  spy.mockReturnValue(true);
+  const announcers = cluster.nodes.filter(({ id }) => directory.wanted.get(worker.id).announcers.has(id));
+  expect(announcers.length).toBeGreaterThan(1);
+  await cluster.outcome(Promise.all(announcers.slice(remaining).map(node => node.close())));
+  void emitter.emit('job', 1);
+  await cluster.outcome(emitter.stop());
+  expect(warnings()).toHaveLength(count);
+  expect(log.mock.calls.filter(([line]) => WARNING.test(line))).toHaveLength(1 - count);
+});
+
+it.each([
+  { seed: 2, latencyMs: 80, spreadMs: 400 },
+  { seed: 21, latencyMs: 5, spreadMs: 200 },
+  { seed: 94, latencyMs: 30, spreadMs: 400 },
+  { seed: 96, latencyMs: 5, spreadMs: 100 },
+])(
+  'does not warn of missing profiles when a whole cluster shuts down, seed $seed',
+  async ({ seed, latencyMs, spreadMs }) => {
+    const cluster = new NodeCluster(seed, { conditions: { latencyMs, jitterMs: 10 } });
+    const servers = [];
+    for (const i of numbers(10)) {
+      const [pattern, queue] = i < 2 ? ['job', 'w'] : i < 4 ? ['b', 'v'] : [`x${i}`];
+      servers.push(await startServer(cluster, [[pattern, queue, () => {}]]));
+    }
+    await cluster.pass(6_000, 500);
+    for (const { emit } of servers) await emit('job', 1);
+    await cluster.pass(1_000, 100);
+    const logs = cluster.instances.map(({ logger }) => vi.spyOn(logger, 'log'));
+  const stop = async (server, i) => {
+      await cluster.sleep((((i * 7 + seed * 3) % 10) / 10) * spreadMs);
+      if (seed % 2 === 1) await settleEvents(server.node);
+      await server.stop();
+    };
+    await cluster.outcome(Promise.all(servers.map(stop)));
+    expect(cluster.nodes.filter(node => node.isClosed)).toHaveLength(10);
+    expect(cluster.warnings.filter(line => line.startsWith('Closing without'))).toEqual([]);
+  expect(logs.flatMap(log => log.mock.calls.flat())).toContainEqual(expect.stringMatching(WARNING));
+  },
+);
 
 it('counts an event as unhandled if the emitter is cut off while its only group starts', async () => {
   const cluster = new NodeCluster(1);
