@@ -155,7 +155,7 @@ it.each([
     for (const { emit } of servers) await emit('job', 1);
     await cluster.pass(1_000, 100);
     const logs = cluster.instances.map(({ logger }) => vi.spyOn(logger, 'log'));
-  const stop = async (server, i) => {
+    const stop = async (server, i) => {
       await cluster.sleep((((i * 7 + seed * 3) % 10) / 10) * spreadMs);
       if (seed % 2 === 1) await settleEvents(server.node);
       await server.stop();
@@ -163,7 +163,7 @@ it.each([
     await cluster.outcome(Promise.all(servers.map(stop)));
     expect(cluster.nodes.filter(node => node.isClosed)).toHaveLength(10);
     expect(cluster.warnings.filter(line => line.startsWith('Closing without'))).toEqual([]);
-  expect(logs.flatMap(log => log.mock.calls.flat())).toContainEqual(expect.stringMatching(WARNING));
+    expect(logs.flatMap(log => log.mock.calls.flat())).toContainEqual(expect.stringMatching(WARNING));
   },
 );
 
