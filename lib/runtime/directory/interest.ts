@@ -1,4 +1,4 @@
-import { compilePattern } from '../messaging/wildcards.js';
+import { compilePattern, mayOverlap } from '../messaging/wildcards.js';
 import { REVISION } from './features.js';
 
 /** The lane of the application's events. A channel's lane is the channel's reserved zone. */
@@ -40,6 +40,15 @@ export class LaneInterest {
     const { patterns } = this;
     if (patterns === undefined || other === undefined) return patterns === undefined;
     return other.names.every(name => this.matches(name)) && other.wildcards.every(w => patterns.wildcards.includes(w));
+  }
+
+  /** Whether some pattern may match both. */
+  overlaps(other: LaneInterest): boolean {
+    const own = this.patterns;
+    const theirs = other.patterns;
+    if (own === undefined || theirs === undefined) return true;
+    if (own.names.some(name => other.matches(name)) || theirs.names.some(name => this.matches(name))) return true;
+    return own.wildcards.some(first => theirs.wildcards.some(second => mayOverlap(first, second)));
   }
 }
 
@@ -136,6 +145,13 @@ export class OwnInterest {
     return (
       (hasJoined || at > this.joinedAt) && then?.matches(pattern) === true && this.of(lane)?.matches(pattern) === true
     );
+  }
+
+  /** Whether this node has ever wanted a pattern that another member may want. */
+  hasOverlapped(lane: string, other: LaneInterest): boolean {
+    const changes = this.lanes.get(lane)?.changes ?? [];
+    const isIncomplete = changes.length === MAX_HISTORY;
+    return isIncomplete || changes.some(({ interest }) => interest?.overlaps(other));
   }
 
   /** Since when this node has wanted events that an emitter which knows only that epoch has not sent it. */

@@ -23,6 +23,17 @@ export function compilePattern(pattern: string): (name: string) => boolean {
   };
 }
 
+/** Whether some name may match both patterns. Errs towards true. */
+export function mayOverlap(first: string, second: string): boolean {
+  const others = second.split('.');
+  return first.split('.').every((token, i) => token === others[i] || mayBeAnything(token) || mayBeAnything(others[i]));
+}
+
+/** A missing token may follow a `>`. */
+function mayBeAnything(token: string | undefined): boolean {
+  return token === undefined || token === '*' || token === '>';
+}
+
 /**
  * Whether a name matches a pattern. Both consist of tokens separated by dots. As in NATS, `*` matches one token, and a
  * final `>` one or more.

@@ -35,7 +35,10 @@ export class FailedEmitters {
     private readonly parts: DeliveryParts,
     private readonly receiver: DirectReceiver,
   ) {
-    this.summaries = new GossipedSummaries(parts, receiver.notices, origin => this.failed.has(origin));
+    this.summaries = new GossipedSummaries(parts, receiver.notices, {
+      hasFailed: origin => this.failed.has(origin),
+      positionsFor: (id, inbox) => this.positionsFor(id, inbox),
+    });
   }
 
   memberChanged({ type, member: { id } }: MemberEvent): void {
@@ -71,7 +74,7 @@ export class FailedEmitters {
     if (this.parts.engine.member(to) === undefined) return;
     for (const origin of this.failed) {
       for (const inbox of this.receiver.inboxesOf(origin))
-        if (!this.summaries.isLeftToOthers(inbox)) this.sendSummary(to, inbox);
+        if (!this.summaries.isLeftToOthers(to, inbox)) this.sendSummary(to, inbox);
     }
   }
 
@@ -139,11 +142,13 @@ export class FailedEmitters {
   /** Empty if the member needs no summary. */
   private positionsFor(id: NodeId, { id: origin, lane, kept }: Inbox): Position[] {
     if (id === origin) return [];
-    const { directory, messenger } = this.parts;
-    const { interest } = directory.profileOf(id).catalog;
+    const { directory, messenger, interest } = this.parts;
+    const wanted = directory.profileOf(id).catalog.interest?.lanes.get(lane);
+    if (wanted === undefined) return [];
     const place = { zone: messenger.identify(id).zone, service: loggedServiceOf(id, directory) };
-    const positions = kept.positions.for(interest?.lanes.get(lane), place);
-    // The position that stands for the oldest topics matches every member, so it alone is no reason to send.
-    return positions.length > Number(kept.positions.isMerged) ? positions : [];
+    const positions = kept.positions.for(wanted, place);
+    if (positions.length > Number(kept.positions.isMerged)) return positions;
+    // The position that stands for the oldest topics matches every member, but this node has got only what it wanted.
+    return kept.hasBroadcasts || interest.hasOverlapped(lane, wanted) ? positions : [];
   }
 }

@@ -12,8 +12,14 @@ const TURN_MS = 200;
 /** So many listeners in each zone go on telling members that join or return. */
 const SPEAKERS = 4;
 
-/** A gossiped summary names only the latest topics, since every member carries it. */
-const MAX_TOPICS = 256;
+/** Every member carries a gossiped summary. It names so many latest topics, and older ones only where they are needed. */
+const LATEST_TOPICS = 256;
+
+interface SummariesHost {
+  hasFailed(origin: NodeId): boolean;
+  /** The positions that concern a member, oldest first. */
+  positionsFor(id: NodeId, inbox: Inbox): readonly Position[];
+}
 
 /**
  * If each of 250 listeners sent its summary to all others, one crash would cost 31,000 handshakes. Many listeners
@@ -28,12 +34,12 @@ export class GossipedSummaries {
   constructor(
     private readonly parts: DeliveryParts,
     private readonly notices: Notices,
-    private readonly hasFailed: (origin: NodeId) => boolean,
+    private readonly host: SummariesHost,
   ) {}
 
-  /** Whether other listeners tell the members that join or return. */
-  isLeftToOthers(inbox: Inbox): boolean {
-    return this.silent.has(inbox);
+  /** Whether other listeners tell a member that joins or returns what this node would tell it. */
+  isLeftToOthers(to: NodeId, inbox: Inbox): boolean {
+    return this.silent.has(inbox) && this.areAnnounced(this.host.positionsFor(to, inbox).slice(-1), inbox);
   }
 
   /** The lowest id goes first, and each further turn has twice as many listeners, in case only a few have an event. */
@@ -54,11 +60,10 @@ export class GossipedSummaries {
   }
 
   private gossipIfAhead(inbox: Inbox, now: number): void {
-    const { id: origin, lane, kept } = inbox;
-    if (!this.hasFailed(origin)) return;
-    const announced = new Map(this.announced.get(inbox)?.all.map(({ topic, sequence }) => [topic.id, sequence]));
-    const positions = kept.positions.all.slice(-MAX_TOPICS);
-    if (positions.every(({ topic, sequence }) => sequence <= (announced.get(topic.id) ?? 0))) return;
+    const { id: origin, lane } = inbox;
+    if (!this.host.hasFailed(origin)) return;
+    const positions = this.choosePositions(inbox);
+    if (this.areAnnounced(positions, inbox)) return;
     this.silent.delete(inbox);
     this.notices.send(
       undefined,
@@ -66,5 +71,23 @@ export class GossipedSummaries {
       0,
       encodePositions({ type: 'summary', origin, lane, positions }, now),
     );
+  }
+
+  /** Events arrive in order, so the last position that concerns a listener tells it whether it lacks any. */
+  private choosePositions(inbox: Inbox): Position[] {
+    const { engine, directory } = this.parts;
+    const chosen = new Set(inbox.kept.positions.all.slice(-LATEST_TOPICS));
+    for (const { id } of engine.members) {
+      const positions = this.host.positionsFor(id, inbox);
+      // A listener that has added a pattern may not have wanted the last event yet.
+      const hasAddedPattern = directory.profileOf(id).catalog.interest?.lanes.get(inbox.lane)?.epoch !== 0;
+      for (const position of hasAddedPattern ? positions : positions.slice(-1)) chosen.add(position);
+    }
+    return [...chosen];
+  }
+
+  private areAnnounced(positions: readonly Position[], inbox: Inbox): boolean {
+    const announced = new Map(this.announced.get(inbox)?.all.map(({ topic, sequence }) => [topic.id, sequence]));
+    return positions.every(({ topic, sequence }) => sequence <= (announced.get(topic.id) ?? 0));
   }
 }

@@ -236,7 +236,7 @@ export class Inbox {
     this.isMissedDue ||= after > Math.max(this.gossipDelivered, this.gossipOvertaken);
     if (isOrdered) this.gossipOvertaken = Math.max(this.gossipOvertaken, after);
     if (count === 0) return;
-    this.kept.positions.record(topic, last, emittedAt);
+    this.kept.recordDelivered(topic, last, emittedAt);
     if (flags & Flag.tooLarge || (count === 1 && isTooLong(topic, payloads, parts.settings.maxMessageBytes))) {
       counters.drop('message_refused');
       return this.reportMissed('too_large', count);

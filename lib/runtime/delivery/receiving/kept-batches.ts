@@ -1,5 +1,5 @@
 import { Fifo } from '../../../engine/index.js';
-import { Positions } from '../log/topic.js';
+import { Positions, type Topic } from '../log/topic.js';
 import type { EventsMessage } from '../messages/direct-messages.js';
 
 const MAX_BYTES = 65_536;
@@ -16,9 +16,16 @@ export interface KeptBatch {
 export class KeptBatches {
   /** Of all delivered events. */
   positions = new Positions();
+  /** Whether any of them had no pattern, and so was for every listener. */
+  hasBroadcasts = false;
   /** The latest, oldest first. */
   readonly batches = new Fifo<KeptBatch>();
   private bytes = 0;
+
+  recordDelivered(topic: Topic, sequence: number, emittedAt: number): void {
+    this.positions.record(topic, sequence, emittedAt);
+    this.hasBroadcasts ||= topic.pattern === undefined;
+  }
 
   add(batch: KeptBatch): void {
     const { batches } = this;
@@ -35,6 +42,7 @@ export class KeptBatches {
 
   clear(): void {
     this.positions = new Positions();
+    this.hasBroadcasts = false;
     this.batches.clear();
     this.bytes = 0;
   }

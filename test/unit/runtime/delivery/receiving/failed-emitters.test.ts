@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { Flag, QUEUED } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { encodeEvent, Lab, times } from '../lab.js';
 
@@ -11,6 +12,8 @@ beforeEach(() => {
 
 const poll = () => emitter.sendEvent(3, { count: 0 });
 const takePositions = (member = other) => member.take('eventPositions').map(({ positions }) => positions[0].sequence);
+const takePatterns = member =>
+  member.take('eventPositions').flatMap(({ positions }) => positions.map(({ topic }) => topic.pattern));
 
 function askFor(lacks, member = other) {
   member.sendPositions({}, { origin: emitter.id, lacks });
@@ -70,6 +73,70 @@ describe('other listeners', () => {
       member.become('down');
     });
     expect(askFor(0)).toEqual(kept);
+  });
+});
+
+describe('after events of many topics', () => {
+  const ORDERS = { names: [], wildcards: ['order.*'] };
+
+  /** Returns a function that makes this node stop listening to the orders. */
+  function sendOrders(count) {
+    const stop = lab.interest.set('', ORDERS, ORDERS);
+    times(count, i => emitter.sendEvent(4 + i, { pattern: `order.${i}`, epoch: 1 }));
+    return stop;
+  }
+
+  function failAmongMany() {
+    times(65, () => lab.add(ORDERS));
+    emitter.become('down');
+  }
+
+  it.each([
+    [{ names: ['a'] }, true],
+    [{ names: [], wildcards: ['*'] }, true],
+    [{ names: ['order.0'] }, true],
+    [{ names: [], wildcards: ['*.0'] }, true],
+    [{ names: ['b'] }, false],
+    [{ names: [], wildcards: ['user.>'] }, false],
+  ])('a listener of %j is told of the forgotten topics: %s', (profile, isTold) => {
+    const member = lab.add(profile);
+    const stopListening = sendOrders(1_100);
+    stopListening();
+    emitter.become('down');
+    expect(takePatterns(member)).toEqual(isTold ? [undefined] : []);
+  });
+
+  it('every listener is told of a raw broadcast', () => {
+    const member = lab.add({ names: ['b'] });
+    sendOrders(1_100);
+    emitter.sendEvent(1_104, { topic: new Topic(''), epoch: 1 });
+    emitter.become('down');
+    expect(takePatterns(member)).toEqual([undefined]);
+  });
+
+  it.each([
+    [300, { names: ['a'] }, ['a']],
+    [1_100, { names: ['a'] }, [undefined]],
+    [300, { names: ['a', 'order.299'] }, []],
+    [300, { names: ['a', 'order.299'], epoch: 1 }, ['a']],
+    [1_100, { names: ['b'] }, []],
+  ])('a gossiped summary of %i topics adds to the latest what a listener of %j needs', (count, profile, added) => {
+    other.announce(profile);
+    sendOrders(count);
+    failAmongMany();
+    lab.pass(2_000);
+    expect(takePatterns(other)).toEqual([...times(256, i => `order.${count - 1 - i}`), ...added]);
+  });
+
+  it('a listener that stayed silent tells a returning member only what no summary has named', () => {
+    other.become('down');
+    sendOrders(300);
+    failAmongMany();
+    const speaker = Object.assign(lab.add(ORDERS), { isByNotice: true });
+    speaker.sendPositions(Object.fromEntries(times(300, i => [`order.${i}`, 4 + i])), { origin: emitter.id });
+    lab.pass(2_000);
+    other.become('up');
+    expect([takePatterns(other), takePatterns(lab.add(ORDERS))]).toEqual([['a'], []]);
   });
 });
 
