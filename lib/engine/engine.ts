@@ -288,7 +288,7 @@ export class GwyhEngine {
   }
 
   /** Whether one ready link has the same member list. While many nodes join, this holds long before `areMembersInSync`. */
-  get hasMemberList(): boolean {
+  get agreesWithReadyLink(): boolean {
     return this.coordinator.membership.hasTableOfLink;
   }
 
@@ -332,7 +332,7 @@ export class GwyhEngine {
   }
 
   /** Whether the node has ever had a link to a cluster. Until then, its own messages are held. */
-  get hasJoined(): boolean {
+  get hasHadLink(): boolean {
     return this.coordinator.dissemination.hasJoined;
   }
 

@@ -73,9 +73,9 @@ export function setLossListener(node: GwyhNode, listener: (loss: Loss) => void, 
   node['parts'].services.groups.takesDeadLetters = isListening;
 }
 
-/** See `JoinProgress.hasMemberList()`. A node that is not running has nothing to wait for. */
-export function hasMemberList(node: GwyhNode): boolean {
-  return !node.isRunning || node['running']!.messaging.hasMemberList;
+/** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
+export function wasListConfirmed(node: GwyhNode): boolean {
+  return !node.isRunning || node['running']!.messaging.wasListConfirmed;
 }
 
 /** See `Messaging.settleEvents()`. */

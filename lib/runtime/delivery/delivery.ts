@@ -185,7 +185,7 @@ export class Delivery {
 
   ready(now: number): void {
     this.parts.interest.announce(now);
-    this.groups.ready(now);
+    this.groups.profilesAtJoin.ready(now);
   }
 
   memberChanged(event: MemberEvent): void {

@@ -64,7 +64,7 @@ export class Emitter {
       this.gossip.prepare(audience.lane, now);
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
       wait = this.gossip.send(addressing, payload, zones, now);
-      if (!parts.engine.hasJoined) this.lone.add(groupPattern, zones, this.hasOwnListener(routedAs, zones));
+      if (!parts.engine.hasHadLink) this.lone.add(groupPattern, zones, this.hasOwnListener(routedAs, zones));
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern);
       this.deliverToSelf(payload, zones, sequence);
     } else {
@@ -97,7 +97,7 @@ export class Emitter {
     const lane = channelOf(zones) ?? APPLICATION_LANE;
     if (lane !== APPLICATION_LANE) zones = undefined;
     // Until the member list is complete, only gossip is sure to reach every listener.
-    const isKnown = this.parts.join.hasMemberList(now) && lane !== PROBE_LANE;
+    const isKnown = this.parts.join.wasListConfirmed(now) && lane !== PROBE_LANE;
     return isKnown ? audiences.find(lane, pattern, zones, now) : audiences.toEveryone(lane, pattern, zones);
   }
 

@@ -23,14 +23,21 @@ const COMPARE_MS = 8;
  */
 export type JoinPhase = 'joining' | 'unanswered' | 'comparing' | 'joined';
 
-/** Tells events and requests how far the node has got with joining. Times are monotonic ms. */
+/**
+ * Tells events and requests how far the node has got with joining. Times are monotonic ms.
+ *
+ * `phase()` says whether more members may be about to appear. `isJoining()` and `knowsAllMembers()` only read it.
+ *
+ * `wasListConfirmed()` is a different question: whether the node has once had all that a link knew. That usually holds
+ * while the phase is still `joining`, and it stays so when a node that has lost its links joins again.
+ */
 export class JoinProgress {
   /** Whether the node has met members, and the last of them was reported down. */
   private hasLostAllMembers = false;
-  private wasListed = false;
+  private isListConfirmed = false;
   private readyAt = Infinity;
-  private joinedAt = Infinity;
-  private syncUntil = -Infinity;
+  private joiningUntil = Infinity;
+  private comparingUntil = -Infinity;
   private readonly startedAt: number;
   private readonly timer = new Timer(now => this.compareMembers(now));
 
@@ -44,24 +51,24 @@ export class JoinProgress {
 
   ready(now: number): void {
     this.readyAt = now;
-    this.syncUntil = now + JOIN_MS;
-    this.joinedAt = now + PROPAGATION_MS;
+    this.comparingUntil = now + JOIN_MS;
+    this.joiningUntil = now + PROPAGATION_MS;
     this.compareMembers(now);
   }
 
   memberChanged({ type }: MemberEvent, now: number): void {
     this.hasLostAllMembers = type === 'down' && this.engine.members.length === 0;
     // The member list arrives in pages, some of them after the node is ready.
-    if (now >= this.readyAt && now < this.joinedAt)
-      this.joinedAt = Math.min(now + PROPAGATION_MS, this.readyAt + JOIN_MS);
+    if (now >= this.readyAt && now < this.joiningUntil)
+      this.joiningUntil = Math.min(now + PROPAGATION_MS, this.readyAt + JOIN_MS);
   }
 
   phase(now: number): JoinPhase {
     const { engine } = this;
-    if (now < this.joinedAt && !this.hasLostAllMembers && engine.expectsPeers(now))
+    if (now < this.joiningUntil && !this.hasLostAllMembers && engine.expectsPeers(now))
       return engine.members.length === 0 && now - this.startedAt >= JOIN_MS ? 'unanswered' : 'joining';
-    if (now < this.syncUntil && engine.areMembersInSync) this.syncUntil = -Infinity;
-    return now < this.syncUntil ? 'comparing' : 'joined';
+    if (now < this.comparingUntil && engine.areMembersInSync) this.comparingUntil = -Infinity;
+    return now < this.comparingUntil ? 'comparing' : 'joined';
   }
 
   /** Whether a message that has found no receiver should wait for one. */
@@ -86,18 +93,18 @@ export class JoinProgress {
     return at - this.startedAt >= SILENCE_MS && this.engine.members.length === 0;
   }
 
-  /** Whether the node has had the whole member list of a ready link, or has given up on that. */
-  hasMemberList(now: number): boolean {
-    if (this.wasListed || now < this.readyAt) return this.wasListed;
+  /** Whether a ready link has had the same member list, or `JOIN_MS` have passed since the node was ready. */
+  wasListConfirmed(now: number): boolean {
+    if (this.isListConfirmed || now < this.readyAt) return this.isListConfirmed;
     // The runtime knows a member only once the engine's event about it has been dispatched.
-    const hasList = this.engine.hasMemberList && this.engine.waitingEvents === 0;
-    this.wasListed = hasList || now - this.readyAt >= JOIN_MS;
-    return this.wasListed;
+    const agrees = this.engine.agreesWithReadyLink && this.engine.waitingEvents === 0;
+    this.isListConfirmed = agrees || now - this.readyAt >= JOIN_MS;
+    return this.isListConfirmed;
   }
 
   /** Events are gossiped until the lists agree, and a link's next regular heartbeat may be seconds away. */
   private compareMembers(now: number): void {
-    if (this.hasMemberList(now)) return;
+    if (this.wasListConfirmed(now)) return;
     this.engine.compareMembers(now);
     this.drain();
     this.scheduler.after(this.timer, Math.min(PROPAGATION_MS, COMPARE_MS + now - this.readyAt));

@@ -104,8 +104,8 @@ export class Messaging {
     return { ...client.counters, ...server.counters, ...gauges, ...events.metrics };
   }
 
-  get hasMemberList(): boolean {
-    return this.join.hasMemberList(this.scheduler.now());
+  get wasListConfirmed(): boolean {
+    return this.join.wasListConfirmed(this.scheduler.now());
   }
 
   sendTo(member: NodeId, query: Query): void {

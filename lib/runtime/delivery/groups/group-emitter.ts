@@ -1,7 +1,6 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { describeValue, GwyhMessageTooLargeError } from '../../base/errors.js';
 import type { Expectation } from '../../config/expected-groups.js';
-import { Supports } from '../../directory/features.js';
 import { JOIN_MS, PROPAGATION_MS } from '../../directory/join-progress.js';
 import { type Catalog, EMPTY_PROFILE } from '../../directory/profile.js';
 import { decodeAge, decodeVacancies, type Vacancy } from '../../messaging/group-messages.js';
@@ -9,7 +8,8 @@ import { Kind } from '../../messaging/messages.js';
 import { type Batch, LENGTH_BYTES, splitBatch } from '../log/batch.js';
 import { countIn } from '../log/discarded-events.js';
 import type { Topic } from '../log/topic.js';
-import { AwaitedProfiles } from './awaited-profiles.js';
+import { ProfilesAtClose } from './profiles-at-close.js';
+import { ProfilesAtJoin } from './profiles-at-join.js';
 import type { GroupSender } from './owner/group-sender.js';
 import { FORGET_MS, type Gap, groupsOf, type KnownGroups, type Subscription } from './base/known-groups.js';
 import type { LostEvents } from './base/lost-events.js';
@@ -28,15 +28,6 @@ const OLDER_MEMBERS_MS = 600_000;
 
 /** So that a message fits every member's limit. */
 const VACANCIES_PER_MESSAGE = 64;
-
-/** Interval at which a joining node checks whether it knows the members, ms. */
-export const SURVEY_POLL_MS = 25;
-
-/** A node that emits right after its join asks up to this many members for their profiles. Each costs a handshake. */
-const MAX_MEMBERS_ASKED = 32;
-
-/** In a larger cluster it first waits this long for gossip, ms. */
-const GOSSIP_MS = 2_000;
 
 /** A member with unknown subscriptions that was asked for its age. */
 interface AskedMember {
@@ -60,17 +51,14 @@ interface AskedMember {
 export class GroupEmitter {
   /** Called when a member has told since when it is in its groups. */
   onAge: ((id: NodeId, since: number) => void) | undefined;
+  readonly profilesAtJoin: ProfilesAtJoin;
   /** How many vacant groups each member was sent. */
   private readonly vacanciesSent = new Map<NodeId, number>();
   /** If a forgotten group returned, it must not get the events before this time again. */
   private forgottenAt = -Infinity;
   private readonly asked = new Map<NodeId, AskedMember>();
-  private readyAt = Infinity;
-  /** From when on the node knows the groups that were there at its join. */
-  private surveyedAt = Infinity;
-  private readonly awaitedAtClose: AwaitedProfiles;
+  private readonly profilesAtClose: ProfilesAtClose;
   private readonly restartWarning: RestartWarning;
-  private readonly surveyTimer = new Timer(now => this.survey(now));
   private readonly answersTimer = new Timer(now => this.stopAwaitingAnswers(now));
   private readonly forgetTimer = new Timer(now => this.forget(now));
 
@@ -81,7 +69,8 @@ export class GroupEmitter {
     private readonly sender: GroupSender,
     private readonly lost: LostEvents,
   ) {
-    this.awaitedAtClose = new AwaitedProfiles(parts);
+    this.profilesAtJoin = new ProfilesAtJoin(parts, this);
+    this.profilesAtClose = new ProfilesAtClose(parts);
     this.restartWarning = new RestartWarning(parts);
     parts.messenger.on([Kind.groupsVacant], ({ body }) =>
       this.learnVacancies(decodeVacancies(body), parts.scheduler.now()),
@@ -97,7 +86,7 @@ export class GroupEmitter {
   emit(pattern: string, topic: Topic, payload: Uint8Array): Promise<void> | undefined {
     const { scheduler } = this.parts;
     const sequence = this.direct.log.groupSequence;
-    if (sequence === 1) scheduler.after(this.surveyTimer, 0);
+    if (sequence === 1) this.profilesAtJoin.beginFetching();
     const destinations = this.known.find(pattern, topic.zones);
     if (destinations.length === 0) return undefined;
     return this.sender.send(destinations, { sequence, payload }, topic, scheduler.now());
@@ -112,7 +101,7 @@ export class GroupEmitter {
 
   /** Numbers an event for one service. */
   takeSequence(): number {
-    if (!this.hasEmitted) this.parts.scheduler.after(this.surveyTimer, 0);
+    if (!this.hasEmitted) this.profilesAtJoin.beginFetching();
     this.direct.log.groupSequence++;
     return this.direct.log.groupSequence;
   }
@@ -130,13 +119,6 @@ export class GroupEmitter {
     return this.known.find(pattern, zones).length > 0;
   }
 
-  ready(now: number): void {
-    if (this.readyAt < Infinity) return;
-    this.readyAt = now;
-    this.surveyedAt = now + JOIN_MS;
-    if (this.hasEmitted) this.survey(now);
-  }
-
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
     const { engine, directory, messenger, scheduler } = this.parts;
@@ -145,13 +127,14 @@ export class GroupEmitter {
     const { zone } = messenger.identify(id);
     const { catalog } = messenger.isLive(id) ? directory.profileOf(id) : EMPTY_PROFILE;
     const now = scheduler.now();
-    this.awaitedAtClose.memberChanged(id);
+    this.profilesAtClose.memberChanged(id);
     this.restartWarning.memberChanged(id, now);
     if (catalog === EMPTY_PROFILE.catalog) this.vacanciesSent.delete(id);
     const service = directory.nameOf(id)?.service;
     if (service !== undefined) this.known.update(id, zone, catalog, now, service);
     if (this.asked.has(id)) return;
-    if (member !== undefined && this.hasEmitted && !this.isNew(now) && this.known.isNew(zone, catalog)) {
+    const isNewNode = this.profilesAtJoin.areAwaitedAt(now);
+    if (member !== undefined && this.hasEmitted && !isNewNode && this.known.isNew(zone, catalog)) {
       const since = member.changedAt - CATCH_UP_MS;
       const groups = groupsOf(catalog);
       this.asked.set(id, { id, zone, catalog, groups, since, joinedBy: Infinity, hasAnswered: false });
@@ -159,7 +142,7 @@ export class GroupEmitter {
     }
     const hasChanged = this.known.update(id, zone, catalog, now);
     const subscriptions = this.known.subscriptionsOf(id);
-    this.catchUp(subscriptions, this.isNew(now) ? -Infinity : engine.now - this.parts.settings.repairCache.maxAgeMs);
+    this.catchUp(subscriptions, isNewNode ? -Infinity : engine.now - this.parts.settings.repairCache.maxAgeMs);
     // The member may be older than those that its groups have caught up from.
     const hasGap = subscriptions.some(({ since }) => since > now - OLDER_MEMBERS_MS);
     if (hasGap && member !== undefined && (hasChanged || !registrations.has(id))) registrations.requestFrom(id, now);
@@ -213,32 +196,18 @@ export class GroupEmitter {
   beginClose(): void {
     this.direct.flush();
     const recent = this.direct.log.filter(batch => batch.groupSequence > 0 || batch.entry !== undefined);
-    if (recent.length > 0) this.awaitedAtClose.addOutdated();
+    if (recent.length > 0) this.profilesAtClose.addOutdated();
   }
 
   /** Passes on the events that wait for an answer, so that they are counted. */
   stop(): void {
     for (const id of this.asked.keys()) this.learnAge(id);
-    this.awaitedAtClose.giveUp();
+    this.profilesAtClose.giveUp();
   }
 
   /** Whether events were emitted for groups that this node may be about to learn. If so, asks for the profiles. */
   fetchMissingGroups(now: number): boolean {
-    return this.asked.size > 0 || this.fetchMissingProfiles(now) || this.awaitedAtClose.size > 0;
-  }
-
-  /** Whether profiles of the members that were there at this node's join are missing. If so, asks for them. */
-  fetchMissingProfiles(now: number): boolean {
-    const { engine, directory, join } = this.parts;
-    if (!this.hasEmitted || !this.isNew(now)) return false;
-    const { members } = engine;
-    if (join.isJoining(now) || (members.length > 0 && !join.hasMemberList(now))) return true;
-    const isLarge = members.length > MAX_MEMBERS_ASKED;
-    // A member of an earlier release may have no profile.
-    const unknown = members.filter(({ id }) => !directory.has(id));
-    if (isLarge && now < this.readyAt + GOSSIP_MS) return unknown.length > 0;
-    const asked = unknown.filter(({ id }) => !isLarge || Supports.interest(id)).slice(0, MAX_MEMBERS_ASKED);
-    return asked.filter(({ id }) => directory.fetchIfUnknown(id, now)).length > 0;
+    return this.asked.size > 0 || this.profilesAtJoin.fetchMissing(now) || this.profilesAtClose.size > 0;
   }
 
   /** Whether the member's groups are about to catch up. */
@@ -246,7 +215,7 @@ export class GroupEmitter {
     return this.asked.has(member);
   }
 
-  private get hasEmitted(): boolean {
+  get hasEmitted(): boolean {
     return this.direct.log.groupSequence > 0;
   }
 
@@ -269,19 +238,9 @@ export class GroupEmitter {
     for (const { id } of members) this.memberChanged(id);
   }
 
-  private isNew(now: number): boolean {
-    return now < this.surveyedAt;
-  }
-
-  private survey(now: number): void {
-    if (this.readyAt === Infinity || !this.isNew(now)) return;
-    if (this.parts.join.knowsAllMembers(now) && !this.fetchMissingGroups(now)) this.surveyedAt = now;
-    else this.parts.scheduler.after(this.surveyTimer, SURVEY_POLL_MS);
-  }
-
   /** A member that joined while this node was new may have replaced one that it never saw, so its group gets all events. */
   private catchUpStart(joinedAt: number): number {
-    return this.isNew(joinedAt) ? -Infinity : joinedAt;
+    return this.profilesAtJoin.areAwaitedAt(joinedAt) ? -Infinity : joinedAt;
   }
 
   /**

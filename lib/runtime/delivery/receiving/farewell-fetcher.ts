@@ -66,7 +66,7 @@ export class FarewellFetcher {
     }
     if (type === 'left') put(this.leavers, id, true, MAX_LEAVERS);
     // Until the member list is complete, this node's own join is the more recent news.
-    if (type !== 'up' || !this.parts.join.hasMemberList(now)) return;
+    if (type !== 'up' || !this.parts.join.wasListConfirmed(now)) return;
     this.metAt.delete(id);
     this.metAt.set(id, now);
   }

@@ -300,14 +300,14 @@ export class Source {
     const { interest, engine } = this.host.parts;
     this.greeting = undefined;
     const grownAt = interest.grownAt(inbox.lane, knownEpoch);
-    const isJoining = grownAt === interest.joinedAt;
-    const first = isJoining ? inbox.firstGossiped : undefined;
+    const isFirstInterest = grownAt === interest.joinedAt;
+    const first = isFirstInterest ? inbox.firstGossiped : undefined;
     const since = Math.min(grownAt, first?.at ?? Infinity) + clockOffset;
     const epoch = interest.of(inbox.lane)?.epoch;
     const baseline = engine.baselineOf(inbox.id);
     // If a gossiped event from before the join arrived late, the direct events after it would be missing.
     inbox.skipGossip(baseline ?? 0);
-    const gossiped = first?.sequence ?? (isJoining && baseline !== undefined ? baseline + 1 : undefined);
+    const gossiped = first?.sequence ?? (isFirstInterest && baseline !== undefined ? baseline + 1 : undefined);
     this.reports.send({ epoch, baseline, since: since < Infinity ? since : undefined, gossiped });
   }
 }

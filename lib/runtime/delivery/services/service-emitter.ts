@@ -3,7 +3,8 @@ import { groupService } from '../../messaging/group-messages.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { readKey } from '../../messaging/event-key.js';
 import type { WaitingDelivery } from '../../statistics/delivery-table.js';
-import { type GroupEmitter, SURVEY_POLL_MS } from '../groups/group-emitter.js';
+import type { GroupEmitter } from '../groups/group-emitter.js';
+import { JOIN_POLL_MS } from '../groups/profiles-at-join.js';
 import type { GroupSender } from '../groups/owner/group-sender.js';
 import type { Destination } from '../groups/base/known-groups.js';
 import type { LostEvents } from '../groups/base/lost-events.js';
@@ -92,7 +93,7 @@ export class ServiceEmitter implements ServiceEventHost {
     this.recipients.begin();
     if (confirm) scheduler.at(event.timer, now + timeoutMs);
     else meters.emitted(pattern).count++;
-    if (this.awaitsProfiles(now)) return this.holdWhileJoining(event, now);
+    if (this.groups.profilesAtJoin.holdsServiceEvents(now)) return this.holdWhileJoining(event, now);
     this.sendWaiting(service, now);
     const recipients = this.recipients.find(address);
     if (recipients !== undefined) return this.send(event, recipients, !confirm, now) ?? event.outcome;
@@ -148,19 +149,13 @@ export class ServiceEmitter implements ServiceEventHost {
     return confirm ? requestTimeoutMs : Math.max(requestTimeoutMs, this.groups.known.waitFor(service, pattern));
   }
 
-  /** With some profiles missing, an event could skip a group or a replica. */
-  private awaitsProfiles(now: number): boolean {
-    const { engine, join } = this.parts;
-    return engine.members.length === 0 ? !join.knowsAllMembers(now) : this.groups.fetchMissingProfiles(now);
-  }
-
   /** The event takes its place in the log at once, so that the node's later events do not overtake it. */
   private holdWhileJoining(event: ServiceEvent, now: number): Promise<void> | undefined {
     const waiting = this.hold(event);
     if (waiting === undefined) return event.outcome;
     waiting.hasChanged = true;
     this.replicas.reserve(event, now);
-    this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
+    this.parts.scheduler.after(this.reviewTimer, JOIN_POLL_MS);
     if (event.confirm || waiting.bytes <= JOIN_BYTES) return event.outcome;
     return new Promise(resolve => this.paused.push(resolve));
   }
@@ -175,7 +170,8 @@ export class ServiceEmitter implements ServiceEventHost {
     for (const resume of this.paused.splice(0)) resume();
     this.settleStranded();
     if (this.services.size === 0) return;
-    if (this.awaitsProfiles(now)) return this.parts.scheduler.after(this.reviewTimer, SURVEY_POLL_MS);
+    if (this.groups.profilesAtJoin.holdsServiceEvents(now))
+      return this.parts.scheduler.after(this.reviewTimer, JOIN_POLL_MS);
     for (const service of this.services.keys()) this.sendWaiting(service, now);
   }
 
@@ -268,7 +264,7 @@ export class ServiceEmitter implements ServiceEventHost {
   private giveUpExceptCopies(event: ServiceEvent, reason: 'timeout' | 'closed'): void {
     if (!this.release(event)) return this.replicas.giveUp(event, reason);
     const now = this.parts.scheduler.now();
-    const explanation = this.awaitsProfiles(now)
+    const explanation = this.groups.profilesAtJoin.holdsServiceEvents(now)
       ? 'this node has not joined a cluster yet. Await ready(), and check "peers" and "keys".'
       : this.recipients.explain(event.address, now);
     event.settle({ reason: reason === 'closed' ? reason : 'noMember', explanation });

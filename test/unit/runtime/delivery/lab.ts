@@ -10,6 +10,7 @@ import {
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
 import { decodePositions } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/directory/interest.js';
+import { JoinProgress } from '../../../../lib/runtime/directory/join-progress.js';
 import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
 import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
 import { zoneOfChannel } from '../../../../lib/runtime/events/channel.js';
@@ -231,7 +232,7 @@ export class Lab extends Clock {
   readonly ownGroups = new OwnGroups({ add: () => () => undefined, changed() {} });
   /** What the test may set. */
   isJoining = false;
-  hasMemberList = true;
+  wasListConfirmed = true;
   isOrdered = true;
   areLinksFull = false;
   isQuiet = false;
@@ -367,9 +368,9 @@ export class Lab extends Clock {
 
   /** The same by gossip, whoever listens. */
   gossip(...event) {
-    this.hasMemberList = false;
+    this.wasListConfirmed = false;
     const promise = this.emit(...event);
-    this.hasMemberList = true;
+    this.wasListConfirmed = true;
     return promise;
   }
 
@@ -462,12 +463,11 @@ function createMessaging(lab) {
       sendOwnProfile: to => lab.get(to).record({ kind: Kind.profiles }),
       explainAbsence: () => lab.absence,
     },
-    join: {
-      isJoining: () => lab.isJoining,
-      hasMemberList: () => lab.hasMemberList,
-      knowsAllMembers: () => !lab.isJoining,
+    join: Object.assign(Object.create(JoinProgress.prototype), {
+      phase: () => (lab.isJoining ? 'joining' : 'joined'),
+      wasListConfirmed: () => lab.wasListConfirmed,
       isOnlyInstance: () => false,
-    },
+    }),
     reachability: { pathOf: id => lab.get(id).path, markDraining() {}, isDraining: () => false },
     router: {
       candidatesOf,

@@ -135,7 +135,7 @@ describe('a new emitter', () => {
   it.each([
     ['is joining', () => (lab.isJoining = true)],
     ['lacks a profile', () => lab.add(null)],
-    ['lacks the member list', () => [lab.add(), (lab.hasMemberList = false)]],
+    ['lacks the member list', () => [lab.add(), (lab.wasListConfirmed = false)]],
   ])('that %s looks for groups for 5 s, once it has emitted', (_, act) => {
     act();
     lab.ready();
@@ -151,7 +151,7 @@ describe('a new emitter', () => {
   it.each([() => lab.emit(), () => lab.delivery.groups.takeSequence()])(
     'stops looking when it knows all members (%#)',
     emit => {
-      lab.hasMemberList = false;
+      lab.wasListConfirmed = false;
       lab.ready();
       emit();
       lab.pass(1);

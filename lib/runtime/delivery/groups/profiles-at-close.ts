@@ -5,7 +5,7 @@ import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
  * The announced profiles that a closing emitter waits for, because one may name a new group for its last events. Their
  * authors are not dialled: in a deploy on a full CPU, the handshakes of all closing nodes would add to the overload.
  */
-export class AwaitedProfiles {
+export class ProfilesAtClose {
   private readonly authors = new Set<NodeId>();
   /** An application closes in two steps, and must not wait for the same profiles in both. */
   private hasGivenUp = false;
