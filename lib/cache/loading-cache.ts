@@ -61,7 +61,7 @@ interface Load {
   readonly tagSequence: number;
   result?: Promise<unknown>;
   hasTimedOut: boolean;
-  /** Known once the loader has returned. */
+  /** Known once the loader has ended. */
   hasInvalidatedTag: boolean;
   recheckAt: number | undefined;
 }
@@ -165,17 +165,18 @@ export class LoadingCache implements Subscriber {
   }
 
   /**
-   * With computed tags or a lagging source, only the end of a load shows whether its value was already invalid when
-   * this reader came. The reader then takes the next load, which began after it came.
+   * With computed tags or a lagging source, only the end of a load shows whether its value or error was already
+   * invalid when this reader came. The reader then takes the next load, which began after it came.
    */
   private join(load: Load, read: Read): Promise<unknown> {
     if (!needsRecentInvalidations(load.read)) return load.result!;
     const joinedAt = this.clock.now();
     const followsInvalidation = this.recent.tagSequence > load.tagSequence;
-    return load.result!.then(value => {
+    const takeResult = (): Promise<unknown> => {
       const wasInvalid = (followsInvalidation && load.hasInvalidatedTag) || joinedAt >= (load.recheckAt ?? Infinity);
-      return wasInvalid ? (this.findRunning(read.id)?.result ?? this.start(read)) : value;
-    });
+      return wasInvalid ? (this.findRunning(read.id)?.result ?? this.start(read)) : load.result!;
+    };
+    return load.result!.then(takeResult, takeResult);
   }
 
   private refresh(read: Read): void {
@@ -238,19 +239,20 @@ export class LoadingCache implements Subscriber {
       const value = await loader();
       this.finish(load, value);
       return value;
+    } catch (error) {
+      this.checkWithoutValue(load);
+      throw error;
     } finally {
       if (this.loads.peek(id) === load) this.loads.delete(id);
     }
   }
 
   private finish(load: Load, value: unknown): void {
-    const { id, slot, computeTags, sourceLagMs } = load.read;
+    const { slot, computeTags } = load.read;
     const computed = value === undefined ? [] : (computeTags?.(value) ?? []);
     const tags = computed.length === 0 ? load.tags : load.tags.concat(computed);
-    // Any tag may stand for a value that did not exist yet.
-    load.hasInvalidatedTag =
-      value === undefined ? computeTags !== undefined : this.recent.hasTagSince(load.tagSequence, computed);
-    load.recheckAt = this.recent.recheckAt(id, tags, load.startedAt, sourceLagMs);
+    if (value === undefined) this.checkWithoutValue(load);
+    else this.checkValue(load, tags, computed);
     if (!this.isCurrent(load)) {
       this.counters.discardedLoads++;
       return;
@@ -260,6 +262,20 @@ export class LoadingCache implements Subscriber {
     if (value === undefined) return;
     if (load.hasInvalidatedTag || this.isDueForRecheck(load)) this.counters.discardedLoads++;
     else this.store(load, value, tags);
+  }
+
+  /** Notes whether recent invalidations concern the load's value. */
+  private checkValue(load: Load, tags: readonly string[], computed: readonly string[]): void {
+    const { id, sourceLagMs } = load.read;
+    load.hasInvalidatedTag = this.recent.hasTagSince(load.tagSequence, computed);
+    load.recheckAt = this.recent.recheckAt(id, tags, load.startedAt, sourceLagMs);
+  }
+
+  /** `undefined` or an error may mean that the value did not exist yet. It could then have had any computed tag. */
+  private checkWithoutValue(load: Load): void {
+    const { id, computeTags, sourceLagMs } = load.read;
+    load.hasInvalidatedTag = computeTags !== undefined;
+    load.recheckAt = this.recent.recheckAt(id, load.hasInvalidatedTag ? 'any' : load.tags, load.startedAt, sourceLagMs);
   }
 
   private store({ read, recheckAt }: Load, value: unknown, tags: readonly string[]): void {

@@ -10,6 +10,7 @@ export class RecentInvalidations {
   /** By `tagSequence`, because a load and an invalidation can have the same time. */
   private readonly tagSequences: ChangeLog<number>;
   private sequence = 0;
+  private lastTagAt = -Infinity;
   private remembersIds = false;
 
   constructor(
@@ -39,6 +40,7 @@ export class RecentInvalidations {
       this.keyTimes.set(id, now);
     } else {
       this.sequence++;
+      this.lastTagAt = now;
       this.tagTimes.set(id, now);
       this.tagSequences.set(id, this.sequence);
     }
@@ -50,9 +52,10 @@ export class RecentInvalidations {
   }
 
   /** When a value whose load began at `startedAt` must be loaded again because its source may have lagged, if at all. */
-  recheckAt(id: string, tags: readonly string[], startedAt: number, lagMs: number): number | undefined {
+  recheckAt(id: string, tags: readonly string[] | 'any', startedAt: number, lagMs: number): number | undefined {
     if (lagMs === 0) return undefined;
-    const changedAt = Math.max(latestOf(this.keyTimes, [id]), latestOf(this.tagTimes, tags));
+    const tagAt = tags === 'any' ? this.lastTagAt : latestOf(this.tagTimes, tags);
+    const changedAt = Math.max(latestOf(this.keyTimes, [id]), tagAt);
     // An invalidation during the load has replaced the time that would tell.
     if (Math.max(changedAt, this.keyTimes.clearedAt) > startedAt) return startedAt;
     return this.keyTimes.lagEndsAt(startedAt, changedAt, lagMs);

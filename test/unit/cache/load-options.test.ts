@@ -260,6 +260,47 @@ describe('tags that are computed from the value', () => {
   });
 });
 
+const computeTags = () => ['t'];
+const notFound = () => Promise.reject(new Error('not found'));
+
+describe('a load that finds nothing', () => {
+  it('gives its error only to the readers that came before the invalidation of a computed tag', async () => {
+    const { a } = await start();
+    const finish = await startLoad(a, 'k', { tags: computeTags });
+    const before = read(a, 'unused', { tags: computeTags });
+    await a.invalidateTag('t');
+    const after = [read(a, 'new', { tags: computeTags }), read(a, 'unused', { tags: computeTags })];
+    const results = await Promise.allSettled([finish(notFound()), before, ...after]);
+    expect(results.map(each => each.value ?? each.reason.message)).toEqual(['not found', 'not found', 'new', 'new']);
+    expect(a.stats().loads).toBe(2);
+  });
+
+  it.each([
+    ['an error', 'fixed', notFound, ['t']],
+    ['an error', 'computed', notFound, computeTags],
+    ['undefined', 'computed', () => undefined, computeTags],
+  ])('gives %s to no reader that comes after the lag, with %s tags', async (_name, _kind, outcome, ownTags) => {
+    const { a, network } = await start({ sourceLagMs: 500 });
+    await a.invalidateTag('t');
+    const finish = await startLoad(a, 'k', { tags: ownTags });
+    network.advance(499);
+    const early = read(a, 'unused');
+    network.advance(1);
+    const late = read(a, 'new');
+    const results = await Promise.allSettled([finish(outcome()), early, late]);
+    expect(results.map(each => each.value)).toEqual([undefined, undefined, 'new']);
+  });
+
+  it('is not repeated for a reader that has timed out', async () => {
+    const { a } = await start({ loadTimeoutMs: 100 });
+    a.wrap('k', () => new Promise(() => {}), { tags: computeTags }).catch(() => undefined);
+    await a.invalidateTag('t');
+    const joined = read(a, 'unused').catch(error => error);
+    await pass(100);
+    expect(await joined).toBeInstanceOf(GwyhLoadTimeoutError);
+  });
+});
+
 describe('maxBytes', () => {
   it('evicts the least recently used values, and keeps maxEntries', async () => {
     const { a } = await start({ maxBytes: '1KiB', maxEntries: 3, sizeOf: value => value });
