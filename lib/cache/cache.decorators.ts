@@ -61,6 +61,14 @@ type ComposableSignature = (
   descriptor: TypedPropertyDescriptor<undefined>,
 ) => void;
 
+interface CachedMethod {
+  readonly keyOf: Method;
+  /** The nearest cached method of the same name in a base class. */
+  readonly overridden: CachedMethod | undefined;
+}
+
+type Marked = Record<symbol, CachedMethod | undefined>;
+
 const CACHED_OPTIONS = { key: parseKey, ...WRAP_OPTIONS };
 const INVALIDATES_OPTIONS = { keys: parseStringsOrFunction, tags: parseStringsOrFunction, ...INVALIDATE_OPTIONS };
 
@@ -91,13 +99,14 @@ export function GwyhCached<Args extends unknown[] = any[]>(
   return (prototype: object, name: string | symbol, descriptor: PropertyDescriptor) => {
     // On an instance, this property belongs to the last override of the method that is cached.
     const marker = Symbol.for(`nestjs-gwyh.cached.${String(name)}`);
-    const own = { keyOf };
+    const own: CachedMethod = { keyOf, overridden: (prototype as Marked)[marker] };
     decorateMethod('@GwyhCached()', [prototype, name, descriptor], call => {
       const { cache, instance, args, proceed } = call;
       const callKey = keyOf.apply(instance, args) as string;
-      const last = (instance as Record<symbol, typeof own | undefined>)[marker];
       // An override that calls `super` with its own key would wait for its own load.
-      if (last !== own && last?.keyOf.apply(instance, args) === callKey) return proceed();
+      for (let each = (instance as Marked)[marker]; each !== undefined && each !== own; each = each.overridden) {
+        if (each.keyOf.apply(instance, args) === callKey) return proceed();
+      }
       return cache.wrap(callKey, proceed, optionsOf(call));
     });
     if (Object.hasOwn(prototype, marker)) {

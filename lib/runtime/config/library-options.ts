@@ -1,5 +1,6 @@
 import { GwyhOptionsError } from '../base/errors.js';
 import { isSequence } from '../base/is-sequence.js';
+import { unknownOptionError } from './option-reader.js';
 import { boolean, delay, integer, lifetime, type OptionParser, timeout } from './scalars.js';
 import { isUnset } from './spelling.js';
 
@@ -48,14 +49,13 @@ export function parseOptions<Table extends Record<string, OptionParser<unknown>>
   options: unknown,
   table: Table,
 ): ParsedOptions<Table> {
-  const names = (): string => Object.keys(table).join(', ');
   if (typeof options !== 'object' || options === null || isSequence(options)) {
-    throw new GwyhOptionsError('options', options, `use an object with any of ${names()}.`);
+    throw new GwyhOptionsError('options', options, `use an object with any of ${Object.keys(table).join(', ')}.`);
   }
   const parsed: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(options)) {
     if (isUnset(value)) continue;
-    if (!Object.hasOwn(table, name)) throw new GwyhOptionsError(name, value, `it is unknown. Use ${names()}.`);
+    if (!Object.hasOwn(table, name)) throw unknownOptionError(name, Object.keys(table));
     parsed[name] = table[name](value, name);
   }
   return parsed as ParsedOptions<Table>;

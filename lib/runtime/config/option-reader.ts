@@ -51,17 +51,19 @@ export function checkNames(options: object, paths: readonly string[], prefix = '
     throw new GwyhOptionsError(prefix.slice(0, -1) || 'options', REDACTED, `use { ${known.join(', ')} }.`);
   }
   for (const [name, value] of Object.entries(options)) {
-    if (!known.includes(name)) {
-      const nearest = nearestName(name, known);
-      const hint = nearest === undefined ? `Known options: ${known.join(', ')}.` : `Did you mean "${nearest}"?`;
-      // The value may be a key under a misspelled name.
-      throw new GwyhOptionsError(prefix + name, REDACTED, `there is no such option. ${hint}`);
-    }
+    if (!known.includes(name)) throw unknownOptionError(name, known, prefix);
     const children = paths.filter(path => path.startsWith(`${name}.`)).map(path => path.slice(name.length + 1));
     if (children.length === 0 || isUnset(value)) continue;
     if (typeof value !== 'object') throw new GwyhOptionsError(prefix + name, value, `use { ${children.join(', ')} }.`);
     checkNames(value as object, children, `${prefix}${name}.`);
   }
+}
+
+export function unknownOptionError(name: string, known: readonly string[], prefix = ''): GwyhOptionsError {
+  const nearest = nearestName(name, known);
+  const hint = nearest === undefined ? `Known options: ${known.join(', ')}.` : `Did you mean "${nearest}"?`;
+  // The value may be a key under a misspelled name.
+  return new GwyhOptionsError(prefix + name, REDACTED, `there is no such option. ${hint}`);
 }
 
 /** Throws a GwyhOptionsError unless the value has all the methods. */

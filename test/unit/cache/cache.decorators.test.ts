@@ -160,6 +160,23 @@ it.each([
   expect(app.get(GwyhCache).stats().entries).toBe(entries);
 });
 
+const override = (Base, ownKey) => {
+  class Override extends Base {
+    @GwyhCached({ key: ownKey, loadTimeoutMs: 500 })
+    async find(id) {
+      await Promise.resolve();
+      return (await super.find(id)) * 10;
+    }
+  }
+  return Override;
+};
+
+it('an override can call super with the same key, below an override with another key', async () => {
+  const Gross = override(override(Prices, key), id => `gross:${id}`);
+  const { app } = await start({ providers: [Gross] });
+  expect([await app.get(Gross).find('x'), app.get(GwyhCache).stats().entries]).toEqual([100, 2]);
+});
+
 it.each(['useClass', 'useFactory'])('works in all lifecycle hooks of a provider with %s', async kind => {
   const seen = [];
   class Hooks extends Prices {}
@@ -199,7 +216,11 @@ describe('a misuse', () => {
   const cached = GwyhCached({ key });
   it.each([
     ['no key', () => GwyhCached({}), /"key".*use a string, or a function/],
-    ['an unknown option', () => GwyhCached({ key, ttl: 5 }), /"ttl".*unknown.*ttlMs/],
+    [
+      'an unknown option',
+      () => GwyhCached({ key, ttl: 5 }),
+      'Option "ttl" is invalid: there is no such option. Did you mean "ttlMs"?',
+    ],
     ['nothing to invalidate', () => GwyhInvalidates({}), '"keys", "tags" or both'],
     ['a class', () => cached(Prices), 'on Prices is misplaced'],
     ['a property', () => cached(Prices.prototype, 'field'), 'Prices.field is misplaced'],

@@ -263,7 +263,9 @@ it('bypassWhenIsolated keeps nothing from before or during an outage', async () 
 it('names invalid arguments', async () => {
   const { a, instances } = await start();
   expect(() => new GwyhCache()).toThrow('pass a GwyhNode');
-  expect(() => new GwyhCache(instances[0].node, { ttl: 5 })).toThrow(/"ttl".*unknown.*ttlMs/);
+  expect(() => new GwyhCache(instances[0].node, { ttl: 5 })).toThrow(
+    'Option "ttl" is invalid: there is no such option. Did you mean "ttlMs"?',
+  );
   expect(() => new GwyhCache(instances[0].node, { maxEntries: 0 })).toThrow('"maxEntries" cannot be 0');
   await expect(a.invalidate(42)).rejects.toThrow('"key" cannot be 42');
   await expect(a.wrap('k', 'value')).rejects.toThrow('"loader"');
