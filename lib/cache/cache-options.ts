@@ -1,6 +1,7 @@
 import {
   GwyhArgumentError,
   type GwyhLogger,
+  type GwyhNode,
   GwyhOptionsError,
   type OptionParser,
   optionParsers,
@@ -19,7 +20,7 @@ interface CommonOptions {
   maxLoadMs?: number | string;
   /** Whether to cache nothing while the node is not ready, which includes a lone instance. Default: false. */
   bypassWhenIsolated?: boolean | string;
-  /** Receives warnings, for example about invalidations that could not be sent. Default: the console. */
+  /** Receives warnings, for example about invalidations that could not be sent. Default: the node's logger. */
   logger?: Pick<GwyhLogger, 'warn'>;
 }
 
@@ -199,25 +200,36 @@ export function parseStrings(value: unknown, name: string): readonly string[] {
   throw new GwyhOptionsError(name, value, 'use an array of strings.');
 }
 
-export function withDefaults({
-  maxEntries = 10_000,
-  maxLoadMs = 60_000,
-  bypassWhenIsolated = false,
-  logger = { warn: message => console.warn(`[gwyh] ${message}`) },
-}: Partial<StoreSettings>): StoreSettings {
+export function withDefaults(
+  node: GwyhNode,
+  {
+    maxEntries = 10_000,
+    maxLoadMs = 60_000,
+    bypassWhenIsolated = false,
+    logger = { warn: message => node.logger.warn(message) },
+  }: Partial<StoreSettings>,
+): StoreSettings {
   return { maxEntries, maxLoadMs, bypassWhenIsolated, logger };
 }
 
-export function withCacheDefaults({
-  ttlMs = 300_000,
-  staleMs = 0,
-  loadTimeoutMs = Infinity,
-  sourceLagMs = 0,
-  maxBytes,
-  sizeOf,
-  ...common
-}: ParsedOptions<typeof CACHE_OPTIONS>): CacheSettings {
-  return { ...withDefaults(common), loadDefaults: { ttlMs, staleMs, loadTimeoutMs, sourceLagMs }, maxBytes, sizeOf };
+export function withCacheDefaults(
+  node: GwyhNode,
+  {
+    ttlMs = 300_000,
+    staleMs = 0,
+    loadTimeoutMs = Infinity,
+    sourceLagMs = 0,
+    maxBytes,
+    sizeOf,
+    ...common
+  }: ParsedOptions<typeof CACHE_OPTIONS>,
+): CacheSettings {
+  return {
+    ...withDefaults(node, common),
+    loadDefaults: { ttlMs, staleMs, loadTimeoutMs, sourceLagMs },
+    maxBytes,
+    sizeOf,
+  };
 }
 
 /** How many keys can have a tracked load. A small cache may still have many loads in flight. */

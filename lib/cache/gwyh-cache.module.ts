@@ -1,5 +1,5 @@
 import { applicationProviders } from '../runtime/base/application-providers.js';
-import { GwyhNode, GwyhOptionsError } from '../runtime/index.js';
+import { GwyhError, GwyhNode, GwyhOptionsError } from '../runtime/index.js';
 import type { GwyhCacheOptions } from './cache-options.js';
 import { GwyhCache } from './gwyh-cache.js';
 import { supplyCache } from './method-decoration.js';
@@ -15,6 +15,9 @@ export interface DynamicCacheModule {
   providers: { provide: typeof GwyhCache; inject: [typeof GwyhNode]; useFactory: (node: GwyhNode) => GwyhCache }[];
   exports: [typeof GwyhCache];
 }
+
+/** Optional, so that the error can name the remedy. The released `DynamicCacheModule` types it as the bare token. */
+const OPTIONAL_NODE = { token: GwyhNode, optional: true } as unknown as typeof GwyhNode;
 
 /* oxlint-disable typescript/no-explicit-any -- stands for Nest's types, which this entry point does not import */
 
@@ -44,7 +47,7 @@ export class GwyhCacheModule {
     return {
       module: GwyhCacheModule,
       global: true,
-      providers: [{ provide: GwyhCache, inject: [GwyhNode], useFactory: node => createCache(node, options) }],
+      providers: [{ provide: GwyhCache, inject: [OPTIONAL_NODE], useFactory: node => createCache(node, options) }],
       exports: [GwyhCache],
     };
   }
@@ -69,14 +72,21 @@ export class GwyhCacheModule {
     const { imports = [], inject = [], useFactory } = options;
     const provider = {
       provide: GwyhCache,
-      inject: [GwyhNode, ...inject],
-      useFactory: async (node: GwyhNode, ...providers: unknown[]) => createCache(node, await useFactory(...providers)),
+      inject: [OPTIONAL_NODE, ...inject],
+      useFactory: async (node: GwyhNode | undefined, ...providers: unknown[]) =>
+        createCache(node, await useFactory(...providers)),
     };
     return { module: GwyhCacheModule, global: true, imports, providers: [provider], exports: [GwyhCache] };
   }
 }
 
-function createCache(node: GwyhNode, options: GwyhCacheOptions | undefined): GwyhCache {
+function createCache(node: GwyhNode | undefined, options: GwyhCacheOptions | undefined): GwyhCache {
+  if (node === undefined) {
+    throw new GwyhError(
+      'GwyhCacheModule finds no GwyhNode. Import GwyhModule.forRoot() next to it. If your GwyhModule has a "name" or is ' +
+        'not global, provide GwyhCache with a factory that calls new GwyhCache(node) instead.',
+    );
+  }
   const cache = new GwyhCache(node, options);
   // Nest runs the hooks of any provider, and those of a global module first.
   const onModuleInit = (): void => supplyCache(cache, applicationProviders.get(node)?.() ?? []);

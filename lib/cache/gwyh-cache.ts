@@ -13,7 +13,8 @@ export class GwyhCache extends GwyhCacheNamespace {
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhCacheOptions = {}) {
     const { namespace, ...settings } = parseOptions(options, CACHE_OPTIONS);
-    super(new LoadingCache(node, withCacheDefaults(settings)), namespace === undefined ? [] : [pathOf('', namespace)]);
+    const storage = new LoadingCache(node, withCacheDefaults(node, settings));
+    super(storage, namespace === undefined ? [] : [pathOf('', namespace)]);
   }
 
   /** A snapshot of this instance's counters, for all namespaces together. */

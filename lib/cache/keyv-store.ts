@@ -48,7 +48,7 @@ export class GwyhKeyvStore extends EventEmitter {
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
     super();
     const { invalidateOnSet = true, sharedStoreLagMs = 1_000, ...common } = parseOptions(options, KEYV_OPTIONS);
-    const settings = withDefaults(common);
+    const settings = withDefaults(node, common);
     this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs });
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));

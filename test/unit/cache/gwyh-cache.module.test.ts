@@ -1,9 +1,15 @@
-import { Module } from '@nestjs/common';
+import { Logger, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
-import { GwyhCache, GwyhCacheModule, type GwyhCacheModuleAsyncOptions } from '../../../lib/cache/index.js';
-import { GwyhModule } from '../../../lib/index.js';
+import {
+  GwyhCache,
+  GwyhCacheModule,
+  type GwyhCacheModuleAsyncOptions,
+  GwyhKeyvStore,
+} from '../../../lib/cache/index.js';
+import { GwyhModule, GwyhNode } from '../../../lib/index.js';
 import { VirtualNetwork } from '../../../lib/testing/index.js';
+import { MemoryLogger } from '../nest/memory-logger.js';
 
 @Module({ providers: [{ provide: 'LIMIT', useValue: '2' }], exports: ['LIMIT'] })
 class SettingsModule {}
@@ -33,4 +39,28 @@ it('forRootAsync() fails the startup for an invalid option', async () => {
 
 it('forRootAsync() needs a factory', () => {
   expect(() => GwyhCacheModule.forRootAsync({} as never)).toThrow('Option "useFactory"');
+});
+
+it.each([
+  ['forRoot()', () => GwyhCacheModule.forRoot()],
+  ['forRootAsync()', () => GwyhCacheModule.forRootAsync({ useFactory: () => ({}) })],
+])('%s names the remedy if it cannot see a GwyhModule, and hides no error of that module', async (_name, create) => {
+  const compileWith = (...imports) => Test.createTestingModule({ imports: [create(), ...imports] }).compile();
+  const message = /GwyhCacheModule finds no GwyhNode\. Import GwyhModule\.forRoot\(\)/;
+  await expect(compileWith()).rejects.toThrow(message);
+  await expect(compileWith(GwyhModule.forRoot({ isGlobal: false }))).rejects.toThrow(message);
+  await expect(compileWith(GwyhModule.forRoot({ name: 'edge' }))).rejects.toThrow(message);
+  await expect(compileWith(GwyhModule.forRoot({ bind: 5.5 }))).rejects.toThrow('Option "bind"');
+});
+
+it("both caches warn through Nest's logger", async () => {
+  const logger = new MemoryLogger();
+  const previous = Logger.staticInstanceRef;
+  onTestFinished(() => Logger.overrideLogger(previous));
+  const imports = [GwyhModule.forRoot({ network: new VirtualNetwork() }), GwyhCacheModule.forRoot()];
+  const app = await Test.createTestingModule({ imports }).setLogger(logger).compile();
+  onTestFinished(() => app.close());
+  await app.get(GwyhCache).wrap('k', () => 1);
+  expect(new GwyhKeyvStore(app.get(GwyhNode)).capabilities).toBeUndefined();
+  expect(logger.of('warn')).toEqual([expect.stringContaining('stores nothing'), expect.stringContaining('Keyv 6')]);
 });
