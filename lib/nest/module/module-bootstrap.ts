@@ -9,6 +9,7 @@ import { UndeliveredHooks } from './undelivered-hooks.js';
 import type { LastShutdownHook } from './gwyh-shutdown.module.js';
 import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
 import { HttpExceptionReporter } from '../server/errors/http-exception.reporter.js';
+import { listPatterns } from '../server/list-patterns.js';
 import { appConfigOf, type Bootstrap, createBootstrap } from '../internals/microservices.js';
 
 /** Time that an application which registers its own handlers has to start them before a warning is logged. */
@@ -16,8 +17,6 @@ const LISTEN_WITHIN_MS = 10_000;
 
 /** Time that an application has to begin its lifecycle hooks once it has started its microservices, ms. */
 const INIT_WITHIN_MS = 5_000;
-
-const MAX_LISTED_PATTERNS = 20;
 
 /** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
 export class ModuleBootstrap {
@@ -119,7 +118,7 @@ export class ModuleBootstrap {
     if (patterns.length === 0) return;
     this.logOnce(
       'log',
-      `This application serves the cluster's ${list(patterns)}. In a script that should only send, set "handlers" ` +
+      `This application serves the cluster's ${listPatterns(patterns)}. In a script that should only send, set "handlers" ` +
         'to "none" (GWYH_HANDLERS=none).',
     );
   }
@@ -134,7 +133,7 @@ export class ModuleBootstrap {
       if (!enhancers.has(enhancer)) skipped.add(kind);
     }
     if (skipped.size === 0) return;
-    const problem = `Global ${[...skipped].join(', ')} do not run for these handlers when gwyh calls them: ${list(patterns)}.`;
+    const problem = `Global ${[...skipped].join(', ')} do not run for these handlers when gwyh calls them: ${listPatterns(patterns)}.`;
     if (registration.hasExplicitBootstrap) {
       return this.logOnce(
         'warn',
@@ -154,9 +153,4 @@ export class ModuleBootstrap {
     if (!this.logged.has(message)) this.settings.logger[level](message);
     this.logged.add(message);
   }
-}
-
-function list(patterns: readonly string[]): string {
-  const more = patterns.length - MAX_LISTED_PATTERNS;
-  return patterns.slice(0, MAX_LISTED_PATTERNS).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }

@@ -6,7 +6,7 @@ import {
   type Provider,
   type Type,
 } from '@nestjs/common';
-import { GwyhArgumentError, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
+import { GwyhArgumentError, GwyhError, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
 import { GwyhClientProxy } from '../client/gwyh.client.js';
 import type { GwyhServiceOptions } from '../client/gwyh.service-client.js';
 import { getGwyhToken } from './named-clusters.js';
@@ -108,16 +108,26 @@ function createProviders(registration: Registration): Provider[] {
   const client: Provider = {
     provide: name,
     inject: [
-      module === undefined ? GwyhClientProxy : getGwyhToken(module),
+      // Optional, so that the error can name the remedy.
+      { token: module === undefined ? GwyhClientProxy : getGwyhToken(module), optional: true },
       ...(factoryToken === undefined ? inject : [factoryToken]),
     ],
-    async useFactory(shared: GwyhClientProxy, ...injected: [GwyhClientOptionsFactory]) {
+    async useFactory(shared: GwyhClientProxy | undefined, ...injected: [GwyhClientOptionsFactory]) {
+      if (shared === undefined) throw missingModuleError(name, module);
       const { service, ...options } = { ...given, ...(await createOptions?.(...injected)) } as ClientOptions;
       return shared.forService(service, options);
     },
   };
   const isOwnFactory = useClass !== undefined && factoryToken === useClass && useExisting === undefined;
   return [client, ...(isOwnFactory ? [useClass] : []), ...extraProviders];
+}
+
+function missingModuleError(client: string | symbol, module: string | undefined): GwyhError {
+  const options = module === undefined ? '' : `{ name: ${JSON.stringify(module)} }`;
+  return new GwyhError(
+    `The client "${String(client)}" finds no GwyhModule. Import GwyhModule.forRoot(${options}) in the root module. ` +
+      'If you have, pass its "name" as the client\'s "module", and list it in the client\'s "imports" unless it is global.',
+  );
 }
 
 function callOptionsFactory(factory: GwyhClientOptionsFactory): ClientOptions | Promise<ClientOptions> {

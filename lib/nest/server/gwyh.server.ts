@@ -1,4 +1,3 @@
-import { types } from 'node:util';
 import { Logger, type LoggerService } from '@nestjs/common';
 import { type CustomTransportStrategy, type MessageHandler, Server } from '@nestjs/microservices';
 import { type GwyhMetrics, type GwyhNode, GwyhOptionsError, type WithStrings } from '../../runtime/index.js';
@@ -19,6 +18,7 @@ import { observeExceptionFilters } from '../internals/exception-filters.js';
 import { nestReportsHandlerErrors } from '../internals/logged-errors.js';
 import { RequestHandlers } from './requests/request-handlers.js';
 import { HandlerRegistration } from './handler-registration.js';
+import { HandlerWarnings } from './handler-warnings.js';
 import { type GwyhTransportOptions, isNode, resolveStandalone } from '../options/standalone.js';
 import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
@@ -48,13 +48,10 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private readonly defaultRetries: Retries;
   private readonly wildcards: boolean;
   private readonly gracePeriodMs: number;
-  /** Patterns that look like wildcards while the option is off. */
-  private readonly literalPatterns = new Set<string>();
-  /** Patterns that are regular expressions. Nest normalizes each to `{}`. */
-  private readonly regExpPatterns = new Set<string>();
   private readonly plainStartHook = this.onProcessingStartHook;
   private accepts: ((extras: object) => boolean) | undefined;
 
+  private warnings = new HandlerWarnings();
   private isSealed = false;
   private opening: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
@@ -141,8 +138,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     if (this.isSealed || this.accepts?.(extras) === false) return;
     const wanted = this.normalizePattern(pattern as string);
     const isWildcard = typeof pattern === 'string' && hasWildcards(pattern);
-    if (isWildcard && !this.wildcards && (isEventHandler || this.servesRequests)) this.literalPatterns.add(wanted);
-    if (types.isRegExp(pattern)) this.regExpPatterns.add(String(pattern));
+    this.warnings.checkPattern(pattern, !this.wildcards && (isEventHandler || this.servesRequests));
     if (!isEventHandler) {
       if (extras.concurrency !== undefined)
         this.logger.warn(
@@ -152,6 +148,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
     }
     const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
+    this.warnings.checkEventHandler(wanted, extras, group !== false);
     const retries = parseRetries(extras, wanted, group !== false, this.logger, this.defaultRetries);
     const concurrency = this.parseConcurrency(extras.concurrency, wanted);
     // The base class would chain further handlers, and one failure would stop the rest.
@@ -247,8 +244,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private replaceHandlers(addHandlers: () => void): void {
     this.isSealed = false;
     this.events.removeHandlers();
-    this.literalPatterns.clear();
-    this.regExpPatterns.clear();
+    this.warnings = new HandlerWarnings();
     this.requestHandlers.clear();
     this.messageHandlers.clear();
     addHandlers();
@@ -259,8 +255,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   private async open(): Promise<void> {
     if (!this.servesRequests && this.requestHandlers.patterns.length > 0) this.warnOfMessagePatterns();
-    if (this.literalPatterns.size > 0) this.warnOfLiteralPatterns();
-    if (this.regExpPatterns.size > 0) this.warnOfRegExpPatterns();
+    for (const message of this.warnings.messages(this.defaultRetries)) this.logger.warn(message);
     try {
       this.events.start();
       await this.node.start();
@@ -306,22 +301,6 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   /** Whether an application set processing hooks; Nest's own way of running them costs several promises an event. */
   private get hasHooks(): boolean {
     return this.onProcessingStartHook !== this.plainStartHook || this.onProcessingEndHook !== undefined;
-  }
-
-  private warnOfLiteralPatterns(): void {
-    this.logger.warn(
-      `These patterns are matched literally: ${[...this.literalPatterns].join(', ')}. Set "wildcards" to true to ` +
-        'match "*" and ">" as NATS does.',
-    );
-  }
-
-  /** Not an error, because the application's other handlers work, and Kafka may serve these. */
-  private warnOfRegExpPatterns(): void {
-    this.logger.warn(
-      `Gwyh does not match regular expressions, so it will not run the handlers of ${[...this.regExpPatterns].join(', ')}. ` +
-        'List the patterns in an array, or set "wildcards" to true and use a pattern such as "order.>". If Kafka ' +
-        'serves a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).',
-    );
   }
 
   private warnOfMessagePatterns(): void {

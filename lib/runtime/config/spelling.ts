@@ -45,6 +45,20 @@ export function nearestName(name: string, known: readonly string[]): string | un
     .toSorted((a, b) => a.distance - b.distance)[0]?.candidate;
 }
 
+/**
+ * Stricter than `nearestName()`, for places where other names are allowed: `typed` has the same letters in any order, or
+ * at most one wrong letter in four.
+ */
+export function isTypoOf(name: string, typed: string): boolean {
+  const meant = foldName(name);
+  const given = foldName(typed.slice(0, MAX_COMPARED_LENGTH));
+  return sortLetters(meant) === sortLetters(given) || editDistance(meant, given) <= meant.length / 4;
+}
+
+function sortLetters(text: string): string {
+  return text.split('').toSorted().join('');
+}
+
 /** Ignores letter case and word separators. */
 export function foldName(name: string): string {
   return name.toLowerCase().replace(/[-_\s]/g, '');

@@ -15,7 +15,7 @@ export interface Retries {
 
 export const RUN_ONCE: Retries = { attempts: 1 };
 
-const NAMES = ['attempts', 'backoff', 'retryIf'];
+export const RETRY_EXTRAS = ['attempts', 'backoff', 'retryIf'];
 
 /**
  * Reads a handler's extras. Throws a GwyhOptionsError for invalid `attempts`. Only warns of the others, because
@@ -30,7 +30,7 @@ export function parseRetries(
   defaults: Retries,
 ): Retries {
   const subject = `The handler of ${describeValue(pattern)}`;
-  const given = NAMES.find(name => extras[name] !== undefined);
+  const given = RETRY_EXTRAS.find(name => extras[name] !== undefined);
   if (given === undefined) return isInGroup ? defaults : RUN_ONCE;
   if (!isInGroup || (extras.attempts === undefined && defaults.attempts === 1)) {
     logger.warn(`${subject} runs each event once: "${given}" needs ${isInGroup ? '"attempts"' : 'a "queue"'}.`);

@@ -109,6 +109,63 @@ describe('a regular expression as a pattern', () => {
   });
 });
 
+const on = (pattern, extras = {}) => handler(EventPattern(pattern, extras), () => undefined);
+const warningsOf = async (options, ...controllers) => (await start(options, { controllers })).logger.of('warn');
+
+describe("a handler's extra", () => {
+  it('draws a warning if it is nearly one of our names', async () => {
+    const typos = Object.entries({
+      qeue: 'queue',
+      qeueu: 'queue',
+      Queue: 'queue',
+      atemps: 'attempts',
+      backOff: 'backoff',
+      retry_if: 'retryIf',
+      concurency: 'concurrency',
+    });
+    expect(await warningsOf({}, ...typos.map(([typo]) => on('a', { [typo]: 1 })))).toEqual(
+      typos.map(([typo, name]) => `warn Gwyh ignores "${typo}" in the extras of "a". Did you mean "${name}"?`),
+    );
+  });
+
+  it("draws none if it is probably the application's own", async () => {
+    const names = ['q', 'qos', 'query', 'quote', 'queueOptions', 'background', 'backup', 'retry', 'currency'];
+    const own = Object.fromEntries(names.map(name => [name, 1]));
+    expect(await warningsOf({}, on('a', own), on('b', { queue: 'mail', queued: true }))).toEqual([]);
+  });
+});
+
+describe("the module's retries", () => {
+  it.each([
+    ['attempts', 3],
+    ['backoff', { initialMs: 5 }],
+  ])('draw one warning if "%s" is set and no event handler is in a group', async (name, value) => {
+    expect(await warningsOf({ [name]: value }, on('a'), on('b'), on('c', { queue: false }))).toEqual([
+      expect.stringMatching(`"${name}" has no effect.*handlers of a, b run each event once.*"queue"`),
+    ]);
+  });
+
+  it.each([
+    ['has no event handler', {}, [handler(MessagePattern('a'), () => undefined)]],
+    ['only sends', { handlers: 'none' }, [on('a')]],
+    ['has a group handler too', {}, [on('a'), on('b', { queue: 'mail' })]],
+    ['has a default queue', { queue: 'mail' }, [on('a')]],
+    ['has only handlers with queue: false', {}, [on('a', { queue: false })]],
+  ])('draw none if the application %s', async (_name, options, controllers) => {
+    expect(await warningsOf({ attempts: 3, ...options }, ...controllers)).toEqual([]);
+  });
+});
+
+it.each([
+  [undefined, 'GwyhModule.forRoot()'],
+  ['edge', 'GwyhModule.forRoot({ name: "edge" })'],
+])('a registered client of the module %s names the remedy if that module is missing', async (module, remedy) => {
+  const imports = [GwyhModule.registerClients([{ name: 'MAIL', service: 'mail', module }])];
+  await expect(context(moduleOf({ imports }))).rejects.toThrow(
+    `The client "MAIL" finds no GwyhModule. Import ${remedy}`,
+  );
+});
+
 describe('an application context', () => {
   it('logs what it serves', async () => {
     expect((await start()).logger.of('log')).toContainEqual(expect.stringMatching(/paid, mail\.\*.*"none"/));

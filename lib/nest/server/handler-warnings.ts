@@ -1,0 +1,65 @@
+import { types } from 'node:util';
+import { describeValue } from '../../runtime/base/errors.js';
+import { isTypoOf } from '../../runtime/config/spelling.js';
+import { hasWildcards } from '../../runtime/messaging/wildcards.js';
+import { RETRY_EXTRAS, type Retries } from './events/retries.js';
+import { listPatterns } from './list-patterns.js';
+
+const EVENT_EXTRAS = ['queue', 'concurrency', ...RETRY_EXTRAS];
+
+/** Collects the probable mistakes in one set of handlers. None is an error, because the application may mean it. */
+export class HandlerWarnings {
+  /** Patterns that look like wildcards while the option is off. */
+  private readonly literalPatterns = new Set<string>();
+  /** Patterns that are regular expressions. Nest normalizes each to `{}`. */
+  private readonly regExpPatterns = new Set<string>();
+  /** Patterns of the event handlers that are in no group, and do not say so with `queue: false`. */
+  private readonly plainPatterns = new Set<string>();
+  private readonly typoWarnings = new Set<string>();
+  private hasGroupHandler = false;
+
+  /** @param isLiteral whether the handler is served, and without wildcards. */
+  checkPattern(pattern: unknown, isLiteral: boolean): void {
+    if (isLiteral && typeof pattern === 'string' && hasWildcards(pattern)) this.literalPatterns.add(pattern);
+    if (types.isRegExp(pattern)) this.regExpPatterns.add(String(pattern));
+  }
+
+  checkEventHandler(pattern: string, extras: Record<string, unknown>, isInGroup: boolean): void {
+    if (isInGroup) this.hasGroupHandler = true;
+    else if (extras.queue !== false) this.plainPatterns.add(pattern);
+    for (const given of Object.keys(extras)) {
+      const meant = EVENT_EXTRAS.find(name => !(name in extras) && isTypoOf(name, given));
+      if (meant === undefined) continue;
+      this.typoWarnings.add(
+        `Gwyh ignores ${describeValue(given)} in the extras of ${describeValue(pattern)}. Did you mean "${meant}"?`,
+      );
+    }
+  }
+
+  /** @param defaults the server's retries. */
+  *messages(defaults: Retries): Iterable<string> {
+    if (this.literalPatterns.size > 0) {
+      yield (
+        `These patterns are matched literally: ${[...this.literalPatterns].join(', ')}. Set "wildcards" to true to ` +
+        'match "*" and ">" as NATS does.'
+      );
+    }
+    if (this.regExpPatterns.size > 0) {
+      yield (
+        `Gwyh does not match regular expressions, so it will not run the handlers of ${[...this.regExpPatterns].join(', ')}. ` +
+        'List the patterns in an array, or set "wildcards" to true and use a pattern such as "order.>". If Kafka ' +
+        'serves a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).'
+      );
+    }
+    yield* this.typoWarnings;
+    const hasRetries = defaults.attempts > 1 || defaults.backoff !== undefined;
+    // An application without event handlers may share its options with the workers.
+    if (hasRetries && !this.hasGroupHandler && this.plainPatterns.size > 0) {
+      yield (
+        `"${defaults.attempts > 1 ? 'attempts' : 'backoff'}" has no effect, because only queue groups retry. The ` +
+        `handlers of ${listPatterns([...this.plainPatterns])} run each event once, on every instance. Give them a ` +
+        '"queue", or confirm this with { queue: false } in their extras.'
+      );
+    }
+  }
+}
