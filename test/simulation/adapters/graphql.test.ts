@@ -106,7 +106,7 @@ it('rejects a payload above the size limit, and logs it when nobody awaits', asy
 it('refuses invalid arguments', async () => {
   const { nodes, engines } = await startEngines(1);
   expect(() => new GwyhPubSub()).toThrow(/pass a GwyhNode/);
-  expect(() => new GwyhPubSub(nodes[0], { eventEmitter: {} })).toThrow(/unknown. Use key/);
+  expect(() => new GwyhPubSub(nodes[0], { eventEmitter: {} })).toThrow(/no such option. Known options: key/);
   await expect(engines[0].subscribe('a')).rejects.toThrow(/"onMessage"/);
   await expect(engines[0].publish(undefined, 1)).rejects.toThrow(/use a string/);
 });
@@ -169,5 +169,5 @@ it('refuses options that exclude each other or belong to Redis', async () => {
   const [node] = (await startEngines(1)).nodes;
   expect(() => new GwyhPubSub(node, { reviver, deserializer })).toThrow(/"reviver".*either/);
   expect(() => new GwyhPubSub(node, { serializer: 'json' })).toThrow(/"serializer".*use a function/);
-  expect(() => new GwyhPubSub(node, { connection: {} })).toThrow(/"connection".*unknown/);
+  expect(() => new GwyhPubSub(node, { connection: {} })).toThrow(/"connection".*no such option/);
 });

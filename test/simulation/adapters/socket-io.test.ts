@@ -228,7 +228,7 @@ it('refuses invalid options and a second server with the same key', async () => 
   expect(() => createAdapter({})).toThrow(/pass a GwyhNode/);
   expect(() => createAdapter(cluster.create({ observer: true }))).toThrow(/"observer"/);
   expect(() => createAdapter(node, { requestsTimeout: 0 })).toThrow(/"requestsTimeout"/);
-  expect(() => createAdapter(node, { prefix: 'a' })).toThrow(/Use key, requestsTimeout/);
+  expect(() => createAdapter(node, { prefix: 'a' })).toThrow(/Known options: key, requestsTimeout/);
   expect(() => new Server({ adapter: createAdapter(node) })).toThrow(/"key".*Give each its own/);
   adapter.close();
   expect(await new Server({ adapter: createAdapter(node) }).fetchSockets()).toEqual([]);
