@@ -55,7 +55,7 @@ export class Inbox {
   isOpen = false;
   /** Memory of the held messages. */
   heldBytes = 0;
-  /** Rises whenever something is delivered. */
+  /** Rises with each delivery that brings the end of a wait nearer. In an unordered lane, nothing waits for gossip. */
   deliveries = 0;
   readonly kept = new KeptBatches();
 
@@ -285,7 +285,7 @@ export class Inbox {
     if (event.sequence <= this.gossipSkipped) return;
     this.followedByGossip = follows;
     this.gossipDelivered = Math.max(this.gossipDelivered, event.sequence);
-    this.deliveries++;
+    if (parts.isOrdered(lane)) this.deliveries++;
     if (this.isMissedDue) this.raiseMissed();
     // Sequences must ascend, even if the fence with the right offset was lost.
     const isLow = event.sequence + offset <= this.lastSequence && parts.isOrdered(lane) && !this.hasPassedQueued;

@@ -446,6 +446,19 @@ it('an unordered lane delivers gossip that a direct event has passed', () => {
   expect(lab.delivered).toEqual(['d2', 'g1', 'd3']);
 });
 
+it.each([true, false])(
+  'gossip does not postpone missed for direct events that a fence names, ordered: %s',
+  isOrdered => {
+    lab.isOrdered = isOrdered;
+    emitter.sendPositions({ a: 1 }, { offset: 1 });
+    for (let sequence = 1; sequence <= 10; sequence++) {
+      emitter.gossip(sequence);
+      lab.pass(1_000);
+    }
+    expect(lab.missed).toMatchObject([{ reason: 'delayed', count: 1 }]);
+  },
+);
+
 it('a poll for an outdated interest holds requests', () => {
   lab.listen(['a', 'b']);
   poll(0);
