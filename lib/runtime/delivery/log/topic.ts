@@ -67,8 +67,9 @@ export class Topic {
   get key(): string {
     if (this.json !== undefined) return this.json;
     const { lane, pattern, zones, service } = this;
-    const fields = service === undefined ? [lane, pattern] : [lane, pattern, [], service];
-    this.json = JSON.stringify(zones === undefined ? fields : [...fields, zones]);
+    const fields = service === undefined ? [lane, pattern, zones] : [lane, pattern, [], service, zones];
+    while (fields.at(-1) === undefined) fields.pop();
+    this.json = JSON.stringify(fields);
     return this.json;
   }
 

@@ -81,7 +81,7 @@ export function peekTopic(start: Uint8Array): Topic | undefined {
 
 export class EventsDecoder {
   /** By a hash of their bytes, so that a known topic is found without making a string. */
-  private readonly topics = new LookupCache<number, Topic>();
+  private readonly topics = new LookupCache<number, { readonly bytes: Uint8Array; readonly topic: Topic }>();
 
   /** Undefined if malformed. The payloads are a view of the body. */
   decode(last: number, body: Uint8Array): EventsMessage | undefined {
@@ -118,9 +118,12 @@ export class EventsDecoder {
     const bytes = known?.bytes;
     let isSame = bytes?.length === end - HEADER_BYTES;
     for (let i = HEADER_BYTES; isSame && i < end; i++) isSame = bytes![i - HEADER_BYTES] === body[i];
-    if (isSame) return known;
-    const topic = Topic.parse(Buffer.from(body.subarray(HEADER_BYTES, end)).toString());
-    return topic && this.topics.offer(hash, topic);
+    if (isSame) return known!.topic;
+    // Earlier releases spell some topics differently, so `topic.bytes` may never match.
+    const copy = Buffer.from(body.subarray(HEADER_BYTES, end));
+    const topic = Topic.parse(copy.toString());
+    if (topic !== undefined) this.topics.offer(hash, { bytes: copy, topic });
+    return topic;
   }
 }
 
