@@ -30,6 +30,11 @@ export class Backlog {
     return this.batches.peek();
   }
 
+  /** The last batch that is not for one service. */
+  get newestPlain(): Batch | undefined {
+    return this.batches.toArray().findLast(({ entry }) => entry === undefined);
+  }
+
   /** The batch to transmit next. */
   get next(): Batch | undefined {
     return this.batches.at(this.cursor);

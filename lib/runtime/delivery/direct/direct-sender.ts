@@ -13,20 +13,16 @@ import { type Batch, forEachTopic } from '../log/batch.js';
 import { Batcher } from '../log/batcher.js';
 import { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
+import type { Position } from '../log/topic.js';
 import { Farewell } from './farewell.js';
 import { FALLBACK_MS, type ListenerHost, type ListenerSender } from './listener-sender.js';
+import { Reminders } from './reminders.js';
 import type { Notices } from '../messages/notices.js';
 
 const REVIEW_MS = 1_000;
 
 /** A member is normally heard of within this many ms of its start, and before it is ready. */
 const NOTICED_MS = 2_000;
-
-/**
- * A listener that nothing else reaches learns of its events from a fence after this many ms, and then at this interval.
- * It raises `missed` 9 s later, and so within the promised 15 s. One fence serves all listeners of a lane.
- */
-const UNTOLD_MS = 4_000;
 
 /** A request waits for events that were gossiped within this many ms before it. */
 const RECENT_MS = 1_000;
@@ -51,6 +47,7 @@ export class DirectSender {
   /** The listeners that have something to confirm. */
   private readonly active = new Set<ListenerSender>();
   private readonly reviewTimer = new Timer(now => this.review(now));
+  private readonly reminders = new Reminders((lane, positions, now) => this.gossipFence(lane, positions, now));
   isFlushing = false;
   /** Set once the `ServiceOrder` exists, which is created later. */
   isHeld: ListenerHost['isHeld'] = () => false;
@@ -102,9 +99,8 @@ export class DirectSender {
     if (lane.fence.offset === offset) return;
     this.flush();
     const positions = lane.positions.all.filter(({ sequence }) => sequence > lane.fence.last);
-    const body = encodePositions({ type: 'fence', origin: this.self, lane: lane.name, positions, offset }, now);
-    this.notices.send(undefined, Kind.eventPositions, 0, body, lane.name);
-    lane.fence = { last: lane.last, offset, at: now };
+    this.gossipFence(lane, positions, now);
+    lane.fence = { last: lane.last, offset };
   }
 
   /** Sends the events that have waited for queued gossip. */
@@ -269,6 +265,11 @@ export class DirectSender {
     listener.transmit(now);
   }
 
+  private gossipFence({ name, offset }: Lane, positions: readonly Position[], now: number): void {
+    const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset }, now);
+    this.notices.send(undefined, Kind.eventPositions, 0, body, name);
+  }
+
   private review(now: number): void {
     const { maxAgeMs } = this.parts.settings.repairCache;
     this.flush();
@@ -277,10 +278,9 @@ export class DirectSender {
       // Drops the older half at once, because each separate gap raises `missed`.
       if (isExpired && listener.isAbandoned(now)) this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
       listener.review(now);
-      const { lane } = listener;
-      if (listener.isUntold(UNTOLD_MS, now) && now - lane.fence.at >= UNTOLD_MS) this.sendFence(lane, now);
       if (listener.isAtRest) this.active.delete(listener);
     }
+    this.reminders.review(this.active, now);
     if (this.active.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 

@@ -14,7 +14,7 @@ import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { Notices } from '../messages/notices.js';
 import { MEMORY_SHARE } from '../pacing/consumer.js';
 import { INITIAL_BYTES, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';
-import type { Place, Topic } from '../log/topic.js';
+import type { Place, Position, Topic } from '../log/topic.js';
 
 /** In flight to one listener: its high-water mark, but at most these events. */
 const WINDOW_EVENTS = 16_384;
@@ -269,6 +269,14 @@ export class ListenerSender extends PacedListener {
     if (!this.isCalm(now)) return true;
     // Congestion may yet begin while relays are tried, and a fence would then come too late.
     return !this.usesNotices && this.host.canGossip(member.id, member.silentSince);
+  }
+
+  /** The last event in its backlog, and then the last that a greeting may add. If it has those, it has all. */
+  get lastOwed(): Position[] {
+    const batch = this.backlog.newestPlain;
+    const held = batch === undefined ? [] : [{ topic: batch.topic, sequence: batch.last, at: batch.at }];
+    if (this.greetedEpoch === undefined) return held;
+    return held.concat(this.lane.positions.for(this.interest, this.member).slice(-1));
   }
 
   /** Whether gossip may get through where the stream does not. */

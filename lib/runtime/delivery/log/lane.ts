@@ -17,8 +17,8 @@ export class Lane {
   lastExpired = 0;
   gossiped = new GossipOrder();
   gossipedAt = -Infinity;
-  /** The values of `last` and `offset` that were announced in the broadcast stream, and when. */
-  fence = { last: 0, offset: 0, at: -Infinity };
+  /** The values of `last` and `offset` that were announced in the broadcast stream. */
+  fence = { last: 0, offset: 0 };
   readonly positions = new Positions(GROWTH);
   /** The positions of the batches that have left the log. */
   readonly expired = new Positions(GROWTH);

@@ -1,0 +1,49 @@
+import type { Lane } from '../log/lane.js';
+import type { Position } from '../log/topic.js';
+import type { ListenerSender } from './listener-sender.js';
+
+/**
+ * A listener that nothing else reaches is reminded after this many ms, and then at this interval. It raises `missed` 9 s
+ * later, and so within the promised 15 s.
+ */
+const UNTOLD_MS = 4_000;
+
+/**
+ * Tells silent listeners by gossip that they lack events. Every member carries a reminder, perhaps over a full link, so
+ * it names only each listener's last event. Times are monotonic ms.
+ */
+export class Reminders {
+  private readonly sentAt = new WeakMap<Lane, number>();
+  /** The last sequence that a reminder has named for each listener. */
+  private readonly named = new WeakMap<ListenerSender, number>();
+
+  constructor(private readonly gossip: (lane: Lane, positions: Position[], now: number) => void) {}
+
+  /** @param listeners all that have something to confirm. */
+  review(listeners: ReadonlySet<ListenerSender>, now: number): void {
+    for (const listener of listeners) {
+      const { lane } = listener;
+      if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || !listener.isUntold(UNTOLD_MS, now)) continue;
+      if (this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
+    }
+  }
+
+  /** Covers the lane's other listeners too. One that has just fallen silent could not wait for the next reminder. */
+  private remind(lane: Lane, listeners: ReadonlySet<ListenerSender>, now: number): void {
+    const bySequence = new Map<number, Position>();
+    for (const listener of listeners) {
+      if (listener.lane !== lane) continue;
+      for (const position of this.newsFor(listener)) {
+        bySequence.set(position.sequence, position);
+        this.named.set(listener, position.sequence);
+      }
+    }
+    this.sentAt.set(lane, now);
+    this.gossip(lane, [...bySequence.values()], now);
+  }
+
+  private newsFor(listener: ListenerSender): Position[] {
+    const named = this.named.get(listener) ?? 0;
+    return listener.lastOwed.filter(({ sequence }) => sequence > named);
+  }
+}

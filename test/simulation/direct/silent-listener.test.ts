@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest';
+import { disableRelays } from '../../support/nodes/no-relays.js';
+import { addHost, createSwitch, joinAll, upTo } from './switch.js';
+
+/** The emitter has met congestion, so only a fence can tell a listener that is cut off from it. */
+async function startCongested() {
+  disableRelays();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  const orders = await addHost(hosts, { 'order.*': null });
+  const mails = await addHost(hosts, { 'mail.*': null });
+  const bystanders = [];
+  for (const _ of upTo(5)) bystanders.push(await addHost(hosts, { other: null }));
+  await joinAll(hosts);
+  emitter.node['engine'].unicast.congestedAt = Infinity;
+  return { hosts, emitter, orders, mails, bystanders };
+}
+
+it('a cut-off listener costs other members the same with one pattern as with an id in each', async () => {
+  const received = [];
+  for (const patternOf of [() => 'order.1', id => `order.${id}`]) {
+    const { hosts, emitter, orders, bystanders } = await startCongested();
+    const sum = () => bystanders.reduce((bytes, { node }) => bytes + node.metrics().bytesReceived, 0);
+    hosts.cut(emitter, orders);
+    const before = sum();
+    for (const id of upTo(1_500)) {
+      void emitter.emit(patternOf(id), id);
+      if (id % 5 === 4) await hosts.pass(50, 50);
+    }
+    received.push(sum() - before);
+    expect(orders.missed.length).toBeGreaterThan(0);
+    expect(bystanders.flatMap(({ missed }) => missed)).toEqual([]);
+  }
+  expect(received[1]).toBeLessThan(1.2 * received[0]);
+});
+
+it.each([0, 1_000, 3_500, 4_500, 7_000])(
+  'two cut-off listeners each raise missed within 15 s of their event, if the events are %d ms apart',
+  async apartMs => {
+    const { hosts, emitter, orders, mails } = await startCongested();
+    for (const pattern of ['order.0', 'mail.0']) void emitter.emit(pattern);
+    await hosts.pass(5_000, 50);
+    hosts.cut(emitter, orders);
+    hosts.cut(emitter, mails);
+    void emitter.emit('order.1');
+    await hosts.pass(apartMs, 50);
+    void emitter.emit('mail.1');
+    await hosts.pass(15_000 - apartMs, 50);
+    expect(orders.missed).toHaveLength(1);
+    await hosts.pass(apartMs, 50);
+    expect(mails.missed).toHaveLength(1);
+  },
+);
