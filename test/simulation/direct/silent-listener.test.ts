@@ -51,3 +51,27 @@ it.each([0, 1_000, 3_500, 4_500, 7_000])(
     expect(mails.missed).toHaveLength(1);
   },
 );
+
+it.each([
+  ['is calm', -Infinity],
+  ['is congested', Infinity],
+])('a cut-off replica raises missed for an event for its service, if the emitter %s', async (_, congestedAt) => {
+  disableRelays();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  const replicas = [];
+  for (const _ of upTo(2)) replicas.push(await addHost(hosts, { paid: null }, { service: 'billing' }));
+  const other = await addHost(hosts, { paid: null }, { service: 'mail' });
+  await joinAll(hosts);
+  emitter.node['engine'].unicast.congestedAt = congestedAt;
+  hosts.cut(emitter, replicas[0]);
+  emitter.client.forService('billing').emit('paid', { id: 1 });
+  await hosts.pass(15_000, 50);
+  expect([...replicas, other].map(host => host.ids())).toEqual([[], [1], []]);
+  expect([...replicas, other].map(host => host.missed.length)).toEqual([1, 0, 0]);
+
+  hosts.network.heal();
+  await hosts.pass(10_000, 50);
+  expect(replicas[0].ids()).toEqual([1]);
+  expect(emitter.node.metrics().groupEventsLost).toBe(0);
+});

@@ -30,9 +30,12 @@ export class Backlog {
     return this.batches.peek();
   }
 
-  /** The last batch that is not for one service. */
-  get newestPlain(): Batch | undefined {
-    return this.batches.toArray().findLast(({ entry }) => entry === undefined);
+  /** The last batch that is for one service, and the last that is not, oldest first. */
+  get newestOfEachKind(): Batch[] {
+    const batches = this.batches.toArray();
+    const newest = batches.at(-1);
+    const other = batches.findLast(({ entry }) => (entry === undefined) !== (newest!.entry === undefined));
+    return [other, newest].filter(batch => batch !== undefined);
   }
 
   /** The batch to transmit next. */

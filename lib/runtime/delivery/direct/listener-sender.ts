@@ -264,17 +264,17 @@ export class ListenerSender extends PacedListener {
   /** Whether events or a greeting wait for a silent listener, which notices may not reach in time. */
   isUntold(forMs: number, now: number): boolean {
     const { member, backlog } = this;
-    const isWaiting = backlog.events > 0 ? !backlog.isForService : this.greetedEpoch !== undefined;
+    const isWaiting = backlog.events > 0 || this.greetedEpoch !== undefined;
     if (member.isDown || member.isVisitor || !isWaiting || !this.isUnreachable(forMs, now)) return false;
     if (!this.isCalm(now)) return true;
-    // Congestion may yet begin while relays are tried, and a fence would then come too late.
-    return !this.usesNotices && this.host.canGossip(member.id, member.silentSince);
+    // Congestion may yet begin while relays are tried, and a reminder would then come too late.
+    const isToldByNotices = this.usesNotices && !backlog.isForService;
+    return !isToldByNotices && this.host.canGossip(member.id, member.silentSince);
   }
 
-  /** The last event in its backlog, and then the last that a greeting may add. If it has those, it has all. */
+  /** The last events in its backlog, and then the last that a greeting may add. If it has those, it has all. */
   get lastOwed(): Position[] {
-    const batch = this.backlog.newestPlain;
-    const held = batch === undefined ? [] : [{ topic: batch.topic, sequence: batch.last, at: batch.at }];
+    const held = this.backlog.newestOfEachKind.map(({ topic, last, at }) => ({ topic, sequence: last, at }));
     if (this.greetedEpoch === undefined) return held;
     return held.concat(this.lane.positions.for(this.interest, this.member).slice(-1));
   }
