@@ -2,6 +2,7 @@ import { Fifo } from '../../../engine/index.js';
 import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
 import type { Batch } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
+import type { Position, Topic } from '../log/topic.js';
 
 /** The batches that one listener has not confirmed: those in flight, and then those that wait. */
 export class Backlog {
@@ -28,14 +29,6 @@ export class Backlog {
 
   get oldest(): Batch | undefined {
     return this.batches.peek();
-  }
-
-  /** The last batch that is for one service, and the last that is not, oldest first. */
-  get newestOfEachKind(): Batch[] {
-    const batches = this.batches.toArray();
-    const newest = batches.at(-1);
-    const other = batches.findLast(({ entry }) => (entry === undefined) !== (newest!.entry === undefined));
-    return [other, newest].filter(batch => batch !== undefined);
   }
 
   /** The batch to transmit next. */
@@ -67,6 +60,16 @@ export class Backlog {
 
   has(sequence: number): boolean {
     return this.batches.toArray().some(({ last, count }) => last >= sequence && last - count < sequence);
+  }
+
+  /** The position of the last event whose topic passes the test. */
+  findLast(test: (topic: Topic) => boolean): Position | undefined {
+    for (let i = this.batches.length - 1; i >= 0; i--) {
+      const { topic, topics = [topic], last, at } = this.batches.at(i)!;
+      const index = topics.findLastIndex(test);
+      if (index >= 0) return { topic: topics[index]!, sequence: last - (topics.length - 1 - index), at };
+    }
+    return undefined;
   }
 
   push(batch: Batch): void {

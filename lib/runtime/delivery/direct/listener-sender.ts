@@ -109,6 +109,8 @@ export class ListenerSender extends PacedListener {
   private path: Path = { state: 'direct' };
   /** Set while a greeting is unanswered: the epoch that was known before. No events are sent meanwhile. */
   private greetedEpoch: number | undefined;
+  /** While a greeting is unanswered, the positions that show whether the listener lacks an earlier event. Oldest first. */
+  private beforeGreeting: readonly Position[] = [];
   /** The last sequence in the unicast stream, which retransmits by itself. */
   private inStream = 0;
   /** The backlog's base at the last report. If it has risen since, the listener may not know of a gap. */
@@ -184,6 +186,10 @@ export class ListenerSender extends PacedListener {
   /** The member may have been promised events before this node knew that it listens. Asks it since when. */
   greet(knownEpoch: number, now: number): void {
     this.greetedEpoch = Math.min(this.greetedEpoch ?? knownEpoch, knownEpoch);
+    const positions = this.lane.positions.for(this.interest, this.member);
+    // It may not want the last event, if it has added that pattern later, or has no handler for its service's event.
+    const wantsLast = this.interest.epoch === 0 && positions.at(-1)?.topic.service === undefined;
+    this.beforeGreeting = positions.slice(wantsLast ? -1 : 0).map(position => ({ ...position }));
     if (this.path.state === 'probing') this.path.probedAt = -Infinity;
     else this.poll(now);
   }
@@ -272,11 +278,17 @@ export class ListenerSender extends PacedListener {
     return !isToldByNotices && this.host.canGossip(member.id, member.silentSince);
   }
 
-  /** The last events in its backlog, and then the last that a greeting may add. If it has those, it has all. */
-  get lastOwed(): Position[] {
-    const held = this.backlog.newestOfEachKind.map(({ topic, last, at }) => ({ topic, sequence: last, at }));
-    if (this.greetedEpoch === undefined) return held;
-    return held.concat(this.lane.positions.for(this.interest, this.member).slice(-1));
+  /**
+   * What a reminder names. Events arrive in order, so a listener that has the last one that it wants has all. Its
+   * interest does not show whether it wants an event for its service, so that one stands for no other.
+   */
+  get lastOwed(): readonly Position[] {
+    const { backlog, beforeGreeting, interest, member } = this;
+    const plain = backlog.findLast(topic => topic.service === undefined && topic.isFor(interest, member));
+    const forService = backlog.findLast(topic => topic.service !== undefined && topic.isFor(interest, member));
+    const isPlainLast = plain !== undefined && plain.sequence > (beforeGreeting.at(-1)?.sequence ?? 0);
+    const owed = isPlainLast ? [plain] : beforeGreeting;
+    return forService === undefined ? owed : [...owed, forService];
   }
 
   /** Whether gossip may get through where the stream does not. */
@@ -487,6 +499,7 @@ export class ListenerSender extends PacedListener {
   private catchUp({ since = Infinity, gossiped = NaN, baseline = 0 }: Progress): void {
     const { backlog, lane, interest, member } = this;
     this.greetedEpoch = undefined;
+    this.beforeGreeting = [];
     this.inStream = 0;
     for (const { sequence, at } of lane.expired.for(interest, member)) {
       // The backlog may still hold what the log has dropped.

@@ -14,8 +14,8 @@ const UNTOLD_MS = 4_000;
  */
 export class Reminders {
   private readonly sentAt = new WeakMap<Lane, number>();
-  /** The last sequence that a reminder has named for each listener. */
-  private readonly named = new WeakMap<ListenerSender, number>();
+  /** The sequences that reminders have last named for each listener. */
+  private readonly named = new WeakMap<ListenerSender, ReadonlySet<number>>();
 
   constructor(private readonly gossip: (lane: Lane, positions: Position[], now: number) => void) {}
 
@@ -33,17 +33,15 @@ export class Reminders {
     const bySequence = new Map<number, Position>();
     for (const listener of listeners) {
       if (listener.lane !== lane) continue;
-      for (const position of this.newsFor(listener)) {
-        bySequence.set(position.sequence, position);
-        this.named.set(listener, position.sequence);
-      }
+      for (const position of this.newsFor(listener)) bySequence.set(position.sequence, position);
+      this.named.set(listener, new Set(listener.lastOwed.map(({ sequence }) => sequence)));
     }
     this.sentAt.set(lane, now);
     this.gossip(lane, [...bySequence.values()], now);
   }
 
   private newsFor(listener: ListenerSender): Position[] {
-    const named = this.named.get(listener) ?? 0;
-    return listener.lastOwed.filter(({ sequence }) => sequence > named);
+    const named = this.named.get(listener);
+    return listener.lastOwed.filter(({ sequence }) => !named?.has(sequence));
   }
 }
