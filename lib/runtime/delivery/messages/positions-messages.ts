@@ -103,16 +103,19 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
 }
 
 /** Newest first. The topics that do not fit become one position without a pattern, which concerns every listener. */
-function writePositions(positions: readonly Position[], now: number): unknown[] {
-  const entries: unknown[] = [];
+export function fitPositions(positions: readonly Position[]): Position[] {
+  const fitted: Position[] = [];
   let bytes = 0;
-  for (const { topic, sequence, at } of positions.toSorted((a, b) => b.sequence - a.sequence)) {
-    bytes += topic.bytes.length;
-    const isFull = bytes > MAX_KEY_BYTES;
-    entries.push([isFull ? new Topic(topic.lane).key : topic.key, sequence, Math.floor(now - at)]);
-    if (isFull) break;
+  for (const position of positions.toSorted((a, b) => b.sequence - a.sequence)) {
+    bytes += position.topic.bytes.length;
+    if (bytes > MAX_KEY_BYTES) return [...fitted, { ...position, topic: new Topic(position.topic.lane) }];
+    fitted.push(position);
   }
-  return entries;
+  return fitted;
+}
+
+function writePositions(positions: readonly Position[], now: number): unknown[] {
+  return fitPositions(positions).map(({ topic, sequence, at }) => [topic.key, sequence, Math.floor(now - at)]);
 }
 
 /** Undefined if malformed. */

@@ -146,7 +146,7 @@ export class FailedEmitters {
     const wanted = directory.profileOf(id).catalog.interest?.lanes.get(lane);
     if (wanted === undefined) return [];
     const place = { zone: messenger.identify(id).zone, service: loggedServiceOf(id, directory) };
-    const positions = kept.positions.for(wanted, place);
+    const positions = kept.positionsFor(wanted, place);
     if (positions.length > Number(kept.positions.isMerged)) return positions;
     // The position that stands for the oldest topics matches every member, but this node has got only what it wanted.
     return kept.hasBroadcasts || interest.hasOverlapped(lane, wanted) ? positions : [];

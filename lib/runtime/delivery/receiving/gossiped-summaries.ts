@@ -1,9 +1,9 @@
-import { type Member, type NodeId, Timer } from '../../../engine/index.js';
+import { type Member, type NodeId, put, Timer } from '../../../engine/index.js';
 import { Kind } from '../../messaging/messages.js';
-import { type Position, Positions } from '../log/topic.js';
+import type { Position } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { Notices } from '../messages/notices.js';
-import { encodePositions } from '../messages/positions-messages.js';
+import { encodePositions, fitPositions } from '../messages/positions-messages.js';
 import type { Inbox } from './inbox.js';
 
 /** Long enough for gossip to cross a zone, ms. Nine turns must end before a listener gives up on a repair. */
@@ -14,6 +14,9 @@ const SPEAKERS = 4;
 
 /** Every member carries a gossiped summary. It names so many latest topics, and older ones only where they are needed. */
 const LATEST_TOPICS = 256;
+
+/** Holds several full summaries. A topic that is forgotten is announced again. */
+const MAX_ANNOUNCED = 4_096;
 
 interface SummariesHost {
   hasFailed(origin: NodeId): boolean;
@@ -27,8 +30,8 @@ interface SummariesHost {
  * repairs stay within a zone.
  */
 export class GossipedSummaries {
-  /** What other listeners in this zone have announced. */
-  private readonly announced = new WeakMap<Inbox, Positions>();
+  /** What other listeners in this zone have announced: the last sequence by the topic's id. */
+  private readonly announced = new WeakMap<Inbox, Map<string, number>>();
   private readonly silent = new WeakSet<Inbox>();
 
   constructor(
@@ -54,15 +57,17 @@ export class GossipedSummaries {
   heard(from: NodeId, inbox: Inbox, positions: readonly Position[]): void {
     const { messenger } = this.parts;
     if (inbox.received === 0 || messenger.identify(from).zone !== messenger.self.zone) return;
-    const announced = this.announced.get(inbox) ?? new Positions();
-    for (const { topic, sequence, at } of positions) announced.record(topic, sequence, at);
+    const announced = this.announced.get(inbox) ?? new Map<string, number>();
+    for (const { topic, sequence } of positions)
+      put(announced, topic.id, Math.max(sequence, announced.get(topic.id) ?? 0), MAX_ANNOUNCED);
     this.announced.set(inbox, announced);
   }
 
   private gossipIfAhead(inbox: Inbox, now: number): void {
     const { id: origin, lane } = inbox;
     if (!this.host.hasFailed(origin)) return;
-    const positions = this.choosePositions(inbox);
+    // The topics that do not fit a message are never announced, and would make every listener speak.
+    const positions = fitPositions(this.choosePositions(inbox));
     if (this.areAnnounced(positions, inbox)) return;
     this.silent.delete(inbox);
     this.notices.send(
@@ -87,7 +92,7 @@ export class GossipedSummaries {
   }
 
   private areAnnounced(positions: readonly Position[], inbox: Inbox): boolean {
-    const announced = new Map(this.announced.get(inbox)?.all.map(({ topic, sequence }) => [topic.id, sequence]));
-    return positions.every(({ topic, sequence }) => sequence <= (announced.get(topic.id) ?? 0));
+    const announced = this.announced.get(inbox);
+    return positions.every(({ topic, sequence }) => sequence <= (announced?.get(topic.id) ?? 0));
   }
 }

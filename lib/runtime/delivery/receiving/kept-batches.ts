@@ -1,5 +1,6 @@
 import { Fifo } from '../../../engine/index.js';
-import { Positions, type Topic } from '../log/topic.js';
+import type { LaneInterest } from '../../directory/interest.js';
+import { type Place, type Position, Positions, type Topic } from '../log/topic.js';
 import type { EventsMessage } from '../messages/direct-messages.js';
 
 const MAX_BYTES = 65_536;
@@ -21,10 +22,22 @@ export class KeptBatches {
   /** The latest, oldest first. */
   readonly batches = new Fifo<KeptBatch>();
   private bytes = 0;
+  /** The positions that each interest matches. Replicas share their interest, so thousands of members need few entries. */
+  private matches: WeakMap<LaneInterest, Position[]> | undefined;
 
   recordDelivered(topic: Topic, sequence: number, emittedAt: number): void {
     this.positions.record(topic, sequence, emittedAt);
     this.hasBroadcasts ||= topic.pattern === undefined;
+    this.matches = undefined;
+  }
+
+  /** Oldest first. */
+  positionsFor(interest: LaneInterest, place: Place): Position[] {
+    this.matches ??= new WeakMap();
+    const matching =
+      this.matches.get(interest) ?? this.positions.all.filter(({ topic }) => interest.matches(topic.pattern));
+    this.matches.set(interest, matching);
+    return matching.filter(({ topic }) => topic.includes(place));
   }
 
   add(batch: KeptBatch): void {
@@ -43,6 +56,7 @@ export class KeptBatches {
   clear(): void {
     this.positions = new Positions();
     this.hasBroadcasts = false;
+    this.matches = undefined;
     this.batches.clear();
     this.bytes = 0;
   }

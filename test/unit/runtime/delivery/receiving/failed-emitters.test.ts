@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
 import { Flag, QUEUED } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
+import { encodePositions } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { encodeEvent, Lab, times } from '../lab.js';
 
 let lab, emitter, other;
@@ -80,9 +81,9 @@ describe('after events of many topics', () => {
   const ORDERS = { names: [], wildcards: ['order.*'] };
 
   /** Returns a function that makes this node stop listening to the orders. */
-  function sendOrders(count) {
+  function sendOrders(count, idOf = i => i) {
     const stop = lab.interest.set('', ORDERS, ORDERS);
-    times(count, i => emitter.sendEvent(4 + i, { pattern: `order.${i}`, epoch: 1 }));
+    times(count, i => emitter.sendEvent(4 + i, { pattern: `order.${idOf(i)}`, epoch: 1 }));
     return stop;
   }
 
@@ -126,6 +127,21 @@ describe('after events of many topics', () => {
     failAmongMany();
     lab.pass(2_000);
     expect(takePatterns(other)).toEqual([...times(256, i => `order.${count - 1 - i}`), ...added]);
+  });
+
+  it.each([
+    [1_100, 4],
+    [1_000, 36],
+  ])('a listener does not repeat a gossiped summary of %i topics with ids of %i characters', (count, length) => {
+    other.announce({ ...ORDERS, epoch: 1 });
+    sendOrders(count, i => String(i).padStart(length, '0'));
+    failAmongMany();
+    const [{ kept }] = lab.delivery.receiver.inboxesOf(emitter.id);
+    const summary = { type: 'summary', origin: emitter.id, lane: '', positions: kept.positions.all };
+    const speaker = Object.assign(lab.add(ORDERS), { isByNotice: true });
+    speaker.send('eventPositions', 0, encodePositions(summary, lab.time));
+    lab.pass(2_000);
+    expect(takePatterns(other)).toEqual([]);
   });
 
   it('a listener that stayed silent tells a returning member only what no summary has named', () => {
