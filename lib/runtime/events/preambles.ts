@@ -81,6 +81,13 @@ export class Preambles {
     return preambles;
   }
 
+  /** What `takeForGossip()` would return. Later gossip still needs them. */
+  peekForGossip(lane: string): Uint8Array[] {
+    return this.channels
+      .filter(({ sent }) => sent.hasNewsForLane(lane))
+      .flatMap(({ sent }) => sent.peekForLane(lane, this.settings.network.now()));
+  }
+
   /** For an event that this node passes on for its emitter. */
   of(emitter: NodeId): Uint8Array[] {
     const received = this.channels.flatMap(channel => channel.preambleOf(emitter) ?? []);

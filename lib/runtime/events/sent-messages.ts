@@ -69,10 +69,14 @@ export class SentMessages {
     return this.preamblesAfter(known, now);
   }
 
+  peekForLane(lane: string, now: number): Uint8Array[] {
+    return this.preamblesAfter(this.knownInLane(lane), now);
+  }
+
   takeForLane(lane: string, now: number): Uint8Array[] {
-    const known = this.knownInLane(lane);
+    const preambles = this.peekForLane(lane, now);
     this.inLanes.set(lane, this.last);
-    return this.preamblesAfter(known, now);
+    return preambles;
   }
 
   /** The member's stream was discarded. */

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Kind } from '../../../lib/runtime/messaging/messages.js';
 import { numbers } from '../groups/servers.js';
 import { startFleet } from './fleet.js';
 
@@ -25,8 +24,11 @@ async function close({ cluster }, { instance }) {
 it('a leave costs the other members about the same, whatever the instance has emitted', async () => {
   const fleet = await startSettled(30);
   const { cluster, members } = fleet;
-  const medianCostOf = async (count, patternOf?) => {
+  members[0].node.channel('ahead', { sendAhead: true }).onBroadcast(() => undefined);
+  const medianCostOf = async (count, patternOf?, sentAhead = 0) => {
     const emitter = members.pop();
+    const channel = emitter.node.channel('ahead', { sendAhead: true });
+    for (const _ of numbers(sentAhead)) void channel.broadcast(Buffer.from(TEXT));
     await emit(fleet, emitter, count, patternOf);
     await cluster.pass(500);
     const before = members.map(({ node }) => node.metrics().bytesReceived);
@@ -37,7 +39,8 @@ it('a leave costs the other members about the same, whatever the instance has em
   };
   const silent = await medianCostOf(0);
   const costs = [await medianCostOf(1), await medianCostOf(100), await medianCostOf(1_500, n => `order.${n}`)];
-  // One notice, which gossip brings about five times. The last 100 events alone have 50 kB.
+  costs.push(await medianCostOf(1, undefined, 100));
+  // One notice, which gossip brings about five times for each lane. The last 100 events alone have 50 kB.
   expect(Math.max(...costs) - silent).toBeLessThan(5_000);
   expect(cluster.complaints).toEqual([]);
 });
@@ -99,24 +102,38 @@ describe('a member that the closing emitter has not heard of', () => {
     expect(newcomer.instance.missed).toMatchObject([{ reason: 'lost' }]);
   });
 
-  it('gets referrals that follow all preambles, and whose positions cover every topic', async () => {
+  it.each([1, 20])(
+    'gets the messages of a channel with sendAhead before the %i events that follow them',
+    async count => {
+      const fleet = await startSettled(12);
+      const { cluster, members } = fleet;
+      const emitter = members.at(-1);
+      const newcomer = await joinUnnoticed(fleet, emitter);
+      const [sending, listening] = [emitter, newcomer].map(({ node }) => node.channel('ahead', { sendAhead: true }));
+      listening.onBroadcast(() => void newcomer.got.push('ahead'));
+      // The events' lane is then the first in the farewell.
+      await emit(fleet, emitter, 1);
+      await cluster.pass(1_000);
+      for (const _ of numbers(20)) void sending.broadcast(Buffer.from(TEXT));
+      await emit(fleet, emitter, count, () => 'invoice.due');
+      expect(newcomer.got).toEqual([]);
+      await close(fleet, emitter);
+      await cluster.pass(8_000);
+      expect(newcomer.got).toEqual([...Array(20).fill('ahead'), ...numbers(count)]);
+      expect(cluster.missed).toEqual([]);
+    },
+  );
+
+  it('gets a referral whose positions cover every topic', async () => {
     const fleet = await startSettled(12);
-    const { cluster, members } = fleet;
-    const emitter = members.at(-1);
+    const emitter = fleet.members.at(-1);
     const newcomer = await joinUnnoticed(fleet, emitter);
-    const channels = [emitter, members[0], newcomer].map(({ node }) => node.channel('ahead', { sendAhead: true }));
-    for (const channel of channels) channel.onBroadcast(() => undefined);
-    await cluster.pass(1_000);
-    for (const _ of numbers(20)) void channels[0].broadcast(Buffer.from(TEXT));
     await emit(fleet, emitter, 20, n => `invoice.${n}`);
-    const dispatch = vi.spyOn(newcomer.node['running'].messaging.events, 'dispatch');
     const referrals = vi.spyOn(newcomer.node['running'].messaging.events.farewells, 'receiveReferral');
     await close(fleet, emitter);
-    await cluster.pass(1_000);
-    const lastPreamble = dispatch.mock.calls.findLastIndex(([, kind]) => kind === Kind.preamble);
-    expect(dispatch.mock.invocationCallOrder[lastPreamble]).toBeLessThan(referrals.mock.invocationCallOrder[0]);
+    await fleet.cluster.pass(1_000);
     // An earlier release reads only these. A position without a pattern concerns every listener.
-    const patterns = referrals.mock.calls[1][0].positions.map(({ topic }) => topic.pattern);
+    const patterns = referrals.mock.calls[0][0].positions.map(({ topic }) => topic.pattern);
     expect(patterns).toEqual(['invoice.19', 'invoice.18', 'invoice.17', 'invoice.16', undefined]);
   });
 

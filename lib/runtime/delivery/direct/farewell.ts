@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../engine/index.js';
+import { type NodeId, NOTICE_ZONE } from '../../../engine/index.js';
 import { Supports } from '../../directory/features.js';
 import { Kind } from '../../messaging/messages.js';
 import { type Batch, contentOf, forEachTopic, splitBatch } from '../log/batch.js';
@@ -58,11 +58,14 @@ export class Farewell {
   say(lanes: readonly Lane[], now: number): void {
     const { parts, notices } = this.host;
     const keepers = this.chooseKeepers();
-    const kept: FarewellPart[] = [];
-    const referrals: FarewellPart[] = [];
+    const preambles = parts.preambles.peekForGossip(NOTICE_ZONE).map(body => ({ kind: Kind.preamble, id: 0, body }));
+    // A set, because the lanes share the preambles.
+    const kept = new Set<FarewellPart>();
     for (const lane of lanes) {
       const standings = this.audiences.standingsIn(lane.name);
-      const whole = this.compose(lane, standings, now);
+      const own = this.compose(lane, standings, now);
+      const needsPreambles = own.some(({ kind }) => kind === Kind.events) && !parts.preambles.has(lane.name);
+      const whole = needsPreambles ? [...preambles, ...own] : own;
       const referral = this.refer(lane, standings, keepers, now);
       const bytes = whole.reduce((sum, { body }) => sum + body.length, 0);
       // A listener that has not confirmed its events may not reach a keeper either.
@@ -70,17 +73,11 @@ export class Farewell {
         keepers.length > 0 &&
         bytes > Math.max(SMALL_BYTES, referral.body.length) &&
         standings.every(({ isSettled }) => isSettled);
-      const hasEvents = whole.some(({ kind }) => kind === Kind.events);
-      if (hasEvents && !parts.preambles.has(lane.name)) notices.sendPreambles(parts.preambles);
-      for (const part of whole) {
-        if (isKept) kept.push(part);
-        else notices.send(undefined, part.kind, part.id, part.body);
-      }
-      if (isKept) referrals.push(referral);
+      if (isKept) for (const part of whole) kept.add(part);
+      else if (needsPreambles) notices.sendPreambles(parts.preambles);
+      for (const { kind, id, body } of isKept ? [referral] : own) notices.send(undefined, kind, id, body);
     }
-    // Any referral leads to the events of all lanes, so none may precede the preambles.
-    for (const { kind, id, body } of referrals) notices.send(undefined, kind, id, body);
-    if (kept.length > 0) this.deposit(kept, keepers);
+    if (kept.size > 0) this.deposit([...kept], keepers);
   }
 
   /** The nearest links that stay. Empty if the farewell must be gossiped. */

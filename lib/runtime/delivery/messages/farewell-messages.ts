@@ -6,7 +6,7 @@ export const UNNOTICED_MS = 30_000;
 /** The emitter's id, the kind (1 byte), and the time at the keeper (4). */
 const HEADER_BYTES = NODE_ID_BYTES + 5;
 
-/** One message of a farewell: `eventPositions` or `events`. */
+/** One message of a farewell: `preamble`, `eventPositions` or `events`. */
 export interface FarewellPart {
   readonly kind: number;
   readonly id: number;

@@ -1,5 +1,6 @@
 import { type MemberEvent, type NodeId, put, Timer, type UnicastEvent } from '../../../engine/index.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
+import { decodePreamble } from '../../events/preamble-codec.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { EventsDecoder, Flag } from '../messages/direct-messages.js';
@@ -122,20 +123,27 @@ export class FarewellFetcher {
   }
 
   private receivePart({ from, id, body }: UnicastEvent): void {
-    const { engine, scheduler } = this.parts;
+    const { engine, messenger, preambles, scheduler } = this.parts;
     const now = scheduler.now();
     const part = decodePart(id, body);
     if (part === undefined) return engine.context.counters.drop('malformed');
     const { origin, kind, keptMs } = part;
     if (origin === from) return this.keeper.add(part, now);
-    if (kind === Kind.eventPositions) {
+    const arrival = { hops: 2, receivedFrom: from };
+    if (kind === Kind.preamble) {
+      const preamble = decodePreamble(part.body);
+      if (preamble !== undefined) {
+        const previous = { ...preamble.previous, ageMs: preamble.previous.ageMs + keptMs };
+        return preambles.receive({ ...preamble, previous }, { ...arrival, origin: messenger.identify(origin) });
+      }
+    } else if (kind === Kind.eventPositions) {
       const message = decodePositions(origin, part.body, now - keptMs);
       if (message?.type === 'farewell') return this.receiver.receivePositions(origin, message, true, now);
     } else if (kind === Kind.events) {
       const message = this.decoder.decode(id, part.body);
       if (message !== undefined && message.flags & Flag.farewell) {
         const repeated = { ...message, ageMs: message.ageMs + keptMs };
-        return this.receiver.receiveEvents(origin, repeated, { hops: 2, receivedFrom: from }, true, now);
+        return this.receiver.receiveEvents(origin, repeated, arrival, true, now);
       }
     }
     engine.context.counters.drop('malformed');
