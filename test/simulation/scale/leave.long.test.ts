@@ -171,3 +171,62 @@ it('a newcomer that the emitter knows does not depend on the keepers', async () 
   expect(newcomer.got).toEqual(numbers(100));
   expect(bytes).toBeLessThan(10_000);
 });
+
+it('a crashed listener does not make a leave costly for the other members', async () => {
+  const fleet = await startSettled(20);
+  const { cluster, members } = fleet;
+  const bystanders = members.slice(2, -2);
+  const medianCostOf = async (emitter, count) => {
+    await emit(fleet, emitter, count, n => `order.${n}`);
+    await cluster.pass(500);
+    const before = bystanders.map(({ node }) => node.metrics().bytesReceived);
+    await close(fleet, emitter);
+    await cluster.pass(1_000);
+    const costs = bystanders.map(({ node }, i) => node.metrics().bytesReceived - before[i]);
+    return costs.toSorted((a, b) => a - b)[costs.length >> 1];
+  };
+  members[1].instance.crash();
+  await cluster.pass(10_000);
+  const silent = await medianCostOf(members.at(-1), 0);
+  expect((await medianCostOf(members.at(-2), 1_500)) - silent).toBeLessThan(8_000);
+  expect(members[0].got).toEqual(numbers(1_500));
+  expect(cluster.missed).toEqual([]);
+});
+
+describe.each([
+  ['stalled', ({ instance }) => instance.stall()],
+  ['cut off', ({ node }, cluster) => cluster.isolate(node)],
+])('a listener that is %s, and so reported down, while an emitter closes', (_, interrupt) => {
+  async function returnAfter(ms: number, isNewcomer = false) {
+    const fleet = await startSettled(12);
+    const { cluster, members } = fleet;
+    const emitter = members.at(-1);
+    const listener = isNewcomer ? await fleet.start('order.>') : members[1];
+    await cluster.pass(2_000);
+    interrupt(listener, cluster);
+    await cluster.until(() => emitter.node.members().every(({ id }) => id !== listener.node.id));
+    await emit(fleet, emitter, 100);
+    await close(fleet, emitter);
+    await cluster.pass(ms);
+    cluster.network.heal();
+    listener.instance.resume();
+    await cluster.pass(15_000);
+    expect(cluster.missed).toEqual(listener.instance.missed);
+    return listener;
+  }
+
+  it.each([
+    [0, false],
+    [15_000, false],
+    [0, true],
+  ])('gets the events if it returns after %i ms (newcomer: %s)', async (ms, isNewcomer) => {
+    const { got, instance } = await returnAfter(ms, isNewcomer);
+    expect([got, instance.missed]).toEqual([numbers(100), []]);
+  });
+
+  it('raises missed if it returns after the keepers have dropped the events', async () => {
+    const { got, instance } = await returnAfter(40_000);
+    expect(got).toEqual([]);
+    expect(instance.missed.length).toBeGreaterThan(0);
+  });
+});

@@ -6,7 +6,13 @@ import type { Lane } from '../log/lane.js';
 import { type Position, Positions } from '../log/topic.js';
 import { encodeEvents, Flag } from '../messages/direct-messages.js';
 import { encodeOrigin, encodePart, type FarewellPart, UNNOTICED_MS } from '../messages/farewell-messages.js';
-import { encodePositions, MAX_KEY_BYTES, settledKeyOf } from '../messages/positions-messages.js';
+import {
+  encodePositions,
+  MAX_KEY_BYTES,
+  type Referral,
+  settledKeyOf,
+  shortIdOf,
+} from '../messages/positions-messages.js';
 import type { Audiences, Standing } from './audiences.js';
 import type { ListenerHost } from './listener-sender.js';
 
@@ -19,6 +25,9 @@ const UNCONFIRMED_BYTES = 1_048_576;
 
 /** Keeps a farewell within what every member accepts. */
 const MAX_SETTLED = 4_096;
+
+/** A referral names at most so many listeners that lack events. */
+const MAX_OWED = 512;
 
 /** A farewell is gossiped whole up to this size, and in a cluster up to this size, where keepers would save little. */
 const SMALL_BYTES = 1_024;
@@ -68,11 +77,7 @@ export class Farewell {
       const whole = needsPreambles ? [...preambles, ...own] : own;
       const referral = this.refer(lane, standings, keepers, now);
       const bytes = whole.reduce((sum, { body }) => sum + body.length, 0);
-      // A listener that has not confirmed its events may not reach a keeper either.
-      const isKept =
-        keepers.length > 0 &&
-        bytes > Math.max(SMALL_BYTES, referral.body.length) &&
-        standings.every(({ isSettled }) => isSettled);
+      const isKept = keepers.length > 0 && bytes > Math.max(SMALL_BYTES, referral.body.length) && canRefer(standings);
       if (isKept) for (const part of whole) kept.add(part);
       else if (needsPreambles) notices.sendPreambles(parts.preambles);
       for (const { kind, id, body } of isKept ? [referral] : own) notices.send(undefined, kind, id, body);
@@ -107,14 +112,15 @@ export class Farewell {
 
   private refer(lane: Lane, standings: readonly Standing[], keepers: NodeId[], now: number): FarewellPart {
     const origin = this.host.parts.messenger.self.id;
-    const settled = keysOf(standings.filter(({ learnedAt }) => now - learnedAt < LISTED_MS));
+    const settled = keysOf(standings.filter(({ isSettled, learnedAt }) => isSettled && now - learnedAt < LISTED_MS));
+    const owed = standings.filter(({ isSettled }) => !isSettled).map(({ member }) => shortIdOf(member.id));
     const { all } = lane.positions;
     const positions = all.slice(-REFERRED_TOPICS);
     // The older topics become one position that concerns every listener, which errs towards reporting.
     const older = all.at(-REFERRED_TOPICS - 1);
     if (older !== undefined) positions.unshift({ ...older, topic: lane.topic });
-    const body = encodePositions({ type: 'referral', origin, lane: lane.name, positions, settled, keepers }, now);
-    return { kind: Kind.eventPositions, id: 0, body };
+    const referral: Referral = { type: 'referral', origin, lane: lane.name, positions, settled, owed, keepers };
+    return { kind: Kind.eventPositions, id: 0, body: encodePositions(referral, now) };
   }
 
   private compose(lane: Lane, standings: readonly Standing[], now: number): FarewellPart[] {
@@ -156,6 +162,15 @@ export class Farewell {
     }
     return messages;
   }
+}
+
+/**
+ * A live listener that has not confirmed its events may not reach a keeper either. One that is down has mostly crashed,
+ * and fetches them if it returns.
+ */
+function canRefer(standings: readonly Standing[]): boolean {
+  const owed = standings.filter(({ isSettled }) => !isSettled);
+  return owed.length <= MAX_OWED && owed.every(({ member }) => member.isDown);
 }
 
 /**

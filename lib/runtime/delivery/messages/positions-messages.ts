@@ -48,6 +48,8 @@ export interface Referral extends LanePositions {
   readonly keepers: readonly NodeId[];
   /** Of the members that have lately joined, returned or changed their interest, those that the emitter knows. */
   readonly settled: readonly string[];
+  /** The listeners that are down and lack events, each as `shortIdOf()` gives it. */
+  readonly owed: readonly string[];
 }
 
 /** From another listener, after the emitter has failed: how far that listener has got. */
@@ -65,8 +67,12 @@ export interface RepairRequest extends LanePositions {
 /** The messages of the kind `eventPositions`. See docs/internals/protocol/direct-events.md. */
 export type PositionsMessage = Greeting | Fence | Farewell | Referral | Summary | RepairRequest;
 
+export function shortIdOf(member: NodeId): string {
+  return member.slice(0, 12);
+}
+
 export function settledKeyOf(member: NodeId, epoch: number): string {
-  return member.slice(0, 12) + (epoch || '');
+  return shortIdOf(member) + (epoch || '');
 }
 
 /** The wire has no type. An optional field tells the messages apart. */
@@ -79,6 +85,7 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
     offset: message.type === 'fence' ? message.offset : undefined,
     settled: 'settled' in message ? message.settled : undefined,
     keepers: message.type === 'referral' ? message.keepers : undefined,
+    owed: message.type === 'referral' && message.owed.length > 0 ? message.owed : undefined,
     lacks: message.type === 'repairRequest' ? message.received : undefined,
   };
   return Buffer.from(JSON.stringify(fields));
@@ -86,7 +93,7 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
 
 /** Undefined if malformed. Only the emitter itself can send a greeting, a fence, a farewell or a referral. */
 export function decodePositions(from: NodeId, body: Uint8Array, now: number): PositionsMessage | undefined {
-  const { origin, lane, positions: entries, greeting, offset, settled, keepers, lacks } = parseObject(body);
+  const { origin, lane, positions: entries, greeting, offset, settled, keepers, owed = [], lacks } = parseObject(body);
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
   if (offset !== undefined && !isSequence(offset)) return undefined;
   const positions = readPositions(entries, now);
@@ -94,7 +101,8 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
   if (isSequence(lacks)) return { type: 'repairRequest', origin, lane, positions, received: lacks };
   if (from !== origin) return { type: 'summary', origin, lane, positions };
   if (offset !== undefined) return { type: 'fence', origin, lane, positions, offset };
-  if (isStrings(settled) && isStrings(keepers)) return { type: 'referral', origin, lane, positions, settled, keepers };
+  if (isStrings(settled) && isStrings(keepers) && isStrings(owed))
+    return { type: 'referral', origin, lane, positions, settled, owed, keepers };
   if (isStrings(settled)) return { type: 'farewell', origin, lane, positions, settled };
   const [knownEpoch, sentAt, after] = Array.isArray(greeting) ? (greeting as unknown[]) : [];
   if (typeof knownEpoch === 'number' && typeof sentAt === 'number')

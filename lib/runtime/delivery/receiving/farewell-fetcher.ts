@@ -5,7 +5,7 @@ import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { EventsDecoder, Flag } from '../messages/direct-messages.js';
 import { decodeOrigin, decodePart, encodeOrigin, UNNOTICED_MS } from '../messages/farewell-messages.js';
-import { decodePositions, type Referral, settledKeyOf } from '../messages/positions-messages.js';
+import { decodePositions, type Referral, settledKeyOf, shortIdOf } from '../messages/positions-messages.js';
 import type { DirectReceiver } from './direct-receiver.js';
 import type { FarewellKeeper } from './farewell-keeper.js';
 
@@ -20,7 +20,7 @@ const MAX_FETCHES = 256;
 const MAX_LEAVERS = 1_024;
 
 interface Fetch {
-  /** Those in which the emitter may not have known this node. */
+  /** Those in which this node may lack events. */
   readonly lanes: Set<string>;
   /** The keepers that are still to be asked. */
   readonly keepers: NodeId[];
@@ -28,8 +28,9 @@ interface Fetch {
 }
 
 /**
- * Follows a closing emitter's referral if the emitter may not have known what this node wants. That is so only after
- * this node has joined or added a pattern, or after the two were cut off from each other. All other members pay nothing.
+ * Follows a closing emitter's referral if that names this node as lacking events, or if the emitter may not have known
+ * what this node wants. That is so only after this node has joined or added a pattern, or after the two were cut off from
+ * each other. All other members pay nothing.
  */
 export class FarewellFetcher {
   private readonly fetches = new Map<NodeId, Fetch>();
@@ -72,7 +73,7 @@ export class FarewellFetcher {
     this.metAt.set(id, now);
   }
 
-  receiveReferral({ origin, lane, keepers, settled }: Referral, now: number): void {
+  receiveReferral({ origin, lane, keepers, settled, owed }: Referral, now: number): void {
     const { interest, messenger } = this.parts;
     const epoch = interest.of(lane)?.epoch;
     if (epoch === undefined) return;
@@ -80,7 +81,8 @@ export class FarewellFetcher {
     // The emitter holds nothing back for the listeners that it knows. A running fetch may have brought the real positions.
     if (running === undefined)
       this.receiver.receivePositions(origin, { type: 'farewell', origin, lane, positions: [], settled }, true, now);
-    if (settled.includes(settledKeyOf(messenger.self.id, epoch)) || !this.mayBeUnknownTo(origin, now)) return;
+    const isKnown = settled.includes(settledKeyOf(messenger.self.id, epoch)) || !this.mayBeUnknownTo(origin, now);
+    if (isKnown && !owed.includes(shortIdOf(messenger.self.id))) return;
     if (running !== undefined) return void running.lanes.add(lane);
     const fetch = put(this.fetches, origin, {
       lanes: new Set([lane]),
