@@ -14,6 +14,7 @@ import type { Transmit } from './peers/transmits.js';
 import type { UnicastMessage } from './unicast/connection.js';
 import type { QueuedMessage } from './unicast/message-queue.js';
 import type { Unicast } from './unicast/unicast.js';
+import { writeUpdates } from './wire/member-frames.js';
 
 /**
  * The gossip protocol, without I/O. Inputs are datagrams, timeouts and commands, each with the monotonic time in ms.
@@ -199,12 +200,16 @@ export class GwyhEngine {
     }
   }
 
-  /** Announces our leave to all links, each time it is called. After the first time the engine takes no input. */
+  /** Announces our leave on all sessions, each time it is called. After the first time the engine takes no input. */
   leave(now: number): void {
     this.now = now;
     this.hasLeft = true;
-    this.coordinator.reconciliation.leave(now);
-    this.coordinator.membership.leave(now);
+    const { reconciliation, membership, connectionSetup, transmits } = this.coordinator;
+    reconciliation.leave(now);
+    membership.leave(now);
+    // The packet that would confirm such a session comes too late, and its sender would wait for a dead link.
+    const [frame] = writeUpdates(this.context.writer, [membership.self.record]);
+    for (const { to, datagram } of connectionSetup.sealForUnconfirmed(frame!, now)) transmits.sendSealed(to, datagram);
   }
 
   /** Zeroes all keys. Nothing can be fed or drained after this. */

@@ -96,6 +96,15 @@ export class ConnectionSetup {
     this.establish(session, waiting.endpoint, waiting.payload, now);
   }
 
+  /** Seals a frame for each unconfirmed session, whose initiator already takes this node for a peer. */
+  *sealForUnconfirmed(frame: Uint8Array, now: number): Iterable<{ to: Endpoint; datagram: Uint8Array }> {
+    for (const [session, { endpoint }] of this.unconfirmed) {
+      const datagram = new Uint8Array(DATA_OVERHEAD + frame.length);
+      datagram.set(frame, DATA_OVERHEAD);
+      if (session.seal(datagram, frame.length, now) > 0) yield { to: endpoint, datagram };
+    }
+  }
+
   /** Zeroes all keys. */
   wipe(): void {
     this.handshakes.wipe();

@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import { expect, it } from 'vitest';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { eachCase } from '../../support/release-cases.js';
 import { numbers, startServer } from '../groups/servers.js';
@@ -13,7 +13,7 @@ eachCase(
     [90, 70_000, 2],
   ],
 )(
-  '%i instances close together within about a second, %i ms after their last group events, seed %i',
+  '%i instances close together within a second, %i ms after their last group events, seed %i',
   async (size, idleMs, seed) => {
     const cluster = new NodeCluster(seed, { conditions: { latencyMs: 1, jitterMs: 0.5 } });
     const servers = [];
@@ -36,8 +36,24 @@ eachCase(
     };
     await cluster.outcome(Promise.all(servers.map(stop)));
     expect(times).toHaveLength(size);
-    // A node waits a second for a link to confirm its farewell, if that link left before their handshake had ended.
-    expect(times.filter(ms => ms > 1_200)).toEqual([]);
+    expect(times.filter(ms => ms > 1_000)).toEqual([]);
     expect(cluster.warnings).toEqual([]);
   },
 );
+
+it('a node that leaves at any moment of a handshake is never reported as down', async () => {
+  const outcomes = new Set();
+  for (const afterMs of numbers(20).map(step => 25 * step)) {
+    const cluster = new NodeCluster(1, { conditions: { latencyMs: 50 } });
+    const [seed] = await cluster.add(1);
+    const events = [];
+    const newcomer = cluster.create();
+    for (const type of ['up', 'left', 'down']) newcomer.on(type, () => events.push(type));
+    void newcomer.start();
+    await cluster.pass(afterMs);
+    await cluster.outcome(seed.close());
+    await cluster.pass(15_000, 500);
+    outcomes.add(events.join());
+  }
+  expect([...outcomes]).toEqual(['', 'up,left']);
+});
