@@ -62,7 +62,8 @@ describe.each(ENDS)('stalled end: %s', end => {
     { bytesPerMs: 500, bufferMs: 50 },
   ])('a link of $bytesPerMs kB/s is not flooded, and is filled once the stalls end', async bottleneck => {
     const offered = [];
-    for (const seed of SEEDS) {
+    // One seed's share of drops is anywhere from 4 to 30 %, so it takes this many for a steady mean.
+    for (let seed = 1; seed <= 12; seed++) {
       const stalls = stallsAt(end, randomStalls(seed, 10, 90, 14_000), randomStalls(seed + 100, 10, 90, 14_000));
       const pair = startStallingPair({ seed, latencyMs: 10, bottleneck, ...stalls });
       pair.emit(4_000, 4_000 / (1.2 * bottleneck.bytesPerMs), 4_000, 20_000);
