@@ -75,3 +75,22 @@ it.each([
   expect(replicas[0].ids()).toEqual([1]);
   expect(emitter.node.metrics().groupEventsLost).toBe(0);
 });
+
+it('a listener gets the event of an emitter whose leave arrives, but not its farewell', async () => {
+  disableRelays();
+  const hosts = createSwitch();
+  const emitter = await addHost(hosts);
+  const listeners = [];
+  for (const _ of upTo(3)) listeners.push(await addHost(hosts, { paid: null }));
+  await joinAll(hosts);
+  await Promise.all([emitter.emit('paid', 0), hosts.pass(5_000)]);
+  let hasLeft = false;
+  listeners[1].node.on('left', () => (hasLeft = true));
+  hosts.cut(emitter, listeners[0]);
+  emitter.node['running'].messaging.events.sender.farewell.say = () => undefined;
+  await Promise.all([emitter.emit('paid', 1), hosts.pass(10)]);
+  emitter.close();
+  await hosts.pass(15_000, 50);
+  expect(hasLeft).toBe(true);
+  expect(listeners.map(host => host.ids())).toEqual(Array(3).fill([0, 1]));
+});

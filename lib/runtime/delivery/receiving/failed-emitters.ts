@@ -14,6 +14,9 @@ const SUSPECT_MS = 3_000;
 /** So does one whose last event is not followed by a poll within this time. When many fail, suspicion takes longer. */
 const UNPOLLED_MS = 5_000;
 
+/** So does one whose leave is not followed by its farewell within this time. An emitter without links cannot gossip that. */
+const FAREWELL_MS = 3_000;
+
 const MAX_FAILED = 256;
 
 /** Up to so many other listeners are each sent a summary. For more, it is gossiped. */
@@ -52,7 +55,8 @@ export class FailedEmitters {
     this.deadlines.delete(id);
     this.failed.delete(id);
     if (type === 'up') this.sendPositions(id);
-    else for (const inbox of this.receiver.inboxesOf(id)) inbox.kept.clear();
+    else if (this.hasLeftWithFarewell(id)) this.forget(id);
+    else this.setDeadline(id, this.parts.scheduler.now() + FAREWELL_MS);
   }
 
   /** Call for each `events` message of an emitter. */
@@ -60,7 +64,10 @@ export class FailedEmitters {
     if (hasEvents) {
       this.failed.delete(origin);
       this.setDeadline(origin, now + UNPOLLED_MS);
-    } else if (this.parts.engine.member(origin)?.state !== 'suspect') this.deadlines.delete(origin);
+    } else {
+      const state = this.parts.engine.member(origin)?.state;
+      if (state !== 'suspect' && state !== 'left') this.deadlines.delete(origin);
+    }
   }
 
   /** Call for each summary that gossip has brought. */
@@ -107,8 +114,20 @@ export class FailedEmitters {
   private expire(now: number): void {
     for (const [origin, at] of this.deadlines) {
       if (at > now) this.parts.scheduler.at(this.timer, at);
+      else if (this.hasLeftWithFarewell(origin)) this.forget(origin);
       else this.fail(origin);
     }
+  }
+
+  private hasLeftWithFarewell(origin: NodeId): boolean {
+    if (this.parts.engine.member(origin)?.state !== 'left') return false;
+    return this.receiver.inboxesOf(origin).every(({ received, hasFarewell }) => received === 0 || hasFarewell);
+  }
+
+  private forget(origin: NodeId): void {
+    this.deadlines.delete(origin);
+    this.failed.delete(origin);
+    for (const inbox of this.receiver.inboxesOf(origin)) inbox.kept.clear();
   }
 
   private fail(origin: NodeId): void {
@@ -116,11 +135,7 @@ export class FailedEmitters {
     this.deadlines.delete(origin);
     if (failed.has(origin) || this.receiver.inboxesOf(origin).every(({ received }) => received === 0)) return;
     failed.add(origin);
-    if (failed.size > MAX_FAILED) {
-      const oldest = failed.values().next().value!;
-      failed.delete(oldest);
-      for (const inbox of this.receiver.inboxesOf(oldest)) inbox.kept.clear();
-    }
+    if (failed.size > MAX_FAILED) this.forget(failed.values().next().value!);
     for (const inbox of this.receiver.inboxesOf(origin)) {
       const listeners = this.parts.engine.members.filter(({ id }) => this.positionsFor(id, inbox).length > 0);
       if (listeners.length > MAX_TOLD) this.summaries.takeTurn(inbox, listeners);

@@ -53,6 +53,8 @@ interface FencedEvent {
 export class Inbox {
   /** Whether the emitter may be holding events back. */
   isOpen = false;
+  /** Whether the emitter's farewell, or a referral to it, has arrived. */
+  hasFarewell = false;
   /** Memory of the held messages. */
   heldBytes = 0;
   /** Rises with each delivery that brings the end of a wait nearer. In an unordered lane, nothing waits for gossip. */

@@ -163,6 +163,7 @@ export class Source {
     const hasConfirmedAll = settled.includes(settledKeyOf(this.host.parts.messenger.self.id, epoch));
     // The emitter holds nothing back that it does not name or repeat.
     this.inbox.isOpen = false;
+    this.inbox.hasFarewell = true;
     this.beforeFarewell = hasConfirmedAll ? 0 : lastWanted;
     this.beginWait(this.beforeFarewell);
     this.update();

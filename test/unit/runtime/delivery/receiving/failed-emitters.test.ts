@@ -166,7 +166,13 @@ describe('events are passed on', () => {
     ['has more patterns', () => lab.add({ names: ['a', 'b'] })],
     ['does not listen', () => lab.add({ names: null })],
     ['asks after this node has changed its patterns', () => void lab.listen(['a', 'b'])],
-    ['asks after the emitter has left', () => emitter.become('left')],
+    [
+      'asks after the emitter has left with a farewell',
+      () => {
+        emitter.sendPositions({}, { settled: [] });
+        return emitter.become('left');
+      },
+    ],
   ])('to no member that %s', (_, act) => {
     expect(askFor(1, act())).toEqual([]);
   });
