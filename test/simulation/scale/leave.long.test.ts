@@ -21,6 +21,17 @@ async function close({ cluster }, { instance }) {
   await cluster.until(() => instance.isClosed);
 }
 
+/** The bytes that a typical one of the receivers gets while the emitter closes. */
+async function medianCostOfLeave(fleet, emitter, receivers) {
+  const { cluster } = fleet;
+  await cluster.pass(500);
+  const before = receivers.map(({ node }) => node.metrics().bytesReceived);
+  await close(fleet, emitter);
+  await cluster.pass(1_000);
+  const costs = receivers.map(({ node }, i) => node.metrics().bytesReceived - before[i]);
+  return costs.toSorted((a, b) => a - b)[costs.length >> 1];
+}
+
 it('a leave costs the other members about the same, whatever the instance has emitted', async () => {
   const fleet = await startSettled(30);
   const { cluster, members } = fleet;
@@ -30,12 +41,7 @@ it('a leave costs the other members about the same, whatever the instance has em
     const channel = emitter.node.channel('ahead', { sendAhead: true });
     for (const _ of numbers(sentAhead)) void channel.broadcast(Buffer.from(TEXT));
     await emit(fleet, emitter, count, patternOf);
-    await cluster.pass(500);
-    const before = members.map(({ node }) => node.metrics().bytesReceived);
-    await close(fleet, emitter);
-    await cluster.pass(1_000);
-    const costs = members.map(({ node }, i) => node.metrics().bytesReceived - before[i]);
-    return costs.toSorted((a, b) => a - b)[costs.length >> 1];
+    return medianCostOfLeave(fleet, emitter, members);
   };
   const silent = await medianCostOf(0);
   const costs = [await medianCostOf(1), await medianCostOf(100), await medianCostOf(1_500, n => `order.${n}`)];
@@ -178,12 +184,7 @@ it('a crashed listener does not make a leave costly for the other members', asyn
   const bystanders = members.slice(2, -2);
   const medianCostOf = async (emitter, count) => {
     await emit(fleet, emitter, count, n => `order.${n}`);
-    await cluster.pass(500);
-    const before = bystanders.map(({ node }) => node.metrics().bytesReceived);
-    await close(fleet, emitter);
-    await cluster.pass(1_000);
-    const costs = bystanders.map(({ node }, i) => node.metrics().bytesReceived - before[i]);
-    return costs.toSorted((a, b) => a - b)[costs.length >> 1];
+    return medianCostOfLeave(fleet, emitter, bystanders);
   };
   members[1].instance.crash();
   await cluster.pass(10_000);
