@@ -1,7 +1,7 @@
 /** Entry point `nestjs-gwyh/cache`, which does not load Nest. */
-export { GwyhCached, GwyhInvalidates } from './cache.decorators.js';
-export type { AsyncMethodDecorator, GwyhCachedOptions, GwyhInvalidatesOptions } from './cache.decorators.js';
-export type { GwyhCacheNamespace } from './cache-namespace.js';
+export { GwyhCached, GwyhInvalidates } from './nest/cache.decorators.js';
+export type { AsyncMethodDecorator, GwyhCachedOptions, GwyhInvalidatesOptions } from './nest/cache.decorators.js';
+export type { GwyhCacheNamespace } from './loading/cache-namespace.js';
 export type {
   GwyhCacheOptions,
   GwyhKeyvStoreOptions,
@@ -9,11 +9,11 @@ export type {
   StoreSettings,
   WrapOptions,
   WrapOptionsFor,
-} from './cache-options.js';
-export { GwyhCache } from './gwyh-cache.js';
-export { GwyhCacheModule } from './gwyh-cache.module.js';
-export type { DynamicCacheModule, GwyhCacheModuleAsyncOptions } from './gwyh-cache.module.js';
-export { GwyhKeyvStore } from './keyv-store.js';
-export { GwyhLoadTimeoutError } from './load-timeout-error.js';
-export type { GwyhCacheStats } from './loading-cache.js';
-export { GwyhUnconfirmedError } from './unconfirmed-error.js';
+} from './base/cache-options.js';
+export { GwyhCache } from './loading/gwyh-cache.js';
+export { GwyhCacheModule } from './nest/gwyh-cache.module.js';
+export type { DynamicCacheModule, GwyhCacheModuleAsyncOptions } from './nest/gwyh-cache.module.js';
+export { GwyhKeyvStore } from './keyv/keyv-store.js';
+export { GwyhLoadTimeoutError } from './loading/load-timeout-error.js';
+export type { GwyhCacheStats } from './loading/loading-cache.js';
+export { GwyhUnconfirmedError } from './bus/unconfirmed-error.js';

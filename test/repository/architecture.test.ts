@@ -94,7 +94,9 @@ const NEST_LAYERS = [
   'module',
 ].map(folder => posix.join('nest', folder));
 
-const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS];
+const CACHE_LAYERS = ['base', 'bus', 'keyv', 'loading', 'nest', '.'].map(folder => posix.join('cache', folder));
+
+const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS, ...CACHE_LAYERS];
 
 /** The file that may assign to each field of a `Peer`, `OriginStream`, `StreamLink`, `StreamPosition` or `Member`. All others call methods. */
 const OWNERS: Record<string, RegExp> = {
@@ -210,7 +212,7 @@ function matchesInEngine(sources: Sources, pattern: RegExp) {
 it('every file belongs to a listed part and layer', () => {
   const files = Object.keys(library);
   expect(new Set(files.map(partOf))).toEqual(new Set(Object.keys(PARTS)));
-  expect(new Set(files.filter(file => /^(engine|runtime|nest)\//.test(file)).map(posix.dirname))).toEqual(
+  expect(new Set(files.filter(file => /^(engine|runtime|nest|cache)\//.test(file)).map(posix.dirname))).toEqual(
     new Set(LAYERS),
   );
 });

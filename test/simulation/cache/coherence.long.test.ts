@@ -1,11 +1,11 @@
 // Shows that the property test notices when a mechanism is missing.
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { BusClient } from '../../../lib/cache/bus-client.js';
-import { InvalidationBus } from '../../../lib/cache/invalidation-bus.js';
-import { LoadingCache } from '../../../lib/cache/loading-cache.js';
-import { OpenFills } from '../../../lib/cache/open-fills.js';
-import { RecentChanges } from '../../../lib/cache/recent-changes.js';
-import { RecentInvalidations } from '../../../lib/cache/recent-invalidations.js';
+import { BusClient } from '../../../lib/cache/bus/bus-client.js';
+import { InvalidationBus } from '../../../lib/cache/bus/invalidation-bus.js';
+import { LoadingCache } from '../../../lib/cache/loading/loading-cache.js';
+import { OpenFills } from '../../../lib/cache/keyv/open-fills.js';
+import { RecentChanges } from '../../../lib/cache/keyv/recent-changes.js';
+import { RecentInvalidations } from '../../../lib/cache/loading/recent-invalidations.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
-import { encode } from '../../../lib/cache/invalidation-codec.js';
+import { encode } from '../../../lib/cache/bus/invalidation-codec.js';
 import { GwyhClosedError, GwyhNode, GwyhTimeoutError } from '../../../lib/runtime/index.js';
 import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
 import { startInstances } from '../../support/nodes/deployment.js';

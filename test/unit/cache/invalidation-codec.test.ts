@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { decode, encode } from '../../../lib/cache/invalidation-codec.js';
-import { digestOf, idOf } from '../../../lib/cache/invalidation.js';
+import { decode, encode } from '../../../lib/cache/bus/invalidation-codec.js';
+import { digestOf, idOf } from '../../../lib/cache/base/invalidation.js';
 
 /** Includes lone surrogates, and code units whose bytes look like the markers. */
 const unit = fc.oneof(fc.nat(0xffff), fc.constantFrom(0, 0xfd, 0xfe, 0xff, 0xd800, 0xfeff, 0xfffe, 0xffff));

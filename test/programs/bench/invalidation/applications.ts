@@ -31,7 +31,7 @@ type Create = (setup: ReplicaSetup, logger: LoggerService, onDropped: (key: stri
 const gwyh: Create = async ({ host, port, seed, maxEntries }, logger, onDropped) => {
   const { GwyhModule, GwyhNode } = await import('../../../../lib/index.js');
   const { GwyhCache, GwyhCacheModule } = await import('../../../../lib/cache/index.js');
-  const { InvalidationBus } = await import('../../../../lib/cache/invalidation-bus.js');
+  const { InvalidationBus } = await import('../../../../lib/cache/bus/invalidation-bus.js');
   const keys = [`hex:${'0123456789abcdef'.repeat(4)}`];
   @Module({
     imports: [

@@ -6,10 +6,10 @@ import {
   GwyhArgumentError,
   GwyhOptionsError,
   GwyhUnsupportedError,
-} from '../runtime/index.js';
+} from '../../runtime/index.js';
 import { Departures } from './departures.js';
 import { decode, encode } from './invalidation-codec.js';
-import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from './invalidation.js';
+import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
 import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 

@@ -1,8 +1,8 @@
-import { type GwyhNode, GwyhQueueFullError } from '../runtime/index.js';
-import type { InvalidateSettings, StoreSettings } from './cache-options.js';
+import { type GwyhNode, GwyhQueueFullError } from '../../runtime/index.js';
+import type { InvalidateSettings, StoreSettings } from '../base/cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
-import { ALL, type Invalidation } from './invalidation.js';
-import { LogThrottle } from '../runtime/logging/log-throttle.js';
+import { ALL, type Invalidation } from '../base/invalidation.js';
+import { LogThrottle } from '../../runtime/logging/log-throttle.js';
 
 /** Longer than the 5 s for which a lone node holds requests after its start. */
 const CONFIRM_TIMEOUT_MS = 10_000;

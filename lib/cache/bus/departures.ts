@@ -1,5 +1,5 @@
-import type { GwyhNode } from '../runtime/index.js';
-import type { MemberId } from './invalidation.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import type { MemberId } from '../base/invalidation.js';
 
 const MAX_REMEMBERED = 1_024;
 

@@ -1,5 +1,5 @@
-import { ChangeLog } from './change-log.js';
-import type { MemberId } from './invalidation.js';
+import { ChangeLog } from '../base/change-log.js';
+import type { MemberId } from '../base/invalidation.js';
 
 /** For this long after a change, ms, a value that it dropped is doubted if it comes back. */
 const DOUBT_MS = 15_000;

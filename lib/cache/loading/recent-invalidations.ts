@@ -1,6 +1,6 @@
-import type { GwyhNode } from '../runtime/index.js';
-import { ChangeLog } from './change-log.js';
-import type { Invalidation } from './invalidation.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import { ChangeLog } from '../base/change-log.js';
+import type { Invalidation } from '../base/invalidation.js';
 
 /** What a `GwyhCache` remembers of its invalidations, for `sourceLagMs` and for tags that are computed from a value. */
 export class RecentInvalidations {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { MemberIdentity } from '../runtime/index.js';
+import type { MemberIdentity } from '../../runtime/index.js';
 
 /** The name of the caches' channel, and the namespace of their requests. */
 export const CACHE_NAMESPACE = 'gwyh.cache';

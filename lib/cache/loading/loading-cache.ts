@@ -1,13 +1,13 @@
-import { type GwyhNode, GwyhOptionsError } from '../runtime/index.js';
-import { BusClient } from './bus-client.js';
-import { type CacheSettings, type LoadSettings, maxLoads } from './cache-options.js';
+import { type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
+import { BusClient } from '../bus/bus-client.js';
+import { type CacheSettings, type LoadSettings, maxLoads } from '../base/cache-options.js';
 import { type Entry, EntryTable } from './entry-table.js';
-import { estimateBytes } from './estimate-bytes.js';
-import type { Subscriber } from './invalidation-bus.js';
-import { ALL, type Invalidation, quoteKey } from './invalidation.js';
+import { estimateBytes } from '../base/estimate-bytes.js';
+import type { Subscriber } from '../bus/invalidation-bus.js';
+import { ALL, type Invalidation, quoteKey } from '../base/invalidation.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { RecentInvalidations } from './recent-invalidations.js';
-import { TaggedTable } from './tagged-table.js';
+import { TaggedTable } from '../base/tagged-table.js';
 
 /** Figures of one instance. All but `entries` and `bytes` are cumulative. */
 export interface GwyhCacheStats {

@@ -2,7 +2,7 @@
  * The message format of docs/internals/protocol/cache.md. It avoids JSON and UTF-8 codecs, because calling them for a lone
  * message adds about a tenth to the eviction time.
  */
-import { type Invalidation, MAX_ID_LENGTH, type Topic } from './invalidation.js';
+import { type Invalidation, MAX_ID_LENGTH, type Topic } from '../base/invalidation.js';
 
 /** The positions are the codes on the wire. */
 const TOPICS: readonly Topic[] = ['cache', 'keyv'];

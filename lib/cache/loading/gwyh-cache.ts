@@ -1,7 +1,7 @@
-import { type GwyhNode, parseOptions } from '../runtime/index.js';
+import { type GwyhNode, parseOptions } from '../../runtime/index.js';
 import { GwyhCacheNamespace } from './cache-namespace.js';
-import { CACHE_OPTIONS, type GwyhCacheOptions, withCacheDefaults } from './cache-options.js';
-import { pathOf } from './invalidation.js';
+import { CACHE_OPTIONS, type GwyhCacheOptions, withCacheDefaults } from '../base/cache-options.js';
+import { pathOf } from '../base/invalidation.js';
 import { type GwyhCacheStats, LoadingCache } from './loading-cache.js';
 
 /**

@@ -1,5 +1,5 @@
-import { GwyhError } from '../runtime/index.js';
-import { GwyhCache } from './gwyh-cache.js';
+import { GwyhError } from '../../runtime/index.js';
+import { GwyhCache } from '../loading/gwyh-cache.js';
 
 /** Where `@Inject()` lists the properties of a class. Spelled out, because this entry point does not load Nest. */
 const PROPERTY_DEPS_METADATA = 'self:properties_metadata';

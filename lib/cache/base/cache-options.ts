@@ -6,7 +6,7 @@ import {
   type OptionParser,
   optionParsers,
   type ParsedOptions,
-} from '../runtime/index.js';
+} from '../../runtime/index.js';
 
 const { boolean, delay, integer, lifetime, string, timeout } = optionParsers;
 

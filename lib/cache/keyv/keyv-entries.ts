@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { GwyhNode } from '../runtime/index.js';
-import { BusClient } from './bus-client.js';
-import { type KeyvSettings, maxLoads } from './cache-options.js';
-import type { Subscriber } from './invalidation-bus.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import { BusClient } from '../bus/bus-client.js';
+import { type KeyvSettings, maxLoads } from '../base/cache-options.js';
+import type { Subscriber } from '../bus/invalidation-bus.js';
 import {
   ALL,
   digestOf,
@@ -13,10 +13,10 @@ import {
   namespaceTag,
   pathOf,
   quoteKey,
-} from './invalidation.js';
+} from '../base/invalidation.js';
 import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
-import { TaggedTable } from './tagged-table.js';
+import { TaggedTable } from '../base/tagged-table.js';
 
 /** The start and end of Keyv's default serialization, `{"value":...,"expires":...}`. */
 const ENVELOPE_START = '{"value":';

@@ -1,4 +1,4 @@
-import { GwyhError, GwyhOptionsError, parseOptions } from '../runtime/index.js';
+import { GwyhError, GwyhOptionsError, parseOptions } from '../../runtime/index.js';
 import {
   INVALIDATE_OPTIONS,
   type InvalidateOptions,
@@ -6,7 +6,7 @@ import {
   parseStringsOrFunction,
   WRAP_OPTIONS,
   type WrapOptions,
-} from './cache-options.js';
+} from '../base/cache-options.js';
 import { type Call, decorateMethod, type Method } from './method-decoration.js';
 
 /* oxlint-disable typescript/no-explicit-any -- a decorator's options cannot infer the types of the method below it */

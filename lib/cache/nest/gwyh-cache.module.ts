@@ -1,7 +1,7 @@
-import { applicationProviders } from '../runtime/base/application-providers.js';
-import { GwyhError, GwyhNode, GwyhOptionsError } from '../runtime/index.js';
-import type { GwyhCacheOptions } from './cache-options.js';
-import { GwyhCache } from './gwyh-cache.js';
+import { applicationProviders } from '../../runtime/base/application-providers.js';
+import { GwyhError, GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
+import type { GwyhCacheOptions } from '../base/cache-options.js';
+import { GwyhCache } from '../loading/gwyh-cache.js';
 import { supplyCache } from './method-decoration.js';
 
 /**

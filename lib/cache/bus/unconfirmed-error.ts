@@ -1,4 +1,4 @@
-import { GwyhError, type MemberInfo } from '../runtime/index.js';
+import { GwyhError, type MemberInfo } from '../../runtime/index.js';
 
 /**
  * Some members did not confirm an invalidation. This instance and all other members have applied it.

@@ -1,4 +1,4 @@
-import { GwyhArgumentError, parseOptions } from '../runtime/index.js';
+import { GwyhArgumentError, parseOptions } from '../../runtime/index.js';
 import {
   checkString,
   INVALIDATE_OPTIONS,
@@ -6,9 +6,9 @@ import {
   parseStrings,
   WRAP_OPTIONS,
   type WrapOptionsFor,
-} from './cache-options.js';
+} from '../base/cache-options.js';
 import { slotOf } from './entry-table.js';
-import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from './invalidation.js';
+import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import type { LoadingCache } from './loading-cache.js';
 
 const NO_OPTIONS = {};

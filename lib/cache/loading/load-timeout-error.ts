@@ -1,5 +1,5 @@
-import { GwyhError } from '../runtime/index.js';
-import { quoteKey } from './invalidation.js';
+import { GwyhError } from '../../runtime/index.js';
+import { quoteKey } from '../base/invalidation.js';
 
 /**
  * A load did not end within `loadTimeoutMs`. The loader keeps running, and the next read starts another load.

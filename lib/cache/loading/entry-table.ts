@@ -1,5 +1,5 @@
-import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from './invalidation.js';
-import { TaggedTable } from './tagged-table.js';
+import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalidation.js';
+import { TaggedTable } from '../base/tagged-table.js';
 
 /** Begins each slot that is not a plain key. */
 const ESCAPE = '\0';

@@ -1,6 +1,6 @@
-import type { GwyhNode, IncomingRequest } from '../runtime/index.js';
+import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import { decode, encode } from './invalidation-codec.js';
-import { CACHE_NAMESPACE, type MemberId } from './invalidation.js';
+import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
 
 const REQUEST = 'keys';
 

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
-import { applicationProviders } from '../runtime/base/application-providers.js';
-import { type GwyhNode, parseOptions } from '../runtime/index.js';
-import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from './cache-options.js';
+import { applicationProviders } from '../../runtime/base/application-providers.js';
+import { type GwyhNode, parseOptions } from '../../runtime/index.js';
+import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from '../base/cache-options.js';
 import { KeyvEntries } from './keyv-entries.js';
 
 /** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */
