@@ -21,6 +21,9 @@ const EXAMPLES = {
   tags: 'role=api,tier=1',
   inheritAppConfig: true,
   concurrency: 8,
+  expectedGroups: '{"mail":["order.created"]}',
+  'backoff.initialMs': 100,
+  'backoff.maxMs': '1m',
   detectionTimeMs: '5s',
   'repairCache.maxBytes': '64MiB',
 };
