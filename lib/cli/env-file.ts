@@ -1,10 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { parseEnv } from 'node:util';
+import { parse } from 'dotenv';
 import { CommandError, Exit } from './exit.js';
 import { messageOf, printError } from './output.js';
-
-/** Matches where an assignment to one of our variables begins. */
-const ASSIGNMENT = /^(?=[ \t]*(?:export[ \t]+)?GWYH_\w+[ \t]*=)/m;
 
 /**
  * Copies the `GWYH_*` variables of the files to the environment. As with Node.js's own `--env-file`, the environment
@@ -16,12 +13,8 @@ export function loadEnvFiles(paths: readonly string[], environment: NodeJS.Proce
 }
 
 function readVariables(path: string): [name: string, value: string][] {
-  // On Node.js 20, parseEnv() takes an indented comment for an assignment, adds a stray line to the next name, and keeps
-  // the comment of a line without a line break. It therefore gets one of our assignments at a time, as whole lines.
-  const variables = readText(path)
-    .split(ASSIGNMENT)
-    .flatMap(part => Object.entries(parseEnv(`${part.trim()}\n`) as Record<string, string>))
-    .filter(([name]) => /^GWYH_\w+$/.test(name));
+  // The parser of Nest's ConfigModule. That of Node.js differs from it, and between its own versions.
+  const variables = Object.entries(parse(readText(path))).filter(([name]) => /^GWYH_\w+$/.test(name));
   if (variables.length === 0)
     printError(`warning: ${JSON.stringify(path)} sets no GWYH_* variable. Is it the right file, and in UTF-8?`);
   return variables;

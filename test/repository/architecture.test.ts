@@ -20,7 +20,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
   overview: { parts: ['runtime'], packages: /^$/ },
   dashboard: { parts: ['runtime', 'overview'], packages: /^(node:.*|cytoscape)$/ },
-  cli: { parts: ['index.ts', 'runtime', 'overview', 'dashboard'], packages: /^(node:.*|commander)$/ },
+  cli: { parts: ['index.ts', 'runtime', 'overview', 'dashboard'], packages: /^(node:.*|commander|dotenv)$/ },
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
 };
 

@@ -23,6 +23,10 @@ it.each([
   ['comments', 'GWYH_KEYS=base64:a+/= # new\nGWYH_ZONE=eu\n# GWYH_ZONE=us\n  # GWYH_ZONE=us\n  #GWYH_PEERS=a'],
   ['stray lines', 'stray\nGWYH_KEYS=base64:a+/=\n   \nGWYH_ZONE=eu\n'],
   ['other variables', 'PEM="a\nb"\nEMPTY=\nGWYH_KEYS=base64:a+/=\nQUOTE="open\nGWYH_ZONE="eu"\nPORT=1'],
+  ['a space after an empty value', 'EMPTY= \nGWYH_KEYS=base64:a+/=\nGWYH_ZONE=eu'],
+  ['tabs', 'GWYH_KEYS\t= base64:a+/=\nexport\tGWYH_ZONE=\teu\t'],
+  ['colons', 'GWYH_KEYS: base64:a+/=\nGWYH_ZONE: "eu"'],
+  ['an assignment inside a quoted value', 'GWYH_KEYS=base64:a+/=\nGWYH_ZONE=eu\nHELP="Set\nGWYH_ZONE=us\nfirst"'],
   ['a repeated variable', 'GWYH_ZONE=us\nGWYH_KEYS=base64:a+/=\nGWYH_ZONE=eu'],
 ])('reads only the GWYH_* variables of a file with %s', (_, text) => {
   expect(load([text])).toEqual({ GWYH_KEYS: 'base64:a+/=', GWYH_ZONE: 'eu' });
@@ -34,6 +38,10 @@ it('reads an empty value, and a quoted one with several lines or a #', () => {
     GWYH_PEERS: 'a,\nb',
     GWYH_CLUSTER: 'a#b',
   });
+});
+
+it('does not take the next line for the value of an empty variable', () => {
+  expect(load(['GWYH_CLUSTER= \nPORT=3000\n'])).toEqual({ GWYH_CLUSTER: '' });
 });
 
 it('prefers the environment to the files, and a later file to an earlier one', () => {
