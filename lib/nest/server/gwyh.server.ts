@@ -24,6 +24,10 @@ import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
 import { parseRetries, type Retries } from './events/retries.js';
 
+// A subclass may have taken any name, and a #private field would fail in a server that is wrapped in a Proxy.
+const WARNINGS = Symbol('warnings');
+const DEFAULT_RETRIES = Symbol('defaultRetries');
+
 /**
  * Runs `@EventPattern()` handlers for events from other nodes. `GwyhModule` provides and starts it; in an explicit
  * bootstrap, pass it as the `strategy`.
@@ -45,13 +49,13 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private readonly requestHandlers: RequestHandlers;
   private readonly servesRequests: boolean;
   private readonly defaultQueue: string | false;
-  private readonly defaultRetries: Retries;
+  private readonly [DEFAULT_RETRIES]: Retries;
   private readonly wildcards: boolean;
   private readonly gracePeriodMs: number;
   private readonly plainStartHook = this.onProcessingStartHook;
   private accepts: ((extras: object) => boolean) | undefined;
 
-  private warnings = new HandlerWarnings();
+  private [WARNINGS] = new HandlerWarnings();
   private isSealed = false;
   private opening: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
@@ -76,7 +80,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     this.wildcards = settings.wildcards;
     this.servesRequests = settings.requests;
     this.defaultQueue = settings.queue;
-    this.defaultRetries = { attempts: settings.attempts, backoff: resolveBackoff(options, process.env) };
+    this[DEFAULT_RETRIES] = { attempts: settings.attempts, backoff: resolveBackoff(options, process.env) };
     const { deserializer } = options;
     const host = { ...settings, logger: this.logger, deserializer, withHooks: this.withHooks.bind(this) };
     this.requestHandlers = new RequestHandlers(node, host);
@@ -138,7 +142,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     if (this.isSealed || this.accepts?.(extras) === false) return;
     const wanted = this.normalizePattern(pattern as string);
     const isWildcard = typeof pattern === 'string' && hasWildcards(pattern);
-    this.warnings.checkPattern(pattern, !this.wildcards && (isEventHandler || this.servesRequests));
+    this[WARNINGS].checkPattern(pattern, !this.wildcards && (isEventHandler || this.servesRequests));
     if (!isEventHandler) {
       if (extras.concurrency !== undefined)
         this.logger.warn(
@@ -148,8 +152,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
       return this.requestHandlers.add(wanted, isWildcard && this.wildcards, handler);
     }
     const group = parseQueue(extras.queue ?? this.defaultQueue, 'queue', wanted);
-    this.warnings.checkEventHandler(wanted, extras, group !== false);
-    const retries = parseRetries(extras, wanted, group !== false, this.logger, this.defaultRetries);
+    this[WARNINGS].checkEventHandler(wanted, extras, group !== false);
+    const retries = parseRetries(extras, wanted, group !== false, this.logger, this[DEFAULT_RETRIES]);
     const concurrency = this.parseConcurrency(extras.concurrency, wanted);
     // The base class would chain further handlers, and one failure would stop the rest.
     if (!this.messageHandlers.has(wanted)) super.addHandler(pattern, handler, isEventHandler, extras);
@@ -244,7 +248,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   private replaceHandlers(addHandlers: () => void): void {
     this.isSealed = false;
     this.events.removeHandlers();
-    this.warnings = new HandlerWarnings();
+    this[WARNINGS] = new HandlerWarnings();
     this.requestHandlers.clear();
     this.messageHandlers.clear();
     addHandlers();
@@ -255,7 +259,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
 
   private async open(): Promise<void> {
     if (!this.servesRequests && this.requestHandlers.patterns.length > 0) this.warnOfMessagePatterns();
-    for (const message of this.warnings.messages(this.defaultRetries)) this.logger.warn(message);
+    for (const message of this[WARNINGS].messages(this[DEFAULT_RETRIES])) this.logger.warn(message);
     try {
       this.events.start();
       await this.node.start();

@@ -8,7 +8,7 @@ import { cache } from './scenarios/cache.mjs';
 import { commandLine } from './scenarios/command-line.mjs';
 import { mixedCluster } from './scenarios/mixed-cluster.mjs';
 import { publicNames } from './scenarios/public-names.mjs';
-import { knownChanges, publishedTypes } from './scenarios/published-types.mjs';
+import { derivedTypes, knownChanges, PROGRAMS, publishedTypes } from './scenarios/published-types.mjs';
 import { queueGroups } from './scenarios/queue-groups.mjs';
 import { recovery } from './scenarios/recovery.mjs';
 import { serviceClients } from './scenarios/service-clients.mjs';
@@ -40,6 +40,7 @@ const SCENARIOS = [
     isSlow: true,
   },
   ...ALL.map(release => ({ name: 'published types', releases: [release], run: publishedTypes, blocks: true })),
+  { name: 'subclasses and derived types', releases: Object.keys(PROGRAMS), run: derivedTypes, blocks: true },
   { name: 'known changes to types', releases: [], run: knownChanges, blocks: true },
   {
     name: 'exports, methods and metric names',

@@ -98,9 +98,19 @@ class Comparison {
       problems.push(
         ...this.#compareTypeParameters(...[before, after].map(({ symbol }) => this.#typeParametersOf(symbol)), name),
         ...this.#compareTypes(...types, isNames ? EXACT : INPUT, name),
+        ...this.#comparePrivateNames(...types, name),
       );
     }
     return problems;
+  }
+
+  /** Unlike a #private or symbol key, a `private` name collides with the same name in a subclass. */
+  #comparePrivateNames(before, after, path) {
+    return after
+      .getProperties()
+      .filter(member => hasPrivateName(member) && before.getProperty(member.name) === undefined)
+      .map(({ name }) => `${path}.${name} is a new private name, which a subclass may have taken`)
+      .filter(problem => !this.#accepted.some(pattern => pattern.test(problem)));
   }
 
   #compareTypes(before, after, mode, path) {
@@ -343,6 +353,12 @@ function isPublic(node) {
   if (ts.getCombinedModifierFlags(node) & ModifierFlags.NonPublicAccessibilityModifier) return false;
   if (node.name && ts.isPrivateIdentifier(node.name)) return false;
   return !ts.getJSDocTags(node).some(tag => tag.tagName.text === 'internal');
+}
+
+function hasPrivateName({ declarations = [] }) {
+  return declarations.some(
+    node => ts.getCombinedModifierFlags(node) & ModifierFlags.Private && ts.isIdentifier(node.name),
+  );
 }
 
 function isReadonly({ flags, declarations = [] }) {
