@@ -2,6 +2,9 @@ import type { GwyhNode } from '../index.js';
 
 const INTERVAL_MS = 10_000;
 
+/** In characters. An error may quote a whole payload. */
+const MAX_LENGTH = 4_000;
+
 /** Logs at most one error per interval, because clients can cause them. */
 export class ErrorLog {
   private loggedAt = -Infinity;
@@ -16,6 +19,7 @@ export class ErrorLog {
     const now = this.node.clock.now();
     if (now < this.loggedAt + INTERVAL_MS) return;
     this.loggedAt = now;
-    this.node.logger[this.level](`${message} (Further ${this.subject} are not logged for ${INTERVAL_MS / 1_000} s.)`);
+    const text = message.length > MAX_LENGTH ? `${message.slice(0, MAX_LENGTH)}...` : message;
+    this.node.logger[this.level](`${text} (Further ${this.subject} are not logged for ${INTERVAL_MS / 1_000} s.)`);
   }
 }

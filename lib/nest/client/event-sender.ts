@@ -1,5 +1,6 @@
 import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
+import { cutForLog } from '../../runtime/base/text-size.js';
 import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
 import type { BroadcastOptions } from '../../runtime/index.js';
 import { GwyhDeliveryError } from '../../runtime/delivery/groups/base/delivery-error.js';
@@ -160,7 +161,7 @@ export class EventSender {
     this.countInStatistics(pattern, error);
     if (isObserved) return;
     this.counters.emitsLost++;
-    const reason = isError(error) ? error.message : String(error);
+    const reason = cutForLog(String(isError(error) ? error.message : error));
     const outcome = error instanceof GwyhDeliveryError ? 'failed' : 'was not sent';
     this.lost.warn(
       `Event ${describePattern(pattern)} ${outcome} (subscribe to emit() to handle this error): ${reason}`,

@@ -3,26 +3,28 @@ import { from, isObservable, type Observable, of } from 'rxjs';
 import { mergeMap, tap } from 'rxjs/operators';
 import { expectMethods } from './expect-of-nest.js';
 
-interface FilteredError {
+export interface FilteredError {
   /** What the guard, pipe, interceptor or handler threw. */
   readonly thrown: unknown;
   /** What the filter made of it. */
   readonly filtered: unknown;
+  /** Whether the filter returned that as a failing Observable. Otherwise the filter threw it. */
+  readonly isReply: boolean;
 }
 
 /** By `@Ctx()`, which the handlers of one event share. */
 const errorsByContext = new WeakMap<object, FilteredError[]>();
 let isInstalled = false;
 
-/** Given the error with which a handler failed, returns it as it was before the exception filters. */
-export function takeThrownError(context: object, filtered: unknown): unknown {
+/** Given the error with which a handler failed, tells what the exception filters did. Undefined if none ran. */
+export function takeFilteredError(context: object, filtered: unknown): FilteredError | undefined {
   const errors = errorsByContext.get(context) ?? [];
   const index = errors.findIndex(error => Object.is(error.filtered, filtered));
-  return index === -1 ? filtered : errors.splice(index, 1)[0]!.thrown;
+  return index === -1 ? undefined : errors.splice(index, 1)[0];
 }
 
 /**
- * Enables {@link takeThrownError}, and makes an async filter mean what the same synchronous one means. Releases of Nest
+ * Enables {@link takeFilteredError}, and makes an async filter mean what the same synchronous one means. Releases of Nest
  * differ in what they make of a filter's promise and of a filter that throws, so they get neither. The first caller stays.
  *
  * @param isOwn Tells the `@Ctx()` of this transport. Calls of other transports pass unchanged.
@@ -37,8 +39,8 @@ export function observeExceptionFilters(isOwn: (context: unknown) => context is 
     const [thrown, host] = args;
     const context: unknown = host.getArgByIndex(1);
     if (!isOwn(context)) return handle.apply(this, args);
-    const remember = (filtered: unknown): void => {
-      errorsByContext.set(context, [...(errorsByContext.get(context) ?? []), { thrown, filtered }]);
+    const remember = (filtered: unknown, isReply: boolean): void => {
+      errorsByContext.set(context, [...(errorsByContext.get(context) ?? []), { thrown, filtered, isReply }]);
     };
     const runDefaultFilter = (): unknown => handle.apply(new RpcExceptionsHandler(), args);
     return runFilter(() => handle.apply(this, args), runDefaultFilter, remember);
@@ -48,11 +50,12 @@ export function observeExceptionFilters(isOwn: (context: unknown) => context is 
 function runFilter(
   filter: () => unknown,
   runDefaultFilter: () => unknown,
-  onError: (error: unknown) => void,
+  onError: (error: unknown, isReply: boolean) => void,
 ): Observable<unknown> {
-  const watch = <T>(result: T): T => (isObservable(result) ? (result.pipe(tap({ error: onError })) as T) : result);
+  const onReply = (error: unknown): void => onError(error, true);
+  const watch = <T>(result: T): T => (isObservable(result) ? (result.pipe(tap({ error: onReply })) as T) : result);
   const rethrow = (error: unknown): never => {
-    onError(error);
+    onError(error, false);
     throw error;
   };
   let result: unknown;

@@ -1,3 +1,4 @@
+import { hideSecrets } from './hide-secrets.js';
 import { cutText, fitsDigits, MAX_PARSED_LENGTH } from './text-size.js';
 
 /** Passed to a GwyhOptionsError in place of a value that may be a key. */
@@ -118,17 +119,11 @@ const BIND_FIXES: Record<string, string> = {
   ENOTFOUND: 'the name is unknown. Bind an address, or a name that resolves to one of this machine.',
 };
 
-const RAW_KEY = /(?:hex|base64):\s*[\w+/=-]{16,}|\b[0-9a-f]{64}\b|[\w+/-]{43}=/gi;
-
-export function hideRawKeys(text: string): string {
-  return text.replace(RAW_KEY, '<redacted>');
-}
-
-/** Formats a value for a message. Shortens text, escapes control characters, and hides a raw key given to the wrong option. */
+/** Formats a value for a message. Shortens text, escapes control characters, and hides keys and passwords. */
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') {
     if (value.length > MAX_PARSED_LENGTH) return `a string of ${value.length} characters`;
-    const quoted = JSON.stringify(shorten(hideRawKeys(value)));
+    const quoted = JSON.stringify(shorten(hideSecrets(value)));
     return quoted.replace(/[\p{Cc}\p{Cf}]/gu, character => `\\u{${character.codePointAt(0)!.toString(16)}}`);
   }
   if (typeof value === 'number' || value === null) return String(value);

@@ -1,4 +1,5 @@
 import { format, types } from 'node:util';
+import { cutForLog } from '../base/text-size.js';
 import { type BroadcastEvent, type BroadcastMeta, type LostMessage, type MissedInfo, put } from '../../engine/index.js';
 import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
@@ -114,6 +115,6 @@ export class NodeListeners {
     this.errors++;
     // Under Jest, errors from Node.js itself belong to another realm.
     const isError = types.isNativeError(error) || error instanceof Error;
-    this.logger.error(`A listener threw: ${isError ? error.stack : format('%s', error)}`);
+    this.logger.error(`A listener threw: ${cutForLog(format('%s', isError ? error.stack : error))}`);
   }
 }

@@ -1,4 +1,4 @@
-import { hideRawKeys } from '../base/errors.js';
+import { hideSecrets } from '../base/hide-secrets.js';
 import { cutText } from '../base/text-size.js';
 import { LATENCY_BOUNDS_MS, type PatternStatistics } from './statistics-types.js';
 
@@ -155,8 +155,8 @@ export class Meter {
 /** A program may have set an error's name or message to anything. */
 function excerptOf(text: unknown, maxLength: number): string {
   if (typeof text !== 'string') return '';
-  // Twice the length, so that a cluster key at the cut is still recognised.
-  const safe = hideRawKeys(cutText(text, 2 * maxLength));
+  // Twice the length, so that a secret at the cut is still recognised.
+  const safe = hideSecrets(cutText(text, 2 * maxLength));
   const start = cutText(safe, maxLength);
   const isWhole = start === safe && text.length <= 2 * maxLength;
   // A copy, because a sliced string would keep its whole parent in memory.

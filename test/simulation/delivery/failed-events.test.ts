@@ -109,6 +109,7 @@ describe('an event that is given up', () => {
     [new CardError('Expired.\n\u001b[2J'), 'CardError', 'Expired.\n\u001b[2J'],
     [new BadRequestException(['a is short', 'b is long']), 'BadRequestException', 'a is short; b is long'],
     [new NotFoundException(), 'NotFoundException', 'Not Found'],
+    [{ code: 7, query: 'INSERT' }, 'Error', "An object with the properties [ 'code', 'query' ]"],
     [new RpcException({ code: 7 }), 'RpcException', '{ code: 7 }'],
     [new Error('x'.repeat(100_000)), 'Error', 'x'.repeat(1_024)],
     ['a string', 'Error', 'a string'],

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { HttpException } from '@nestjs/common';
 import { RpcException } from '@nestjs/microservices';
-import { cutText } from '../../../runtime/base/text-size.js';
+import { cutForLog, cutText } from '../../../runtime/base/text-size.js';
 import type { HandlerError } from '../../../runtime/messaging/group-messages.js';
 import { isError } from '../../codec/event-types.js';
 
@@ -9,21 +9,31 @@ import { isError } from '../../codec/event-types.js';
 const MAX_DETAIL = 2_000;
 
 export function describeHandlerError(error: unknown): string {
-  if (isError(error)) return error.stack ?? error.message;
-  const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
-  return describeDetail(hasMessage && typeof error.message === 'string' ? error.message : error);
+  if (isError(error)) return cutForLog(String(error.stack ?? error.message));
+  return describeDetail(hasMessage(error) ? error.message : error);
+}
+
+export function hasMessage(error: unknown): error is { message: string } {
+  return typeof error === 'object' && error !== null && 'message' in error && typeof error.message === 'string';
 }
 
 /** The name and message of whatever was thrown, without a stack. Never throws. */
 export function summarizeError(error: unknown): HandlerError {
   try {
-    if (!isError(error)) return { name: 'Error', message: describeHandlerError(error) };
+    if (!isError(error)) return { name: 'Error', message: summarizeValue(error) };
     // Many subclasses, such as RpcException, leave their name unset.
     const name = error.name === 'Error' ? error.constructor.name : error.name;
     return { name: String(name || 'Error'), message: messageOf(error) };
   } catch {
     return { name: 'Error', message: 'The error cannot be read.' };
   }
+}
+
+/** A summary leaves the process, so it names an object's properties without their values. */
+function summarizeValue(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return describeDetail(value);
+  if ('message' in value) return describeDetail(value.message);
+  return describeDetail(`An object with the properties ${describeDetail(Object.keys(value))}`);
 }
 
 /** Nest's exceptions keep their details, such as the complaints of a `ValidationPipe`, out of their message. */

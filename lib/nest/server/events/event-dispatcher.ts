@@ -1,4 +1,5 @@
 import type { ConsumerDeserializer, IncomingEvent, MessageHandler } from '@nestjs/microservices';
+import { cutForLog } from '../../../runtime/base/text-size.js';
 import { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
@@ -390,7 +391,7 @@ export class EventDispatcher implements EventRouteHost {
     unlock?.();
     this.counters.eventsUndecodable++;
     this.node.reportMissed({ reason: 'undecodable', origin: meta.origin, count: 1 });
-    const reason = isError(error) ? error.message : String(error);
+    const reason = cutForLog(String(isError(error) ? error.message : error));
     const origin = this.internals.labels.labelOf(meta.origin.id);
     this.undecodable.warn(
       `Dropped an event from node ${origin} that cannot be decoded: ${reason}. Check that the sender uses emit(), not a raw broadcast().`,

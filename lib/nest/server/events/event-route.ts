@@ -4,7 +4,7 @@ import { isPromise } from '../../../runtime/base/is-promise.js';
 import type { Meter } from '../../../runtime/statistics/meter.js';
 import type { Listing } from '../../../runtime/statistics/meters.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
-import { takeThrownError } from '../../internals/exception-filters.js';
+import { takeFilteredError } from '../../internals/exception-filters.js';
 import { summarizeError } from '../errors/handler-errors.js';
 import type { HandlerQueue } from './handler-queue.js';
 import type { InFlight } from '../../../runtime/lifecycle/in-flight.js';
@@ -100,7 +100,7 @@ export class EventRoute {
   /** Returns the error as it was thrown. */
   private fail(how: Failure, error: unknown, context: GwyhContext): unknown {
     const { meter } = this.listing;
-    const thrown = takeThrownError(context, error);
+    const { thrown } = takeFilteredError(context, error) ?? { thrown: error };
     meter.errors++;
     // A caller of `getHandlerByPattern()` may pass any context, or none.
     meter.recordError(summarizeError(thrown), context instanceof GwyhContext ? context.getEventId() : undefined);

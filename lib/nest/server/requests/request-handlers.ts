@@ -1,4 +1,4 @@
-import type { MessageHandler } from '@nestjs/microservices';
+import { type MessageHandler, RpcException } from '@nestjs/microservices';
 import { KEY_HEADER } from '../../../runtime/messaging/event-key.js';
 import { withKey } from '../../codec/key-header.js';
 import { isObservable, type Observable } from 'rxjs';
@@ -8,15 +8,19 @@ import { compilePattern } from '../../../runtime/messaging/wildcards.js';
 import type { HandlerHost } from '../../context/handler-host.js';
 import { PayloadEncoder } from '../../codec/payload-encoder.js';
 import { decodedBytes, decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
+import { isError } from '../../codec/event-types.js';
 import { GwyhRequestContext } from '../../context/gwyh.request-context.js';
-import { describeHandlerError, summarizeError } from '../errors/handler-errors.js';
+import { describeHandlerError, hasMessage, summarizeError } from '../errors/handler-errors.js';
 import { internalsOf } from '../../../runtime/node-internals.js';
 import { STARTING_NAME, STATUS_NAMESPACE } from '../../../runtime/base/reserved-names.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
-import { takeThrownError } from '../../internals/exception-filters.js';
+import { type FilteredError, takeFilteredError } from '../../internals/exception-filters.js';
 import { installHandlerObservers, observeHandler } from '../../internals/handler-calls.js';
 import { NAMESPACE } from '../../codec/request-codec.js';
 import { HandlerPipeline } from './handler-pipeline.js';
+
+/** Nest's reply to an error that no filter has handled. */
+const INTERNAL_ERROR = { status: 'error', message: 'Internal server error' };
 
 /** Estimated memory of Nest's pipeline for a running handler, with an interceptor or two. */
 const HANDLER_OVERHEAD_BYTES = 4_096;
@@ -180,7 +184,9 @@ export class RequestHandlers {
       if (isObservable(result)) await this.stream(result, pipeline, request, context);
       else request.end(result === undefined ? undefined : this.encode(request, result));
     } catch (error) {
-      this.fail(request, error);
+      const failure = takeFilteredError(context, error);
+      if (failure === undefined) this.fail(request, error);
+      else this.endWithError(request, failure);
     }
   }
 
@@ -195,14 +201,10 @@ export class RequestHandlers {
     request: IncomingRequest,
     context: GwyhRequestContext,
   ): Promise<void> {
-    const send = (value: unknown, isError: boolean): void => {
+    const send = (value: unknown): void => {
       if (pipeline.isAbandoned) return;
-      const served = request as ServedRequest;
-      served.hasFailed = isError;
-      if (isError) served.service.meter?.recordError(summarizeError(takeThrownError(context, value)));
       try {
-        if (isError) request.end(this.encoder.encodeError(value, this.node.maxMessageBytes));
-        else request.write(this.encode(request, value));
+        request.write(this.encode(request, value));
       } catch (error) {
         this.fail(request, error);
         pipeline.abandon();
@@ -211,7 +213,7 @@ export class RequestHandlers {
     // Nest's transports omit a final `undefined`, which is what an interceptor makes of a handler without a result.
     let holdsUndefined = false;
     const flush = (): void => {
-      if (holdsUndefined) send(undefined, false);
+      if (holdsUndefined) send(undefined);
       holdsUndefined = false;
     };
     const end = (): void => {
@@ -231,11 +233,13 @@ export class RequestHandlers {
           flush();
           holdsUndefined = value === undefined;
           if (holdsUndefined) void Promise.resolve().then(flush);
-          else send(value, false);
+          else send(value);
         },
         error: error => {
           flush();
-          send(error, true);
+          if (pipeline.isAbandoned) return;
+          const unfiltered = { thrown: error, filtered: error, isReply: true };
+          this.endWithError(request, takeFilteredError(context, error) ?? unfiltered);
         },
         complete: () => request.end(),
       })
@@ -245,8 +249,38 @@ export class RequestHandlers {
       });
   }
 
+  /** An error's properties, such as a query and its parameters, are sent only if a filter has made them the reply. */
+  private endWithError(request: IncomingRequest, failure: FilteredError): void {
+    if (failure.isReply) this.replyWithError(request, failure.filtered);
+    else if (hasMessageForCaller(failure)) this.fail(request, failure.filtered);
+    else {
+      this.replyWithError(request, INTERNAL_ERROR);
+      this.logFailure(request, failure.filtered);
+    }
+    (request as ServedRequest).service.meter?.recordError(summarizeError(failure.thrown));
+  }
+
+  private replyWithError(request: IncomingRequest, reply: unknown): void {
+    (request as ServedRequest).hasFailed = true;
+    try {
+      request.end(this.encoder.encodeError(reply, this.node.maxMessageBytes));
+    } catch (error) {
+      this.fail(request, error);
+    }
+  }
+
   private fail(request: IncomingRequest, error: unknown): void {
     request.fail(error);
+    this.logFailure(request, error);
+  }
+
+  private logFailure(request: IncomingRequest, error: unknown): void {
     this.host.logger.error(`Request ${JSON.stringify(request.name)} failed: ${describeHandlerError(error)}`);
   }
+}
+
+/** For a filter that threw. Rethrowing must not reveal a message that Nest would have hidden without the filter. */
+function hasMessageForCaller({ thrown, filtered }: FilteredError): boolean {
+  if (filtered === thrown) return thrown instanceof RpcException && !isError(thrown.getError());
+  return typeof filtered === 'string' || hasMessage(filtered);
 }

@@ -134,6 +134,18 @@ it.each([false, 'mailers'])(
   },
 );
 
+it("hides a URL's password in the last error of both the handler and the emitter", async () => {
+  // The emitter's excerpt would end inside the password.
+  const error = new Error(`${'.'.repeat(160)} smtp://app:${'secret'.repeat(8)}@mail`);
+  const { network, client, gateway, users } = await start(() => [
+    handler(EventPattern('mail', { queue: 'mailers' }), () => Promise.reject(error)),
+  ]);
+  client.emit('mail', 1);
+  await network.run(2_000);
+  expect(users()[0].lastError.message).toContain('smtp://app:<redacted>@mail');
+  expect(gateway()[0].lastError.message).toContain('smtp://app:<redacted>@mail');
+});
+
 it('keeps the last error of a request handler, of a caller, and of a refused emit', async () => {
   const { network, client, send, gateway, users } = await start(
     () => [handler(MessagePattern('find'), () => Promise.reject(new TypeError('No such column.')))],

@@ -112,6 +112,14 @@ describe('listeners', () => {
     expect(errors).toEqual(['A listener threw: text']);
   });
 
+  it('that throw a long error are logged with its start', () => {
+    listeners.readiness.add(() => {
+      throw 'x'.repeat(10_000);
+    });
+    listeners.readiness.emit(true);
+    expect(errors).toEqual([`A listener threw: ${'x'.repeat(2_000)}... (8000 more characters)`]);
+  });
+
   it('that take themselves off and on again while they hear are told of each event once', () => {
     const again = () => {
       heard.push('ready');

@@ -47,6 +47,36 @@ it('shortens an error between characters, and hides a cluster key in it', () => 
   expect(kept({ not: 'text' })).toBe('');
 });
 
+function keptMessageOf(message) {
+  const meter = new Meters(performance).emitted('a');
+  meter.recordError({ name: 'Error', message });
+  return meter.readLastError().message;
+}
+
+it.each([
+  'Cannot reach postgres://app:PASSWORD@db:5432/shop, try later',
+  'redis://:PASSWORD@[::1]:6379',
+  'smtp://ada@example.com:PASSWORD@mail and amqp://guest:PASSWORD@queue',
+  '{"url":"mongodb+srv://app:PASSWORD@a,b/shop","owner":"ada@example.com"}',
+  'postgres://db/shop?user=app&password=PASSWORD&ssl=true',
+  'sqlserver://db:1433;user=app;Password=PASSWORD;encrypt=true',
+])('hides the password in the error %s', template => {
+  for (const password of ['hunter2', '1234', 'p@ss/w#r:d?', 'gr%C3%BC']) {
+    expect(keptMessageOf(template.replaceAll('PASSWORD', password))).toBe(
+      template.replaceAll('PASSWORD', '<redacted>'),
+    );
+  }
+});
+
+it.each(['http://api:8080/users/ada@example.com', 'http://[::1]:80/@ada', 'ssh://git@host:22 refused ada@example.com'])(
+  'keeps the error %s, which has no password',
+  message => expect(keptMessageOf(message)).toBe(message),
+);
+
+it("hides a password that is longer than an error's excerpt", () => {
+  expect(keptMessageOf(`mysql://app:${'token'.repeat(300)}@db`)).toBe('mysql://app:<redacted>…');
+});
+
 it('reports the newest errors that fit 64 KiB', () => {
   let now = 0;
   const meters = new Meters({ now: () => now });

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { Catch, Controller, Injectable, Scope, UseFilters, UseGuards, UseInterceptors } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { BaseRpcExceptionFilter, EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
@@ -8,6 +9,7 @@ import { moduleOf, startCluster } from '../../applications.js';
 import { MemoryLogger } from '../../memory-logger.js';
 
 const THROWN = new RpcException('declined');
+const QUERY_ERROR = Object.assign(new Error('duplicate key'), { parameters: ['password-hash'] });
 const base = new BaseRpcExceptionFilter();
 const raise = error => {
   throw error;
@@ -23,22 +25,22 @@ const FAILING_FILTERS = {
 };
 const RECOVERING_FILTERS = { 'returns a value': () => of('fallback'), 'returns EMPTY': () => EMPTY };
 
-const SOURCES = {
-  throws: { run: () => raise(THROWN) },
-  rejects: { run: () => Promise.reject(THROWN) },
-  stream: { run: () => throwError(() => THROWN) },
-  guard: { run: () => 'unreached', guards: [{ canActivate: () => raise(THROWN) }] },
-  scoped: { run: () => raise(THROWN), scope: Scope.REQUEST },
-};
+const sourcesOf = thrown => ({
+  throws: { run: () => raise(thrown) },
+  rejects: { run: () => Promise.reject(thrown) },
+  stream: { run: () => throwError(() => thrown) },
+  guard: { run: () => 'unreached', guards: [{ canActivate: () => raise(thrown) }] },
+  scoped: { run: () => raise(thrown), scope: Scope.REQUEST },
+});
 
 /** Serves the event and the request `name` for each way to fail, with and without an interceptor. */
-async function start(catchError, extras = {}) {
+async function start(catchError, extras = {}, thrown = THROWN) {
   @Catch()
   @Injectable()
   class Filter {
     catch = catchError;
   }
-  const cases = Object.entries(SOURCES).flatMap(([source, { run, guards = [], scope }]) =>
+  const cases = Object.entries(sourcesOf(thrown)).flatMap(([source, { run, guards = [], scope }]) =>
     [[], [{ intercept: (_, next) => next.handle() }]].map(interceptors => {
       const name = `${source}.${interceptors.length}`;
       @Controller({ scope })
@@ -64,14 +66,17 @@ async function start(catchError, extras = {}) {
       return { name, Handlers };
     }),
   );
-  const imports = [GwyhModule.forRoot({ service: 'billing', requests: true, logger: new MemoryLogger() })];
+  const logger = new MemoryLogger();
+  const imports = [GwyhModule.forRoot({ service: 'billing', requests: true, logger })];
   const module = moduleOf({ imports, controllers: cases.map(({ Handlers }) => Handlers) });
   const cluster = await startCluster(1, () => NestFactory.createApplicationContext(module, { logger: false }));
   const client = cluster.apps[0].get(GwyhClientProxy).forService('billing', { confirm: true });
   const names = cases.map(({ name }) => name);
   const outcomesOf = send =>
     Promise.all(names.map(name => lastValueFrom(send(name), { defaultValue: 'empty' }).catch(() => 'failed')));
-  return { client, names, outcomesOf, server: cluster.apps[0].get(GwyhServer) };
+  const errorReplies = () =>
+    Promise.all(names.map(name => lastValueFrom(client.send(`ask.${name}`, {})).catch(error => error)));
+  return { client, names, logger, errorReplies, outcomesOf, server: cluster.apps[0].get(GwyhServer) };
 }
 
 describe.each([
@@ -109,6 +114,51 @@ describe.each([
       const reply = lastValueFrom(client.send(`ask.${name}`, {}));
       await expect(reply).rejects.toMatchObject({ message: expect.stringContaining('The tracker is down.') });
     }
+  });
+
+  it('that rethrows an error logs it, and replies "Internal server error"', async () => {
+    const { names, errorReplies, logger, server } = await start(wrap(raise), {}, QUERY_ERROR);
+    expect(await errorReplies()).toEqual(names.map(() => ({ status: 'error', message: 'Internal server error' })));
+    expect(logger.of('error')).toEqual(names.map(() => expect.stringContaining('duplicate key')));
+    const { patterns } = server.unwrap().statistics();
+    const handled = patterns.filter(({ kind, direction }) => kind === 'request' && direction === 'handled');
+    expect(handled).toMatchObject(names.map(() => ({ errors: 1, lastError: { message: 'duplicate key' } })));
+  });
+
+  it('that rethrows an RpcException gives the caller its message', async () => {
+    const { names, errorReplies } = await start(wrap(raise));
+    expect(await errorReplies()).toMatchObject(names.map(() => ({ message: expect.stringContaining('declined') })));
+  });
+
+  it.each([
+    ['an Error', QUERY_ERROR],
+    ['an RpcException', new RpcException(QUERY_ERROR)],
+    ['an object', { hash: 'password-hash' }],
+  ])('that throws %s does not send its properties', async (_name, error) => {
+    const { names, errorReplies } = await start(wrap(() => raise(error)));
+    const replies = (await errorReplies()).map(reply => inspect(reply, { depth: null }));
+    expect(replies).toEqual(names.map(() => expect.not.stringContaining('password-hash')));
+  });
+
+  it('that returns the error in throwError() sends its properties', async () => {
+    const { names, errorReplies } = await start(
+      wrap(error => throwError(() => error)),
+      {},
+      QUERY_ERROR,
+    );
+    expect(await errorReplies()).toMatchObject(names.map(() => ({ parameters: ['password-hash'] })));
+  });
+
+  it('that rethrows a long error logs its start and its stack frames', async () => {
+    const { client, names, outcomesOf, errorReplies, logger } = await start(
+      wrap(raise),
+      {},
+      new Error('x '.repeat(50_000)),
+    );
+    await errorReplies();
+    expect(logger.of('error')).toEqual(names.map(() => expect.stringMatching(/more characters\)\n {4}at /)));
+    await outcomesOf(name => client.emit(name, {}));
+    expect(Math.max(...logger.lines.map(line => line.length))).toBeLessThan(4_200);
   });
 
   it.each([['text'], [[1, 2]], [{ id: 1 }]])('that returns the plain value %j replies with it', async value => {
