@@ -12,8 +12,12 @@ export type {
 } from './base/cache-options.js';
 export { GwyhCache } from './loading/gwyh-cache.js';
 export { GwyhCacheModule } from './nest/gwyh-cache.module.js';
-export type { DynamicCacheModule, GwyhCacheModuleAsyncOptions } from './nest/gwyh-cache.module.js';
+export type {
+  DynamicCacheModule,
+  GwyhCacheModuleAsyncOptions,
+  GwyhCacheModuleOptions,
+} from './nest/gwyh-cache.module.js';
 export { GwyhKeyvStore } from './keyv/keyv-store.js';
 export { GwyhLoadTimeoutError } from './loading/load-timeout-error.js';
-export type { GwyhCacheStats } from './loading/loading-cache.js';
+export type { GwyhCacheStats } from './loading/cache-stats.js';
 export { GwyhUnconfirmedError } from './bus/unconfirmed-error.js';

@@ -4,4 +4,5 @@ export type { Conditions, VirtualNetworkOptions } from './virtual-network.js';
 export type { PathModel } from './path-model.js';
 export { createTestCluster } from './test-cluster.js';
 export type { TestApplication, TestCluster, TestClusterOptions } from './test-cluster.js';
+export { withoutCache } from '../cache/nest/without-cache.js';
 export type { Timer } from '../engine/index.js';

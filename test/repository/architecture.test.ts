@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   engine: { parts: [], packages: /^$/ },
   runtime: { parts: ['engine'], packages: /^(node:|koffi$)/ },
-  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(crypto|events))$/ },
+  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(async_hooks|crypto|events))$/ },
   adapters: {
     parts: ['index.ts'],
     packages:
@@ -16,7 +16,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
     parts: ['index.ts', 'runtime', 'cache'],
     packages: /^(prom-client|@opentelemetry\/api|@nestjs\/microservices|rxjs(\/operators)?)$/,
   },
-  testing: { parts: ['runtime', 'engine'], packages: /^@nestjs\/(common|core)$/ },
+  testing: { parts: ['cache', 'runtime', 'engine'], packages: /^@nestjs\/(common|core)$/ },
   nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
   overview: { parts: ['runtime'], packages: /^$/ },
   dashboard: { parts: ['runtime', 'overview'], packages: /^(node:.*|cytoscape)$/ },
@@ -237,12 +237,18 @@ it('the command line and the dashboard import only entry points and a few helper
   );
 });
 
-it('the cache imports only the entry point, the log throttle and the list of providers', () => {
+it('the cache imports only the entry point and a few helpers', () => {
   const targets = importsOf(library)
     .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
     .map(({ target }) => target);
   expect(new Set(targets)).toEqual(
-    new Set(['runtime/index.ts', 'runtime/logging/log-throttle.ts', 'runtime/base/application-providers.ts']),
+    new Set([
+      'runtime/index.ts',
+      'runtime/logging/log-throttle.ts',
+      'runtime/base/application-providers.ts',
+      'runtime/base/is-promise.ts',
+      'runtime/network/background-timer.ts',
+    ]),
   );
 });
 

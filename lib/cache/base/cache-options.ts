@@ -8,6 +8,8 @@ import {
   type ParsedOptions,
 } from '../../runtime/index.js';
 
+/* oxlint-disable typescript/no-explicit-any -- a cache holds values of any type */
+
 const { boolean, delay, integer, lifetime, string, timeout } = optionParsers;
 
 const BYTES = { B: 1, Ki: 2 ** 10, KiB: 2 ** 10, Mi: 2 ** 20, MiB: 2 ** 20, Gi: 2 ** 30, GiB: 2 ** 30 };
@@ -55,10 +57,13 @@ export interface GwyhCacheOptions extends CommonOptions {
   loadTimeoutMs?: number | string;
   /** The default for `sourceLagMs` of `wrap()`. Default: 0. */
   sourceLagMs?: number | string;
+  /** The default for `copy` of `wrap()`. Default: none. */
+  copy?: (value: any) => unknown;
+  /** If false, every read calls its loader. Invalidations are still sent. Default: true. */
+  enabled?: boolean | string;
   /** Beyond this size of all values, such as `'64MiB'`, the least recently used are evicted. Default: no limit. */
   maxBytes?: number | string;
   /** The size of a value in bytes, for `maxBytes`. Default: an estimate of the memory that the value refers to. */
-  // oxlint-disable-next-line typescript/no-explicit-any -- a cache holds values of any type
   sizeOf?: (value: any) => number;
 }
 
@@ -87,6 +92,11 @@ export interface WrapOptions {
    * began so soon after its invalidation is kept only until that time ends. Default: the cache's `sourceLagMs`.
    */
   sourceLagMs?: number | string;
+  /**
+   * Each reader gets `copy(value)`, the first one too, and so may modify it. It never gets `undefined`. Default: the
+   * cache's `copy`. Without one, all readers get the same object.
+   */
+  copy?: (value: any) => unknown;
 }
 
 /**
@@ -131,6 +141,7 @@ const LOAD_OPTIONS = {
   staleMs: orInfinity(delay),
   loadTimeoutMs: orInfinity(timeout),
   sourceLagMs: delay,
+  copy: valueFunction('a copy of a value'),
 };
 
 export const CACHE_OPTIONS = {
@@ -138,7 +149,8 @@ export const CACHE_OPTIONS = {
   ...LOAD_OPTIONS,
   namespace: string,
   maxBytes: integer(1, Number.MAX_SAFE_INTEGER, BYTES),
-  sizeOf: parseSizeOf,
+  sizeOf: valueFunction('the size of a value in bytes'),
+  enabled: boolean,
 } satisfies Parsers<GwyhCacheOptions>;
 
 export const WRAP_OPTIONS = { ...LOAD_OPTIONS, tags: parseStringsOrFunction } satisfies Parsers<WrapOptions>;
@@ -159,12 +171,21 @@ export type StoreSettings = {
 
 export type KeyvSettings = Required<ParsedOptions<typeof KEYV_OPTIONS>>;
 
-export type LoadSettings = Required<ParsedOptions<typeof LOAD_OPTIONS>>;
+export type ValueFunction = (value: unknown) => unknown;
+
+export interface LoadSettings {
+  readonly ttlMs: number;
+  readonly staleMs: number;
+  readonly loadTimeoutMs: number;
+  readonly sourceLagMs: number;
+  readonly copy: ValueFunction | undefined;
+}
 
 export interface CacheSettings extends StoreSettings {
   readonly loadDefaults: LoadSettings;
   readonly maxBytes: number | undefined;
-  readonly sizeOf: ((value: unknown) => unknown) | undefined;
+  readonly sizeOf: ValueFunction | undefined;
+  readonly enabled: boolean;
 }
 
 export type InvalidateSettings = ParsedOptions<typeof INVALIDATE_OPTIONS>;
@@ -183,9 +204,11 @@ function orInfinity(parse: OptionParser<number>): OptionParser<number> {
   return (value, name) => (value === Infinity || value === 'Infinity' ? Infinity : parse(value, name));
 }
 
-function parseSizeOf(value: unknown, name: string): (value: unknown) => unknown {
-  if (typeof value === 'function') return value as (value: unknown) => unknown;
-  throw new GwyhOptionsError(name, value, 'use a function that returns the size of a value in bytes.');
+function valueFunction(result: string): OptionParser<ValueFunction> {
+  return (value, name) => {
+    if (typeof value === 'function') return value as ValueFunction;
+    throw new GwyhOptionsError(name, value, `use a function that returns ${result}.`);
+  };
 }
 
 export function parseStringsOrFunction(
@@ -219,6 +242,8 @@ export function withCacheDefaults(
     staleMs = 0,
     loadTimeoutMs = Infinity,
     sourceLagMs = 0,
+    copy,
+    enabled = true,
     maxBytes,
     sizeOf,
     ...common
@@ -226,7 +251,8 @@ export function withCacheDefaults(
 ): CacheSettings {
   return {
     ...withDefaults(node, common),
-    loadDefaults: { ttlMs, staleMs, loadTimeoutMs, sourceLagMs },
+    loadDefaults: { ttlMs, staleMs, loadTimeoutMs, sourceLagMs, copy },
+    enabled,
     maxBytes,
     sizeOf,
   };

@@ -40,6 +40,11 @@ export class TaggedTable<Row extends Tagged> extends LRUCache<string, Row> {
   /** The ids of the rows that an invalidation covers. */
   select({ kind, id }: Invalidation): string[] {
     if (kind === 'key') return this.has(id) ? [id] : [];
-    return [...(kind === 'all' ? this.keys() : (this.idsByTag.get(id) ?? []))];
+    return kind === 'all' ? [...this.keys()] : this.idsWithTag(id);
+  }
+
+  idsWithTag(tag: string): string[] {
+    const ids = this.idsByTag.get(tag);
+    return ids === undefined ? [] : [...ids];
   }
 }

@@ -9,7 +9,19 @@ const CONFIRM_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 const WARNING_INTERVAL_MS = 30_000;
 
-type WarningKind = 'full' | 'failed' | 'unstarted' | 'evictions' | 'slow' | 'timeout' | 'refresh' | 'size';
+type WarningKind =
+  | 'full'
+  | 'failed'
+  | 'unstarted'
+  | 'evictions'
+  | 'slow'
+  | 'timeout'
+  | 'refresh'
+  | 'size'
+  | 'hang'
+  | 'single-use'
+  | 'key'
+  | 'transaction';
 
 /** One cache's connection to the bus: decides when caching is safe, and handles sends that the node refuses. */
 export class BusClient {
@@ -23,7 +35,7 @@ export class BusClient {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly settings: StoreSettings,
+    private readonly settings: StoreSettings & { readonly enabled?: boolean },
     private readonly subscriber: Subscriber,
   ) {
     this.bus = InvalidationBus.of(node);
@@ -35,7 +47,8 @@ export class BusClient {
   }
 
   get isBypassing(): boolean {
-    return this.isClosed || this.node.isClosed || (this.settings.bypassWhenIsolated && !this.node.isReady);
+    if (this.isClosed || this.node.isClosed || this.settings.enabled === false) return true;
+    return this.settings.bypassWhenIsolated && !this.node.isReady;
   }
 
   /** Call before each read: after a freeze, the invalidations that were missed take a while to arrive or be reported. */

@@ -1,15 +1,16 @@
-import { GwyhArgumentError, parseOptions } from '../../runtime/index.js';
+import { parseOptions } from '../../runtime/index.js';
 import {
   checkString,
   INVALIDATE_OPTIONS,
   type InvalidateOptions,
-  parseStrings,
-  WRAP_OPTIONS,
+  type ValueFunction,
   type WrapOptionsFor,
 } from '../base/cache-options.js';
 import { slotOf } from './entry-table.js';
 import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
-import type { LoadingCache } from './loading-cache.js';
+import { LoadingCache } from './loading-cache.js';
+import { valueOf } from './outcome.js';
+import { parseRead } from './read.js';
 
 const NO_OPTIONS = {};
 
@@ -31,23 +32,30 @@ export class GwyhCacheNamespace {
 
   /**
    * Returns the cached value, or calls the loader and caches its result. Concurrent calls share one load, with the
-   * options of the first. Errors, `undefined`, and loads that an invalidation overtook are not cached.
+   * options of the first. Errors, `undefined`, and loads that an invalidation overtook are not cached. The entry is
+   * also invalidated with the entries that its loader reads.
    */
   wrap<T>(key: string, loader: () => T | PromiseLike<T>, options: WrapOptionsFor<T> = NO_OPTIONS): Promise<T> {
     // Not async, because that would make each hit more expensive.
-    const value = typeof key === 'string' ? this.storage.getFresh(slotOf(this.path, key)) : undefined;
-    if (value !== undefined) return Promise.resolve(value as T);
-    return getStaleOrLoad(this.storage, this.paths, key, loader, options) as Promise<T>;
+    try {
+      const { storage } = this;
+      const hit = typeof key === 'string' ? storage.findPlainHit(slotOf(this.path, key)) : undefined;
+      if (hit !== undefined) return Promise.resolve(valueOf(hit, options?.copy as ValueFunction | undefined) as T);
+      return storage.read(parseRead(storage.settings.loadDefaults, this.paths, key, loader, options)) as Promise<T>;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** Whether `wrap()` would return a cached value now. */
   has(key: string): boolean {
-    return this.storage.has(slotOf(this.path, checkString('key', key)));
+    return this.storage.has(slotOf(this.path, checkString('key', key)), idOf(this.path, key));
   }
 
   /**
-   * Drops a key here at once, and then on all other instances. Call it after the write has committed. Starts the node
-   * if necessary, and resolves when the node has accepted the message. Rejects if the node is closed or fails to start.
+   * Drops a key here at once, and then on all other instances. Call it after the write has committed, or within
+   * `transaction()`. Starts the node if necessary, and resolves when the node has accepted the message.
+   * Rejects if the node is closed or fails to start.
    *
    * With `confirm`, resolves when every live member has dropped the key, or rejects with a GwyhUnconfirmedError.
    */
@@ -71,35 +79,27 @@ export class GwyhCacheNamespace {
   }
 
   private publish(invalidation: Invalidation, options: InvalidateOptions = {}): Promise<void> {
-    return this.storage.client.invalidate(invalidation, parseOptions(options, INVALIDATE_OPTIONS));
+    return this.storage.writer.invalidate(invalidation, parseOptions(options, INVALIDATE_OPTIONS));
   }
 }
 
-/** The rest of `wrap()`: checks its arguments, adds the cache's defaults, and turns names into ids. */
-async function getStaleOrLoad(
-  storage: LoadingCache,
-  paths: readonly string[],
-  key: string,
-  loader: () => unknown,
-  options: unknown,
+// The following are not methods, whose names a subclass may have taken. They accept a test's mock.
+
+export function storageOf(cache: GwyhCacheNamespace): LoadingCache | undefined {
+  const storage: unknown = cache['storage'];
+  return storage instanceof LoadingCache ? storage : undefined;
+}
+
+/** Runs a method that will invalidate these keys and tags. Its reads of them call their loaders. */
+export function runWrite(
+  cache: GwyhCacheNamespace,
+  keys: readonly string[],
+  tags: readonly string[],
+  method: () => Promise<unknown>,
 ): Promise<unknown> {
-  checkString('key', key);
-  if (typeof loader !== 'function') throw new GwyhArgumentError('loader', loader, 'use a function.');
-  const { tags = [], ...own } = parseOptions(options, WRAP_OPTIONS);
-  const { ttlMs, staleMs, loadTimeoutMs, sourceLagMs } = { ...storage.settings.loadDefaults, ...own };
-  const path = paths.at(-1) ?? '';
-  const idsOf = (names: readonly string[]): string[] => names.map(name => idOf(path, name));
-  const isComputed = typeof tags === 'function';
-  return storage.getStaleOrLoad({
-    id: idOf(path, key),
-    slot: slotOf(path, key),
-    key,
-    loader,
-    tags: paths.map(namespaceTag).concat(isComputed ? [] : idsOf(tags)),
-    computeTags: isComputed ? value => idsOf(parseStrings(tags(value), 'tags()')) : undefined,
-    ttlMs,
-    staleMs,
-    loadTimeoutMs,
-    sourceLagMs,
-  });
+  const storage = storageOf(cache);
+  if (storage === undefined) return method();
+  const invalidationsOf = (kind: 'key' | 'tag', names: readonly string[]): Invalidation[] =>
+    names.map(name => ({ kind, id: idOf(cache['path'], name) }));
+  return storage.writer.write([...invalidationsOf('key', keys), ...invalidationsOf('tag', tags)], method);
 }

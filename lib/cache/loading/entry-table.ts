@@ -1,25 +1,28 @@
 import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalidation.js';
 import { TaggedTable } from '../base/tagged-table.js';
+import { tagsCoveredBy } from './dependencies.js';
+import type { Outcome } from './outcome.js';
 
 /** Begins each slot that is not a plain key. */
 const ESCAPE = '\0';
 
 /** A value that a `GwyhCache` has stored. */
-export interface Entry {
-  readonly value: unknown;
-  readonly tags: readonly string[];
+export interface Entry extends Outcome {
   readonly bytes: number;
   /** The ends of the TTL and of `staleMs`, on `performance.now()`. */
   readonly freshUntil: number;
   readonly staleUntil: number;
-  /** On the node's clock. Undefined unless the source may have lagged. */
-  readonly recheckAt: number | undefined;
 }
 
 /** Holds entries by slot instead of by id. Most keys are their own slot, so that a hit builds and hashes no string. */
 export class EntryTable extends TaggedTable<Entry> {
+  /** Includes the entries that were built from those. A slot can occur twice. */
   override select(invalidation: Invalidation): string[] {
-    return super.select(invalidation.kind === 'key' ? { kind: 'key', id: slotOfId(invalidation.id) } : invalidation);
+    const { kind, id } = invalidation;
+    if (kind === 'all') return super.select(invalidation);
+    const slots = kind === 'key' ? super.select({ kind, id: slotOfId(id) }) : [];
+    const [own, any] = tagsCoveredBy(invalidation);
+    return slots.concat(this.idsWithTag(own), this.idsWithTag(any));
   }
 }
 
@@ -27,7 +30,7 @@ export function slotOf(path: string, key: string): string {
   return path === '' && isPlain(key) ? key : ESCAPE + idOf(path, key);
 }
 
-function slotOfId(id: string): string {
+export function slotOfId(id: string): string {
   const key = nameOf('', id);
   return key !== undefined && isPlain(key) ? key : ESCAPE + id;
 }

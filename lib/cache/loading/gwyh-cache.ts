@@ -1,8 +1,9 @@
-import { type GwyhNode, parseOptions } from '../../runtime/index.js';
+import { GwyhArgumentError, type GwyhNode, parseOptions } from '../../runtime/index.js';
 import { GwyhCacheNamespace } from './cache-namespace.js';
 import { CACHE_OPTIONS, type GwyhCacheOptions, withCacheDefaults } from '../base/cache-options.js';
 import { pathOf } from '../base/invalidation.js';
-import { type GwyhCacheStats, LoadingCache } from './loading-cache.js';
+import type { GwyhCacheStats } from './cache-stats.js';
+import { LoadingCache } from './loading-cache.js';
 
 /**
  * An in-process cache whose invalidations reach all instances. Values never leave the process.
@@ -15,6 +16,16 @@ export class GwyhCache extends GwyhCacheNamespace {
     const { namespace, ...settings } = parseOptions(options, CACHE_OPTIONS);
     const storage = new LoadingCache(node, withCacheDefaults(node, settings));
     super(storage, namespace === undefined ? [] : [pathOf('', namespace)]);
+  }
+
+  /**
+   * Runs `work`, which must begin and end a database transaction, and returns its result. Its invalidations are sent
+   * again when it ends. Its loads are not shared, and are stored only if it succeeds. Rejects with the error of `work`,
+   * or after the commit with a GwyhUnconfirmedError, if an invalidation with `confirm` was not confirmed.
+   */
+  async transaction<T>(work: () => T | PromiseLike<T>): Promise<T> {
+    if (typeof work !== 'function') throw new GwyhArgumentError('work', work, 'use a function.');
+    return this.storage.writer.transaction(async () => work(), { reportsRollback: false }) as Promise<T>;
   }
 
   /** A snapshot of this instance's counters, for all namespaces together. */

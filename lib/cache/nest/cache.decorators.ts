@@ -7,6 +7,8 @@ import {
   WRAP_OPTIONS,
   type WrapOptions,
 } from '../base/cache-options.js';
+import { runWrite } from '../loading/cache-namespace.js';
+import { warnOfKeyvStore, warnOfPlaceholders } from './decorator-warnings.js';
 import { type Call, decorateMethod, type Method } from './method-decoration.js';
 
 /* oxlint-disable typescript/no-explicit-any -- a decorator's options cannot infer the types of the method below it */
@@ -100,7 +102,7 @@ export function GwyhCached<Args extends unknown[] = any[]>(
     // On an instance, this property belongs to the last override of the method that is cached.
     const marker = Symbol.for(`nestjs-gwyh.cached.${String(name)}`);
     const own: CachedMethod = { keyOf, overridden: (prototype as Marked)[marker] };
-    decorateMethod('@GwyhCached()', [prototype, name, descriptor], call => {
+    const read = (call: Call): Promise<unknown> => {
       const { cache, instance, args, proceed } = call;
       const callKey = keyOf.apply(instance, args) as string;
       // An override that calls `super` with its own key would wait for its own load.
@@ -108,7 +110,8 @@ export function GwyhCached<Args extends unknown[] = any[]>(
         if (each.keyOf.apply(instance, args) === callKey) return proceed();
       }
       return cache.wrap(callKey, proceed, optionsOf(call));
-    });
+    };
+    decorateMethod('@GwyhCached()', [prototype, name, descriptor], read, call => warnOfPlaceholders(call, key, tags));
     if (Object.hasOwn(prototype, marker)) {
       throw new GwyhError(`${prototype.constructor.name}.${String(name)} has @GwyhCached() twice. Remove one.`);
     }
@@ -118,7 +121,8 @@ export function GwyhCached<Args extends unknown[] = any[]>(
 
 /**
  * Invalidates keys and tags on all instances after a method has ended, also if it throws: it may have written by then.
- * The method's promise waits for that, as for `invalidate()`. Put it above a decorator that commits a transaction.
+ * The method's promise waits for that, as for `invalidate()`. Within the method, a read of those keys or tags calls its
+ * loader, and gets a value of its own.
  *
  * ```ts
  * @GwyhInvalidates({ keys: (id: string) => [`price:${id}`] })
@@ -146,7 +150,7 @@ export function GwyhInvalidates<Args extends unknown[] = any[]>(
       ]);
     let result: unknown;
     try {
-      result = await call.proceed();
+      result = await runWrite(call.cache, callKeys, callTags, call.proceed);
     } catch (error) {
       // The caller needs the method's error. The cache logs an invalidation that it could not send.
       await invalidate().catch(() => undefined);
@@ -157,7 +161,10 @@ export function GwyhInvalidates<Args extends unknown[] = any[]>(
   }
 
   return (prototype: object, name: string | symbol, descriptor: PropertyDescriptor) =>
-    decorateMethod('@GwyhInvalidates()', [prototype, name, descriptor], invalidateAfter);
+    decorateMethod('@GwyhInvalidates()', [prototype, name, descriptor], invalidateAfter, call => {
+      warnOfPlaceholders(call, keys, tags);
+      warnOfKeyvStore(call);
+    });
 }
 
 function namesOf(source: readonly string[] | Method | undefined, option: string, call: Call): readonly string[] {

@@ -1,8 +1,24 @@
 import { applicationProviders } from '../../runtime/base/application-providers.js';
-import { GwyhError, GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
-import type { GwyhCacheOptions } from '../base/cache-options.js';
+import { GwyhError, GwyhNode, GwyhOptionsError, parseOptions } from '../../runtime/index.js';
+import { CACHE_OPTIONS, type GwyhCacheOptions } from '../base/cache-options.js';
+import { storageOf } from '../loading/cache-namespace.js';
 import { GwyhCache } from '../loading/gwyh-cache.js';
 import { supplyCache } from './method-decoration.js';
+import { connectTransactions, parseTransactions } from './transaction-providers.js';
+
+/**
+ * Options of `GwyhCacheModule`.
+ *
+ * @publicApi
+ */
+export interface GwyhCacheModuleOptions extends GwyhCacheOptions {
+  /**
+   * The ORMs whose transactions the cache follows, such as `[DataSource]`. Each is the injection token of a singleton in
+   * any module, or the object itself. One without `transaction()`, `$transaction()` or `transactional()` fails the
+   * startup. Default: none.
+   */
+  transactions?: readonly (string | symbol | object)[];
+}
 
 /**
  * Nest's `DynamicModule`, spelled out so that this entry point needs neither Nest nor its types.
@@ -15,6 +31,8 @@ export interface DynamicCacheModule {
   providers: { provide: typeof GwyhCache; inject: [typeof GwyhNode]; useFactory: (node: GwyhNode) => GwyhCache }[];
   exports: [typeof GwyhCache];
 }
+
+const MODULE_OPTIONS = { ...CACHE_OPTIONS, transactions: parseTransactions };
 
 /** Optional, so that the error can name the remedy. The released `DynamicCacheModule` types it as the bare token. */
 const OPTIONAL_NODE = { token: GwyhNode, optional: true } as unknown as typeof GwyhNode;
@@ -32,7 +50,7 @@ export interface GwyhCacheModuleAsyncOptions {
   /** Providers that are passed to `useFactory`, in this order. Default: none. */
   inject?: any[];
   /** Returns the options of the cache. */
-  useFactory: (...providers: any[]) => GwyhCacheOptions | Promise<GwyhCacheOptions>;
+  useFactory: (...providers: any[]) => GwyhCacheModuleOptions | Promise<GwyhCacheModuleOptions>;
 }
 
 /**
@@ -43,7 +61,7 @@ export interface GwyhCacheModuleAsyncOptions {
  */
 export class GwyhCacheModule {
   /** Creates the cache with options that are known at import time. Invalid ones fail the startup with a GwyhOptionsError. */
-  static forRoot(options?: GwyhCacheOptions): DynamicCacheModule {
+  static forRoot(options?: GwyhCacheModuleOptions): DynamicCacheModule {
     return {
       module: GwyhCacheModule,
       global: true,
@@ -69,6 +87,9 @@ export class GwyhCacheModule {
     if (typeof options?.useFactory !== 'function') {
       throw new GwyhOptionsError('useFactory', options?.useFactory, 'use a function that returns the options.');
     }
+    if ('transactions' in options) {
+      throw new GwyhError('GwyhCacheModule.forRootAsync() does not take "transactions". Return it from "useFactory".');
+    }
     const { imports = [], inject = [], useFactory } = options;
     const provider = {
       provide: GwyhCache,
@@ -80,15 +101,19 @@ export class GwyhCacheModule {
   }
 }
 
-function createCache(node: GwyhNode | undefined, options: GwyhCacheOptions | undefined): GwyhCache {
+function createCache(node: GwyhNode | undefined, options: GwyhCacheModuleOptions = {}): GwyhCache {
   if (node === undefined) {
     throw new GwyhError(
       'GwyhCacheModule finds no GwyhNode. Import GwyhModule.forRoot() next to it. If your GwyhModule has a "name" or is ' +
         'not global, provide GwyhCache with a factory that calls new GwyhCache(node) instead.',
     );
   }
-  const cache = new GwyhCache(node, options);
+  const { transactions = [], ...cacheOptions } = parseOptions(options, MODULE_OPTIONS);
+  const cache = new GwyhCache(node, cacheOptions as GwyhCacheOptions);
   // Nest runs the hooks of any provider, and those of a global module first.
-  const onModuleInit = (): void => supplyCache(cache, applicationProviders.get(node)?.() ?? []);
+  const onModuleInit = (): void => {
+    supplyCache(cache, applicationProviders.get(node)?.() ?? []);
+    for (const token of transactions) connectTransactions(storageOf(cache)!, token);
+  };
   return Object.defineProperty(cache, 'onModuleInit', { value: onModuleInit, configurable: true, writable: true });
 }

@@ -1,17 +1,43 @@
 import { GwyhError } from '../../runtime/index.js';
 import { GwyhCache } from '../loading/gwyh-cache.js';
+import { isWithoutCache } from './without-cache.js';
 
 /** Where `@Inject()` lists the properties of a class. Spelled out, because this entry point does not load Nest. */
 const PROPERTY_DEPS_METADATA = 'self:properties_metadata';
+const OPTIONAL_PROPERTY_DEPS_METADATA = 'optional:properties_metadata';
+
+const UNIT_TEST_ADVICE = 'In a unit test, call withoutCache() of "nestjs-gwyh/testing"';
 
 /** The property that receives the cache. Nest prints the description if the application has no such provider. */
-const CACHE = Symbol('GwyhCache for @GwyhCached() and @GwyhInvalidates(): import GwyhCacheModule.forRoot()');
+const CACHE = Symbol(
+  `GwyhCache for @GwyhCached() and @GwyhInvalidates(): import GwyhCacheModule.forRoot(). ${UNIT_TEST_ADVICE}`,
+);
+
+/** Takes its place under `withoutCache()`. */
+const OPTIONAL_CACHE = Symbol('GwyhCache');
+
+const CACHE_DEPENDENCY = {
+  // Nest reads this when it creates an instance, so `withoutCache()` also works after the class has been defined.
+  get key(): symbol {
+    return isWithoutCache() ? OPTIONAL_CACHE : CACHE;
+  },
+  type: GwyhCache,
+};
+
+type Decorator = '@GwyhCached()' | '@GwyhInvalidates()';
+
+interface Injected {
+  [CACHE]?: GwyhCache;
+  [OPTIONAL_CACHE]?: GwyhCache;
+}
 
 export type Method = (this: object, ...args: unknown[]) => unknown;
 
 /** A call of a decorated method. */
 export interface Call {
   readonly cache: GwyhCache;
+  /** Names the decorator and the method in messages. */
+  readonly label: string;
   readonly instance: object;
   readonly args: unknown[];
   /** Runs the method itself. */
@@ -26,16 +52,17 @@ interface Metadata {
 }
 
 const metadata = Reflect as unknown as Metadata;
-const decoratedPrototypes = new WeakSet<object>();
+const decoratedPrototypes = { '@GwyhCached()': new WeakSet<object>(), '@GwyhInvalidates()': new WeakSet<object>() };
 
 /**
  * Replaces a method with one that calls `intercept`, and has Nest inject the cache into the instances of its class.
  * Each instance thus uses the cache of its own application, whatever its scope. Throws for a misplaced decorator.
  */
 export function decorateMethod(
-  decorator: string,
+  decorator: Decorator,
   [prototype, name, descriptor]: [object, string | symbol, PropertyDescriptor],
   intercept: (call: Call) => Promise<unknown>,
+  warnOfMisuse: (firstCall: Call) => void,
 ): void {
   const label = checkMethod(decorator, prototype, name, descriptor);
   const method = descriptor.value as Method;
@@ -47,15 +74,25 @@ export function decorateMethod(
     return result;
   }
 
-  async function decorated(this: { [CACHE]?: GwyhCache } | undefined, ...args: unknown[]): Promise<unknown> {
-    const cache = this?.[CACHE];
-    if (cache !== undefined) return intercept({ cache, instance: this!, args, proceed: () => callMethod(this!, args) });
-    throw new GwyhError(
-      `${label} has no cache. Call it on a provider or controller of an application that imports GwyhCacheModule, ` +
-        'and not before onModuleInit().',
-    );
+  let isFirstCall = true;
+
+  // Not async, because that would make each hit more expensive.
+  function decorated(this: Injected | undefined, ...args: unknown[]): Promise<unknown> {
+    if (isWithoutCache()) return callMethod(this!, args);
+    try {
+      const cache = this?.[CACHE] ?? this?.[OPTIONAL_CACHE];
+      if (cache === undefined) throw missingCacheError(label);
+      const call: Call = { cache, label, instance: this!, args, proceed: () => callMethod(this!, args) };
+      if (isFirstCall) warnOfMisuse(call);
+      isFirstCall = false;
+      return Promise.resolve(intercept(call));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
+  // Other decorators tell an async method by its constructor.
+  Object.setPrototypeOf(decorated, Object.getPrototypeOf(callMethod));
   // The decorators that ran before this one have left their marks on the function.
   const { prototype: _prototype, ...properties } = Object.getOwnPropertyDescriptors(method);
   Object.defineProperties(decorated, properties);
@@ -63,28 +100,36 @@ export function decorateMethod(
     metadata.defineMetadata(key, metadata.getMetadata(key, method), decorated);
   }
   descriptor.value = decorated;
-  injectCache(prototype);
+  decoratedPrototypes[decorator].add(prototype);
+  addToMetadata(PROPERTY_DEPS_METADATA, CACHE_DEPENDENCY, prototype);
+  addToMetadata(OPTIONAL_PROPERTY_DEPS_METADATA, OPTIONAL_CACHE, prototype);
 }
 
 /** Gives the cache to the providers that Nest did not construct, and so did not inject: `useFactory` and `useValue`. */
 export function supplyCache(cache: GwyhCache, providers: readonly unknown[]): void {
   for (const provider of providers) {
-    if (hasDecoratedMethods(provider)) (provider as { [CACHE]?: GwyhCache })[CACHE] ??= cache;
+    const isDecorated = hasDecorator(provider, '@GwyhCached()') || hasDecorator(provider, '@GwyhInvalidates()');
+    if (isDecorated) (provider as Injected)[CACHE] ??= (provider as Injected)[OPTIONAL_CACHE] ?? cache;
   }
 }
 
-function injectCache(prototype: object): void {
-  decoratedPrototypes.add(prototype);
-  const { constructor } = prototype;
-  const properties = (metadata.getMetadata(PROPERTY_DEPS_METADATA, constructor) ?? []) as { key: unknown }[];
-  if (properties.some(({ key }) => key === CACHE)) return;
-  metadata.defineMetadata(PROPERTY_DEPS_METADATA, [...properties, { key: CACHE, type: GwyhCache }], constructor);
+function addToMetadata(key: string, item: unknown, { constructor }: object): void {
+  const items = (metadata.getMetadata(key, constructor) ?? []) as unknown[];
+  if (!items.includes(item)) metadata.defineMetadata(key, [...items, item], constructor);
 }
 
-function hasDecoratedMethods(provider: unknown): boolean {
+function missingCacheError(label: string): GwyhError {
+  return new GwyhError(
+    `${label} has no cache. Call it on a provider or controller of an application that imports GwyhCacheModule, ` +
+      `and not before onModuleInit(). ${UNIT_TEST_ADVICE}.`,
+  );
+}
+
+/** Whether one of the provider's methods has the decorator. */
+export function hasDecorator(provider: unknown, decorator: Decorator): boolean {
   try {
     for (let each = provider; typeof each === 'object' && each !== null; each = Object.getPrototypeOf(each)) {
-      if (decoratedPrototypes.has(each)) return true;
+      if (decoratedPrototypes[decorator].has(each)) return true;
     }
   } catch {
     // A proxy of a per-request object may refuse inspection outside a request.

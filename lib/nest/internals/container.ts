@@ -28,6 +28,12 @@ export function providerInstances(modules: ModulesContainer): unknown[] {
   return [...modules.values()].flatMap(({ providers }) => [...providers.values()].map(({ instance }) => instance));
 }
 
+export function singletonsWithToken(modules: ModulesContainer, token: unknown): unknown[] {
+  return wrappersOf(modules)
+    .filter(wrapper => wrapper.token === token && !wrapper.isTransient && wrapper.isDependencyTreeStatic())
+    .map(({ instance }) => instance);
+}
+
 /** The instances that have an `onModuleInit` or `onApplicationBootstrap` hook. */
 export function instancesWithStartupHooks(moduleRef: ModuleRef): unknown[] {
   return [...containerOf(moduleRef).getModules().values()]

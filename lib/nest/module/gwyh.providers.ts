@@ -13,7 +13,7 @@ import {
   resolveModuleSettings,
 } from '../options/gwyh.module-options.js';
 import { GwyhServer } from '../server/gwyh.server.js';
-import { boundHandlers, providerInstances } from '../internals/container.js';
+import { boundHandlers, providerInstances, singletonsWithToken } from '../internals/container.js';
 import { MissedHooks } from './missed-hooks.js';
 import { getGwyhToken, gwyhTransport } from './named-clusters.js';
 
@@ -34,7 +34,9 @@ export function withProviders(module: DynamicModule, name: string | undefined): 
       inject: [MODULE_SETTINGS_TOKEN, ModulesContainer],
       useFactory(settings: ModuleSettings, modules: ModulesContainer) {
         const node = createNode(settings.node);
-        applicationProviders.set(node, () => providerInstances(modules));
+        applicationProviders.set(node, token =>
+          token === undefined ? providerInstances(modules) : singletonsWithToken(modules, token),
+        );
         return node;
       },
     },

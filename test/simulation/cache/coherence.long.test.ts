@@ -6,6 +6,7 @@ import { LoadingCache } from '../../../lib/cache/loading/loading-cache.js';
 import { OpenFills } from '../../../lib/cache/keyv/open-fills.js';
 import { RecentChanges } from '../../../lib/cache/keyv/recent-changes.js';
 import { RecentInvalidations } from '../../../lib/cache/loading/recent-invalidations.js';
+import { SharedLoads } from '../../../lib/cache/loading/shared-loads.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 
@@ -15,7 +16,7 @@ const FLUSH = ['flush on `missed`', InvalidationBus, 'flush', undefined];
 const THAW = ['flush after a freeze', BusClient, 'flushIfThawed', undefined];
 
 describe.each([
-  ['GwyhCache', [['race guard', LoadingCache, 'isCurrent', true], FLUSH, THAW]],
+  ['GwyhCache', [['race guard', SharedLoads, 'isCurrent', true], FLUSH, THAW]],
   ['GwyhKeyvStore', [['race guard', OpenFills, 'overtake', undefined], FLUSH]],
   ['GwyhKeyvStore in front of a shared store', [['rechecks', RecentChanges, 'recheckAt', Infinity]]],
 ])('%s', (name, mechanisms) => {
@@ -32,17 +33,17 @@ const { apply } = LoadingCache.prototype;
 
 /** Treats an invalidation as the end of the TTL, as caches with a grace period do. */
 function expireOnly(invalidation) {
-  const entries = this.entries.select(invalidation).map(slot => [slot, this.entries.peek(slot)]);
+  const entries = this.entries.table.select(invalidation).map(slot => [slot, this.entries.table.peek(slot)]);
   apply.call(this, invalidation);
-  for (const [slot, entry] of entries) this.entries.set(slot, { ...entry, freshUntil: -Infinity });
+  for (const [slot, entry] of entries) this.entries.table.set(slot, { ...entry, freshUntil: -Infinity });
 }
 
 it.each([
   ['dropping stale values', LoadingCache, 'apply', expireOnly],
-  ['the race guard', LoadingCache, 'isCurrent', () => true],
+  ['the race guard', SharedLoads, 'isCurrent', () => true],
   ['the check of computed tags', RecentInvalidations, 'hasTagSince', () => false],
-  ['the check for readers that join a load', LoadingCache, 'join', load => load.result],
-  ['the rule for a lagging source', RecentInvalidations, 'recheckAt', () => undefined],
+  ['the check for readers that join a load', SharedLoads, 'join', load => load.outcome],
+  ['the rule for a lagging source', RecentInvalidations, 'recheckAt', () => Infinity],
   ['the flush after a freeze', BusClient, 'flushIfThawed', () => undefined],
 ])('the options of GwyhCache serve an invalidated value without %s', async (_name, owner, method, replacement) => {
   vi.spyOn(owner.prototype, method).mockImplementation(replacement);

@@ -1,3 +1,4 @@
+import { GwyhCache } from '../../../lib/cache/index.js';
 import { createDeployment, startInstances } from './deployment.js';
 
 /** Joined nodes on a virtual network, each with the cache that `create` makes for it. */
@@ -20,4 +21,19 @@ export function startLoad(cache, key, options) {
       );
     const result = cache.wrap(key, load, options);
   });
+}
+
+/** Two instances with the caches `a` and `b`, and the warnings of both. */
+export async function startPair(options = {}) {
+  const warnings = [];
+  const logger = { warn: line => warnings.push(line) };
+  const cluster = await startCaches(2, node => new GwyhCache(node, { logger, ...options }));
+  return { ...cluster, warnings, a: cluster.caches[0], b: cluster.caches[1] };
+}
+
+/** A promise, and the function that resolves it. */
+export function gate() {
+  let open;
+  const promise = new Promise(resolve => (open = resolve));
+  return { promise, open };
 }

@@ -1,13 +1,11 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { GwyhCache, GwyhLoadTimeoutError } from '../../../lib/cache/index.js';
-import { startCaches, startLoad } from '../../support/nodes/cache-cluster.js';
+import { GwyhLoadTimeoutError } from '../../../lib/cache/index.js';
+import { startLoad, startPair } from '../../support/nodes/cache-cluster.js';
 
 async function start(options = {}) {
-  const warnings = [];
-  const logger = { warn: line => warnings.push(line) };
-  const cluster = await startCaches(2, node => new GwyhCache(node, { logger, ...options }));
+  const pair = await startPair(options);
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
-  return { ...cluster, warnings, a: cluster.caches[0], b: cluster.caches[1] };
+  return pair;
 }
 const read = (cache, value, options) => cache.wrap('k', () => value, options);
 const pass = ms => vi.advanceTimersByTimeAsync(ms);
@@ -250,7 +248,7 @@ describe('tags that are computed from the value', () => {
     const finish = await startLoad(a, 'k', options);
     for (let id = 1; id <= 10_001; id++) a.storage.apply({ kind: 'tag', id: `/user:${id}` });
     await finish({ id: 1 });
-    expect([a.has('k'), a.storage.recent.tagSequences.size]).toEqual([false, 10_000]);
+    expect([a.has('k'), a.storage.recent.sequences.tags.size]).toEqual([false, 10_000]);
   });
 
   it('fail the read if they are not strings', async () => {

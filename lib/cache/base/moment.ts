@@ -1,0 +1,19 @@
+let sequence = 0;
+
+/** When something began. */
+export interface Moment {
+  /** On the node's clock. */
+  readonly at: number;
+  /** From `nextSequence()`. */
+  readonly sequence: number;
+}
+
+/** Orders the loads, transactions and invalidations of this process. A clock can give several of them the same time. */
+export function nextSequence(): number {
+  sequence++;
+  return sequence;
+}
+
+export function momentOf(clock: { now(): number }): Moment {
+  return { at: clock.now(), sequence: nextSequence() };
+}

@@ -1,0 +1,39 @@
+/** Figures of one instance. All but `entries` and `bytes` are cumulative. */
+export interface GwyhCacheStats {
+  /** Stored values, including expired ones that have not been read since. */
+  entries: number;
+  /** The size of the stored values. Present only with `maxBytes`. */
+  bytes?: number;
+  /** Reads that were served from a stored value. */
+  hits: number;
+  /** The hits that were served after the TTL, because of `staleMs`. */
+  staleHits?: number;
+  /** Reads that started a load, joined one, or bypassed the cache. */
+  misses: number;
+  /** Calls of a loader. */
+  loads: number;
+  /** Loads that were not stored, typically because an invalidation overtook them. */
+  discardedLoads: number;
+  /** Loads that took longer than `loadTimeoutMs`. */
+  loadTimeouts?: number;
+  /** Entries dropped by an invalidation or a flush. */
+  invalidated: number;
+  /** Entries dropped because of `maxEntries` or `maxBytes`. */
+  evictions: number;
+  /** Times that the cache was emptied because it may have missed invalidations. */
+  flushes: number;
+  /** Invalidations that could not be sent. */
+  sendErrors: number;
+}
+
+export class Counters {
+  hits = 0;
+  staleHits = 0;
+  misses = 0;
+  loads = 0;
+  discardedLoads = 0;
+  loadTimeouts = 0;
+  invalidated = 0;
+  evictions = 0;
+  flushes = 0;
+}

@@ -1,0 +1,95 @@
+import { type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
+import type { CacheSettings } from '../base/cache-options.js';
+import { estimateBytes } from '../base/estimate-bytes.js';
+import { type Invalidation, quoteKey } from '../base/invalidation.js';
+import type { BusClient } from '../bus/bus-client.js';
+import type { Counters } from './cache-stats.js';
+import { keyTag } from './dependencies.js';
+import { type Entry, EntryTable, slotOfId } from './entry-table.js';
+import type { Outcome } from './outcome.js';
+import type { Read } from './read.js';
+import type { RecentInvalidations } from './recent-invalidations.js';
+
+/** Decides which values a `GwyhCache` stores, and for how long it serves them. */
+export class EntryStore {
+  readonly table: EntryTable;
+
+  constructor(
+    readonly settings: CacheSettings,
+    private readonly clock: GwyhNode['clock'],
+    private readonly client: BusClient,
+    private readonly recent: RecentInvalidations,
+    private readonly counters: Counters,
+  ) {
+    this.table = new EntryTable(settings.maxEntries, settings.maxBytes, () => {
+      counters.evictions++;
+    });
+  }
+
+  /** Whether the entry may be served within its TTL. */
+  isFresh(entry: Entry): boolean {
+    return performance.now() < entry.freshUntil && this.isTrusted(entry);
+  }
+
+  /** Whether the entry may be served, fresh or stale. */
+  isUsable(entry: Entry): boolean {
+    return performance.now() < entry.staleUntil && this.isTrusted(entry);
+  }
+
+  /** For an entry outside the table, where no invalidation drops it. */
+  isStillValid(id: string, entry: Entry): boolean {
+    return this.isFresh(entry) && !this.recent.hasTagSince(entry.since, [keyTag(id), ...entry.tags]);
+  }
+
+  setIfStillValid(id: string, entry: Entry): void {
+    const slot = slotOfId(id);
+    const isNewest = entry.since.sequence > (this.table.peek(slot)?.since.sequence ?? 0);
+    if (isNewest && this.isStillValid(id, entry)) this.table.set(slot, entry);
+    else this.counters.discardedLoads++;
+  }
+
+  /** Returns undefined if the value cannot be stored. Throws if a function among the options fails. */
+  createEntry({ key, settings }: Read, outcome: Outcome): Entry | undefined {
+    const { kind, value, tags, since, recheckAt, isPrivate, copy } = outcome;
+    if (kind === 'single-use') {
+      this.client.warn(
+        'single-use',
+        `The value of the cache key ${quoteKey(key)} is not cached, because it is or holds a stream or an iterator, ` +
+          'which can be read only once. Cache a Buffer or an array instead.',
+      );
+    }
+    if (kind !== 'value' || isPrivate || !this.isTrusted(outcome)) return undefined;
+    const { maxBytes = Infinity } = this.settings;
+    const bytes = this.sizeOf(value);
+    if (bytes > maxBytes) {
+      this.client.warn(
+        'size',
+        `The value of the cache key ${quoteKey(key)} is not cached, because it takes more than ${maxBytes} ` +
+          'bytes. Raise "maxBytes", or pass a "sizeOf" that leaves out what values share.',
+      );
+      return undefined;
+    }
+    const freshUntil = performance.now() + settings.ttlMs;
+    const staleUntil = freshUntil + settings.staleMs;
+    return { kind, value, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil };
+  }
+
+  drop(invalidation: Invalidation): void {
+    for (const slot of this.table.select(invalidation)) {
+      if (this.table.delete(slot)) this.counters.invalidated++;
+    }
+  }
+
+  private isTrusted({ recheckAt }: Outcome): boolean {
+    return (recheckAt === Infinity || this.clock.now() < recheckAt) && !this.client.isBypassing;
+  }
+
+  /** At least 1, as lru-cache requires. */
+  private sizeOf(value: unknown): number {
+    const { maxBytes, sizeOf } = this.settings;
+    if (maxBytes === undefined) return 1;
+    const bytes = sizeOf === undefined ? estimateBytes(value, maxBytes) : sizeOf(value);
+    if (typeof bytes === 'number' && bytes >= 0) return Math.max(1, Math.ceil(bytes));
+    throw new GwyhOptionsError('sizeOf()', bytes, 'return a number of bytes, 0 or more.');
+  }
+}

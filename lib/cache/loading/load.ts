@@ -1,0 +1,114 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { type Moment, momentOf } from '../base/moment.js';
+import type { BusClient } from '../bus/bus-client.js';
+import type { Counters } from './cache-stats.js';
+import { ANY_TAG, Dependencies } from './dependencies.js';
+import { GwyhLoadTimeoutError } from './load-timeout-error.js';
+import type { Outcome } from './outcome.js';
+import type { Read } from './read.js';
+import type { RecentInvalidations } from './recent-invalidations.js';
+import { isChanging, runInScope, type Scope } from './scope.js';
+import { isSingleUse } from './single-use.js';
+
+/** What a load needs of its cache. */
+export interface LoadParts {
+  readonly node: GwyhNode;
+  readonly client: BusClient;
+  readonly recent: RecentInvalidations;
+  readonly counters: Counters;
+}
+
+export interface LoadListener {
+  /** Gets a value before its readers do, and also after a timeout. If it throws, so do the reads. */
+  onValue?(outcome: Outcome): void;
+  /** The loader has ended, in whatever way. */
+  onEnd?(): void;
+}
+
+/** One call of a loader. */
+export class Load {
+  readonly since: Moment;
+  /** On `performance.now()`. */
+  readonly startedAt = performance.now();
+  /** Never rejects. Undefined until the loader has returned its promise, so that it cannot join itself. */
+  outcome: Promise<Outcome> | undefined;
+  hasTimedOut = false;
+  /** Whether a tag was invalidated during the load that only its end has revealed: a computed or an inherited one. */
+  hasInvalidatedTag = false;
+  private readonly dependencies = new Dependencies();
+
+  /** @param isPrivate whether it is known already that the scope changes this key. */
+  constructor(
+    private readonly parts: LoadParts,
+    readonly read: Read,
+    private readonly scope: Scope,
+    private readonly isPrivate = false,
+  ) {
+    this.since = scope.transaction?.start ?? momentOf(parts.node.clock);
+  }
+
+  start(listener: LoadListener = {}): Promise<Outcome> {
+    const { counters, recent } = this.parts;
+    counters.loads++;
+    if (this.read.computeTags !== undefined) recent.sequences.rememberIds();
+    if (this.read.settings.sourceLagMs > 0) recent.times.rememberIds();
+    this.outcome = this.withLoadTimeout(this.run(listener));
+    return this.outcome;
+  }
+
+  private async run(listener: LoadListener): Promise<Outcome> {
+    const { read, scope, dependencies } = this;
+    const { loader } = read;
+    try {
+      // An ORM's query may start only when it is resolved, which must happen within the scope.
+      const value = await runInScope(this.parts.node, { ...scope, dependencies }, () => Promise.resolve(loader()));
+      const outcome = this.conclude(isSingleUse(value) ? 'single-use' : 'value', value);
+      listener.onValue?.(outcome);
+      return outcome;
+    } catch (error) {
+      return this.conclude('error', error);
+    } finally {
+      dependencies.end();
+      listener.onEnd?.();
+    }
+  }
+
+  /** A loader runs in the application's time, so this uses its timers and not the node's. */
+  private withLoadTimeout(running: Promise<Outcome>): Promise<Outcome> {
+    const { loadTimeoutMs } = this.read.settings;
+    if (loadTimeoutMs === Infinity) return running;
+    return new Promise(resolve => {
+      const timer = setTimeout(() => resolve(this.timeOut()), loadTimeoutMs);
+      void running.then(outcome => {
+        clearTimeout(timer);
+        resolve(outcome);
+      });
+    });
+  }
+
+  private timeOut(): Outcome {
+    const error = new GwyhLoadTimeoutError(this.read.key, this.read.settings.loadTimeoutMs);
+    this.hasTimedOut = true;
+    this.parts.counters.loadTimeouts++;
+    this.parts.client.warn('timeout', error.message);
+    return this.conclude('error', error);
+  }
+
+  private conclude(kind: Outcome['kind'], value: unknown): Outcome {
+    const { read, since, dependencies } = this;
+    const { recent } = this.parts;
+    const lateTags = dependencies.list().concat(this.computeTags(kind, value));
+    const tags = lateTags.length === 0 ? read.tags : read.tags.concat(lateTags);
+    const ownRecheckAt = recent.recheckAt(read.id, tags, since.at, read.settings.sourceLagMs);
+    const recheckAt = Math.min(ownRecheckAt, dependencies.recheckAt);
+    const isPrivate = this.isPrivate || isChanging(this.scope, read.id, tags);
+    this.hasInvalidatedTag = recent.hasTagSince(since, lateTags);
+    return { kind, value, tags, since, recheckAt, isPrivate, copy: read.settings.copy };
+  }
+
+  private computeTags(kind: Outcome['kind'], value: unknown): readonly string[] {
+    if (this.read.computeTags === undefined) return [];
+    // `undefined` or an error may mean that the value did not exist yet. It could then have had any tag.
+    return kind === 'error' || value === undefined ? [ANY_TAG] : this.read.computeTags(value);
+  }
+}

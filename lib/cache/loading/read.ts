@@ -1,0 +1,45 @@
+import { GwyhArgumentError, parseOptions } from '../../runtime/index.js';
+import { checkString, type LoadSettings, parseStrings, WRAP_OPTIONS } from '../base/cache-options.js';
+import { idOf, namespaceTag } from '../base/invalidation.js';
+import { slotOf } from './entry-table.js';
+
+/** A call of `wrap()`. */
+export interface Read {
+  readonly id: string;
+  readonly slot: string;
+  /** For messages. */
+  readonly key: string;
+  readonly loader: () => unknown;
+  /** The tags that are known before the load. */
+  readonly tags: readonly string[];
+  readonly computeTags: ((value: unknown) => readonly string[]) | undefined;
+  readonly settings: LoadSettings;
+  /** The call's own option, without the cache's default. */
+  readonly copy: LoadSettings['copy'];
+}
+
+/** Checks the arguments of `wrap()`, adds the cache's defaults, and turns names into ids. */
+export function parseRead(
+  defaults: LoadSettings,
+  paths: readonly string[],
+  key: string,
+  loader: () => unknown,
+  options: unknown,
+): Read {
+  checkString('key', key);
+  if (typeof loader !== 'function') throw new GwyhArgumentError('loader', loader, 'use a function.');
+  const { tags = [], ...own } = parseOptions(options, WRAP_OPTIONS);
+  const path = paths.at(-1) ?? '';
+  const idsOf = (names: readonly string[]): string[] => names.map(name => idOf(path, name));
+  const isComputed = typeof tags === 'function';
+  return {
+    id: idOf(path, key),
+    slot: slotOf(path, key),
+    key,
+    loader,
+    tags: paths.map(namespaceTag).concat(isComputed ? [] : idsOf(tags)),
+    computeTags: isComputed ? value => idsOf(parseStrings(tags(value), 'tags()')) : undefined,
+    settings: { ...defaults, ...own },
+    copy: own.copy,
+  };
+}

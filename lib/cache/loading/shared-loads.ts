@@ -1,0 +1,146 @@
+import { maxLoads } from '../base/cache-options.js';
+import { type Invalidation, quoteKey } from '../base/invalidation.js';
+import { TaggedTable } from '../base/tagged-table.js';
+import type { EntryStore } from './entry-store.js';
+import { HangWarning } from './hang-warning.js';
+import { GwyhLoadTimeoutError } from './load-timeout-error.js';
+import { Load, type LoadParts } from './load.js';
+import type { Outcome } from './outcome.js';
+import type { Read } from './read.js';
+import { isChanging, type Scope } from './scope.js';
+
+interface Row {
+  readonly load: Load;
+  /** The tags that are known before the load. */
+  readonly tags: readonly string[];
+  /** Shared with the timed-out loads that this one repeats. The first of them to end is stored. */
+  readonly series: symbol;
+}
+
+/** The loads that concurrent readers share, and whose values are stored at once. None runs in a transaction. */
+export class SharedLoads {
+  readonly hangWarning: HangWarning;
+  /** The newest load of each key, until it is invalidated. */
+  private readonly rows: TaggedTable<Row>;
+
+  constructor(
+    private readonly parts: LoadParts,
+    private readonly entries: EntryStore,
+  ) {
+    this.rows = new TaggedTable(maxLoads(entries.settings));
+    this.hangWarning = new HangWarning(parts.client);
+  }
+
+  /** Joins the key's load, or starts one. */
+  load(read: Read, scope: Scope): Promise<Outcome> {
+    const running = this.findRunning(read.id);
+    return running === undefined ? this.start(read, scope) : this.join(running, read, scope);
+  }
+
+  /** Loads in the background, unless a load is running. */
+  refresh(read: Read, scope: Scope): void {
+    if (this.findRunning(read.id) !== undefined) return;
+    void this.start(read, scope).then(({ kind, value }) => {
+      if (kind === 'error') this.warnOfFailedRefresh(read.key, value);
+    });
+  }
+
+  drop(invalidation: Invalidation): void {
+    for (const id of this.rows.select(invalidation)) this.rows.delete(id);
+  }
+
+  /**
+   * Only the end of a load shows all its tags, and so whether its value or error was already invalid when this reader
+   * came. The reader then takes the next load.
+   */
+  private async join(load: Load, read: Read, scope: Scope): Promise<Outcome> {
+    const joinedAt = this.parts.node.clock.now();
+    const followsInvalidation = this.parts.recent.hasAnySince(load.since);
+    const outcome = await load.outcome!;
+    if (load.hasTimedOut) return outcome;
+    const wasInvalid = (followsInvalidation && load.hasInvalidatedTag) || joinedAt >= outcome.recheckAt;
+    return wasInvalid ? this.loadNext(read, scope) : this.share(outcome, read, scope);
+  }
+
+  /** For a reader that has waited. A load that runs now began after that reader came. */
+  private async loadNext(read: Read, scope: Scope): Promise<Outcome> {
+    const running = this.findRunning(read.id);
+    return running === undefined ? this.start(read, scope) : this.share(await running.outcome!, read, scope);
+  }
+
+  /** Gives a reader the outcome of another reader's load, unless one of them needs a value of its own. */
+  private share(outcome: Outcome, read: Read, scope: Scope): Outcome | Promise<Outcome> {
+    const isWriter = isChanging(scope, read.id, outcome.tags);
+    if (isWriter || outcome.kind === 'single-use') return new Load(this.parts, read, scope, isWriter).start();
+    return outcome.isPrivate ? this.loadNext(read, scope) : outcome;
+  }
+
+  /** The load that a reader may join. */
+  private findRunning(id: string): Load | undefined {
+    const load = this.rows.get(id)?.load;
+    if (load?.outcome === undefined || load.hasTimedOut) return undefined;
+    const { maxLoadMs } = this.entries.settings;
+    if (performance.now() < load.startedAt + maxLoadMs) return load;
+    this.parts.client.warn(
+      'slow',
+      `The load of the cache key ${quoteKey(load.read.key)} has run for over ${maxLoadMs} ms, so another one ` +
+        'starts. Its readers still wait: set "loadTimeoutMs" to limit that.',
+    );
+    return undefined;
+  }
+
+  private start(read: Read, scope: Scope): Promise<Outcome> {
+    const { id, tags } = read;
+    const previous = this.rows.peek(id);
+    // The table watches only the tags of the newest load.
+    const isRepeat = previous?.load.hasTimedOut === true && areEqual(previous.tags, tags);
+    const load = new Load(this.parts, read, scope);
+    const row: Row = { load, tags, series: isRepeat ? previous.series : Symbol() };
+    this.rows.set(id, row);
+    this.hangWarning.watch(load);
+    return load.start({ onValue: outcome => this.store(row, outcome), onEnd: () => this.forget(load) });
+  }
+
+  private store(row: Row, outcome: Outcome): void {
+    const { read, hasInvalidatedTag } = row.load;
+    if (!this.isCurrent(row)) {
+      this.parts.counters.discardedLoads++;
+      return;
+    }
+    // A stale entry is older than this value, whether or not the value is stored.
+    this.entries.table.delete(read.slot);
+    if (outcome.value === undefined) return;
+    const entry = hasInvalidatedTag ? undefined : this.entries.createEntry(read, outcome);
+    if (entry === undefined) {
+      this.parts.counters.discardedLoads++;
+      return;
+    }
+    this.rows.delete(read.id);
+    this.entries.table.set(read.slot, entry);
+  }
+
+  private forget(load: Load): void {
+    if (this.rows.peek(load.read.id)?.load === load) this.rows.delete(load.read.id);
+    this.hangWarning.unwatch(load);
+  }
+
+  /** The race guard: an invalidation removes a load from the table, since it may have read the old value. */
+  private isCurrent({ load, series }: Row): boolean {
+    return this.rows.peek(load.read.id)?.series === series;
+  }
+
+  private warnOfFailedRefresh(key: string, error: unknown): void {
+    // A timeout has its own warning.
+    if (error instanceof GwyhLoadTimeoutError && error.key === key) return;
+    const cause = error instanceof Error ? error.message : typeof error === 'string' ? error : 'Unknown error';
+    this.parts.client.warn(
+      'refresh',
+      `The load of the cache key ${quoteKey(key)} failed, so its old value is served until "staleMs" ends. ` +
+        `Cause: ${JSON.stringify(cause)}`,
+    );
+  }
+}
+
+function areEqual(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((tag, index) => tag === b[index]);
+}
