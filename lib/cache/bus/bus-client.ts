@@ -21,6 +21,7 @@ type WarningKind =
   | 'hang'
   | 'single-use'
   | 'key'
+  | 'ttl'
   | 'transaction';
 
 /** One cache's connection to the bus: decides when caching is safe, and handles sends that the node refuses. */

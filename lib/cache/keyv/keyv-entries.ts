@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { GwyhNode } from '../../runtime/index.js';
+import { type GwyhNode, optionParsers } from '../../runtime/index.js';
 import { BusClient } from '../bus/bus-client.js';
 import { type KeyvSettings, maxLoads } from '../base/cache-options.js';
 import type { Subscriber } from '../bus/invalidation-bus.js';
@@ -24,6 +24,9 @@ const ENVELOPE_END = /(?:,"expires":([\d.]+))?\}$/;
 
 /** Fewer would also warn of a key that changes a few times while it is being loaded. */
 const MAX_DISAGREEMENTS = 5;
+
+/** A TTL that has ended already. Keyv takes 0 for no TTL. */
+const EXPIRED = -1;
 
 interface Entry {
   readonly key: string;
@@ -134,6 +137,20 @@ export class KeyvEntries implements Subscriber {
   flush(): void {
     this.overtakeFills(ALL);
     for (const id of this.entries.select(ALL)) this.entries.delete(id);
+  }
+
+  /** Keyv passes on a TTL that is a string, as ConfigService returns it. */
+  parseTtl(ttl: number | string | undefined): number | undefined {
+    if (typeof ttl !== 'string') return ttl;
+    if (ttl.trim() === '') return undefined;
+    if (Number(ttl) === 0) return 0;
+    try {
+      return optionParsers.lifetime(ttl, 'ttl');
+    } catch (error) {
+      // Keyv would swallow the error, and the write must still reach the other instances.
+      this.client.warn('ttl', `GwyhKeyvStore does not cache a value with an invalid TTL. ${(error as Error).message}`);
+      return EXPIRED;
+    }
   }
 
   /** Converts the values that were stored without Keyv, which would misread them. Drops those that have no JSON. */

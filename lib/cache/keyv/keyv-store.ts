@@ -125,7 +125,7 @@ export class GwyhKeyvStore extends EventEmitter {
   async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
     // cache-manager always passes the third argument, even if it is undefined.
     if (arguments.length < 3) this.warnIfTtlIsUnknown();
-    return this.target.set(key, data, ttlMs);
+    return this.target.set(key, data, this.entries.parseTtl(ttlMs));
   }
 
   /** Like `set()` for each entry, in order. `ttl` is in milliseconds. */
@@ -178,7 +178,7 @@ export class GwyhKeyvStore extends EventEmitter {
     // A subclass with `get(key)` drops the `raw` option of cache-manager, and expects serialized values.
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
-      this.keyv.ttl = findModuleTtl(node, this);
+      this.keyv.ttl = this.entries.parseTtl(findModuleTtl(node, this));
       this.owesTtlWarning = !applicationProviders.has(node);
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }
@@ -201,14 +201,14 @@ export class GwyhKeyvStore extends EventEmitter {
 }
 
 /** CacheModule gives its `ttl` only to a Keyv that it creates, so this looks for the options that list the store. */
-function findModuleTtl(node: GwyhNode, { opts }: GwyhKeyvStore): number | undefined {
+function findModuleTtl(node: GwyhNode, { opts }: GwyhKeyvStore): number | string | undefined {
   for (const provider of applicationProviders.get(node)?.() ?? []) {
     // Runs no getter of an unrelated provider.
     const stores: unknown = Object.getOwnPropertyDescriptor(provider ?? {}, 'stores')?.value;
     // The listed store is a proxy of this one.
     if (![stores].flat().some(store => store instanceof GwyhKeyvStore && store.opts === opts)) continue;
     const { ttl } = provider as { ttl?: unknown };
-    if (typeof ttl === 'number') return ttl;
+    if (typeof ttl === 'number' || typeof ttl === 'string') return ttl;
   }
   return undefined;
 }

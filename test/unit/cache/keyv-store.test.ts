@@ -202,8 +202,27 @@ it('holds values as they are if nothing wraps it', async () => {
   expect(await store.getManyRaw(['k', 'absent'])).toEqual([{ value, expires: Date.now() + 500 }, undefined]);
 });
 
+it.each([
+  ['200', ['new', undefined], 0],
+  ['0.2s', ['new', undefined], 0],
+  ['', ['new', 'new'], 0],
+  ['soon', [undefined, undefined], 1],
+])('with the TTL %j, reads after 199 and 200 ms give %j', async (ttl, expected, warningCount) => {
+  const warnings = [];
+  const logger = { warn: line => warnings.push(line) };
+  const { caches, settle } = await startCaches(2, node => new Keyv(new GwyhKeyvStore(node, { logger })));
+  vi.useFakeTimers({ toFake: ['Date'] });
+  await caches[1].set('k', 'old');
+  await settle();
+  await caches[0].set('k', 'new', ttl);
+  await settle();
+  const readAfter = ms => (vi.advanceTimersByTime(ms), caches[0].get('k'));
+  expect([await readAfter(199), await readAfter(1)]).toEqual(expected);
+  expect([await caches[1].get('k'), warnings.length]).toEqual([undefined, warningCount]);
+});
+
 describe('in CacheModule', () => {
-  it("applies each module's ttl to direct writes that have none", async () => {
+  it.each([Number, String])("applies each module's ttl to direct writes that have none, as a %o", async type => {
     const ttls = [500, 60_000, undefined];
     const stores = [];
     const caches = ttls.map((ttl, i) =>
@@ -211,7 +230,7 @@ describe('in CacheModule', () => {
         inject: [GwyhNode],
         useFactory(node) {
           stores[i] = new GwyhKeyvStore(node);
-          return { stores: i === 0 ? stores[i] : [stores[i]], ttl, namespace: `n${i}` };
+          return { stores: i === 0 ? stores[i] : [stores[i]], ttl: ttl && type(ttl), namespace: `n${i}` };
         },
       }),
     );
@@ -222,8 +241,8 @@ describe('in CacheModule', () => {
     for (const [i, ttl] of ttls.entries()) {
       await stores[i].set('a', 1);
       await stores[i].setMany([{ key: 'b', value: 1 }]);
-      await stores[i].set('c', 1, 70);
-      await stores[i].set('d', 1, 0);
+      await stores[i].set('c', 1, type(70));
+      await stores[i].set('d', 1, type(0));
       const entries = await stores[i].getManyRaw(['a', 'b', 'c', 'd']);
       expect(entries.map(({ expires }) => expires && expires - Date.now())).toEqual([ttl, ttl, 70, undefined]);
     }
