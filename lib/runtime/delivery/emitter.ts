@@ -29,7 +29,7 @@ type Zones = readonly string[] | undefined;
  */
 export class Emitter {
   readonly lone: LoneEvents;
-  private readonly copies = new CopyAllowance();
+  private readonly copies: CopyAllowance;
   private sentAt = -Infinity;
   private ownSequence = 0;
 
@@ -42,6 +42,7 @@ export class Emitter {
     private readonly replicas: ServiceSender,
   ) {
     this.lone = new LoneEvents(parts, groups);
+    this.copies = new CopyAllowance(parts.engine);
   }
 
   /**
@@ -56,8 +57,7 @@ export class Emitter {
     const addressing = this.address(zones, routedAs, now);
     const { topic, audience } = addressing;
     const groupPattern = routedAs === undefined ? undefined : pattern;
-    const isGossiped =
-      payload.length >= audience.gossipFromBytes || !this.copies.admits(audience.size, payload.length, now);
+    const isGossiped = payload.length >= audience.gossipFromBytes || !this.copies.admits(audience, payload.length, now);
     let wait: Promise<void> | undefined;
     if (isGossiped) {
       parts.queue.throwIfFull(audience.lane.name, payload);

@@ -31,7 +31,7 @@ it('the events of a service with over 64 replicas cost the other members nothing
 
 it('events stay complete and in order when a burst exceeds what the emitter may copy', async () => {
   const { cluster, bytesTo } = fleet;
-  const text = 'x'.repeat(50_000);
+  const text = 'x'.repeat(5_000);
   const bytes = await bytesTo(bystanders.slice(1), async () => {
     for (const n of numbers(11)) bystanders[0].client.emit('order.paid', { n, text });
     await cluster.pass(6_000);

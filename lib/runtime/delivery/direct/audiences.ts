@@ -38,6 +38,8 @@ export interface Audience {
   readonly gossipFromBytes: number;
   /** The listeners that are neither down nor tools. */
   readonly size: number;
+  /** The other such members, which only gossip would burden. */
+  readonly spared: number;
   /** The interests that are known not to match. */
   readonly bystanders: ReadonlySet<LaneInterest>;
   /** False if no instance of the application wants the events. */
@@ -279,7 +281,17 @@ export class Audiences {
 
   private gossiped(topic: Topic, bystanders: ReadonlySet<LaneInterest>): Audience {
     const lane = this.host.log.laneOf(topic.lane);
-    return { lane, listeners: [], gossipFromBytes: 0, size: 0, bystanders, isWanted: true, checkedAt: 0, unchecked: 0 };
+    const counts = { size: 0, spared: 0 };
+    return {
+      lane,
+      listeners: [],
+      gossipFromBytes: 0,
+      ...counts,
+      bystanders,
+      isWanted: true,
+      checkedAt: 0,
+      unchecked: 0,
+    };
   }
 
   private matchService(topic: Topic): Audience {
@@ -325,6 +337,7 @@ export class Audiences {
     }
     const listeners = [...this.members.values()].filter(wants).map(({ id }) => this.listenerOf(id, topic.lane)!);
     const gossipFromBytes = live.length > FEW_LISTENERS ? (LARGE_BYTES * size) / live.length : Infinity;
-    return { ...gossip, listeners, size: live.length, isWanted: wanting.length > 0, gossipFromBytes };
+    const spared = size - live.length;
+    return { ...gossip, listeners, size: live.length, spared, isWanted: wanting.length > 0, gossipFromBytes };
   }
 }

@@ -1,9 +1,20 @@
+import type { DeliveryParts } from '../messages/delivery-parts.js';
+import type { Audience } from './audiences.js';
+
 /** Up to this many listeners, an emitter sends the copies at any rate. */
 const MANY_LISTENERS = 64;
 
-/** What an emitter uploads to larger audiences in one second: about a quarter of a gigabit link. */
-const ALLOWANCE_BYTES = 33_554_432;
+/**
+ * What an emitter uploads in one second to a larger audience that is half of the cluster. This fits 10 Mbit/s. It grows
+ * with the bystanders that each copy spares, up to about a quarter of a gigabit link.
+ */
+const ALLOWANCE_BYTES = 1_048_576;
+const MAX_ALLOWANCE_BYTES = 33_554_432;
 const SECOND_MS = 1_000;
+
+/** The allowance on a link that copies have filled. It holds until it has not been exceeded for this many ms. */
+const THIN_LINK_BYTES = 131_072;
+const THIN_LINK_MS = 600_000;
 
 /** Stands for a copy's headers, its ack, and the CPU time of a datagram. */
 const COPY_OVERHEAD_BYTES = 256;
@@ -15,26 +26,47 @@ const GOSSIP_MS = 5_000;
  * Weighs what an event for many listeners costs its emitter against what it would cost the cluster. Gossip floods a rare
  * event, so every member gets several copies, while the emitter hardly notices one copy for each listener. A busy
  * stream is the opposite: it has a broadcast tree, and its copies would fill the emitter's link.
- *
- * Only the application's own rate counts, so congestion never causes gossip.
  */
 export class CopyAllowance {
   private secondAt = -Infinity;
+  /** The copies of this second: their bytes, and their share of the allowance. */
   private bytes = 0;
+  private share = 0;
   private gossipUntil = -Infinity;
+  private thinUntil = -Infinity;
+
+  constructor(private readonly engine: DeliveryParts['engine']) {}
 
   /** Counts an event, and returns whether the emitter should send each listener a copy. */
-  admits(listeners: number, payloadBytes: number, now: number): boolean {
-    if (listeners <= MANY_LISTENERS) return true;
-    const bytes = listeners * (payloadBytes + COPY_OVERHEAD_BYTES);
-    // One large event says nothing about the next.
-    if (bytes > ALLOWANCE_BYTES) return false;
-    if (now - this.secondAt >= SECOND_MS) {
-      this.secondAt = now;
-      this.bytes = 0;
-    }
+  admits(audience: Audience, payloadBytes: number, now: number): boolean {
+    if (audience.size <= MANY_LISTENERS) return true;
+    if (now - this.secondAt >= SECOND_MS) this.beginSecond(audience, now);
+    const bytes = audience.size * (payloadBytes + COPY_OVERHEAD_BYTES);
+    const share = bytes / this.allowanceFor(audience, now);
     this.bytes += bytes;
-    if (this.bytes > ALLOWANCE_BYTES) this.gossipUntil = now + GOSSIP_MS;
+    // One large event says nothing about the next.
+    if (share > 1) return false;
+    this.share += share;
+    if (this.share > 1) this.gossipUntil = now + GOSSIP_MS;
     return now >= this.gossipUntil;
+  }
+
+  private beginSecond(audience: Audience, now: number): void {
+    const isThin = this.bytes > THIN_LINK_BYTES && (now < this.thinUntil || this.isLinkFull(audience, now));
+    if (isThin) this.thinUntil = now + THIN_LINK_MS;
+    this.secondAt = now;
+    this.bytes = 0;
+    this.share = 0;
+  }
+
+  private allowanceFor({ size, spared }: Audience, now: number): number {
+    if (now < this.thinUntil) return THIN_LINK_BYTES;
+    return Math.min(MAX_ALLOWANCE_BYTES, (ALLOWANCE_BYTES * spared) / size);
+  }
+
+  /** A few congested paths are those listeners' own, and gossip would only add to them. */
+  private isLinkFull({ listeners, size }: Audience, now: number): boolean {
+    const congested = listeners.filter(({ member }) => this.engine.unicast.isCongested(member.id, now));
+    return congested.length > size / 4;
   }
 }

@@ -419,6 +419,7 @@ function createEngine(lab) {
       get congestedAt() {
         return lab.congestedAt;
       },
+      isCongested: id => lab.get(id).isCongested,
       queuedFor: id => (lab.get(id).isAcknowledged ? 0 : 1),
       busySince: id => (lab.get(id).isAcknowledged ? Infinity : 0),
       incompleteFrom: id => lab.get(id).incomplete ?? [],

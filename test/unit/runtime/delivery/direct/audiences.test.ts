@@ -35,9 +35,9 @@ describe('the path', () => {
 
   describe('of a busy emitter', () => {
     /** With 128 listeners, four such events use up the allowance of a second. */
-    const BYTES = 65_536 - 256;
+    const BYTES = 2_048 - 256;
 
-    it('is gossip from 32 MiB of copies in a second, until 5 s after the last such second', () => {
+    it('is gossip from 1 MiB of copies in a second, until 5 s after the last such second', () => {
       addListeners(128);
       expect(times(5, () => pathOf('a', BYTES))).toEqual([...times(4, () => 'direct'), 'gossip']);
       lab.pass(4_999);
@@ -46,9 +46,43 @@ describe('the path', () => {
       expect(pathOf()).toBe('direct');
     });
 
+    it.each([
+      [65, 1],
+      [260, 4],
+      [2_200, 32],
+    ])('with 65 listeners and %i bystanders is direct up to %i MiB of copies in a second', (bystanders, mebibytes) => {
+      times(65 + bystanders, i => lab.add({ names: [i < 65 ? 'a' : 'b'] }));
+      const bytes = Math.floor((mebibytes * 2 ** 20) / 65 / 2) - 256;
+      expect([pathOf('a', bytes), pathOf('a', bytes), pathOf()]).toEqual(['direct', 'direct', 'gossip']);
+    });
+
+    it.each([
+      [32, 768 + 1, 'direct'],
+      [33, 768, 'direct'],
+      [33, 768 + 1, 'gossip'],
+    ])('with %i of 128 paths congested by an event of %i bytes is then %s', (congested, bytes, path) => {
+      for (const member of addListeners(128).slice(0, congested)) member.isCongested = true;
+      expect(pathOf('a', bytes)).toBe('direct');
+      lab.pass(1_000);
+      expect([pathOf('a', BYTES), pathOf()]).toEqual([path, 'direct']);
+    });
+
+    it('is gossip on a link that was full, until the emitter has been quiet for ten minutes', () => {
+      const members = addListeners(128);
+      const pathAfter = ms => {
+        for (const member of members) member.confirm(1);
+        lab.pass(ms);
+        return pathOf('a', BYTES);
+      };
+      for (const member of members) member.isCongested = true;
+      expect([0, 1_000].map(pathAfter)).toEqual(['direct', 'gossip']);
+      for (const member of members) member.isCongested = false;
+      expect([599_000, 599_000, 600_000].map(pathAfter)).toEqual(['gossip', 'gossip', 'direct']);
+    });
+
     it('stays direct for 64 listeners', () => {
       addListeners(64);
-      expect(new Set(times(10, () => pathOf('a', BYTES)))).toEqual(new Set(['direct']));
+      expect(new Set(times(10, () => pathOf('a', 65_536 - 256)))).toEqual(new Set(['direct']));
     });
   });
 
