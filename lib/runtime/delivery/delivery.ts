@@ -155,6 +155,7 @@ export class Delivery {
 
   /** Takes no more events for groups and services, and has members confirm this node's own. */
   beginHandOver(): void {
+    this.failedEmitters.joinTimes.stopWaiting();
     this.serviceReceiver.close();
     this.outcomes.beginHandOver();
     this.groupReceiver.close();
@@ -262,6 +263,8 @@ export class Delivery {
         const message = decodePositions(from, body, now);
         if (message === undefined) return this.dropMalformed();
         if (message.type === 'repairRequest') return this.failedEmitters.sendRepair(from, message, now);
+        if (message.type === 'joinQuery' || message.type === 'joinAnswer')
+          return this.failedEmitters.joinTimes.receive(from, message, now);
         if (message.type === 'summary' && isByNotice) this.failedEmitters.heardSummary(from, message);
         if (message.type === 'referral') return this.farewells.receiveReferral(message, now);
         return this.receiver.receivePositions(from, message, isByNotice, now);

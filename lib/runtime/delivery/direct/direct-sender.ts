@@ -47,7 +47,7 @@ export class DirectSender {
   /** The listeners that have something to confirm. */
   private readonly active = new Set<ListenerSender>();
   private readonly reviewTimer = new Timer(now => this.review(now));
-  private readonly reminders = new Reminders((lane, positions, now) => this.gossipFence(lane, positions, now));
+  private readonly reminders = new Reminders((...reminder) => this.gossipFence(...reminder));
   isFlushing = false;
   /** Set once the `ServiceOrder` exists, which is created later. */
   isHeld: ListenerHost['isHeld'] = () => false;
@@ -265,9 +265,9 @@ export class DirectSender {
     listener.transmit(now);
   }
 
-  private gossipFence({ name, offset }: Lane, positions: readonly Position[], now: number): void {
+  private gossipFence({ name, offset }: Lane, positions: readonly Position[], now: number, to?: NodeId): void {
     const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset }, now);
-    this.notices.send(undefined, Kind.eventPositions, 0, body, name);
+    this.notices.send(to, Kind.eventPositions, 0, body, name);
   }
 
   private review(now: number): void {

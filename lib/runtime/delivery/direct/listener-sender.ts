@@ -4,7 +4,7 @@ import type { Interest, LaneInterest } from '../../directory/interest.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { Backlog } from './backlog.js';
 import { encodeEventsHeader, Flag, type Progress, QUEUED } from '../messages/direct-messages.js';
-import { encodePositions, type Greeting } from '../messages/positions-messages.js';
+import { encodePositions, type Greeting, isShort, shortenPositions } from '../messages/positions-messages.js';
 import { type Batch, contentOf, isTooLong } from '../log/batch.js';
 import type { EventLog } from '../log/event-log.js';
 import type { GossipOrder } from '../log/gossip-order.js';
@@ -203,11 +203,14 @@ export class ListenerSender extends PacedListener {
     if (backlog.isSettled && this.pending === 0 && this.room === Infinity) this.leftBehind = undefined;
     this.reportRequest.isOpen = false;
     if (this.path.state === 'probing' && !this.member.isDown) this.path = { state: 'gossip', since: now, sentBytes: 0 };
-    if (this.greetedEpoch !== undefined && epoch === this.interest.epoch) this.catchUp(progress);
+    const isAnswer = this.greetedEpoch !== undefined && epoch === this.interest.epoch;
+    // After a shortened greeting, the listener may expect an event that it never wanted.
+    const mayBeMisled = isAnswer && !isShort(this.beforeGreeting);
+    if (isAnswer) this.catchUp(progress);
     else if (request === 'gap') backlog.rewind();
     const hasNewGap = backlog.confirmed < backlog.base && this.polledBase < backlog.base;
     this.polledBase = backlog.base;
-    if (!this.transmit(now) && (request !== undefined || hasNewGap)) this.poll(now);
+    if (!this.transmit(now) && (request !== undefined || hasNewGap || mayBeMisled)) this.poll(now);
   }
 
   /** The direct path works again, or its stream was discarded. */
@@ -329,7 +332,7 @@ export class ListenerSender extends PacedListener {
       const last = backlog.next === undefined ? lane.last : backlog.previous;
       return this.sendEmpty(flags | Flag.report | this.flagsAtCursor, backlog.previous, last);
     }
-    const positions = lane.positions.for(this.interest, this.member);
+    const positions = shortenPositions(lane.positions.for(this.interest, this.member));
     const { engine, messenger } = this.host.parts;
     const after = Math.min(this.lastWanted(lane.gossiped), engine.lastSequence);
     const message: Greeting = {

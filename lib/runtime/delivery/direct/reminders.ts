@@ -1,5 +1,7 @@
+import type { NodeId } from '../../../engine/index.js';
 import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
+import { isShort, shortenPositions } from '../messages/positions-messages.js';
 import type { ListenerSender } from './listener-sender.js';
 
 /**
@@ -17,7 +19,7 @@ export class Reminders {
   /** The sequences that reminders have last named for each listener. */
   private readonly named = new WeakMap<ListenerSender, ReadonlySet<number>>();
 
-  constructor(private readonly gossip: (lane: Lane, positions: Position[], now: number) => void) {}
+  constructor(private readonly gossip: (lane: Lane, positions: Position[], now: number, to?: NodeId) => void) {}
 
   /** @param listeners all that have something to confirm. */
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
@@ -33,11 +35,14 @@ export class Reminders {
     const bySequence = new Map<number, Position>();
     for (const listener of listeners) {
       if (listener.lane !== lane) continue;
-      for (const position of this.newsFor(listener)) bySequence.set(position.sequence, position);
+      const news = this.newsFor(listener);
+      if (isShort(news)) for (const position of news) bySequence.set(position.sequence, position);
+      // Other members would take the position that stands for older topics as their own.
+      else this.gossip(lane, shortenPositions(news), now, listener.member.id);
       this.named.set(listener, new Set(listener.lastOwed.map(({ sequence }) => sequence)));
     }
     this.sentAt.set(lane, now);
-    this.gossip(lane, [...bySequence.values()], now);
+    if (bySequence.size > 0) this.gossip(lane, [...bySequence.values()], now);
   }
 
   private newsFor(listener: ListenerSender): Position[] {

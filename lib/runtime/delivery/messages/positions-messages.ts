@@ -6,6 +6,9 @@ import { isSequence, parseObject } from './direct-messages.js';
 /** Of the topics in one message, so that it fits any member's limit. */
 export const MAX_KEY_BYTES = 32_768;
 
+/** A list of so many positions is short. With ids of usual length, it fits one datagram. */
+const SHORT_POSITIONS = 8;
+
 interface LanePositions {
   /** The emitter. */
   readonly origin: NodeId;
@@ -64,8 +67,22 @@ export interface RepairRequest extends LanePositions {
   readonly received: number;
 }
 
+/** Asks a member when it joined. Its `origin` is that member, so earlier releases ignore it. It has no positions. */
+export interface JoinQuery extends LanePositions {
+  readonly type: 'joinQuery';
+  /** On the sender's clock, ms. */
+  readonly sentAt: number;
+}
+
+export interface JoinAnswer extends LanePositions {
+  readonly type: 'joinAnswer';
+  /** The query's `sentAt`, less the time since the join. */
+  readonly joinedAt: number;
+}
+
 /** The messages of the kind `eventPositions`. See docs/internals/protocol/direct-events.md. */
-export type PositionsMessage = Greeting | Fence | Farewell | Referral | Summary | RepairRequest;
+export type PositionsMessage =
+  Greeting | Fence | Farewell | Referral | Summary | RepairRequest | JoinQuery | JoinAnswer;
 
 export function shortIdOf(member: NodeId): string {
   return member.slice(0, 12);
@@ -87,18 +104,35 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
     keepers: message.type === 'referral' ? message.keepers : undefined,
     owed: message.type === 'referral' && message.owed.length > 0 ? message.owed : undefined,
     lacks: message.type === 'repairRequest' ? message.received : undefined,
+    asked: message.type === 'joinQuery' ? message.sentAt : undefined,
+    joined: message.type === 'joinAnswer' ? message.joinedAt : undefined,
   };
   return Buffer.from(JSON.stringify(fields));
 }
 
 /** Undefined if malformed. Only the emitter itself can send a greeting, a fence, a farewell or a referral. */
 export function decodePositions(from: NodeId, body: Uint8Array, now: number): PositionsMessage | undefined {
-  const { origin, lane, positions: entries, greeting, offset, settled, keepers, owed = [], lacks } = parseObject(body);
+  const fields = parseObject(body);
+  const {
+    origin,
+    lane,
+    positions: entries,
+    greeting,
+    offset,
+    settled,
+    keepers,
+    owed = [],
+    lacks,
+    asked,
+    joined,
+  } = fields;
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
   if (offset !== undefined && !isSequence(offset)) return undefined;
   const positions = readPositions(entries, now);
   if (positions === undefined) return undefined;
   if (isSequence(lacks)) return { type: 'repairRequest', origin, lane, positions, received: lacks };
+  if (typeof asked === 'number') return { type: 'joinQuery', origin, lane, positions, sentAt: asked };
+  if (typeof joined === 'number') return { type: 'joinAnswer', origin, lane, positions, joinedAt: joined };
   if (from !== origin) return { type: 'summary', origin, lane, positions };
   if (offset !== undefined) return { type: 'fence', origin, lane, positions, offset };
   if (isStrings(settled) && isStrings(keepers) && isStrings(owed))
@@ -120,6 +154,31 @@ export function fitPositions(positions: readonly Position[]): Position[] {
     fitted.push(position);
   }
   return fitted;
+}
+
+export function isShort(positions: readonly Position[]): boolean {
+  return positions.length <= SHORT_POSITIONS;
+}
+
+/**
+ * Shortens the positions that concern one listener. Events arrive in order, so the listener needs only the last that it
+ * wants, and the last for its service. In case it wants none of the latest, a position without a pattern stands for the
+ * older ones of each kind, which errs towards reporting.
+ */
+export function shortenPositions(positions: readonly Position[]): Position[] {
+  const sorted = positions.toSorted((a, b) => a.sequence - b.sequence);
+  const plain = sorted.filter(({ topic }) => topic.service === undefined);
+  const forService = sorted.filter(({ topic }) => topic.service !== undefined);
+  return [...mergeOlder(plain), ...mergeOlder(forService)];
+}
+
+function mergeOlder(positions: readonly Position[]): readonly Position[] {
+  if (isShort(positions)) return positions;
+  const older = positions.slice(0, 1 - SHORT_POSITIONS);
+  const { topic, sequence } = older.at(-1)!;
+  const at = Math.max(...older.map(position => position.at));
+  const merged = { topic: new Topic(topic.lane, undefined, undefined, topic.service), sequence, at };
+  return [merged, ...positions.slice(older.length)];
 }
 
 function writePositions(positions: readonly Position[], now: number): unknown[] {

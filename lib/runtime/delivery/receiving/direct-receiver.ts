@@ -12,7 +12,7 @@ import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type EventsMessage, Flag, peekTopic } from '../messages/direct-messages.js';
 import type { Notices } from '../messages/notices.js';
-import type { PositionsMessage, Referral, RepairRequest } from '../messages/positions-messages.js';
+import type { Farewell, Fence, Greeting, Summary } from '../messages/positions-messages.js';
 import type { Arrival, Inbox } from './inbox.js';
 import type { ServiceReceiver } from './service-receiver.js';
 import { Source, type SourceHost } from './source.js';
@@ -24,6 +24,8 @@ const MAX_DEPARTED = 4_096;
 /** Passes the events of other nodes to the `Source` of their emitter and lane, and bounds the memory of all sources. */
 export class DirectReceiver implements SourceHost {
   private readonly sources = new Map<NodeId, Map<string, Source>>();
+  /** What remains of emitters that have left: by lane, the last sequence that was delivered or reported as missed. */
+  private readonly released = new Map<NodeId, readonly (readonly [lane: string, sequence: number])[]>();
   /** The sources that wait for something, or whose handlers are behind. */
   private readonly watched = new Set<Source>();
   private readonly timer = new Timer(() => this.tick());
@@ -67,7 +69,7 @@ export class DirectReceiver implements SourceHost {
 
   receivePositions(
     from: NodeId,
-    message: Exclude<PositionsMessage, RepairRequest | Referral>,
+    message: Greeting | Fence | Farewell | Summary,
     isByNotice: boolean,
     now: number,
   ): void {
@@ -129,6 +131,15 @@ export class DirectReceiver implements SourceHost {
     }
   }
 
+  /** Frees the sources of an emitter that has left. A listener that was cut off may still send a summary of it. */
+  release(origin: NodeId): void {
+    const sources = [...(this.sources.get(origin)?.values() ?? [])];
+    if (sources.length === 0 || sources.some(source => this.watched.has(source))) return;
+    const ends = sources.map(({ inbox }) => [inbox.lane, Math.max(inbox.received, inbox.expected)] as const);
+    put(this.released, origin, ends, MAX_DEPARTED);
+    this.sources.delete(origin);
+  }
+
   // SourceHost
 
   watch(source: Source): void {
@@ -166,6 +177,9 @@ export class DirectReceiver implements SourceHost {
     if (lanes === undefined) {
       if (this.sources.size >= this.parts.engine.members.length + MAX_DEPARTED) this.forgetOldest();
       lanes = put(this.sources, origin, new Map());
+      for (const [name, sequence] of this.released.get(origin) ?? [])
+        put(lanes, name, new Source(origin, name, this)).inbox.restore(sequence);
+      this.released.delete(origin);
     }
     return lanes.get(lane) ?? put(lanes, lane, new Source(origin, lane, this));
   }

@@ -1,12 +1,19 @@
-import { type MemberEvent, type NodeId, Timer } from '../../../engine/index.js';
+import { type MemberEvent, type NodeId, put, Timer } from '../../../engine/index.js';
 import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import { loggedServiceOf, type Position } from '../log/topic.js';
 import { encodeEvents, QUEUED } from '../messages/direct-messages.js';
-import { encodePositions, type RepairRequest, type Summary } from '../messages/positions-messages.js';
+import {
+  encodePositions,
+  isShort,
+  type RepairRequest,
+  shortenPositions,
+  type Summary,
+} from '../messages/positions-messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DirectReceiver } from './direct-receiver.js';
 import { GossipedSummaries } from './gossiped-summaries.js';
 import type { Inbox } from './inbox.js';
+import { JoinTimes } from './join-times.js';
 
 /** An emitter that is suspected for this long counts as failed, ms. Most suspicions are refuted sooner. */
 const SUSPECT_MS = 3_000;
@@ -17,7 +24,14 @@ const UNPOLLED_MS = 5_000;
 /** So does one whose leave is not followed by its farewell within this time. An emitter without links cannot gossip that. */
 const FAREWELL_MS = 3_000;
 
+/** Events of this last time may well be meant for a member that has just come up, ms. */
+const RECENT_MS = 30_000;
+
 const MAX_FAILED = 256;
+
+/** What is kept of a departed emitter is released this long after `repairCache.maxAgeMs` has passed, ms. */
+const RELEASE_MS = 600_000;
+const MAX_UNRELEASED = 4_096;
 
 /** Up to so many other listeners are each sent a summary. For more, it is gossiped. */
 const MAX_TOLD = 64;
@@ -27,17 +41,22 @@ const MAX_TOLD = 64;
  * at the failure, and whenever one of them joins or returns. Those that lack events ask it for a repair.
  */
 export class FailedEmitters {
+  readonly joinTimes: JoinTimes;
   private readonly summaries: GossipedSummaries;
   /** When each emitter counts as failed, unless it is heard of first. */
   private readonly deadlines = new Map<NodeId, number>();
   private readonly timer = new Timer(now => this.expire(now));
   /** Oldest first. */
   private readonly failed = new Set<NodeId>();
+  /** The departed emitters that are not released yet, oldest first. */
+  private readonly departures = new Map<NodeId, { readonly at: number; readonly hasLeft: boolean }>();
+  private readonly releaseTimer = new Timer(now => this.release(now));
 
   constructor(
     private readonly parts: DeliveryParts,
     private readonly receiver: DirectReceiver,
   ) {
+    this.joinTimes = new JoinTimes(parts, id => this.sendPositions(id));
     this.summaries = new GossipedSummaries(parts, receiver.notices, {
       hasFailed: origin => this.failed.has(origin),
       positionsFor: (id, inbox) => this.positionsFor(id, inbox),
@@ -45,6 +64,8 @@ export class FailedEmitters {
   }
 
   memberChanged({ type, member: { id } }: MemberEvent): void {
+    this.departures.delete(id);
+    if (type === 'down' || type === 'left') this.recordDeparture(id, type === 'left');
     if (type === 'down') return this.fail(id);
     if (type === 'suspect') {
       return this.setDeadline(
@@ -78,10 +99,15 @@ export class FailedEmitters {
 
   /** Call when a member has become reachable, or its interest is learned. */
   sendPositions(to: NodeId): void {
-    if (this.parts.engine.member(to) === undefined) return;
+    if (!this.parts.messenger.isLive(to)) return;
+    const joinedAt = this.joinTimes.of(to);
     for (const origin of this.failed) {
-      for (const inbox of this.receiver.inboxesOf(origin))
-        if (!this.summaries.isLeftToOthers(to, inbox)) this.sendSummary(to, inbox);
+      for (const inbox of this.receiver.inboxesOf(origin)) {
+        if (this.summaries.isLeftToOthers(to, inbox)) continue;
+        const positions = this.summarize(to, inbox, joinedAt);
+        if (joinedAt === undefined && this.isWorthAsking(positions)) this.joinTimes.ask(to);
+        else this.sendSummary(to, inbox, positions);
+      }
     }
   }
 
@@ -104,6 +130,33 @@ export class FailedEmitters {
       const body = Buffer.concat([Buffer.from(origin, 'hex'), events]);
       messenger.send(to, Kind.eventsRepair, message.last, body, 0);
     });
+  }
+
+  /** A newcomer wants no events from before its join. A short summary of recent ones is not delayed for that. */
+  private isWorthAsking(positions: readonly Position[]): boolean {
+    if (positions.length === 0) return false;
+    const since = this.parts.scheduler.now() - RECENT_MS;
+    return !isShort(positions) || positions.every(({ at }) => at < since);
+  }
+
+  private recordDeparture(id: NodeId, hasLeft: boolean): void {
+    this.joinTimes.forget(id);
+    if (this.receiver.inboxesOf(id).length === 0) return;
+    const { scheduler } = this.parts;
+    put(this.departures, id, { at: scheduler.now(), hasLeft }, MAX_UNRELEASED);
+    scheduler.after(this.releaseTimer, RELEASE_MS);
+  }
+
+  /** The positions of a failed emitter stay, because a listener that lacks its events may return at any time. */
+  private release(now: number): void {
+    const { scheduler, settings } = this.parts;
+    for (const [origin, { at, hasLeft }] of this.departures) {
+      const releaseAt = at + settings.repairCache.maxAgeMs + RELEASE_MS;
+      if (now < releaseAt) return scheduler.at(this.releaseTimer, releaseAt);
+      this.departures.delete(origin);
+      for (const { kept } of this.receiver.inboxesOf(origin)) kept.clearBatches();
+      if (hasLeft && !this.failed.has(origin)) this.receiver.release(origin);
+    }
   }
 
   private setDeadline(origin: NodeId, at: number): void {
@@ -139,13 +192,19 @@ export class FailedEmitters {
     for (const inbox of this.receiver.inboxesOf(origin)) {
       const listeners = this.parts.engine.members.filter(({ id }) => this.positionsFor(id, inbox).length > 0);
       if (listeners.length > MAX_TOLD) this.summaries.takeTurn(inbox, listeners);
-      else for (const { id } of listeners) this.sendSummary(id, inbox);
+      else for (const { id } of listeners) this.sendSummary(id, inbox, this.summarize(id, inbox));
     }
   }
 
-  private sendSummary(to: NodeId, inbox: Inbox): void {
+  private summarize(to: NodeId, inbox: Inbox, joinedAt = -Infinity): Position[] {
+    const positions = this.positionsFor(to, inbox).filter(({ at }) => at >= joinedAt);
+    // A listener that has added a pattern may not have wanted the older topics yet, and would raise a false `missed`.
+    const hasAddedPattern = this.parts.directory.profileOf(to).catalog.interest?.lanes.get(inbox.lane)?.epoch !== 0;
+    return hasAddedPattern ? positions : shortenPositions(positions);
+  }
+
+  private sendSummary(to: NodeId, inbox: Inbox, positions: readonly Position[]): void {
     const { messenger, scheduler } = this.parts;
-    const positions = this.positionsFor(to, inbox);
     if (positions.length === 0) return;
     const summary = encodePositions(
       { type: 'summary', origin: inbox.id, lane: inbox.lane, positions },

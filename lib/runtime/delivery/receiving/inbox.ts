@@ -126,6 +126,13 @@ export class Inbox {
     return this.identity;
   }
 
+  /** Continues where a released inbox of an emitter that has left had ended. */
+  restore(sequence: number): void {
+    this.received = sequence;
+    this.delivered = sequence;
+    this.hasFarewell = true;
+  }
+
   expect(sequence: number): void {
     this.expected = Math.max(this.expected, sequence);
   }

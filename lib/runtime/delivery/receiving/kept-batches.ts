@@ -56,6 +56,11 @@ export class KeptBatches {
   clear(): void {
     this.positions = new Positions();
     this.hasBroadcasts = false;
+    this.clearBatches();
+  }
+
+  /** Keeps the positions. */
+  clearBatches(): void {
     this.matches = undefined;
     this.batches.clear();
     this.bytes = 0;

@@ -58,6 +58,15 @@ describe('a reminder', () => {
     expect(takeReminders()).toEqual([]);
   });
 
+  it('names eight of many topics, and only to the listener that has added their pattern', () => {
+    times(100, id => lab.emit(`order.${id}`));
+    const listener = lab.add({ ...ORDERS, epoch: 1 });
+    listener.setPath('silent');
+    expect(takeReminders()).toEqual([]);
+    const { positions } = listener.take('eventPositions').find(({ type }) => type === 'fence');
+    expect(positions.map(({ topic }) => topic.pattern)).toEqual([...times(7, i => `order.${99 - i}`), undefined]);
+  });
+
   it('names none of the topics before a greeting if the listener has a later event', () => {
     times(1_100, id => lab.emit(`order.${id}`));
     lab.add({ ...ORDERS, epoch: 1 }).setPath('silent');

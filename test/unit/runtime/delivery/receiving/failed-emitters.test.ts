@@ -77,6 +77,63 @@ describe('other listeners', () => {
   });
 });
 
+describe('a member that comes up a minute after the failure', () => {
+  let member, sentAt;
+  beforeEach(() => {
+    emitter.become('down');
+    lab.pass(60_000);
+    member = lab.add();
+    [{ sentAt }] = member.take('eventPositions');
+  });
+
+  it.each([
+    [59_999, []],
+    [60_000, [3]],
+  ])('and joined %i ms ago is told %j', (ms, told) => {
+    member.sendPositions({}, { joined: sentAt - ms });
+    lab.pass(10_000);
+    expect(takePositions(member)).toEqual(told);
+  });
+
+  it.each([
+    ['it gives no answer for 2 s', () => lab.pass(1)],
+    ['this node closes first', () => lab.delivery.beginHandOver()],
+  ])('is told if %s', (_, act) => {
+    lab.pass(1_999);
+    expect(takePositions(member)).toEqual([]);
+    act();
+    expect(takePositions(member)).toEqual([3]);
+  });
+});
+
+describe('ten minutes after its events have expired,', () => {
+  it('only the positions of a failed emitter are kept', () => {
+    emitter.become('down');
+    lab.pass(629_999);
+    expect(askFor(1)).toEqual([2, 3]);
+    lab.pass(1);
+    expect(askFor(1)).toEqual([]);
+    const member = lab.add();
+    member.take('eventPositions');
+    lab.pass(2_000);
+    expect(takePositions(member)).toEqual([3]);
+  });
+
+  it.each([
+    [3, 0],
+    [4, 1],
+  ])('an emitter that has left is released, and a summary up to %i raises missed %i times', (a, count) => {
+    emitter.sendPositions({}, { settled: [] });
+    emitter.become('left');
+    lab.pass(630_000);
+    expect(lab.delivery.receiver.inboxesOf(emitter.id)).toEqual([]);
+    other.sendPositions({ a }, { origin: emitter.id });
+    emitter.sendEvent(3, { flags: Flag.farewell });
+    lab.pass(15_000);
+    expect([lab.delivered, lab.missed.length]).toEqual([['d1', 'd2', 'd3'], count]);
+  });
+});
+
 describe('after events of many topics', () => {
   const ORDERS = { names: [], wildcards: ['order.*'] };
 
