@@ -23,7 +23,7 @@ export async function leaveGracefully(
   socket: DatagramSocket,
   delivery: Delivery,
 ): Promise<void> {
-  const { sender, receiver } = delivery;
+  const { sender, receiver, services } = delivery;
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
   let limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
@@ -39,9 +39,12 @@ export async function leaveGracefully(
       deadline = now + Math.min(FLUSH_MS, closeTimeoutMs);
       limit = deadline;
     }
-    if (!sender.hasSaidFarewell && (awaited === 0 || isOverdue)) {
-      // Giving up on the listeners is no progress.
-      remaining -= awaited;
+    // A farewell ends the log, so it would tell the replicas that they have missed the events that wait for their service.
+    const isLogSettled = awaited + services.waiting + services.starting.count(now) === 0;
+    if (!sender.hasSaidFarewell && (isLogSettled || isOverdue)) {
+      // Giving up on the listeners and services is no progress.
+      remaining -= awaited + services.waiting;
+      services.giveUpWaiting();
       if (sender.sayFarewell(now)) {
         deadline = Math.max(deadline, now + FLUSH_MS);
         limit = Math.max(limit, now + Math.min(FLUSH_MS, closeTimeoutMs));
@@ -52,7 +55,7 @@ export async function leaveGracefully(
     const unconfirmed = delivery.countUnconfirmed(now);
     if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : FLUSH_MS));
     remaining = unconfirmed;
-    const isFlushed = hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
+    const isFlushed = sender.hasSaidFarewell && hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
     if ((remaining === 0 && isFlushed) || now >= deadline || !engine.expectsPeers(now)) break;
     await pause(POLL_MS);
   }

@@ -13,6 +13,7 @@ import { type Recipients, ServiceRecipients } from './service-recipients.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { DownReplicas } from './down-replicas.js';
 import type { ServiceSender } from './service-sender.js';
+import { StartingReplicas } from './starting-replicas.js';
 import { afterBoth } from '../pacing/pacer.js';
 
 /** Until a joining node knows the members, emits are slowed once so many bytes wait for a service. */
@@ -38,6 +39,7 @@ interface Waiting extends Account {
  * See "Events for one service" in docs/internals/protocol/direct-events.md.
  */
 export class ServiceEmitter implements ServiceEventHost {
+  readonly starting: StartingReplicas;
   private readonly unfinished = new Set<ServiceEvent>();
   private readonly services = new Map<string, Waiting>();
   private readonly down: DownReplicas;
@@ -53,6 +55,7 @@ export class ServiceEmitter implements ServiceEventHost {
     readonly lost: LostEvents,
   ) {
     this.down = new DownReplicas(parts);
+    this.starting = new StartingReplicas(parts);
     this.recipients = new ServiceRecipients(parts, groups.known, this.down);
     groups.onAge = (id, since) => this.catchUp(id, since);
     sender.expectsEarlierEvents = member => groups.isLearning(member) || this.isAboutToSend(member);
@@ -60,7 +63,12 @@ export class ServiceEmitter implements ServiceEventHost {
 
   /** The number of events that wait for their service, and of the outcomes that are awaited from replicas. */
   get pending(): number {
-    return [...this.services.values()].reduce((sum, { events }) => sum + events.size, this.replicas.outcomes.size);
+    return this.waiting + this.replicas.outcomes.size;
+  }
+
+  /** The number of events that wait for their service. */
+  get waiting(): number {
+    return [...this.services.values()].reduce((sum, { events }) => sum + events.size, 0);
   }
 
   /** The events that wait for their service. */
@@ -104,6 +112,7 @@ export class ServiceEmitter implements ServiceEventHost {
   /** Must be called when the state or the profile of a member, or of this node, has changed. */
   memberChanged(id: NodeId): void {
     this.down.memberChanged(id);
+    this.starting.memberChanged(id);
     this.recipients.memberChanged(id);
     this.replicas.outcomes.memberChanged(id, pattern => this.recipients.hasPlainHandler(id, pattern));
     const waiting = this.services.get(this.parts.directory.nameOf(id)?.service ?? '');
@@ -114,6 +123,11 @@ export class ServiceEmitter implements ServiceEventHost {
   /** Must be called when events may have come back from a member. */
   wake(): void {
     if (this.unfinished.size > 0) this.parts.scheduler.after(this.reviewTimer, 0);
+  }
+
+  giveUpWaiting(): void {
+    for (const { events } of this.services.values())
+      for (const event of events) this.giveUpExceptCopies(event, 'closed');
   }
 
   /** Gives up the events that wait for their service or for a replica. */
@@ -256,6 +270,7 @@ export class ServiceEmitter implements ServiceEventHost {
     const topic = isPaced ? recipients.topic : undefined;
     event.expect(listeners.length + destinations.length + unsupported.length);
     for (const member of unsupported) event.settle({ reason: 'unsupported', member });
+    for (const { member } of destinations) if (member !== undefined) this.starting.copied(member, now);
     const wait = this.replicas.send(event, recipients, topic, now);
     const { sequence, payload } = event;
     return afterBoth(wait, this.sender.send(destinations, { sequence, payload, tracker: event }, topic, now));
