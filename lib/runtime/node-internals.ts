@@ -73,6 +73,15 @@ export function setLossListener(node: GwyhNode, listener: (loss: Loss) => void, 
   node['parts'].services.groups.takesDeadLetters = isListening;
 }
 
+/** See `OwnGroups.isHeir`. */
+export function becomeHeir(node: GwyhNode): void {
+  if (!(node.meters instanceof Meters) || node.isObserver) return;
+  const { services } = node['parts'];
+  if (services.groups.isHeir) return;
+  services.groups.isHeir = true;
+  services.changed();
+}
+
 /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
 export function wasListConfirmed(node: GwyhNode): boolean {
   return !node.isRunning || node['running']!.messaging.wasListConfirmed;

@@ -68,7 +68,7 @@ export class ModuleBootstrap {
   /** Nest runs the bootstrap hooks twice in some orders, so this may be called again. */
   async start(hasHttpServer: boolean): Promise<void> {
     this.cancelInitWarning?.();
-    this.undelivered.checkScopes();
+    this.undelivered.start();
     const { server } = this;
     const { registration } = server;
     registration.defersStart = undefined;

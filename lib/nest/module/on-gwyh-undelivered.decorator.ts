@@ -5,7 +5,7 @@ import { MethodHook } from './method-hook.js';
 export const ON_UNDELIVERED = new MethodHook('@OnGwyhUndelivered()', 'gwyh:on-undelivered');
 
 /**
- * An event that this instance has given up for one queue group, replica or service.
+ * An event that was given up for one queue group, replica or service.
  *
  * @publicApi
  */
@@ -34,8 +34,9 @@ export interface GwyhUndeliveredEvent<Data = unknown> extends GwyhDeliveryFailur
 
 /**
  * Calls a method of a singleton provider or controller with a {@link GwyhUndeliveredEvent} whenever this instance gives up
- * one of its events for a queue group or a service. The method may be async; its errors are logged, and shutdown waits for
- * it within `gracePeriodMs`. Requires `GwyhModule`.
+ * one of its events for a queue group or a service. It also gets the events that a departed instance of this service has
+ * left to a member without such a method, if that member gives them up. The method may be async; its errors are logged, and
+ * shutdown waits for it within `gracePeriodMs`. Requires `GwyhModule`.
  *
  * @publicApi
  */

@@ -3,7 +3,7 @@ import type { Loss } from '../../runtime/delivery/groups/base/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';
-import { setLossListener, settleEvents } from '../../runtime/node-internals.js';
+import { becomeHeir, setLossListener, settleEvents } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutKey } from '../codec/key-header.js';
@@ -38,8 +38,11 @@ export class UndeliveredHooks {
     return this.running.size > 0;
   }
 
-  checkScopes(): void {
+  /** Throws if a method belongs to a request-scoped class. */
+  start(): void {
     ON_UNDELIVERED.checkScopes(this.modules);
+    this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
+    if (this.methods.length > 0) becomeHeir(this.node);
   }
 
   /** The node closes after all shutdown hooks, when a method would find its database closed. This reports earlier. */

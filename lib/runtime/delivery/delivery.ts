@@ -16,6 +16,7 @@ import { GroupReceiver } from './groups/member/group-receiver.js';
 import { ANSWER_KINDS, GroupSender } from './groups/owner/group-sender.js';
 import { KnownGroups } from './groups/base/known-groups.js';
 import { type LossListener, LostEvents } from './groups/base/lost-events.js';
+import { Heir } from './groups/heir.js';
 import { Witness } from './groups/witness.js';
 import { ServiceEmitter } from './services/service-emitter.js';
 import { Pacer } from './pacing/pacer.js';
@@ -53,6 +54,7 @@ export class Delivery {
   private readonly order: ServiceOrder;
   private readonly lost: LostEvents;
   private readonly witness: Witness;
+  private readonly heir: Heir;
   private readonly pacer: Pacer;
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
@@ -74,6 +76,7 @@ export class Delivery {
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.witness = new Witness(parts, this.lost);
+    this.heir = new Heir(parts);
     this.groupReceiver = new GroupReceiver(parts);
     const known = new KnownGroups();
     this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known);
@@ -135,7 +138,7 @@ export class Delivery {
     const { queue, engine } = this.parts;
     const direct = this.sender.countAwaited(now) + this.sender.farewell.unackedKeepers;
     const gossiped = queue.length + engine.unconfirmedMessages;
-    const forGroups = this.pending;
+    const forGroups = this.pending + this.groupSender.events.deadLetters.size;
     const outcomes = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
     const lacksProfiles = this.groups.fetchMissingGroups(now);
     return direct + gossiped + forGroups + outcomes + Number(lacksProfiles);
@@ -159,6 +162,7 @@ export class Delivery {
     this.serviceReceiver.close();
     this.outcomes.beginHandOver();
     this.groupReceiver.close();
+    this.heir.close();
     this.groups.beginClose();
     this.groupSender.beginHandOver();
   }

@@ -52,6 +52,9 @@ export const Supports = {
 
   /** 0.7.0: reports the events that a member had adopted when it crashed. */
   witnessing: (interest: Revised): boolean => hasRevision(interest, 3),
+
+  /** 0.8.0: stores dead letters, including those of the departed instances of its service. */
+  inheritance: (handling: { readonly heir?: true }): boolean => handling.heir === true,
 } as const;
 
 function hasRevision(interest: Revised, revision: number): boolean {

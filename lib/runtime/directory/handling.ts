@@ -31,10 +31,12 @@ export interface Handling {
   readonly adopts?: true;
   /** Set by such a member if its application takes the events that it gives up. See `Supports.deadLetters`. */
   readonly deadLetters?: true;
+  /** Set by any member whose application stores dead letters. See `Supports.inheritance`. */
+  readonly heir?: true;
 }
 
 /** Leaves out what is malformed. */
-export function parseHandling({ plain, attempts, draining, adopts, deadLetters }: Handling): Handling {
+export function parseHandling({ plain, attempts, draining, adopts, deadLetters, heir }: Handling): Handling {
   return {
     plain: isStrings(plain?.names) && isStrings(plain.wildcards) ? plain : undefined,
     attempts: Array.isArray(attempts)
@@ -43,6 +45,7 @@ export function parseHandling({ plain, attempts, draining, adopts, deadLetters }
     draining,
     adopts,
     deadLetters,
+    heir,
   };
 }
 

@@ -140,11 +140,14 @@ export class Services {
     const { plain, attempts, isEmpty } = this.groups;
     const isListed = interest?.lanes.get(APPLICATION_LANE)?.patterns !== undefined;
     const needsPlain = plain !== undefined && !isListed && (this.interest.isAnnounced || !isEmpty);
+    // Alone, the flag would cost a starting node one more profile.
+    const isHeir = this.groups.isHeir && this.interest.isAnnounced;
     return {
       ...(needsPlain && { plain: this.fits([interest, plain]) ? plain : { names: [], wildcards: ['>'] } }),
       ...(attempts.length > 0 && { attempts }),
       ...(!isEmpty && { adopts: true }),
       ...(!isEmpty && this.groups.takesDeadLetters() && { deadLetters: true }),
+      ...(isHeir && { heir: true }),
       ...(this.isDraining && !isEmpty && { draining: true }),
     };
   }

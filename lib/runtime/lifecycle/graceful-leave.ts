@@ -35,7 +35,7 @@ export async function leaveGracefully(
     receiver.confirmAll();
     const awaited = sender.countAwaited(now);
     const isOverdue = now >= deadline;
-    if (isOverdue && delivery.groupSender.giveUpObstacles()) {
+    if (isOverdue && delivery.groupSender.beginLastRound()) {
       deadline = now + Math.min(FLUSH_MS, closeTimeoutMs);
       limit = deadline;
     }

@@ -186,7 +186,7 @@ export class Messaging {
       pending = events.pending;
       await this.waitWhile(() => events.pending >= pending, Math.min(limit, scheduler.now() + closeTimeoutMs));
     }
-    if (events.groupSender.giveUpObstacles())
+    if (events.groupSender.beginLastRound())
       await this.waitWhile(() => events.pending > 0, scheduler.now() + Math.min(FLUSH_MS, closeTimeoutMs));
     events.groups.stop();
     events.giveUpEvents();

@@ -52,6 +52,12 @@ export interface GroupHeader {
   readonly service?: string | undefined;
   /** Whether a lost member may have run it, although that did not count as an attempt. */
   readonly mayHaveRun?: boolean | undefined;
+  /** The service of the first former owner that stored dead letters. */
+  readonly deadLettersTo?: string | undefined;
+  /** Whether a former owner has given it up, so that its service has a dead letter already. */
+  readonly isReported?: boolean | undefined;
+  /** In a dead letter: why the event was given up. */
+  readonly reason?: string | undefined;
   /** In an offer: the rest of a pause, and the last failure and its member. */
   readonly pauseMs?: number | undefined;
   readonly error?: HandlerError | undefined;
@@ -172,9 +178,17 @@ export { decodeNumber as decodeAge, encodeNumber as encodeAge };
 
 function isHeader(value: unknown): value is GroupHeader {
   if (typeof value !== 'object' || value === null) return false;
-  const { origin, zones = [], service = '', pauseMs = 0, error, ranAt = '' } = value as Record<string, unknown>;
+  const {
+    origin,
+    zones = [],
+    service = '',
+    pauseMs = 0,
+    error,
+    ranAt = '',
+    deadLettersTo = '',
+  } = value as Record<string, unknown>;
   const { id, zone } = (origin ?? { id: '', zone: '' }) as { id: NodeId; zone: string };
-  const texts = Array.isArray(zones) ? [id, zone, service, ranAt, ...(zones as unknown[])] : [undefined];
+  const texts = Array.isArray(zones) ? [id, zone, service, ranAt, deadLettersTo, ...(zones as unknown[])] : [undefined];
   return (
     texts.every(each => typeof each === 'string') &&
     origin !== null &&

@@ -284,7 +284,7 @@ export class Lab extends Clock {
     const parts = {
       ...createMessaging(this),
       settings: this.settings,
-      services: { groups: this.ownGroups },
+      services: { groups: this.ownGroups, name: { service: 'shop' } },
       engine: this.engine,
       scheduler: this.scheduler,
       queue: this.queue,

@@ -47,6 +47,10 @@ export interface LossListener {
   onLoss(loss: Loss): void;
 }
 
+export function isReason(value: unknown): value is GwyhUndeliveredReason {
+  return typeof value === 'string' && Object.hasOwn(REASONS, value);
+}
+
 export function explainLoss({ reason, explanation, attempts = 0, error }: Loss): string {
   const text = explanation ?? REASONS[reason];
   if (error === undefined && attempts <= 1) return text;

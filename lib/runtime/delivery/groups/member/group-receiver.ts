@@ -1,5 +1,6 @@
 import { type NodeId, put, type UnicastEvent } from '../../../../engine/index.js';
 import { runInCleanContext } from '../../../base/async-context.js';
+import { Supports } from '../../../directory/features.js';
 import type { MessagingParts } from '../../../load-balancing/messaging-parts.js';
 import { readKey } from '../../../messaging/event-key.js';
 import {
@@ -8,6 +9,7 @@ import {
   decodeHandOver,
   decodeWithHeader,
   encodeNumber,
+  type GroupHeader,
   type GroupMessage,
   NO_GROUP,
 } from '../../../messaging/group-messages.js';
@@ -26,10 +28,14 @@ const FROM_OWNERS = [
   Kind.groupRecall,
   Kind.groupOffer,
   Kind.groupHandOver,
+  Kind.deadLettersTo,
 ];
 
 /** So many owners that were taken for gone can still learn which of their events were adopted. */
 const MAX_FORMER_OWNERS = 64;
+
+/** More than any service's name, and little enough for a header. */
+const MAX_SERVICE_BYTES = 1_024;
 
 /** The part of this node that becomes the owner of other nodes' events. Each message's header names the emitter. */
 export interface Adopter {
@@ -191,6 +197,9 @@ export class GroupReceiver implements HeldEventHost {
         return this.addOffer(owner, id, this.decode(kind, body));
       case Kind.groupHandOver:
         return this.completeHandOver(owner, id, body);
+      case Kind.deadLettersTo:
+        owner.deadLettersTo = body && Buffer.from(body).toString('utf8', 0, MAX_SERVICE_BYTES);
+        return;
     }
     const event = owner.events.get(id);
     if (event === undefined) return this.answerUnknown(owner, kind, id);
@@ -305,29 +314,38 @@ export class GroupReceiver implements HeldEventHost {
   private adoptUnasked(event: HeldEvent): void {
     if (!this.isAdoptable(event)) return;
     const { identity, handsOver } = event.owner;
-    if (handsOver && this.parts.engine.member(identity.id)?.state !== 'left')
-      this.adoptedFrom(identity.id).add(event.id);
-    this.adopt(event);
+    const hasLeft = this.parts.engine.member(identity.id)?.state === 'left';
+    if (handsOver && !hasLeft) this.adoptedFrom(identity.id).add(event.id);
+    // An owner that leaves gives up what it has not handed over.
+    this.adopt(event, hasLeft ? { isReported: true } : {});
   }
 
   private adoptedFrom(id: NodeId): Set<number> {
     return this.formerOwners.get(id) ?? put(this.formerOwners, id, new Set(), MAX_FORMER_OWNERS);
   }
 
-  private adopt(event: HeldEvent): void {
+  private adopt(event: HeldEvent, additions: GroupHeader = {}): void {
     const message = this.withOrigin(event.message, event.owner);
     this.forget(event);
     event.owner = this.ownerOf(this.parts.messenger.self.id);
-    event.id = this.adopter.adoptHeld(message);
+    event.id = this.adopter.adoptHeld({ ...message, header: { ...message.header, ...additions } });
     event.owner.events.set(event.id, event);
     if (event.state === 'waiting') this.reportWaiting(event);
   }
 
   /** An owner of an earlier release does not tell how its event is restricted, so that stays in this zone and service. */
-  private withOrigin(message: GroupMessage, { identity, handsOver }: Owner): GroupMessage {
+  private withOrigin(message: GroupMessage, owner: Owner): GroupMessage {
+    const { identity, handsOver } = owner;
     const { zone, service } = this.parts.settings;
     const header = message.header ?? (handsOver ? {} : { zones: [zone], service });
-    return { ...message, header: { origin: identity, ...header } };
+    const deadLettersTo = owner.deadLettersTo ?? this.serviceOfHeir(identity.id);
+    return { ...message, header: { origin: identity, deadLettersTo, ...header } };
+  }
+
+  /** Of an owner that has crashed, only the profile shows that it stored dead letters. */
+  private serviceOfHeir(id: NodeId): string | undefined {
+    const { directory } = this.parts;
+    return Supports.inheritance(directory.profileOf(id).catalog.handling) ? directory.nameOf(id)?.service : undefined;
   }
 
   private forget({ owner, id }: HeldEvent): void {

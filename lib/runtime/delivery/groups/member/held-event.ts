@@ -13,6 +13,8 @@ export interface Owner {
   readonly offers: Map<number, GroupMessage[]>;
   /** Whether it tells how its events are restricted, and understands that they were adopted. Since release 0.6.0. */
   handsOver: boolean;
+  /** Its service, once it closes and has said that this service stores its dead letters. */
+  deadLettersTo?: string | undefined;
   /** When the last answer was queued, on the engine's clock. */
   answeredAt: number;
   /** Set from the loss of its stream until its next message. */

@@ -2,7 +2,9 @@ import { type NodeId, Timer } from '../../../../engine/index.js';
 import { type Attempt, isWritten } from '../../../load-balancing/attempts.js';
 import type { Outcome } from '../../../load-balancing/candidate.js';
 import type { MessagingParts } from '../../../load-balancing/messaging-parts.js';
+import { EVENT_LANE } from '../../../messaging/group-messages.js';
 import { KEEP_ALIVE_MS, Kind } from '../../../messaging/messages.js';
+import { DeadLetterHold } from './dead-letter-hold.js';
 import { REVIEW_MS } from './dispatcher.js';
 import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
 import { orderIdOf } from './key-order.js';
@@ -18,18 +20,22 @@ interface Sender {
   move(attempt: Attempt<OutgoingEvent>): boolean;
   sendAbout(attempt: Attempt<OutgoingEvent>, kind: number): void;
   countAttempts(event: OutgoingEvent, member: NodeId): number;
+  giveUp(event: OutgoingEvent, reason: 'closed', isRevoked?: boolean): void;
 }
 
 /**
- * Finds new owners for the events of a closing node. An event stays if its caller awaits its outcome, or if no member
- * would report it as this node does. The events of a key move together, so they all stay with a confirmed one.
+ * Finds new owners for the events of a closing node. An event stays if its caller awaits its outcome, or for the sake
+ * of its dead letter. The events of a key move together, so they all stay with a confirmed one.
  */
 export class Closing implements HandOverHost {
   readonly handOvers: HandOvers;
+  readonly hold: DeadLetterHold;
   /** The attempts whose members were asked to keep them. */
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
   private readonly adopters = new Map<string, NodeId>();
+  /** The members that were sent `deadLettersTo`. */
+  private readonly introduced = new Set<NodeId>();
   private readonly timer = new Timer(now => this.review(now));
   /** Until then, this node waits for an event that runs elsewhere than at its key's member. */
   private returnsUntil = 0;
@@ -40,12 +46,36 @@ export class Closing implements HandOverHost {
     private readonly sender: Sender,
     private readonly rebalancer: Rebalancer,
   ) {
-    this.handOvers = new HandOvers(parts, this);
+    this.hold = new DeadLetterHold(parts, events.keys);
+    this.handOvers = new HandOvers(parts, this.hold, this);
   }
 
   begin(now: number): void {
     this.returnsUntil = now + this.parts.settings.closeTimeoutMs / 2;
+    this.hold.closingSince = now;
     this.review(now);
+  }
+
+  /** Call when the node can wait no longer. Returns whether members may still take events or dead letters. */
+  beginLastRound(now: number): boolean {
+    const { events, sender, hold } = this;
+    const confirmed = [...events.keys.listOwn()]
+      .filter(line => line.some(({ tracker }) => !tracker?.confirm))
+      .flatMap(line => line.filter(({ tracker }) => tracker?.confirm));
+    // The last goes first, or each would be let into the queue. None may start after the later events of its key.
+    for (const event of confirmed.toReversed()) sender.giveUp(event, 'closed', true);
+
+    const held = this.listUnoffered().filter(event => this.isHeld(event, now));
+    hold.isOverdue = true;
+    // An event that has failed stays to the end, and would keep the later ones of its key from being handed over.
+    const failed = held.filter(event => hold.holds(event, now) && events.keys.hasFollowers(event));
+    const isFreed = held.some(event => !hold.holds(event, now));
+    for (const event of failed) sender.giveUp(event, 'closed');
+
+    const hasDeadLetters = this.giveUpForHeirs();
+    const hasChanged = confirmed.length + failed.length > 0 || isFreed || hasDeadLetters;
+    if (hasChanged) this.review(now);
+    return hasChanged;
   }
 
   /** Passes on what it can, now and at intervals. */
@@ -75,11 +105,12 @@ export class Closing implements HandOverHost {
     const mayMove = event.route.query.member === undefined;
     if (mayMove && (isOwn ? event.state !== 'sent' : this.awaitsReturn(attempt, now))) {
       if (event.state === 'waiting') this.rebalancer.recall(event, undefined, now);
-    } else if (mayMove && !isOwn && this.handOvers.canReplaceOwner(member.id)) {
+    } else if (mayMove && !isOwn && this.handOvers.canReplaceOwner(member.id, event, now)) {
       if (this.offer(event, now)) this.released.add(attempt);
     } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
       // A member that cannot adopt the event still runs it. That is enough if there is no further attempt to make.
       this.released.add(attempt);
+      this.introduceTo(member.id);
       this.sender.sendAbout(attempt, Kind.groupRelease);
     }
   }
@@ -88,13 +119,14 @@ export class Closing implements HandOverHost {
   offer(event: OutgoingEvent, now: number): boolean {
     if (event.tracker?.confirm || event.route.query.member !== undefined) return false;
     const member = this.adopters.get(orderIdOf(event)!) ?? this.handOvers.findAdopter(event, now);
-    if (member === undefined || !this.handOvers.canAdopt(member, now)) return false;
+    if (member === undefined || !this.handOvers.canAdopt(member, event, now)) return false;
     const followers = this.events.keys.followersOf(event);
     if (followers.some(({ tracker }) => tracker?.confirm)) return false;
     if (event.attempt === undefined) {
       this.events.detach(event);
       event.moveTo('offered');
     }
+    this.introduceTo(member);
     this.handOvers.begin([event, ...followers], member, now);
     return true;
   }
@@ -128,11 +160,9 @@ export class Closing implements HandOverHost {
 
   /** Ends the hand-overs that are not answered. */
   stop(): void {
-    for (const handOver of this.handOvers.all()) {
-      if (this.handOvers.withdraw(handOver)) continue;
-      this.handOvers.end(handOver);
-      this.lose(handOver, 'closed');
-    }
+    // Shutdown hooks may emit further events, which get a wait of their own.
+    this.hold.isOverdue = false;
+    for (const handOver of this.handOvers.all()) this.cancel(handOver);
   }
 
   // HandOverHost
@@ -160,7 +190,49 @@ export class Closing implements HandOverHost {
   private awaitsReturn({ call: event, member }: Attempt<OutgoingEvent>, now: number): boolean {
     if (event.key === undefined || now >= this.returnsUntil) return false;
     const { handOvers } = this;
-    return handOvers.canAdopt(member.id, now) && (handOvers.chooseAdopter(event, now) ?? member.id) !== member.id;
+    return (
+      handOvers.canAdopt(member.id, event, now) && (handOvers.chooseAdopter(event, now) ?? member.id) !== member.id
+    );
+  }
+
+  /** Names the service for the dead letters. The profile does too, but that of a short script may not have spread. */
+  private introduceTo(member: NodeId): void {
+    if (this.introduced.has(member) || !this.hold.appliesTo(member)) return;
+    this.introduced.add(member);
+    const { messenger, services } = this.parts;
+    messenger.send(member, Kind.deadLettersTo, 0, Buffer.from(services.name.service), EVENT_LANE);
+  }
+
+  /** The events that are in no hand-over, and wait for no earlier one of their key. */
+  private listUnoffered(): OutgoingEvent[] {
+    const sent = Array.from(this.sender.all(), ({ call }) => call);
+    return [...sent, ...this.events.list()].filter(
+      event => event.state !== 'blocked' && this.handOvers.of(event) === undefined,
+    );
+  }
+
+  private isHeld(event: OutgoingEvent, now: number): boolean {
+    if (event.tracker?.confirm || !this.hold.holds(event, now)) return false;
+    return this.parts.router.candidatesOf(event.route.query).some(({ member }) => this.hold.appliesTo(member.id));
+  }
+
+  /** Gives up the events whose dead letters must be forwarded before the node leaves. Returns whether there were any. */
+  private giveUpForHeirs(): boolean {
+    const { deadLetters, keys } = this.events;
+    const isForwarded = (event: OutgoingEvent): boolean => deadLetters.serviceOf(event) !== undefined;
+    const unanswered = this.handOvers.all().filter(({ events: [first] }) => isForwarded(first));
+    for (const handOver of unanswered) this.cancel(handOver);
+    const remaining = this.listUnoffered()
+      .filter(isForwarded)
+      .flatMap(event => [event, ...keys.followersOf(event)]);
+    for (const event of remaining) this.sender.giveUp(event, 'closed');
+    return unanswered.length + remaining.length > 0;
+  }
+
+  private cancel(handOver: HandOver): void {
+    if (this.handOvers.withdraw(handOver)) return;
+    this.handOvers.end(handOver);
+    this.lose(handOver, 'closed');
   }
 
   private to(member: NodeId): HandOver[] {

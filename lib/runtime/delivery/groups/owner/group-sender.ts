@@ -194,6 +194,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     this.registrations.remove(member);
     this.closing.abandoned(member);
     this.events.reports.abandoned(member);
+    this.events.deadLetters.abandoned(member);
     for (const [attempt, keepsItsAttempt] of this.classifyLostAttempts(member)) {
       this.end(attempt, 'unanswered');
       if (!isWritten(attempt)) this.events.reroute(attempt.call);
@@ -243,18 +244,9 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     this.closing.begin(this.parts.scheduler.now());
   }
 
-  /**
-   * Call when a closing node can wait no longer. Gives up the confirmed events that keep others of their key from being
-   * handed over. Returns whether there were any.
-   */
-  giveUpObstacles(): boolean {
-    const obstacles = [...this.events.keys.listOwn()]
-      .filter(events => events.some(({ tracker }) => !tracker?.confirm))
-      .flatMap(events => events.filter(({ tracker }) => tracker?.confirm));
-    // The last goes first, or each would be let into the queue. None may start after the later events of its key.
-    for (const event of obstacles.toReversed()) this.giveUp(event, 'closed', true);
-    if (obstacles.length > 0) this.closing.review(this.parts.scheduler.now());
-    return obstacles.length > 0;
+  /** See `Closing.beginLastRound()`. */
+  beginLastRound(): boolean {
+    return this.closing.beginLastRound(this.parts.scheduler.now());
   }
 
   /** Gives up the unfinished events. */
@@ -264,6 +256,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     for (const { call } of this.all()) this.giveUp(call, 'closed');
     for (const event of this.events.pauses.all()) this.giveUp(event, 'closed');
     for (const route of this.events.dispatcher.routes()) while (route.queued > 0) this.giveUp(route.peek()!, 'closed');
+    this.events.deadLetters.stop();
   }
 
   // Adopter
@@ -371,6 +364,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     now: number,
   ): void {
     const { route, keyLine } = attempt.call;
+    if (keyLine !== undefined) keyLine.isFailing = !isSuccess;
     this.end(attempt, isSuccess ? 'replied' : 'failed');
     if (isSuccess) this.events.succeedAndSendNext(attempt.call, now);
     else this.fail(attempt, 'failed', decodeFailure(body));
@@ -391,7 +385,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   private receiveAdopted(attempt: Attempt<OutgoingEvent>): void {
     const { call: event, member } = attempt;
     this.end(attempt, 'withdrawn');
-    const needsOutcome = event.tracker?.confirm || this.closing.handOvers.wouldLoseDeadLetters(member.id);
+    const needsOutcome = event.tracker?.confirm || this.closing.hold.appliesTo(member.id);
     if (!needsOutcome) return this.events.succeed(event);
     event.mayHaveRun = true;
     this.events.lose(event, 'memberLost', member.id);

@@ -3,6 +3,7 @@ import { Supports } from '../../../directory/features.js';
 import type { MessagingParts } from '../../../load-balancing/messaging-parts.js';
 import { encodeGroupMessage, encodeHandOver, EVENT_LANE } from '../../../messaging/group-messages.js';
 import { Kind } from '../../../messaging/messages.js';
+import type { DeadLetterHold } from './dead-letter-hold.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 
 /** A member that has declined events gets no others for this long, ms. */
@@ -34,6 +35,7 @@ export class HandOvers {
 
   constructor(
     private readonly parts: MessagingParts,
+    private readonly hold: DeadLetterHold,
     private readonly host: HandOverHost,
   ) {}
 
@@ -46,34 +48,30 @@ export class HandOvers {
     return this.byEvent.size === 0 ? undefined : this.byEvent.get(event);
   }
 
-  /** Whether this node's application takes the events that are given up, and the member's is not known to. */
-  wouldLoseDeadLetters(id: NodeId): boolean {
-    const { directory, services } = this.parts;
-    return !Supports.deadLetters(directory.profileOf(id).catalog.handling) && services.groups.takesDeadLetters();
+  canReplaceOwner(id: NodeId, event: OutgoingEvent, now: number): boolean {
+    const isHeld = this.hold.appliesTo(id) && this.hold.holds(event, now);
+    return Supports.adoption(this.parts.directory.profileOf(id).catalog.handling) && !isHeld;
   }
 
-  canReplaceOwner(id: NodeId): boolean {
-    return Supports.adoption(this.parts.directory.profileOf(id).catalog.handling) && !this.wouldLoseDeadLetters(id);
-  }
-
-  canAdopt(id: NodeId, now: number): boolean {
+  canAdopt(id: NodeId, event: OutgoingEvent, now: number): boolean {
     const hasDeclined = now - (this.declinedAt.get(id) ?? -Infinity) < DECLINED_MS;
-    return id !== this.parts.messenger.self.id && !hasDeclined && this.canReplaceOwner(id);
+    return id !== this.parts.messenger.self.id && !hasDeclined && this.canReplaceOwner(id, event, now);
   }
 
   /** A member that has the event, and has not ended it, is asked. */
   findAdopter(event: OutgoingEvent, now: number): NodeId | undefined {
     const holder = event.attempt?.member.id;
     if (holder === undefined) return this.chooseAdopter(event, now);
-    return this.canAdopt(holder, now) ? holder : undefined;
+    return this.canAdopt(holder, event, now) ? holder : undefined;
   }
 
   /** Of the members that can adopt the event, the one that would get a new event like it. */
-  chooseAdopter({ route, key }: OutgoingEvent, now: number): NodeId | undefined {
+  chooseAdopter(event: OutgoingEvent, now: number): NodeId | undefined {
+    const { route, key } = event;
     const { router } = this.parts;
     const unable = router
       .candidatesOf(route.query)
-      .filter(({ member, health }) => health.path !== 'responsive' || !this.canAdopt(member.id, now));
+      .filter(({ member, health }) => health.path !== 'responsive' || !this.canAdopt(member.id, event, now));
     const excluded = [this.parts.messenger.self.id, ...unable.map(({ member }) => member.id)];
     route.query.startedAt = now;
     const target =

@@ -78,6 +78,8 @@ export interface KeyLine {
   ended: number;
   /** The memory of the others. */
   blockedBytes: number;
+  /** Whether the key's last attempt has failed, be it that of an earlier event. */
+  isFailing: boolean;
 }
 
 /** An event for one group that this node answers for. Times are monotonic ms. */

@@ -5,6 +5,7 @@ import { encodeGroupMessage, type GroupMessage } from '../../../messaging/group-
 import { MemoryBudget } from '../../../messaging/memory-budget.js';
 import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import { AdoptionReports } from './adoption-reports.js';
+import { DeadLetterForwarder } from './dead-letter-forwarder.js';
 import { Dispatcher, type DispatcherHost } from './dispatcher.js';
 import { countBlocked, KeyOrder } from './key-order.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
@@ -30,6 +31,7 @@ export class OwnedEvents {
   readonly pauses: Pauses;
   size = 0;
   readonly reports: AdoptionReports;
+  readonly deadLetters: DeadLetterForwarder;
 
   /** @param host is also told of each event that ends. */
   constructor(
@@ -42,6 +44,7 @@ export class OwnedEvents {
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
     this.routes = new RouteTable(parts, this.budget, receiver, known);
     this.reports = new AdoptionReports(parts);
+    this.deadLetters = new DeadLetterForwarder(parts, this.budget);
     this.dispatcher = new Dispatcher(parts, host);
     this.pauses = new Pauses(parts, event => this.requeue(event));
   }
@@ -232,6 +235,7 @@ export class OwnedEvents {
     };
     if (tracker === undefined) this.lost.add(loss);
     else tracker.settle(loss);
+    this.deadLetters.add(event, loss);
   }
 }
 

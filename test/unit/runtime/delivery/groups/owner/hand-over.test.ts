@@ -12,12 +12,15 @@ const createTracker = confirm => ({ confirm, copies: new Set(), settle: vi.fn<()
 
 describe('an owner whose application takes dead letters', () => {
   const STORING = { ...RETRYING, handling: { ...RETRYING.handling, deadLetters: true } };
-  beforeEach(() => (lab.ownGroups.takesDeadLetters = () => true));
+  beforeEach(() => {
+    lab.ownGroups.takesDeadLetters = () => true;
+    lab.settings.closeTimeoutMs = 4_000;
+  });
 
   it.each([
     ['hands an event over to a member that takes them too', STORING, ['groupHandOver']],
-    ['keeps an event with attempts from a member that does not say so', RETRYING, []],
-    ['releases an event without attempts to such a member', ONCE, ['groupRelease']],
+    ['at first keeps an event with attempts from a member that does not say so', RETRYING, []],
+    ['releases an event without attempts to such a member', ONCE, ['deadLettersTo', 'groupRelease']],
   ])('%s', (_, profile, kinds) => {
     const member = lab.addWorker(profile);
     lab.emitToGroup();

@@ -78,7 +78,7 @@ describe('the events of a key', () => {
     lab.delivery.beginHandOver();
     lab.pass(1_000);
     expect(member.inbox).toEqual([]);
-    expect([lab.owner.giveUpObstacles(), sequences(member.take('groupOffer'))]).toEqual([true, [3]]);
+    expect([lab.owner.beginLastRound(), sequences(member.take('groupOffer'))]).toEqual([true, [3]]);
   });
 
   it('are offered, and not sent, if the first has no member yet when the node closes', () => {
