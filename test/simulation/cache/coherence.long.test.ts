@@ -7,8 +7,13 @@ import { OpenFills } from '../../../lib/cache/keyv/open-fills.js';
 import { RecentChanges } from '../../../lib/cache/keyv/recent-changes.js';
 import { RecentInvalidations } from '../../../lib/cache/loading/recent-invalidations.js';
 import { SharedLoads } from '../../../lib/cache/loading/shared-loads.js';
+import { Dependencies } from '../../../lib/cache/loading/dependencies.js';
+import { EntryStore } from '../../../lib/cache/loading/entry-store.js';
+import { Transaction } from '../../../lib/cache/loading/transaction.js';
+import { Writer } from '../../../lib/cache/loading/writer.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
+import { runTransactionsWorkload } from './transactions-workload.js';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -48,4 +53,16 @@ it.each([
 ])('the options of GwyhCache serve an invalidated value without %s', async (_name, owner, method, replacement) => {
   vi.spyOn(owner.prototype, method).mockImplementation(replacement);
   expect((await runOptionsWorkload(1)).invalid).not.toEqual([]);
+});
+
+it.each([
+  ["a write method's own loads", Writer, 'write', (_invalidations, method) => method()],
+  ['transactions', Writer, 'transaction', work => work()],
+  ["a transaction's own loads", Transaction, 'covers', () => false],
+  ['the check at the commit', EntryStore, 'isStillValid', () => true],
+  ['inherited tags', Dependencies, 'add', () => undefined],
+  ['the check for writers that join a load', SharedLoads, 'share', outcome => outcome],
+])('an application gets wrong rows without %s', async (_name, owner, method, replacement) => {
+  vi.spyOn(owner.prototype, method).mockImplementation(replacement);
+  expect((await runTransactionsWorkload(1)).faults).not.toEqual([]);
 });

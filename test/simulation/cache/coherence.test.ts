@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seedsUpTo } from '../../support/seeds.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
+import { runTransactionsWorkload } from './transactions-workload.js';
 
 describe.each(Object.keys(CACHES))('%s', name => {
   it.each(seedsUpTo(1))('has no stale entry on waking, or 15 s after the network heals, seed %i', async seed => {
@@ -16,4 +17,11 @@ it.each(seedsUpTo(1))('no option of GwyhCache serves an invalidated value, seed 
   const { staleHits, loadTimeouts, evictions, discardedLoads, flushes } = stats;
   expect(Math.min(served, staleHits, loadTimeouts, evictions, discardedLoads, flushes)).toBeGreaterThan(0);
   expect(invalid).toEqual([]);
+});
+
+it.each(seedsUpTo(1))('writes, transactions and nested loads get the right rows, seed %i', async seed => {
+  const { faults, commits, stats } = await runTransactionsWorkload(seed);
+  expect(faults).toEqual([]);
+  expect(Math.min(commits, stats.hits, stats.discardedLoads)).toBeGreaterThan(20);
+  expect(stats.loads).toBeLessThanOrEqual(stats.misses + stats.staleHits);
 });
