@@ -57,6 +57,8 @@ export interface GwyhCacheOptions extends CommonOptions {
   loadTimeoutMs?: number | string;
   /** The default for `sourceLagMs` of `wrap()`. Default: 0. */
   sourceLagMs?: number | string;
+  /** The default for `ttlOf` of `wrap()`. Default: none. */
+  ttlOf?: (value: any, ttlMs: number) => number | string | undefined;
   /** The default for `copy` of `wrap()`. Default: none. */
   copy?: (value: any) => unknown;
   /** If false, every read calls its loader. Invalidations are still sent. Default: true. */
@@ -75,6 +77,11 @@ export interface GwyhCacheOptions extends CommonOptions {
 export interface WrapOptions {
   /** Lifetime in milliseconds from the end of the load, or `Infinity`. Default: the cache's `ttlMs`. */
   ttlMs?: number | string;
+  /**
+   * Returns the lifetime of a loaded value in milliseconds: 0 or less to not store it, or `undefined` for `ttlMs`. It
+   * never gets `undefined`. If it throws, so does the read. Default: the cache's `ttlOf`.
+   */
+  ttlOf?: (value: any, ttlMs: number) => number | string | undefined;
   /** Names by which `invalidateTag()` drops the entry. */
   tags?: readonly string[];
   /**
@@ -105,6 +112,8 @@ export interface WrapOptions {
  * @publicApi
  */
 export interface WrapOptionsFor<Value> extends Omit<WrapOptions, 'tags'> {
+  /** As in `WrapOptions`, with the type of the value. */
+  ttlOf?: (value: Exclude<Awaited<Value>, undefined>, ttlMs: number) => number | string | undefined;
   /** Names by which `invalidateTag()` drops the entry, or a function that returns them. It never gets `undefined`. */
   tags?: readonly string[] | ((value: Exclude<Awaited<Value>, undefined>) => readonly string[]);
 }
@@ -138,6 +147,7 @@ export const KEYV_OPTIONS = {
 
 const LOAD_OPTIONS = {
   ttlMs: lifetime,
+  ttlOf: valueFunction('the lifetime of a value in milliseconds'),
   staleMs: orInfinity(delay),
   loadTimeoutMs: orInfinity(timeout),
   sourceLagMs: delay,
@@ -175,6 +185,7 @@ export type ValueFunction = (value: unknown) => unknown;
 
 export interface LoadSettings {
   readonly ttlMs: number;
+  readonly ttlOf: ((value: unknown, ttlMs: number) => unknown) | undefined;
   readonly staleMs: number;
   readonly loadTimeoutMs: number;
   readonly sourceLagMs: number;
@@ -239,6 +250,7 @@ export function withCacheDefaults(
   node: GwyhNode,
   {
     ttlMs = 300_000,
+    ttlOf,
     staleMs = 0,
     loadTimeoutMs = Infinity,
     sourceLagMs = 0,
@@ -251,7 +263,7 @@ export function withCacheDefaults(
 ): CacheSettings {
   return {
     ...withDefaults(node, common),
-    loadDefaults: { ttlMs, staleMs, loadTimeoutMs, sourceLagMs, copy },
+    loadDefaults: { ttlMs, ttlOf, staleMs, loadTimeoutMs, sourceLagMs, copy },
     enabled,
     maxBytes,
     sizeOf,

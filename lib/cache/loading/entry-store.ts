@@ -1,5 +1,5 @@
-import { type GwyhNode, GwyhOptionsError } from '../../runtime/index.js';
-import type { CacheSettings } from '../base/cache-options.js';
+import { type GwyhNode, GwyhOptionsError, optionParsers } from '../../runtime/index.js';
+import type { CacheSettings, LoadSettings } from '../base/cache-options.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
@@ -59,6 +59,8 @@ export class EntryStore {
       );
     }
     if (kind !== 'value' || isPrivate || !this.isTrusted(outcome)) return undefined;
+    const ttlMs = lifetimeOf(value, settings);
+    if (ttlMs === 0) return undefined;
     const { maxBytes = Infinity } = this.settings;
     const bytes = this.sizeOf(value);
     if (bytes > maxBytes) {
@@ -69,7 +71,7 @@ export class EntryStore {
       );
       return undefined;
     }
-    const freshUntil = performance.now() + settings.ttlMs;
+    const freshUntil = performance.now() + ttlMs;
     const staleUntil = freshUntil + settings.staleMs;
     return { kind, value, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil };
   }
@@ -92,4 +94,12 @@ export class EntryStore {
     if (typeof bytes === 'number' && bytes >= 0) return Math.max(1, Math.ceil(bytes));
     throw new GwyhOptionsError('sizeOf()', bytes, 'return a number of bytes, 0 or more.');
   }
+}
+
+/** In milliseconds, or 0 for a value that is not to be stored. */
+function lifetimeOf(value: unknown, { ttlOf, ttlMs }: LoadSettings): number {
+  if (ttlOf === undefined) return ttlMs;
+  const result = ttlOf(value, ttlMs) ?? ttlMs;
+  // A token may have expired during its load.
+  return Number(result) <= 0 ? 0 : optionParsers.lifetime(result, 'ttlOf()');
 }

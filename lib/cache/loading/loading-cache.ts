@@ -102,7 +102,7 @@ export class LoadingCache implements Subscriber, LoadParts {
       return undefined;
     }
     this.counters.staleHits++;
-    this.loads.refresh(read, scope);
+    this.loads.refresh(entry, read, scope);
     return entry;
   }
 

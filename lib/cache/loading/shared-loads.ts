@@ -2,11 +2,14 @@ import { maxLoads } from '../base/cache-options.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { TaggedTable } from '../base/tagged-table.js';
 import type { EntryStore } from './entry-store.js';
+import type { Entry } from './entry-table.js';
 import { HangWarning } from './hang-warning.js';
+import { LoadLimit } from './load-limit.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { Load, type LoadParts } from './load.js';
 import type { Outcome } from './outcome.js';
 import type { Read } from './read.js';
+import { RefreshPauses } from './refresh-pauses.js';
 import { isChanging, type Scope } from './scope.js';
 
 interface Row {
@@ -22,26 +25,31 @@ export class SharedLoads {
   readonly hangWarning: HangWarning;
   /** The newest load of each key, until it is invalidated. */
   private readonly rows: TaggedTable<Row>;
+  private readonly limit: LoadLimit;
+  private readonly pauses = new RefreshPauses();
 
   constructor(
     private readonly parts: LoadParts,
     private readonly entries: EntryStore,
   ) {
     this.rows = new TaggedTable(maxLoads(entries.settings));
+    this.limit = new LoadLimit(maxLoads(entries.settings), entries.settings.maxLoadMs);
     this.hangWarning = new HangWarning(parts.client);
   }
 
   /** Joins the key's load, or starts one. */
   load(read: Read, scope: Scope): Promise<Outcome> {
     const running = this.findRunning(read.id);
-    return running === undefined ? this.start(read, scope) : this.join(running, read, scope);
+    return running === undefined ? this.startInTurn(read, scope) : this.join(running, read, scope);
   }
 
-  /** Loads in the background, unless a load is running. */
-  refresh(read: Read, scope: Scope): void {
-    if (this.findRunning(read.id) !== undefined) return;
+  /** Loads in the background, unless a load is running or has just failed. */
+  refresh(stale: Entry, read: Read, scope: Scope): void {
+    if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read.id)) return;
     void this.start(read, scope).then(({ kind, value }) => {
-      if (kind === 'error') this.warnOfFailedRefresh(read.key, value);
+      if (kind !== 'error') return;
+      this.pauses.recordFailure(stale);
+      this.warnOfFailedRefresh(read.key, value);
     });
   }
 
@@ -65,7 +73,14 @@ export class SharedLoads {
   /** For a reader that has waited. A load that runs now began after that reader came. */
   private async loadNext(read: Read, scope: Scope): Promise<Outcome> {
     const running = this.findRunning(read.id);
-    return running === undefined ? this.start(read, scope) : this.share(await running.outcome!, read, scope);
+    return running === undefined ? this.startInTurn(read, scope) : this.share(await running.outcome!, read, scope);
+  }
+
+  /** If the key has too many invalidated loads running, its readers wait, and then share one load. */
+  private startInTurn(read: Read, scope: Scope): Promise<Outcome> {
+    const waiting = this.limit.wait(read.id);
+    if (waiting === undefined) return this.start(read, scope);
+    return waiting.then(() => (this.findRunning(read.id) ? this.loadNext(read, scope) : this.start(read, scope)));
   }
 
   /** Gives a reader the outcome of another reader's load, unless one of them needs a value of its own. */
@@ -98,7 +113,9 @@ export class SharedLoads {
     const row: Row = { load, tags, series: isRepeat ? previous.series : Symbol() };
     this.rows.set(id, row);
     this.hangWarning.watch(load);
-    return load.start({ onValue: outcome => this.store(row, outcome), onEnd: () => this.forget(load) });
+    const outcome = load.start({ onValue: value => this.store(row, value), onEnd: () => this.forget(load) });
+    this.limit.add(load, outcome);
+    return outcome;
   }
 
   private store(row: Row, outcome: Outcome): void {

@@ -14,7 +14,7 @@ import { type Call, decorateMethod, type Method } from './method-decoration.js';
 /* oxlint-disable typescript/no-explicit-any -- a decorator's options cannot infer the types of the method below it */
 
 /**
- * Options of `@GwyhCached()`. Its functions are called with the provider as `this`.
+ * Options of `@GwyhCached()`. `key` and `tags` are called with the provider as `this`.
  *
  * @publicApi
  */

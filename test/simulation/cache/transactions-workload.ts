@@ -63,6 +63,7 @@ export async function runTransactionsWorkload(seed) {
     return cache.wrap(`${depth}:${row}`, load, {
       ttlMs: pick([30, 1_000, Infinity]),
       staleMs: pick([0, 100, Infinity]),
+      ttlOf: pick([undefined, undefined, () => pick([0, 200, undefined])]),
       loadTimeoutMs: pick([40, Infinity, Infinity, Infinity]),
       sourceLagMs: pick([0, 0, 30]),
       copy: pick([undefined, entities => [...entities]]),

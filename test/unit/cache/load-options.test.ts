@@ -339,3 +339,94 @@ describe('maxBytes', () => {
     await expect(read(a, 5)).rejects.toThrow('return a number of bytes');
   });
 });
+
+describe('ttlOf', () => {
+  it.each([
+    [50, 50],
+    ['2s', 2_000],
+    [undefined, 100],
+  ])('with the result %j keeps a value for %i ms', async (expiresIn, lifetime) => {
+    const { a } = await start({ ttlMs: 100 });
+    await read(a, { expiresIn }, { ttlOf: token => token.expiresIn });
+    await pass(lifetime - 1);
+    expect(a.has('k')).toBe(true);
+    await pass(1);
+    expect(a.has('k')).toBe(false);
+  });
+
+  it.each([0, -5])('with the result %i stores nothing, and drops a stale value', async result => {
+    const { a } = await startStale();
+    await read(a, 'new', { ttlOf: () => result });
+    await pass(0);
+    expect(await a.transaction(() => read(a, 'newer', { ttlOf: () => result }))).toBe('newer');
+    expect(a.has('k')).toBe(false);
+  });
+
+  it("of the cache gets the call's ttlMs", async () => {
+    const { a } = await start({ ttlOf: (_value, ttlMs) => ttlMs / 2 });
+    await read(a, 'old', { ttlMs: 100 });
+    await pass(50);
+    expect(a.has('k')).toBe(false);
+  });
+
+  it('fails the read if it returns no lifetime', async () => {
+    const { a } = await start();
+    await expect(read(a, {}, { ttlOf: token => token.expiresIn * 1_000 })).rejects.toThrow('"ttlOf()" cannot be NaN');
+  });
+});
+
+it('a failed refresh is followed by a growing pause, which a success ends', async () => {
+  const { a } = await startStale({ staleMs: Infinity });
+  const startedAt = performance.now();
+  const loadTimes = [];
+  async function load() {
+    loadTimes.push(performance.now() - startedAt);
+    if (loadTimes.length !== 7) throw new Error('down');
+    return 'new';
+  }
+  for (let ms = 0; ms < 26_500; ms += 100) await a.wrap('k', load).then(() => pass(100));
+  expect(loadTimes).toEqual([0, 500, 1_500, 3_500, 7_500, 15_500, 25_500, 25_600, 26_100]);
+  await a.invalidate('k');
+  expect(await read(a, 'newer')).toBe('newer');
+});
+
+describe('a key that is invalidated again and again', () => {
+  it.each([
+    ['500 ms', 3, () => 500],
+    ['5 s', 5, () => 5_000],
+    ['varying length', 4, version => 100 + ((version * 370) % 900)],
+  ])('has, with loads of %s, at most %i at once, and no reader gets an old value', async (_name, limit, msOf) => {
+    const { a } = await start();
+    const loads = { running: 0, peak: 0 };
+    const ages = [];
+    let version = 0;
+    async function load() {
+      const loaded = version;
+      loads.peak = Math.max(loads.peak, ++loads.running);
+      await new Promise(resolve => setTimeout(resolve, msOf(loaded)));
+      loads.running--;
+      return loaded;
+    }
+    for (let written = 1; written <= 200; written++) {
+      version = written;
+      await (written % 2 ? a.invalidateTag('t') : a.invalidate('k'));
+      void a.wrap('k', load, { tags: ['t'], loadTimeoutMs: 6_000 }).then(loaded => ages.push(written - loaded));
+      await pass(50);
+    }
+    await pass(10_000);
+    expect(loads.peak).toBeLessThanOrEqual(limit);
+    expect([ages.length, Math.max(...ages), await read(a, 'unused'), vi.getTimerCount()]).toEqual([200, 0, 200, 0]);
+  });
+
+  it('is delayed once by loads that hang, and other keys not at all', async () => {
+    const { a } = await start();
+    for (let i = 0; i < 3; i++) await startLoad(a, 'k').then(() => a.invalidate('k'));
+    const waiting = read(a, 'new');
+    expect([await a.wrap('other', () => 1), a.stats().loads]).toEqual([1, 4]);
+    await pass(1_000);
+    expect(await waiting).toBe('new');
+    await a.invalidate('k');
+    await startLoad(a, 'k').then(() => a.invalidate('k'));
+    expect(await read(a, 'newer')).toBe('newer');
+  });
+});
