@@ -13,6 +13,7 @@ import {
 const { boolean, delay, integer, lifetime, string, timeout } = optionParsers;
 
 const BYTES = { B: 1, Ki: 2 ** 10, KiB: 2 ** 10, Mi: 2 ** 20, MiB: 2 ** 20, Gi: 2 ** 30, GiB: 2 ** 30 };
+const size = integer(1, Number.MAX_SAFE_INTEGER, BYTES);
 
 /** As in the node's options, numbers and booleans may be strings, such as `'5m'` or `'true'`. */
 interface CommonOptions {
@@ -39,6 +40,8 @@ export interface GwyhKeyvStoreOptions extends CommonOptions {
    * read so soon after an invalidation is read again later. Use 0 if there is no such store. Default: 1,000.
    */
   sharedStoreLagMs?: number | string;
+  /** Beyond this size of all serialized values, such as `'64MiB'`, the least recently used are evicted. Default: no limit. */
+  maxBytes?: number | string;
 }
 
 /**
@@ -143,6 +146,7 @@ export const KEYV_OPTIONS = {
   ...STORE_OPTIONS,
   invalidateOnSet: boolean,
   sharedStoreLagMs: delay,
+  maxBytes: size,
 } satisfies Parsers<GwyhKeyvStoreOptions>;
 
 const LOAD_OPTIONS = {
@@ -158,7 +162,7 @@ export const CACHE_OPTIONS = {
   ...STORE_OPTIONS,
   ...LOAD_OPTIONS,
   namespace: string,
-  maxBytes: integer(1, Number.MAX_SAFE_INTEGER, BYTES),
+  maxBytes: size,
   sizeOf: valueFunction('the size of a value in bytes'),
   enabled: boolean,
 } satisfies Parsers<GwyhCacheOptions>;
@@ -179,7 +183,11 @@ export type StoreSettings = {
   logger: Pick<GwyhLogger, 'warn'>;
 };
 
-export type KeyvSettings = Required<ParsedOptions<typeof KEYV_OPTIONS>>;
+export interface KeyvSettings extends StoreSettings {
+  readonly invalidateOnSet: boolean;
+  readonly sharedStoreLagMs: number;
+  readonly maxBytes: number | undefined;
+}
 
 export type ValueFunction = (value: unknown) => unknown;
 

@@ -2,6 +2,9 @@
 const SLOT_BYTES = 8;
 const HEADER_BYTES = 24;
 
+/** A Set throws beyond this size. */
+const MAX_OBJECTS = 2 ** 24;
+
 /**
  * The default `sizeOf`: estimates the memory of a value and of all that it refers to. Runs no getters, and cannot see
  * private fields. Stops counting beyond `limit`.
@@ -12,22 +15,38 @@ export function estimateBytes(value: unknown, limit: number): number {
   let bytes = 0;
   const count = (part: unknown): void => {
     bytes += SLOT_BYTES;
-    if (typeof part === 'string') bytes += HEADER_BYTES + Buffer.byteLength(part);
-    else if (typeof part === 'object' && part !== null) objects.add(part);
+    if (typeof part === 'string') {
+      bytes += HEADER_BYTES + (part.length > limit ? part.length : Buffer.byteLength(part));
+    } else if (typeof part === 'object' && part !== null && !objects.has(part)) {
+      objects.add(part);
+      bytes += HEADER_BYTES + (isBinary(part) ? part.byteLength : 0);
+    }
   };
   count(value);
   for (const object of objects) {
-    if (bytes > limit) break;
-    bytes += HEADER_BYTES;
-    if (ArrayBuffer.isView(object) || object instanceof ArrayBuffer) bytes += object.byteLength;
-    else for (const part of partsOf(object)) count(part);
+    for (const part of partsOf(object)) {
+      count(part);
+      if (bytes > limit || objects.size === MAX_OBJECTS) return Infinity;
+    }
   }
   return bytes;
 }
 
-function partsOf(object: object): Iterable<unknown> {
-  if (Array.isArray(object) || object instanceof Set) return object;
-  if (object instanceof Map) return [...object.keys(), ...object.values()];
-  // The names count, because an object that serves as a dictionary shares them with no other.
-  return Object.keys(object).flatMap(name => [name, Object.getOwnPropertyDescriptor(object, name)?.value]);
+function isBinary(object: object): object is ArrayBufferView | ArrayBuffer {
+  return ArrayBuffer.isView(object) || object instanceof ArrayBuffer;
+}
+
+/** Lazy, so that no more of a huge value is read than the limit allows. */
+function* partsOf(object: object): Iterable<unknown> {
+  if (Array.isArray(object) || object instanceof Set) {
+    yield* object;
+  } else if (object instanceof Map) {
+    for (const entry of object) yield* entry;
+  } else if (!isBinary(object)) {
+    for (const name of Object.keys(object)) {
+      // The names count, because an object that serves as a dictionary shares them with no other.
+      yield name;
+      yield Object.getOwnPropertyDescriptor(object, name)?.value;
+    }
+  }
 }

@@ -1,50 +1,105 @@
 import { LRUCache } from 'lru-cache';
+import { IdIndex } from './id-index.js';
 import type { Invalidation } from './invalidation.js';
 
-interface Tagged {
+/** Up to this many rows, emptying an LRUCache is quicker than creating one. */
+const FEW_ROWS = 100;
+
+export interface Tagged {
   readonly tags: readonly string[];
   /** From 1 to the table's `maxBytes`. Default: 1. */
   readonly bytes?: number;
 }
 
-/** A bounded LRU table with an index by tag. A tag takes memory only while a row carries it. */
-export class TaggedTable<Row extends Tagged> extends LRUCache<string, Row> {
-  private readonly idsByTag = new Map<string, Set<string>>();
+/** A bounded LRU table with an index by tag. */
+export class TaggedTable<Row extends Tagged> {
+  /** Rows dropped because of `maxRows` or `maxBytes`. */
+  evictions = 0;
+  private rows: LRUCache<string, Row>;
+  private wasLarge = false;
+  private readonly byTag = new IdIndex<string>();
 
   constructor(
     private readonly maxRows: number,
-    maxBytes = Number.MAX_SAFE_INTEGER,
-    onEvict?: () => void,
+    private readonly maxBytes = Number.MAX_SAFE_INTEGER,
   ) {
-    super({
-      maxSize: maxBytes,
-      sizeCalculation: row => row.bytes ?? 1,
-      dispose: (row, id, reason) => {
-        if (reason === 'evict') onEvict?.();
-        for (const tag of row.tags) {
-          const ids = this.idsByTag.get(tag);
-          if (ids?.delete(id) && ids.size === 0) this.idsByTag.delete(tag);
-        }
-      },
-    });
+    this.rows = this.createRows();
   }
 
-  override set(id: string, row: Row): this {
-    super.set(id, row);
+  get size(): number {
+    return this.rows.size;
+  }
+
+  get bytes(): number {
+    return this.rows.calculatedSize;
+  }
+
+  /** Also marks the row as recently used. */
+  get(id: string): Row | undefined {
+    return this.rows.get(id);
+  }
+
+  peek(id: string): Row | undefined {
+    return this.rows.peek(id);
+  }
+
+  set(id: string, row: Row): void {
+    this.rows.set(id, row);
     // The option `max` would allocate all rows up front.
-    if (this.size > this.maxRows) this.pop();
-    for (const tag of row.tags) this.idsByTag.set(tag, (this.idsByTag.get(tag) ?? new Set<string>()).add(id));
-    return this;
+    if (this.size > this.maxRows) this.rows.pop();
+    if (this.size > FEW_ROWS) this.wasLarge = true;
+    this.index(id, row);
+  }
+
+  delete(id: string): boolean {
+    const wasHeld = this.rows.delete(id);
+    // Each time that an LRUCache loses its last row, it overwrites all the memory that it has ever used.
+    if (this.wasLarge && this.size === 0) this.clear();
+    return wasHeld;
+  }
+
+  clear(): void {
+    this.rows = this.createRows();
+    this.wasLarge = false;
+    this.byTag.groups.clear();
   }
 
   /** The ids of the rows that an invalidation covers. */
   select({ kind, id }: Invalidation): string[] {
-    if (kind === 'key') return this.has(id) ? [id] : [];
-    return kind === 'all' ? [...this.keys()] : this.idsWithTag(id);
+    if (kind === 'key') return this.rows.has(id) ? [id] : [];
+    return kind === 'all' ? [...this.rows.keys()] : this.idsWithTag(id);
   }
 
-  idsWithTag(tag: string): string[] {
-    const ids = this.idsByTag.get(tag);
+  /** Deletes the rows that an invalidation covers, and returns their number. */
+  drop(invalidation: Invalidation): number {
+    const before = this.size;
+    if (before === 0) return 0;
+    if (invalidation.kind === 'all') this.clear();
+    else for (const id of this.select(invalidation)) this.delete(id);
+    return before - this.size;
+  }
+
+  protected idsWithTag(tag: string): string[] {
+    const ids = this.byTag.groups.get(tag);
     return ids === undefined ? [] : [...ids];
+  }
+
+  protected index(id: string, row: Row): void {
+    for (const tag of row.tags) this.byTag.add(tag, id);
+  }
+
+  protected unindex(id: string, row: Row): void {
+    for (const tag of row.tags) this.byTag.delete(tag, id);
+  }
+
+  private createRows(): LRUCache<string, Row> {
+    return new LRUCache({
+      maxSize: this.maxBytes,
+      sizeCalculation: row => row.bytes ?? 1,
+      dispose: (row, id, reason) => {
+        if (reason === 'evict') this.evictions++;
+        this.unindex(id, row);
+      },
+    });
   }
 }

@@ -14,6 +14,8 @@ import {
   pathOf,
   quoteKey,
 } from '../base/invalidation.js';
+import { estimateBytes } from '../base/estimate-bytes.js';
+import { ExpiringTable, releaseTime } from '../base/expiring-table.js';
 import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
 import { TaggedTable } from '../base/tagged-table.js';
@@ -21,6 +23,7 @@ import { TaggedTable } from '../base/tagged-table.js';
 /** The start and end of Keyv's default serialization, `{"value":...,"expires":...}`. */
 const ENVELOPE_START = '{"value":';
 const ENVELOPE_END = /(?:,"expires":([\d.]+))?\}$/;
+const MAX_END_LENGTH = 50;
 
 /** Fewer would also warn of a key that changes a few times while it is being loaded. */
 const MAX_DISAGREEMENTS = 5;
@@ -28,7 +31,7 @@ const MAX_DISAGREEMENTS = 5;
 /** A TTL that has ended already. Keyv takes 0 for no TTL. */
 const EXPIRED = -1;
 
-interface Entry {
+interface Written {
   readonly key: string;
   readonly data: unknown;
   readonly digest: string;
@@ -39,11 +42,17 @@ interface Entry {
   readonly recheckAt: number;
 }
 
+interface Entry extends Written {
+  readonly bytes: number;
+  readonly releaseAt: number;
+}
+
 /** The storage adapter behind a `GwyhKeyvStore`. It holds values as Keyv has serialized them. */
 export class KeyvEntries implements Subscriber {
   readonly topic = 'keyv';
   namespace: string | undefined;
-  private readonly entries: TaggedTable<Entry>;
+  onFirstHit: (() => void) | undefined;
+  private readonly entries: ExpiringTable<Entry>;
   private readonly fills: TaggedTable<OpenFills>;
   private readonly changes: RecentChanges;
   private readonly client: BusClient;
@@ -52,7 +61,8 @@ export class KeyvEntries implements Subscriber {
     private readonly node: GwyhNode,
     private readonly settings: KeyvSettings,
   ) {
-    this.entries = new TaggedTable(settings.maxEntries);
+    const { maxEntries, maxBytes } = settings;
+    this.entries = new ExpiringTable({ maxEntries, maxBytes, node, now: () => Date.now() });
     this.fills = new TaggedTable(maxLoads(settings));
     this.changes = new RecentChanges(maxLoads(settings), settings.sharedStoreLagMs);
     this.client = new BusClient(node, settings, this);
@@ -61,7 +71,11 @@ export class KeyvEntries implements Subscriber {
   async get<Value>(key: string): Promise<Value | undefined> {
     const id = idOf(this.path, key);
     const entry = this.find(id);
-    if (entry !== undefined) return entry.data as Value;
+    if (entry !== undefined) {
+      this.onFirstHit?.();
+      this.onFirstHit = undefined;
+      return entry.data as Value;
+    }
     const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, this.node.clock.now());
     fills.open(performance.now());
     this.fills.set(id, fills);
@@ -85,14 +99,14 @@ export class KeyvEntries implements Subscriber {
     const now = this.node.clock.now();
     const { digest, expiresAt = Date.now() + (ttlMs || Infinity) } = readEnvelope(data);
     const fills = this.fills.peek(id);
-    const isStored = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
+    const mayStore = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
     if (fills?.count === 0) this.fills.delete(id);
     const recheckAt = fills === undefined ? Infinity : this.changes.recheckAt(id, digest, fills.firstMissAt, now);
     if (fills !== undefined && this.changes.recordFill(id, digest) >= MAX_DISAGREEMENTS) this.warnOfEvictions(key);
     this.changes.recordChange(id, digest, undefined, now);
     this.dropUnless(id, digest, now);
-    if (isStored) this.entries.set(id, { key, data, digest, tags: [this.tag], expiresAt, recheckAt });
-    else this.entries.delete(id);
+    const isStored = mayStore && this.store(id, { key, data, digest, tags: [this.tag], expiresAt, recheckAt });
+    if (!isStored) this.entries.delete(id);
     // Any set may be a write, even one that was not stored.
     if (this.settings.invalidateOnSet) await this.client.invalidateOthers({ kind: 'key', id, digest });
     return isStored;
@@ -136,7 +150,7 @@ export class KeyvEntries implements Subscriber {
 
   flush(): void {
     this.overtakeFills(ALL);
-    for (const id of this.entries.select(ALL)) this.entries.delete(id);
+    this.entries.clear();
   }
 
   /** Keyv passes on a TTL that is a string, as ConfigService returns it. */
@@ -156,12 +170,14 @@ export class KeyvEntries implements Subscriber {
   /** Converts the values that were stored without Keyv, which would misread them. Drops those that have no JSON. */
   serializeAll(serialize: (envelope: { value: unknown; expires?: number }) => string): void {
     for (const id of this.entries.select(ALL)) {
-      const entry = this.entries.peek(id)!;
+      const entry = this.entries.peek(id);
+      // A value that has grown may have evicted it.
+      if (entry === undefined) continue;
       const { data: value, expiresAt } = entry;
       if (typeof value === 'string' && value.startsWith(ENVELOPE_START)) continue;
       try {
         const data = serialize({ value, expires: expiresAt === Infinity ? undefined : expiresAt });
-        this.entries.set(id, { ...entry, data, digest: readEnvelope(data).digest });
+        if (!this.store(id, { ...entry, data, digest: readEnvelope(data).digest })) this.entries.delete(id);
       } catch {
         this.entries.delete(id);
       }
@@ -180,6 +196,22 @@ export class KeyvEntries implements Subscriber {
 
   private get tag(): string {
     return namespaceTag(this.path);
+  }
+
+  /** Returns false if the value is too large. */
+  private store(id: string, value: Written): boolean {
+    const { maxBytes = Infinity } = this.settings;
+    const bytes = maxBytes === Infinity ? 1 : estimateBytes(value.data, maxBytes);
+    if (bytes <= maxBytes) {
+      this.entries.set(id, { ...value, bytes, releaseAt: releaseTime(Date.now(), value.expiresAt) });
+      return true;
+    }
+    this.client.warn(
+      'size',
+      `The value of the cache key ${quoteKey(value.key)} is not cached, because it takes more than ${maxBytes} bytes. ` +
+        'Raise "maxBytes" of GwyhKeyvStore.',
+    );
+    return false;
   }
 
   private find(id: string): Entry | undefined {
@@ -225,6 +257,7 @@ export class KeyvEntries implements Subscriber {
 function readEnvelope(data: unknown): { digest: string; expiresAt?: number } {
   // Unserialized values cannot be compared reliably, so each counts as different.
   if (typeof data !== 'string') return { digest: randomUUID() };
-  const end = data.startsWith(ENVELOPE_START) ? ENVELOPE_END.exec(data) : null;
-  return { digest: digestOf(data.slice(0, end?.index)), expiresAt: end?.[1] ? Number(end[1]) : undefined };
+  const end = data.startsWith(ENVELOPE_START) ? ENVELOPE_END.exec(data.slice(-MAX_END_LENGTH)) : null;
+  const value = end === null ? data : data.slice(0, -end[0].length);
+  return { digest: digestOf(value), expiresAt: end?.[1] ? Number(end[1]) : undefined };
 }

@@ -4,6 +4,7 @@ import { applicationProviders } from '../../runtime/base/application-providers.j
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
 import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from '../base/cache-options.js';
 import { KeyvEntries } from './keyv-entries.js';
+import { useQuickDeserializer } from './quick-deserializer.js';
 
 /** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */
 const ITERABLE_DIALECT = 'etcd';
@@ -47,10 +48,16 @@ export class GwyhKeyvStore extends EventEmitter {
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhKeyvStoreOptions = {}) {
     super();
-    const { invalidateOnSet = true, sharedStoreLagMs = 1_000, ...common } = parseOptions(options, KEYV_OPTIONS);
+    const {
+      invalidateOnSet = true,
+      sharedStoreLagMs = 1_000,
+      maxBytes,
+      ...common
+    } = parseOptions(options, KEYV_OPTIONS);
     const settings = withDefaults(node, common);
-    this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs });
+    this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs, maxBytes });
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
+    useQuickDeserializer(this.keyv);
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));
     this.hooks = this.keyv.hooks;
     this.stats = this.keyv.stats;
@@ -58,6 +65,7 @@ export class GwyhKeyvStore extends EventEmitter {
     this.opts = Object.defineProperty(settings, 'dialect', {
       get: () => {
         this.caller ??= 'keyv5';
+        this.entries.onFirstHit = () => findWrappers(node, this).forEach(useQuickDeserializer);
         return ITERABLE_DIALECT;
       },
     });
@@ -201,16 +209,37 @@ export class GwyhKeyvStore extends EventEmitter {
 }
 
 /** CacheModule gives its `ttl` only to a Keyv that it creates, so this looks for the options that list the store. */
-function findModuleTtl(node: GwyhNode, { opts }: GwyhKeyvStore): number | string | undefined {
+function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | undefined {
   for (const provider of applicationProviders.get(node)?.() ?? []) {
-    // Runs no getter of an unrelated provider.
-    const stores: unknown = Object.getOwnPropertyDescriptor(provider ?? {}, 'stores')?.value;
-    // The listed store is a proxy of this one.
-    if (![stores].flat().some(store => store instanceof GwyhKeyvStore && store.opts === opts)) continue;
+    if (!storesOf(provider).some(each => isProxyOf(each, store))) continue;
     const { ttl } = provider as { ttl?: unknown };
     if (typeof ttl === 'number' || typeof ttl === 'string') return ttl;
   }
   return undefined;
+}
+
+/** The Keyvs around the store in the application's cache managers. `@nestjs/cache-manager` 3 always creates one. */
+function findWrappers(node: GwyhNode, store: GwyhKeyvStore): Keyv[] {
+  const listed = (applicationProviders.get(node)?.() ?? []).flatMap(storesOf);
+  return listed.filter((each): each is Keyv => isProxyOf(ownValue(ownValue(each, 'opts'), 'store'), store));
+}
+
+function storesOf(provider: unknown): unknown[] {
+  return [ownValue(provider, 'stores')].flat();
+}
+
+/** Runs no getter of an unrelated provider. */
+function ownValue(object: unknown, name: string): unknown {
+  try {
+    return Object.getOwnPropertyDescriptor(object ?? {}, name)?.value;
+  } catch {
+    // A proxy of a per-request object may refuse inspection.
+    return undefined;
+  }
+}
+
+function isProxyOf(candidate: unknown, { opts }: GwyhKeyvStore): boolean {
+  return candidate instanceof GwyhKeyvStore && candidate.opts === opts;
 }
 
 /** `length` alone would also be 1 for `(key, options = {})`. */

@@ -1,6 +1,6 @@
 /** Figures of one instance. All but `entries` and `bytes` are cumulative. */
 export interface GwyhCacheStats {
-  /** Stored values, including expired ones that have not been read since. */
+  /** Stored values, including expired ones that have not been released yet. */
   entries: number;
   /** The size of the stored values. Present only with `maxBytes`. */
   bytes?: number;
@@ -34,6 +34,5 @@ export class Counters {
   discardedLoads = 0;
   loadTimeouts = 0;
   invalidated = 0;
-  evictions = 0;
   flushes = 0;
 }

@@ -1,7 +1,8 @@
 import { type GwyhNode, GwyhOptionsError, optionParsers } from '../../runtime/index.js';
 import type { CacheSettings, LoadSettings } from '../base/cache-options.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
-import { type Invalidation, quoteKey } from '../base/invalidation.js';
+import { releaseTime } from '../base/expiring-table.js';
+import { quoteKey } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { Counters } from './cache-stats.js';
 import { keyTag } from './dependencies.js';
@@ -16,14 +17,13 @@ export class EntryStore {
 
   constructor(
     readonly settings: CacheSettings,
-    private readonly clock: GwyhNode['clock'],
+    private readonly node: GwyhNode,
     private readonly client: BusClient,
     private readonly recent: RecentInvalidations,
     private readonly counters: Counters,
   ) {
-    this.table = new EntryTable(settings.maxEntries, settings.maxBytes, () => {
-      counters.evictions++;
-    });
+    const { maxEntries, maxBytes } = settings;
+    this.table = new EntryTable({ maxEntries, maxBytes, node, now: () => performance.now() });
   }
 
   /** Whether the entry may be served within its TTL. */
@@ -71,19 +71,15 @@ export class EntryStore {
       );
       return undefined;
     }
-    const freshUntil = performance.now() + ttlMs;
+    const now = performance.now();
+    const freshUntil = now + ttlMs;
     const staleUntil = freshUntil + settings.staleMs;
-    return { kind, value, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil };
-  }
-
-  drop(invalidation: Invalidation): void {
-    for (const slot of this.table.select(invalidation)) {
-      if (this.table.delete(slot)) this.counters.invalidated++;
-    }
+    const releaseAt = releaseTime(now, staleUntil);
+    return { kind, value, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil, releaseAt };
   }
 
   private isTrusted({ recheckAt }: Outcome): boolean {
-    return (recheckAt === Infinity || this.clock.now() < recheckAt) && !this.client.isBypassing;
+    return (recheckAt === Infinity || this.node.clock.now() < recheckAt) && !this.client.isBypassing;
   }
 
   /** At least 1, as lru-cache requires. */

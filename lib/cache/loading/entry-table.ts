@@ -1,5 +1,5 @@
 import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalidation.js';
-import { TaggedTable } from '../base/tagged-table.js';
+import { ExpiringTable } from '../base/expiring-table.js';
 import { tagsCoveredBy } from './dependencies.js';
 import type { Outcome } from './outcome.js';
 
@@ -12,10 +12,11 @@ export interface Entry extends Outcome {
   /** The ends of the TTL and of `staleMs`, on `performance.now()`. */
   readonly freshUntil: number;
   readonly staleUntil: number;
+  readonly releaseAt: number;
 }
 
 /** Holds entries by slot instead of by id. Most keys are their own slot, so that a hit builds and hashes no string. */
-export class EntryTable extends TaggedTable<Entry> {
+export class EntryTable extends ExpiringTable<Entry> {
   /** Includes the entries that were built from those. A slot can occur twice. */
   override select(invalidation: Invalidation): string[] {
     const { kind, id } = invalidation;

@@ -32,7 +32,7 @@ export class LoadingCache implements Subscriber, LoadParts {
   ) {
     this.client = new BusClient(node, settings, this);
     this.recent = new RecentInvalidations(node.clock, maxLoads(settings));
-    this.entries = new EntryStore(settings, node.clock, this.client, this.recent, this.counters);
+    this.entries = new EntryStore(settings, node, this.client, this.recent, this.counters);
     this.loads = new SharedLoads(this, this.entries);
     this.writer = new Writer(node, this.client, this.recent);
     if (settings.loadDefaults.sourceLagMs > 0) this.recent.times.rememberIds();
@@ -73,7 +73,7 @@ export class LoadingCache implements Subscriber, LoadParts {
 
   apply(invalidation: Invalidation): void {
     this.loads.drop(invalidation);
-    this.entries.drop(invalidation);
+    this.counters.invalidated += this.entries.table.drop(invalidation);
     this.recent.record(invalidation);
   }
 
@@ -84,8 +84,13 @@ export class LoadingCache implements Subscriber, LoadParts {
 
   stats(): GwyhCacheStats {
     const { table } = this.entries;
-    const stats: GwyhCacheStats = { entries: table.size, ...this.counters, sendErrors: this.client.sendErrors };
-    if (this.settings.maxBytes !== undefined) stats.bytes = table.calculatedSize;
+    const stats: GwyhCacheStats = {
+      entries: table.size,
+      ...this.counters,
+      evictions: table.evictions,
+      sendErrors: this.client.sendErrors,
+    };
+    if (this.settings.maxBytes !== undefined) stats.bytes = table.bytes;
     return stats;
   }
 

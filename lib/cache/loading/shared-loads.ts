@@ -54,7 +54,7 @@ export class SharedLoads {
   }
 
   drop(invalidation: Invalidation): void {
-    for (const id of this.rows.select(invalidation)) this.rows.delete(id);
+    this.rows.drop(invalidation);
   }
 
   /**

@@ -1,0 +1,83 @@
+import { afterEach, expect, it, vi } from 'vitest';
+import { ExpiringTable, releaseTime } from '../../../lib/cache/base/expiring-table.js';
+import { TaggedTable } from '../../../lib/cache/base/tagged-table.js';
+import { GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { startCaches, startPair } from '../../support/nodes/cache-cluster.js';
+
+afterEach(() => vi.useRealTimers());
+
+it('both caches release expired values that nobody reads, and keep the others', async () => {
+  const { a, instances } = await startPair({ ttlMs: 100 });
+  const store = new GwyhKeyvStore(instances[0].node, { invalidateOnSet: false });
+  vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+  await a.wrap('stale', () => 1, { staleMs: '1m' });
+  for (let i = 0; i < 2_500; i++) await Promise.all([a.wrap(`${i}`, () => 1), store.set(`${i}`, 1, 100)]);
+  await store.set('0', 2, 60_000);
+  vi.advanceTimersByTime(500);
+  await vi.waitUntil(() => a.stats().entries + store.entries.entries.size <= 2, 10_000);
+  expect([a.has('stale'), await store.get('0'), a.stats().evictions]).toEqual([true, 2, 0]);
+});
+
+it('expired rows are released a few thousand at a time', () => {
+  const table = new ExpiringTable({ maxEntries: Infinity, node: {}, now: () => 1 });
+  for (let i = 0; i < 5_000; i++) table.set(`${i}`, { tags: [], releaseAt: 0 });
+  table.sweep();
+  expect(table.size).toBe(3_000);
+});
+
+it('lifetimes of up to a day share a few hundred release times, none of them early', () => {
+  const expiries = Array.from({ length: 86_400 }, (_, second) => second * 1_000);
+  const times = expiries.map(at => releaseTime(0, at));
+  expect(expiries.filter((at, i) => times[i] < at || times[i] > at + Math.max(256, at / 16))).toEqual([]);
+  expect(new Set(times).size).toBeLessThan(300);
+});
+
+it('a table gives up the memory of a burst once it is empty', () => {
+  const table = new TaggedTable(Infinity);
+  const { rows } = table;
+  for (let i = 0; i < 1_000; i++) table.set(`${i}`, { tags: ['t'] });
+  expect(table.drop({ kind: 'tag', id: 't' })).toBe(1_000);
+  expect(table.rows === rows).toBe(false);
+});
+
+it('GwyhKeyvStore evicts beyond maxBytes, and a value that is too large still replaces the old one', async () => {
+  const warnings = [];
+  const options = { maxBytes: '1KiB', logger: { warn: line => warnings.push(line) } };
+  const { caches, settle } = await startCaches(2, node => new GwyhKeyvStore(node, options));
+  for (const key of 'abc') await Promise.all(caches.map(store => store.set(key, 'x'.repeat(400))));
+  expect(await caches[0].hasMany([...'abc'])).toEqual([false, true, true]);
+  await settle();
+  expect(await caches[0].set('c', 'x'.repeat(2_000))).toBe(false);
+  await settle();
+  for (const store of caches) expect(await store.hasMany([...'bc'])).toEqual([true, false]);
+  expect(warnings).toEqual([expect.stringMatching(/"c" is not cached.*"maxBytes"/)]);
+});
+
+const endless = (collection, item) =>
+  Object.assign(collection, {
+    *[Symbol.iterator]() {
+      for (let count = 0; count < 1_000; count++) yield item();
+      throw new Error('The value was read far beyond the limit.');
+    },
+  });
+
+function wideObject() {
+  let reads = 0;
+  const getOwnPropertyDescriptor = (object, name) => {
+    // Listing the names reads each once.
+    if (++reads > 3_000) throw new Error('The value was read far beyond the limit.');
+    return Object.getOwnPropertyDescriptor(object, name);
+  };
+  return new Proxy(Object.assign(new (class {})(), Array(2_000).fill(1)), { getOwnPropertyDescriptor });
+}
+
+it.each([
+  ['array', () => endless([], () => ({}))],
+  ['Set', () => endless(new Set(), () => 1)],
+  ['Map', () => endless(new Map(), () => [1, 'a'])],
+  ['object', wideObject],
+])('measuring a huge %s stops near maxBytes', async (_name, create) => {
+  const { a, warnings } = await startPair({ maxBytes: 1_000 });
+  await a.wrap('k', create);
+  expect(warnings).toEqual([expect.stringContaining('more than 1000 bytes')]);
+});
