@@ -79,7 +79,7 @@ export class BusClient {
     if (!confirm) return sent;
     // The broadcast covers members that cannot answer now. A failure is logged, and a wait must not extend the timeout.
     sent.catch(() => undefined);
-    return this.bus.confirm(this.subscriber.topic, invalidation, timeoutMs ?? CONFIRM_TIMEOUT_MS);
+    return this.bus.confirmation.confirm(this.subscriber.topic, invalidation, timeoutMs ?? CONFIRM_TIMEOUT_MS);
   }
 
   async invalidateOthers(invalidation: Invalidation): Promise<void> {

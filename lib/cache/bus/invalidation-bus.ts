@@ -1,19 +1,8 @@
-import {
-  GwyhBusyError,
-  type GwyhChannel,
-  GwyhNoHandlerError,
-  type GwyhNode,
-  GwyhArgumentError,
-  GwyhOptionsError,
-  GwyhUnsupportedError,
-} from '../../runtime/index.js';
-import { Departures } from './departures.js';
+import { type GwyhChannel, type GwyhNode, GwyhArgumentError, GwyhOptionsError } from '../../runtime/index.js';
+import { Confirmation } from './confirmation.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
-import { GwyhUnconfirmedError } from './unconfirmed-error.js';
-
-const REQUEST = 'invalidate';
 
 /** Further invalidations of an isolated node are left to retransmission and `missed`. */
 const MAX_REPEATS = 1_000;
@@ -32,8 +21,8 @@ const buses = new WeakMap<GwyhNode, InvalidationBus>();
 /** Carries invalidations for all caches of a node. They share it, because a request name has one handler. */
 export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
+  readonly confirmation: Confirmation;
   private readonly channel: GwyhChannel;
-  private readonly departures: Departures;
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
@@ -47,17 +36,9 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.departures = new Departures(node);
     this.channel = node.channel(CACHE_NAMESPACE, { sendAhead: true, onMissed: () => this.flush() });
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
-    node.serveReserved(
-      REQUEST,
-      request => {
-        this.receive(request.payload, request.from.id);
-        request.end();
-      },
-      { namespace: CACHE_NAMESPACE, advertise: false, answerWhileLeaving: true },
-    );
+    this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from));
     serveKeys(node, tag => this.keysWithTag(tag));
     // Losses from before the node joined do not raise `missed`.
     let hasJoined = node.isReady;
@@ -79,25 +60,6 @@ export class InvalidationBus {
     const isRepeated = !this.node.isReady && invalidation.digest === undefined;
     if (isRepeated && this.sentWhileIsolated.length < MAX_REPEATS) this.sentWhileIsolated.push(payload);
     return this.channel.broadcast(payload);
-  }
-
-  /** Asks every member, since the advertisement of a new cache could still be in flight. */
-  async confirm(topic: Topic, invalidation: Invalidation, timeoutMs: number): Promise<void> {
-    await this.node.start();
-    const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
-    const deadline = this.node.clock.now() + timeoutMs;
-    const results = await this.node.requestAll(REQUEST, encode(topic, invalidation), options);
-    const failures = results.flatMap(({ member, error }) => {
-      const hasNoCache = error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
-      return error === undefined || hasNoCache ? [] : [{ member, error }];
-    });
-    if (failures.length === 0) return;
-    // Up to release 0.5.0, a member refuses the request between its close and its leave.
-    const refusing = failures.filter(({ error }) => error instanceof GwyhBusyError).map(({ member }) => member.id);
-    await this.departures.awaitLeave(refusing, deadline);
-    // A cache serves nothing once its node has begun to close.
-    const unconfirmed = failures.filter(({ member }) => !this.departures.hasLeft(member.id));
-    if (unconfirmed.length > 0) throw new GwyhUnconfirmedError(unconfirmed);
   }
 
   /** Adds the keys of all Keyv stores in the cluster to `keys`. Resolves with the nodes that listed all of theirs. */
