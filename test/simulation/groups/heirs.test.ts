@@ -152,6 +152,17 @@ describe('the dead letter of a job that was handed over', () => {
     expect([lab.runs.map(run => run.hasFailed), lab.givenUp]).toEqual([[true, true], [[1, 'closed']]]);
   });
 
+  it('is logged if the waiting ones fill maxSendQueueBytes', async () => {
+    const lab = await start(1, {}, { maxSendQueueBytes: 2 ** 22, maxMessageBytes: 2 ** 20 });
+    await emitAndClose(lab, 10, { ...DOOMED, text: 'x'.repeat(500_000) });
+    await lab.pass(8_000);
+    const heir = await addShop(lab);
+    await lab.pass(12_000);
+    const logged = unstored(lab.all[0]).map(line => Number(/taken (\d+) .*maxSendQueueBytes/.exec(line)[1]));
+    expect(logged).not.toEqual([]);
+    expect(logged.reduce((sum, count) => sum + count, stored(heir).length)).toBe(10);
+  });
+
   it('goes to another instance if the first has crashed', async () => {
     const lab = await start(1);
     const first = await addShop(lab);
