@@ -25,6 +25,14 @@ const RULES = {
   datagrams: { title: 'datagrams', allows: growsAtMost(1.25, 100) },
   warnings: { title: 'warnings', allows: growsAtMost(1.25, 0) },
   delivered: { title: 'delivered', allows: (after, before = 0) => after >= 0.75 * before, isHigherBetter: true },
+  loads: { title: 'loads', allows: growsAtMost(1.25, 10) },
+  staleReads: { title: 'stale reads', allows: after => after === 0, countsEverySeed: true },
+  finishedJobs: {
+    title: 'finished jobs',
+    allows: (after, before = 0) => after >= before,
+    isHigherBetter: true,
+    countsEverySeed: true,
+  },
   loadChange: { title: 'load change %', allows: after => after <= MAX_LOAD_CHANGE, countsEverySeed: true },
 } satisfies Record<string, Rule>;
 

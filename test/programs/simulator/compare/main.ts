@@ -4,6 +4,7 @@ import { runProgram, UsageError } from '../../../support/processes/program.js';
 import { teller } from '../program.js';
 import { compareOnAllSeeds, compareRow, comparisonText, isWorse, type Row, type Source } from './comparison.js';
 import { typicalOf, worstOf } from './figures.js';
+import { KNOWN_FAULTS } from './known-faults.js';
 import { Runner } from './runner.js';
 import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
 import { SCENARIOS } from './scenarios/index.js';
@@ -80,7 +81,8 @@ await runProgram(async () => {
     for (const [index, name] of names.entries()) {
       tell(`row ${index + 1} of ${names.length}, ${name}`);
       if (values.update) saveFigures(name, worstOf(await newer.figures(name, seeds)));
-      else rows.push(await compare(name, older ? measuredBy(older) : saved, measuredBy(newer), seeds));
+      else if (older) rows.push(await compare(name, measuredBy(older), measuredBy(newer), seeds));
+      else rows.push(await compare(name, saved, measuredBy(newer), seeds, KNOWN_FAULTS[name]));
       if (!values.warnings) continue;
       for (const warning of (await newer.run(name, seeds[0]!)).warnings) process.stdout.write(`${name}: ${warning}\n`);
     }

@@ -1,5 +1,5 @@
 import type { GwyhCache } from '../../../../lib/cache/index.js';
-import type { GwyhClientProxy, GwyhNode, GwyhServer } from '../../../../lib/index.js';
+import type { GwyhClientProxy, GwyhLogger, GwyhNode, GwyhNodeOptions, GwyhServer } from '../../../../lib/index.js';
 import type { PathModel, VirtualNetwork } from '../../../../lib/testing/index.js';
 import type { Cpu } from './cpu.js';
 import { EventLoop } from './event-loop.js';
@@ -61,7 +61,7 @@ export class Cluster {
   private readonly sent: Traffic = { bytes: 0, datagrams: 0 };
 
   constructor(
-    private readonly library: Library,
+    readonly library: Library,
     private readonly paths: PathModel & { zoneOf(host: number): number },
     seed: number,
   ) {
@@ -93,26 +93,33 @@ export class Cluster {
     );
   }
 
+  /** The options with which a node joins this cluster. */
+  nodeOptions(service: string, address: string): GwyhNodeOptions & { logger: GwyhLogger } {
+    const { network } = this;
+    const host = network.numberOf({ address, port: PORT });
+    const warn = (text: unknown): void => {
+      if (!this.instances[host]?.hasCrashed) this.warnings.push(String(text));
+    };
+    return {
+      network,
+      logger: { log() {}, warn, error: warn },
+      keys: KEYS,
+      bind: `${address}:${PORT}`,
+      peers: [`${SEED_NAME}:${PORT}`],
+      service,
+      zone: `zone-${this.paths.zoneOf(host)}`,
+    };
+  }
+
   /** Starts an instance at a new address, without waiting for it to join. */
   async start(service: Service): Promise<Instance> {
     const { library, network } = this;
     const address = network.newAddress();
     const host = network.numberOf({ address, port: PORT });
-    const warn = (text: unknown): void => {
-      if (!this.instances[host]?.hasCrashed) this.warnings.push(String(text));
-    };
-    const logger = { log() {}, warn, error: warn };
+    const options = this.nodeOptions(service.name, address);
+    const { logger } = options;
     const eventLoop = this.cpu && new EventLoop(network, this.cpu, host);
-    const node = new library.GwyhNode({
-      network: eventLoop?.network ?? network,
-      logger,
-      keys: KEYS,
-      bind: `${address}:${PORT}`,
-      peers: [`${SEED_NAME}:${PORT}`],
-      service: service.name,
-      zone: `zone-${this.paths.zoneOf(host)}`,
-      ...service.options,
-    });
+    const node = new library.GwyhNode({ ...options, network: eventLoop?.network ?? network, ...service.options });
     const instance: Instance = {
       host,
       address,

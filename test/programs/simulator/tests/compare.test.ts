@@ -110,6 +110,28 @@ describe('the comparison', () => {
     expect(comparisonText([row], 'old', 'new')).toContain('row: load change % - -> 200\n');
   });
 
+  it('allows a quarter more loads, plus ten', () => {
+    expect(worseColumns({ loads: 100 }, { loads: 135 })).toEqual([]);
+    expect(worseColumns({ loads: 100 }, { loads: 136 })).toEqual(['loads']);
+  });
+
+  it('rejects an unfinished job or a stale read on one seed', () => {
+    const good = { staleReads: 0, finishedJobs: 15 };
+    expect(worseColumns(good, good)).toEqual([]);
+    const after = typicalOf([good, { staleReads: 1, finishedJobs: 14 }, good]);
+    expect(worseColumns(good, after)).toEqual(['staleReads', 'finishedJobs']);
+  });
+
+  it.each([
+    ['lists a known fault without failing', { p99Ms: 900 }, false, 'Known fault in "row": p99 ms 100 -> 900'],
+    ['rejects a further fault beside a known one', { p99Ms: 900, lost: 9 }, true, 'row: lost 8 -> 9'],
+    ['says when a known fault is fixed', {}, false, 'Known fault in "row": fixed'],
+  ])('%s', async (_, change, fails, line) => {
+    const row = await compareRow('row', sourceOf([]), sourceOf([change]), [0], ['p99Ms']);
+    expect(isWorse(row)).toBe(fails);
+    expect(comparisonText([row], 'old', 'new')).toContain(line);
+  });
+
   it('rejects a figure that is not a number', () => {
     expect(worseColumns({ p99Ms: 1 }, { p99Ms: NaN, loadChange: NaN })).toEqual(['p99Ms', 'loadChange']);
   });

@@ -8,9 +8,15 @@ import type { Trial } from './trial.js';
 /** What a load can measure by itself. */
 export interface LoadFigures {
   /** Deliveries by the time of the last call. */
-  readonly delivered: number;
+  readonly delivered?: number;
   /** What was sent into the bottleneck at the end of the load, or by all nodes if there is no bottleneck. */
-  readonly offeredBytes: number;
+  readonly offeredBytes?: number;
+  /** Calls of a cache's loader, apart from those that warmed it. */
+  readonly loads?: number;
+  /** Reads that gave an old value after its invalidation was due. */
+  readonly staleReads?: number;
+  /** Jobs whose handler ran to its end. */
+  readonly finishedJobs?: number;
 }
 
 type Load = (trial: Trial) => Promise<LoadFigures | void>;
@@ -22,6 +28,8 @@ export interface Scenario {
   readonly emitters: number;
   readonly listeners: number;
   readonly bystanders: number;
+  /** Who has a cache, although the measured messages are not invalidations. */
+  readonly caches?: readonly ('emitter' | 'listener')[];
   readonly bytes: number;
   /** How many patterns are used in turn, or `ids` for a new one in each event. */
   readonly patterns: number | 'ids';

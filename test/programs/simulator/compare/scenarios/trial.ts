@@ -34,12 +34,12 @@ export class Trial {
     this.cluster.cpu = scenario.createCpu?.(this.cluster.network, this.random.fork());
     this.workload = new Workload(this.cluster, kind);
     this.text = 'x'.repeat(scenario.bytes);
-    const hasCache = kind === 'cache';
+    const caches = kind === 'cache' ? ['emitter', 'listener'] : (scenario.caches ?? []);
     const parts = patterns === 'ids' ? ['*'] : Array.from({ length: patterns }, (_, i) => i);
     const handlers = parts.map(part => this.workload.handler(patternOf(part), 'billing', handlerMs));
     this.services = {
-      emitter: { name: 'orders', hasCache },
-      listener: { name: 'billing', hasCache, handlers, concurrency },
+      emitter: { name: 'orders', hasCache: caches.includes('emitter') },
+      listener: { name: 'billing', hasCache: caches.includes('listener'), handlers, concurrency },
       bystander: { name: 'mail', handlers: [this.workload.handler(OTHER_PATTERN, 'mail')] },
     };
   }
@@ -67,7 +67,7 @@ export class Trial {
     return this.workload.send(sender, listeners, patternOf(part), this.text);
   }
 
-  run(): Promise<Figures & Partial<LoadFigures>> {
+  run(): Promise<Figures & LoadFigures> {
     const { cluster, scenario, workload } = this;
     return runInVirtualTime(cluster.network, async () => {
       await this.formCluster();
