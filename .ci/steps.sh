@@ -62,10 +62,16 @@ install_programs() {
   for major in "$@"; do
     micromamba create --quiet --yes --prefix "$scratch/node/$major" --channel conda-forge "nodejs=$major"
   done
+  hash initdb postgres pg_isready 2> /dev/null || install_postgres
   mkdir newest
   ln -s "$scratch/node/$major/bin/node" newest/node
 }
-export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin"
+install_postgres() {
+  micromamba create --quiet --yes --prefix "$scratch/postgres" --channel conda-forge postgresql=17
+  # The tests run it as "nobody".
+  chmod a+x "$scratch"
+}
+export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin:$scratch/postgres/bin"
 
 # Command prefixes. Node.js 24 starts processes sooner, thanks to its compile cache.
 newest=(env PATH="$scratch/newest:$PATH" NODE_COMPILE_CACHE="$scratch/compile-cache")

@@ -21,6 +21,7 @@ const SCRIPTS = {
     callbacks: [npm('build'), node('test/system/callbacks/main.mjs')],
     conformance: [node('test/system/conformance/main.mjs')],
     nest: [node('test/system/nest/main.mjs')],
+    orm: [npm('build'), node('test/system/orm/main.mjs')],
     tools: [
       npm('build'),
       node('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/system/tools/vitest.config.ts'),

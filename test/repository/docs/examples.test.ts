@@ -1,15 +1,15 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GENERATED_FILES } from './generated-files.js';
-import { fileNameOf, parsePages, ROOT } from './pages.js';
+import { fileNameOf, parsePages, quotedFileOf, ROOT } from './pages.js';
 
 // The API reference shows signatures, which are not modules.
 const pages = [...(await parsePages())].filter(([page]) => !page.startsWith(join('docs', 'reference', 'api')));
 const examples = pages.flatMap(([page, nodes]) =>
   nodes
-    .filter(({ lang }) => lang === 'ts' || lang === 'typescript')
+    .filter(({ lang, meta }) => (lang === 'ts' || lang === 'typescript') && !quotedFileOf(meta))
     .map(({ value, meta, position: { start } }) => ({
       // A block with a title keeps its name, so that others can import it.
       name: fileNameOf(meta) ?? `${page.replace(/[\\/]/g, '-')}-${start.line}`,
@@ -19,6 +19,10 @@ const examples = pages.flatMap(([page, nodes]) =>
     })),
 );
 const runnable = examples.filter(({ isRunnable }) => isRunnable);
+// These need packages that only a system test installs. That test compiles and runs their files.
+const quotations = pages.flatMap(([page, nodes]) =>
+  nodes.map(({ value, meta }) => ({ page, value, file: quotedFileOf(meta) })).filter(({ file }) => file),
+);
 
 const TSCONFIG = {
   extends: join(ROOT, 'tsconfig.json'),
@@ -32,6 +36,10 @@ function runNode(...args: string[]) {
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8', timeout: 100_000 });
   return { status, output: stdout + stderr };
 }
+
+it.each(quotations)('$page quotes consecutive lines of $file', ({ value, file }) => {
+  expect(`\n${readFileSync(join(ROOT, file), 'utf8')}`).toContain(`\n${value}\n`);
+});
 
 describe('the TypeScript examples in the documentation', () => {
   let directory: string;

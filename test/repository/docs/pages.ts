@@ -44,3 +44,8 @@ export async function parsePages() {
 export function fileNameOf(meta: string | undefined) {
   return /^title="src\/(.+)\.ts"$/.exec(meta ?? '')?.[1];
 }
+
+/** The tested file that a code block quotes: `test/a.ts` for `ts from="test/a.ts"`. */
+export function quotedFileOf(meta: string | undefined) {
+  return /^from="(.+)"$/.exec(meta ?? '')?.[1];
+}

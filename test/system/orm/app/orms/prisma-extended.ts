@@ -1,0 +1,6 @@
+import { serveBank } from '../bank';
+import { PrismaDatabase, PrismaService } from './prisma-database';
+
+const useFactory = () => new PrismaService().$extends({ query: { $allOperations: ({ args, query }) => query(args) } });
+
+serveBank({ database: PrismaDatabase, token: 'PRISMA', providers: [{ provide: 'PRISMA', useFactory }] });

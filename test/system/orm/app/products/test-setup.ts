@@ -1,0 +1,3 @@
+import { withoutCache } from 'nestjs-gwyh/testing';
+
+withoutCache();

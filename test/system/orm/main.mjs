@@ -1,0 +1,115 @@
+// Runs a Nest application with the packed package, a real ORM and PostgreSQL. See docs/contributing.md.
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { killAll, run } from '../package/commands.mjs';
+import { installProject } from './installation.mjs';
+import { startInstances } from './instances.mjs';
+import { startPostgres } from './postgres.mjs';
+import { PROJECTS } from './projects.mjs';
+import { checkUnitTests } from './unit-tests.mjs';
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { 'without-option': { type: 'boolean' }, tarball: { type: 'string' }, keep: { type: 'string' } },
+});
+const withoutOption = values['without-option'] === true;
+const names = positionals.length > 0 ? positionals : ['typeorm'];
+if (!names.every(name => Object.hasOwn(PROJECTS, name))) {
+  console.error(`Choose from: ${Object.keys(PROJECTS).join(', ')}`);
+  process.exit(2);
+}
+
+const temporary = mkdtempSync(join(tmpdir(), 'gwyh-orm-'));
+process.once('exit', () => {
+  killAll();
+  rmSync(temporary, { recursive: true, force: true });
+});
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
+
+let failures = 0;
+const [tarball, postgres] = await Promise.all([values.tarball ? resolve(values.tarball) : pack(), startPostgres()]);
+for (const name of names) {
+  console.log(name);
+  await checkProject(resolve(values.keep ?? temporary, name), PROJECTS[name]).catch(error => fail(name, error));
+}
+await postgres.stop();
+console.log(failures === 0 ? '\nOK' : `\nFAILED: ${failures}`);
+process.exit(failures === 0 ? 0 : 1);
+
+async function pack() {
+  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', temporary];
+  return join(temporary, (await run('npm', args, { cwd: join(import.meta.dirname, '../../..') })).trim());
+}
+
+function fail(title, error) {
+  failures++;
+  console.log(`  FAILED: ${title}\n${error.message.replace(/^/gm, '      ')}`);
+}
+
+async function checkProject(directory, project) {
+  // An older release lacks some of the types.
+  await installProject(directory, project, { tarball, noCheck: values.tarball !== undefined });
+  if (project.apps === undefined) return checkUnitTests(directory);
+  const { Client } = createRequire(join(directory, 'package.json'))('pg');
+  const client = new Client({ host: postgres.host, port: 5432, user: 'postgres', database: 'postgres' });
+  await client.connect();
+  const sql = async text => (await client.query(text)).rows;
+  try {
+    for (const [name, scenarios] of Object.entries(project.apps)) {
+      console.log(` ${name}.ts`);
+      await sql(readFileSync(join(import.meta.dirname, 'schema.sql'), 'utf8'));
+      await checkApp(join(directory, `dist/orms/${name}.js`), scenarios, sql);
+    }
+  } finally {
+    await client.end();
+  }
+}
+
+async function checkApp(main, scenarios, sql) {
+  const env = { PGHOST: postgres.host, PGUSER: 'application', PGDATABASE: 'postgres', WITHOUT_OPTION: withoutOption };
+  const instances = await startInstances(main, env);
+  const [a, b] = instances;
+  try {
+    const context = { instances, a, b, sql };
+    for (const scenario of scenarios.filter(each => !each.inTransaction)) await check(scenario, context);
+    const inTransaction = scenarios.filter(each => each.inTransaction);
+    if (inTransaction.length === 0) return;
+    const ways = await a.call('bank/ways');
+    if (withoutOption) {
+      // One way only, because the last scenario leaves the instance hanging.
+      for (const scenario of inTransaction.filter(each => each.needsOption))
+        await checkFailure(scenario, { ...context, way: ways[0] });
+      return;
+    }
+    for (const way of ways) for (const scenario of inTransaction) await check(scenario, { ...context, way });
+    for (const { log } of instances) assert.doesNotMatch(log, /ERROR|WARN.*cache/i);
+  } finally {
+    await Promise.all(instances.map(each => each.stop()));
+  }
+}
+
+async function check(scenario, context) {
+  const title = context.way ? `${context.way}: ${scenario.title}` : scenario.title;
+  try {
+    await scenario.run(context);
+    console.log(`  ok: ${title}`);
+  } catch (error) {
+    // All further scenarios would wait for the same instance.
+    if (error.name === 'TimeoutError') throw new Error(`An instance hangs in "${title}".`, { cause: error });
+    fail(title, error);
+  }
+}
+
+async function checkFailure({ title, run }, context) {
+  try {
+    await run(context);
+    fail(title, new Error('This passes without the option "transactions".'));
+  } catch (error) {
+    if (!['AssertionError', 'TimeoutError'].includes(error.name)) throw error;
+    console.log(`  fails, as it must: ${title} (${error.message.split('\n')[0]})`);
+  }
+}

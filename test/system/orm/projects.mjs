@@ -1,0 +1,57 @@
+import { BANK, GUIDE, IDENTITY_MAP } from './scenarios.mjs';
+
+const NEST = {
+  '@nestjs/common': '11.2.14',
+  '@nestjs/core': '11.2.14',
+  '@nestjs/microservices': '11.2.12',
+  '@nestjs/platform-express': '11.2.14',
+  '@types/node': '20.19.0',
+  pg: '8.23.1',
+  'reflect-metadata': '0.2.2',
+  rxjs: '7.8.2',
+};
+const TYPEORM = {
+  ...NEST,
+  '@nestjs-cls/transactional': '3.3.0',
+  '@nestjs-cls/transactional-adapter-typeorm': '1.4.1',
+  '@nestjs/typeorm': '11.0.3',
+  'nestjs-cls': '6.3.1',
+};
+const mikroOrm = (version, nestVersion) => ({
+  ...NEST,
+  '@mikro-orm/core': version,
+  '@mikro-orm/nestjs': nestVersion,
+  '@mikro-orm/postgresql': version,
+});
+
+/** What is installed together. `apps` has the scenarios for each main file in app/orms. */
+export const PROJECTS = {
+  typeorm: {
+    packages: { ...TYPEORM, typeorm: '0.3.31', 'typeorm-transactional': '0.5.0' },
+    apps: { typeorm: BANK, 'typeorm-transactional': BANK, guide: GUIDE },
+  },
+  'typeorm-1': { packages: { ...TYPEORM, typeorm: '1.1.4' }, apps: { typeorm: BANK, guide: GUIDE } },
+  drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK } },
+  'mikro-orm-6': { packages: mikroOrm('6.6.17', '6.1.2'), apps: { 'mikro-orm-6': [...BANK, ...IDENTITY_MAP] } },
+  'mikro-orm-7': {
+    packages: { ...mikroOrm('7.2.16', '7.1.0'), '@mikro-orm/decorators': '7.2.16' },
+    apps: { 'mikro-orm-7': [...BANK, ...IDENTITY_MAP] },
+  },
+  prisma: {
+    packages: { ...NEST, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },
+    apps: { prisma: BANK, 'prisma-extended': BANK },
+  },
+  'unit-tests': {
+    packages: {
+      ...NEST,
+      '@nestjs/testing': '11.2.14',
+      '@nestjs/typeorm': '11.0.3',
+      '@types/jest': '30.0.0',
+      jest: '30.5.2',
+      'ts-jest': '29.4.15',
+      typeorm: '0.3.31',
+      typescript: '5.9.3',
+      vitest: '4.1.12',
+    },
+  },
+};
