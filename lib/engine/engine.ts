@@ -134,6 +134,16 @@ export class GwyhEngine {
     return this.coordinator.unicast.send(to, message, now);
   }
 
+  /** Whether a prompt ack waits for the handlers, whose answer could carry it. */
+  get hasPromptAcks(): boolean {
+    return this.coordinator.unicast.promptAcks.size > 0;
+  }
+
+  /** Reports that the handlers have run, so that prompt acks need not wait for their timer. */
+  expeditePromptAcks(): void {
+    for (const connection of this.coordinator.unicast.promptAcks) connection.expediteAck(this.now);
+  }
+
   /** Makes a member acknowledge something, so that its silence shows. */
   probe(now: number, id: string): void {
     this.now = now;

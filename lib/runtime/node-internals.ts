@@ -6,6 +6,7 @@ import { parseZones } from './config/zones.js';
 import type { Loss } from './delivery/groups/base/lost-events.js';
 import type { ServiceTarget } from './delivery/services/service-emitter.js';
 import type { GroupListener } from './directory/own-groups.js';
+import { ACCEPTED } from './pump/broadcast-queue.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 
@@ -48,10 +49,15 @@ export function emitToService(
   if (!(node.meters instanceof Meters)) return node.broadcast(payload, options);
   node['throwIfUnsendable'](payload, node.isRunning);
   const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
-  return (
-    node['running']!.messaging.events.services.emit(target, pattern, zones, payload) ??
-    node['parts'].queue.accepted(payload.length)
-  );
+  const { messaging, pump } = node['running']!;
+  const wait = messaging.events.services.emit(target, pattern, zones, payload);
+  if (wait === undefined) return pump.whenSent(node['parts'].queue.accepted(payload.length));
+  return target.confirm ? wait : pump.whenSent(ACCEPTED, wait);
+}
+
+/** See `EnginePump.whenInputHandled()`. */
+export function whenInputHandled(node: GwyhNode): Promise<void> | undefined {
+  return node.meters instanceof Meters ? node['running']?.pump.whenInputHandled() : undefined;
 }
 
 /** See `GroupEmitter.expect()`. The node need not be running yet. */

@@ -244,6 +244,7 @@ it('the cache imports only the entry point and a few helpers', () => {
   expect(new Set(targets)).toEqual(
     new Set([
       'runtime/index.ts',
+      'runtime/node-internals.ts',
       'runtime/logging/log-throttle.ts',
       'runtime/base/application-providers.ts',
       'runtime/base/is-promise.ts',

@@ -2,6 +2,7 @@ import { type GwyhNode, GwyhQueueFullError } from '../../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from '../base/cache-options.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
 import { ALL, type Invalidation } from '../base/invalidation.js';
+import { whenInputHandled } from '../../runtime/node-internals.js';
 import { LogThrottle } from '../../runtime/logging/log-throttle.js';
 
 /** Longer than the 5 s for which a lone node holds requests after its start. */
@@ -58,6 +59,11 @@ export class BusClient {
     if (freezeCount === this.freezeCount) return;
     this.freezeCount = freezeCount;
     this.subscriber.flush();
+  }
+
+  /** Await before serving what the cache holds: its invalidation may be in the socket. Mostly undefined. */
+  whenInputHandled(): Promise<void> | undefined {
+    return whenInputHandled(this.node);
   }
 
   /** Whether a load may be stored. A node that nobody starts would never receive its invalidation. */

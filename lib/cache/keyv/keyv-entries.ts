@@ -40,6 +40,8 @@ interface Written {
   readonly expiresAt: number;
   /** On the node's clock. Infinity unless the value may predate a change. */
   readonly recheckAt: number;
+  /** Set by this store's own `set()` and `delete()`, which must not overtake an earlier read that waits. */
+  isOverwritten?: true;
 }
 
 interface Entry extends Written {
@@ -70,7 +72,8 @@ export class KeyvEntries implements Subscriber {
 
   async get<Value>(key: string): Promise<Value | undefined> {
     const id = idOf(this.path, key);
-    const entry = this.find(id);
+    const found = this.findAfterInput(id);
+    const entry = found instanceof Promise ? await found : found;
     if (entry !== undefined) {
       this.onFirstHit?.();
       this.onFirstHit = undefined;
@@ -83,14 +86,15 @@ export class KeyvEntries implements Subscriber {
   }
 
   async getWithExpiry(key: string): Promise<{ value: unknown; expires?: number } | undefined> {
-    const entry = this.find(idOf(this.path, key));
+    const found = this.findAfterInput(idOf(this.path, key));
+    const entry = found instanceof Promise ? await found : found;
     // `get()` opens the fill.
     if (entry === undefined) return this.get(key);
     return { value: entry.data, expires: entry.expiresAt === Infinity ? undefined : entry.expiresAt };
   }
 
   async has(key: string): Promise<boolean> {
-    return this.find(idOf(this.path, key)) !== undefined;
+    return (await this.findAfterInput(idOf(this.path, key))) !== undefined;
   }
 
   async set(key: string, data: unknown, ttlMs?: number): Promise<boolean> {
@@ -103,6 +107,8 @@ export class KeyvEntries implements Subscriber {
     if (fills?.count === 0) this.fills.delete(id);
     const recheckAt = fills === undefined ? Infinity : this.changes.recheckAt(id, digest, fills.firstMissAt, now);
     if (fills !== undefined && this.changes.recordFill(id, digest) >= MAX_DISAGREEMENTS) this.warnOfEvictions(key);
+    const previous = this.entries.peek(id);
+    if (previous !== undefined) previous.isOverwritten = true;
     this.changes.recordChange(id, digest, undefined, now);
     this.dropUnless(id, digest, now);
     const isStored = mayStore && this.store(id, { key, data, digest, tags: [this.tag], expiresAt, recheckAt });
@@ -114,9 +120,10 @@ export class KeyvEntries implements Subscriber {
 
   async delete(key: string): Promise<boolean> {
     const id = idOf(this.path, key);
-    const wasHeld = this.find(id) !== undefined;
+    const entry = this.find(id);
+    if (entry !== undefined) entry.isOverwritten = true;
     await this.client.invalidate({ kind: 'key', id });
-    return wasHeld;
+    return entry !== undefined;
   }
 
   async clear(): Promise<void> {
@@ -212,6 +219,12 @@ export class KeyvEntries implements Subscriber {
         'Raise "maxBytes" of GwyhKeyvStore.',
     );
     return false;
+  }
+
+  private findAfterInput(id: string): Entry | undefined | Promise<Entry | undefined> {
+    const entry = this.find(id);
+    if (entry === undefined) return undefined;
+    return this.client.whenInputHandled()?.then(() => (entry.isOverwritten ? entry : this.find(id))) ?? entry;
   }
 
   private find(id: string): Entry | undefined {

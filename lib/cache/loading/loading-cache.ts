@@ -52,6 +52,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     this.client.flushIfThawed();
     const entry = this.entries.table.get(slot);
     if (entry === undefined || !this.entries.isFresh(entry)) return undefined;
+    if (this.client.whenInputHandled() !== undefined) return undefined;
     this.counters.hits++;
     return entry;
   }
@@ -61,6 +62,9 @@ export class LoadingCache implements Subscriber, LoadParts {
     const scope = currentScope(this.node);
     // The calling loader may stop waiting for this read, and return a fallback.
     scope.dependencies?.add([keyTag(read.id), ...read.tags]);
+    const isHeld = this.entries.table.peek(read.slot) !== undefined || this.loads.has(read.id);
+    const input = isHeld ? this.client.whenInputHandled() : undefined;
+    if (input !== undefined) await input;
     const entry = this.entries.table.get(read.slot);
     const isWriter = scope !== NO_SCOPE && isChanging(scope, read.id, read.tags.concat(entry?.tags ?? []));
     const hit = isWriter ? undefined : this.findHit(entry, read, scope);

@@ -37,6 +37,10 @@ export class SharedLoads {
     this.hangWarning = new HangWarning(parts.client);
   }
 
+  has(id: string): boolean {
+    return this.rows.peek(id) !== undefined;
+  }
+
   /** Joins the key's load, or starts one. */
   load(read: Read, scope: Scope): Promise<Outcome> {
     const running = this.findRunning(read.id);

@@ -5,7 +5,7 @@ import type { AckMode } from '../wire/unicast-frames.js';
  * packets. But the longer it may wait, the later a lost last packet is noticed.
  */
 export const ACK_DELAY_MS: Readonly<Record<AckMode, number>> = {
-  /** Lets the handlers go first. */
+  /** Lets the handlers go first. A host that knows when they have run sends the ack then. */
   prompt: 0.25,
   normal: 10,
   /** A lost last packet costs as much as in TCP. */

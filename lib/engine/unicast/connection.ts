@@ -109,6 +109,8 @@ export interface ConnectionHost extends PathSelectorHost, SpeculationHost {
   /** When an ack last came on any congested path, monotonic ms. */
   congestedAt: number;
   readonly transmits: Pick<Transmits, 'sendAlone'>;
+  /** The connections that owe a prompt ack. */
+  readonly promptAcks: Set<Connection>;
   /** Has `transmit()` called before the next datagram is packed. */
   activate(connection: Connection): void;
   /** Whether the member has answered a pending handshake since that time. */
@@ -264,6 +266,17 @@ export class Connection {
     const result = this.receiver.receive(peer, data, now);
     if (result === 'ack_now') this.host.activate(this);
     else if (result === 'ack_later') this.wakeAt(this.receiver.ackAt);
+    if (result === 'ack_later' && data.ackMode === 'prompt') this.host.promptAcks.add(this);
+  }
+
+  /** Makes the pending ack due now. */
+  expediteAck(now: number): void {
+    const isTimerForAck = this.timer.at === this.receiver.ackAt;
+    this.receiver.expediteAck(now);
+    if (!isTimerForAck) return this.host.activate(this);
+    // Firing the timer early sets it to the next deadline.
+    this.context.timers.cancel(this.timer);
+    this.timeout(now);
   }
 
   receiveAck(peer: Peer, ack: UnicastAck, now: number): void {
@@ -310,6 +323,7 @@ export class Connection {
       this.armRetransmission(outgoing, peer, relay, now);
     }
     this.receiver.sendDueAcks(peer, now);
+    if (this.receiver.ackAt === Infinity) this.host.promptAcks.delete(this);
     this.wakeAt(this.receiver.ackAt);
     this.postponeTimer();
     return isDone;

@@ -79,6 +79,10 @@ export class UnicastReceiver {
     if (this.stream.receive(data) === 'refused') this.context.counters.drop('unicast_window');
   }
 
+  expediteAck(now: number): void {
+    this.stream.expediteAck(now);
+  }
+
   /** @param peer the member, if there is a session. */
   sendDueAcks(peer: Peer | undefined, now: number): void {
     if (this.stream.ackAt <= now) this.ackDirectly(peer, now);

@@ -36,6 +36,7 @@ export class Unicast implements ConnectionHost {
   /** When an ack last came on any congested path, monotonic ms. */
   congestedAt = -Infinity;
   readonly budget = new SpeculationBudget();
+  readonly promptAcks = new Set<Connection>();
   readonly relays: Relays;
   readonly early: EarlyData;
   readonly zoneRoute: ZoneRoute;

@@ -46,7 +46,7 @@ export class Emitter {
   }
 
   /**
-   * Copies the payload. Resolves when the consumers have room for more. Throws if the event is refused.
+   * Copies the payload. Resolves when the event has left and the consumers have room for more. Throws if it is refused.
    * @param pattern as it was passed to `emit()`. Undefined for a raw broadcast.
    * @param routedAs the pattern in the payload, which a serializer may have changed. Undefined sends the event to every
    * listener, and to no queue group.
@@ -76,8 +76,7 @@ export class Emitter {
       this.countUnwanted(groupPattern, routedAs, zones);
     wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
     if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
-    const accepted = parts.queue.accepted(payload.length);
-    return wait ?? accepted;
+    return parts.pump.whenSent(parts.queue.accepted(payload.length), wait);
   }
 
   /**

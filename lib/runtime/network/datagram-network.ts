@@ -42,6 +42,15 @@ export interface DatagramSocket {
   readonly receiveBufferBytes?: number;
   /** Datagrams the network refused (no route, too large). */
   readonly sendErrors: number;
+  /** Access to datagrams that the listener has not got yet. Omitted by a socket that only the event loop can read. */
+  readonly input?: {
+    /** Whether the event loop has reported some, which will be read at the end of this turn. */
+    readonly isReadDue: boolean;
+    /** Asks the operating system whether there are any. */
+    peek(): boolean;
+    /** Passes them to the listener now, as many as in one turn. */
+    read(): void;
+  };
   /** Sets the listener for socket errors. */
   onError?(listener: SocketErrorListener): void;
   /**
@@ -81,6 +90,8 @@ export interface DatagramNetwork {
   now(): number;
   /** CPU time used so far, in milliseconds. Tells work from a wait for the CPU. Omitted in virtual time. */
   cpuTime?(): number;
+  /** How long the event loop has waited for input so far, in milliseconds. Omitted in virtual time. */
+  idleTime?(): number;
   /** Unix time in milliseconds. Used only for the clock skew limit and the initial incarnation. */
   wallClock(): number;
   /** Calls back once at monotonic time `at` or soon after. Returns a function that cancels. */

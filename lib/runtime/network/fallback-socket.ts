@@ -78,6 +78,10 @@ export class FallbackSocket implements DatagramSocket {
     return this.socket.offload;
   }
 
+  get input(): DatagramSocket['input'] {
+    return this.socket.input;
+  }
+
   get checkPort(): DatagramSocket['checkPort'] {
     return this.socket.checkPort?.bind(this.socket);
   }

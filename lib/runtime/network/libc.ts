@@ -6,6 +6,7 @@ export const AF_INET6 = 10;
 export const SOCK_DGRAM = 2;
 export const SOCK_NONBLOCK = 0x800;
 export const SOCK_CLOEXEC = 0x8_0000;
+export const MSG_PEEK = 0x2;
 export const MSG_TRUNC = 0x20;
 export const MSG_ERRQUEUE = 0x2000;
 export const IP_PMTUDISC_WANT = 1;
@@ -43,6 +44,7 @@ export interface Libc {
   setsockopt(fd: number, level: number, name: number, value: Int32Array, length: number): number;
   getsockopt(fd: number, level: number, name: number, value: Int32Array, length: Int32Array): number;
   sendto(fd: number, bytes: Uint8Array, length: number, flags: number, to: Uint8Array, toLength: number): number;
+  recv(fd: number, bytes: null, length: 0, flags: number): number;
   /** `sendmsg()` with `UDP_SEGMENT`. The size is set per call, because on the socket it would outlast a fallback. */
   sendSegments(fd: number, bytes: Uint8Array, segmentBytes: number, to: Uint8Array): number;
   /** `recvmmsg()`. Returns how many messages of `inbox` it has filled. They are valid until the next call. */
@@ -170,6 +172,7 @@ export async function openLibc(): Promise<Libc> {
     setsockopt: library.func('int setsockopt(int, int, int, void *, uint32_t)'),
     getsockopt: library.func('int getsockopt(int, int, int, void *, void *)'),
     sendto: library.func('intptr_t sendto(int, void *, size_t, int, void *, uint32_t)'),
+    recv: library.func('intptr_t recv(int, void *, size_t, int)'),
     inet_pton: library.func('int inet_pton(int, const char *, void *)'),
     inet_ntop: library.func('const char *inet_ntop(int, void *, void *, uint32_t)'),
     if_nametoindex: library.func('unsigned int if_nametoindex(const char *)'),

@@ -49,6 +49,13 @@ export class OffloadSocket implements DatagramSocket {
   sendErrors = 0;
   queuedBytes = 0;
   offload: OffloadState = { isActive: true };
+  readonly input = {
+    isReadDue: false,
+    // A pending ICMP error hides the datagrams behind it.
+    peek: (): boolean =>
+      !this.isClosed && (this.libc.recv(this.fd, null, 0, c.MSG_PEEK) >= 0 || this.lastError() !== 'EAGAIN'),
+    read: (): void => this.handleEvents(0),
+  };
   private readonly fd: number;
   private readonly isIpv6: boolean;
   private readonly addresses: SocketAddresses;
@@ -206,10 +213,12 @@ export class OffloadSocket implements DatagramSocket {
    * listener, or aborts the process. An immediate has a scope, and runs before the event loop polls again.
    */
   private readonly onPoll = (status: number): void => {
+    this.input.isReadDue = true;
     ownContext.runInAsyncScope(setImmediate, undefined, this.handleEvents, status);
   };
 
   private readonly handleEvents = (status: number): void => {
+    this.input.isReadDue = false;
     const wasBlocked = this.queue.length > 0;
     if (wasBlocked) this.flush();
     if (this.isClosed) return;

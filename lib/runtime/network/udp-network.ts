@@ -36,6 +36,7 @@ export const udpNetwork: DatagramNetwork = {
     const { user, system } = cpuUsage();
     return (user + system) / 1_000;
   },
+  idleTime: () => performance.nodeTiming.idleTime,
   wallClock,
   schedule(at, callback) {
     const now = performance.now();

@@ -3,6 +3,8 @@ import type { DatagramNetwork, DatagramSocket } from '../network/datagram-networ
 import { withSlack } from '../network/timer-slack.js';
 import { DatagramSender } from './datagram-sender.js';
 import { InputWait, MIN_STALL_MS } from './input-wait.js';
+import { ReadBarrier } from './read-barrier.js';
+import { SendBarrier } from './send-barrier.js';
 import { mayAnnounceAfterStall } from './stall.js';
 import { WorkTimer } from './work-timer.js';
 
@@ -62,6 +64,9 @@ export const BURST_GAP_MS = 20;
 export class EnginePump {
   private readonly sender: DatagramSender;
   private readonly inputWait: InputWait;
+  private readonly sendBarrier: SendBarrier;
+  /** Created by the first read of a cache, so that other nodes do not pay for it. */
+  private readBarrier: ReadBarrier | undefined;
   private cancelTimer: () => void = () => undefined;
   private timerAt = Infinity;
   /** When the timer fires in a healthy process, given the timer slack. */
@@ -106,14 +111,22 @@ export class EnginePump {
    */
   constructor(
     private readonly engine: GwyhEngine,
-    private readonly network: Pick<DatagramNetwork, 'now' | 'cpuTime' | 'schedule' | 'endOfTurn' | 'afterReactions'>,
-    socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload'>,
+    private readonly network: Pick<
+      DatagramNetwork,
+      'now' | 'cpuTime' | 'idleTime' | 'schedule' | 'endOfTurn' | 'afterReactions'
+    >,
+    private readonly socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload' | 'input'>,
     private readonly onEvent: (event: EngineEvent) => void,
     private readonly onTurn: () => void = () => undefined,
     private readonly beforeSend: () => void = () => undefined,
   ) {
     this.sender = new DatagramSender(engine, socket);
     this.inputWait = new InputWait(engine.now, callback => network.endOfTurn(callback));
+    this.sendBarrier = new SendBarrier({
+      hasUnsent: () => this.isTurnDue && !this.isStopped,
+      send: () => this.send(),
+      afterReactions: callback => network.afterReactions!(callback),
+    });
     this.busyPeriod = new WorkTimer(() => network.cpuTime?.());
     this.catchUpPeriod = new WorkTimer(() => network.cpuTime?.());
   }
@@ -121,6 +134,7 @@ export class EnginePump {
   receive(from: Endpoint, datagram: Uint8Array): void {
     if (this.isStopped) return;
     this.arrivals++;
+    if (this.readBarrier !== undefined) this.readBarrier.arrivals++;
     const now = this.network.now();
     this.inputWait.recordDelay(now - this.timerExpectedAt, now);
     const waitedMs = this.inputWait.recordRead(now);
@@ -135,7 +149,8 @@ export class EnginePump {
     this.drainedAt = now;
     this.dispatchAndResume();
     // The handlers go first. If one answers, that carries the ack, whose timer is then not needed.
-    if (this.engine.deadline() < this.timerAt) this.network.afterReactions!(this.setTimerUnlessDue);
+    if (this.engine.hasPromptAcks || this.engine.deadline() < this.timerAt)
+      this.network.afterReactions!(this.afterHandlers);
     else this.setTimer();
   }
 
@@ -185,6 +200,18 @@ export class EnginePump {
     else this.drainAfterReactions();
   }
 
+  /** Returns the promise of an emit, which resolves once the event has left. See `SendBarrier.hold()`. */
+  whenSent(accepted: Promise<void>, backpressure?: Promise<void>): Promise<void> {
+    return this.usesBarriers ? this.sendBarrier.hold(accepted, backpressure) : (backpressure ?? accepted);
+  }
+
+  /** Resolves once the datagrams that have arrived are handled. Undefined if there is nothing to wait for. */
+  whenInputHandled(): Promise<void> | undefined {
+    if (!this.usesBarriers) return undefined;
+    this.readBarrier ??= this.createReadBarrier();
+    return this.readBarrier.wait();
+  }
+
   /** Whether an input should skip batching. */
   isQuiet(bytes: number, now: number): boolean {
     if (this.isTurnDue || bytes > SMALL_BYTES || this.network.afterReactions === undefined) return false;
@@ -196,16 +223,32 @@ export class EnginePump {
     if (this.isStopped) return;
     this.send();
     this.dispatchAndResume();
-    this.setTimer();
+    if (this.engine.hasPromptAcks && this.network.afterReactions !== undefined)
+      this.network.afterReactions(this.afterHandlers);
+    else this.setTimer();
   };
 
   stop(): void {
     this.isStopped = true;
     this.cancelTimer();
+    this.sendBarrier.release();
   }
 
   get metrics(): Record<string, number> {
     return { backlogBytes: this.backlogBytes, 'drop.backlog_full': this.backlogDropped };
+  }
+
+  /** A virtual clock may stand still, and so may the fake timers around a node without peers. A wait would hang there. */
+  private get usesBarriers(): boolean {
+    return this.network.afterReactions !== undefined && this.engine.peerCount > 0 && !this.isStopped;
+  }
+
+  private createReadBarrier(): ReadBarrier {
+    return new ReadBarrier(this.network, this.socket, {
+      hasUnhandled: () => !this.isStopped && (this.engine.waitingEvents > 0 || this.backlog.length > 0),
+      handle: this.drain,
+      afterReactions: callback => this.network.afterReactions!(callback),
+    });
   }
 
   /** Sends pending datagrams. Returns false if the socket is full. */
@@ -216,6 +259,7 @@ export class EnginePump {
     this.drainedAt = this.network.now();
     const isLate = this.drainedAt - this.engine.now >= MIN_STALL_MS;
     if (isLate && this.sender.sentCount > sentBefore) this.engine.sentLate(this.drainedAt);
+    this.sendBarrier.release();
     return !this.isSocketFull;
   }
 
@@ -228,7 +272,14 @@ export class EnginePump {
     this.onTurn();
   }
 
-  private readonly setTimerUnlessDue = (): void => {
+  /** Sends the prompt acks that no answer has carried. Their timer would wake the process a second time. */
+  private readonly afterHandlers = (): void => {
+    if (this.isStopped) return;
+    if (this.engine.hasPromptAcks) {
+      this.engine.expeditePromptAcks();
+      this.send();
+      if (this.engine.waitingEvents > 0) this.drainSoon();
+    }
     if (!this.isTurnDue) this.setTimer();
   };
 
@@ -293,6 +344,8 @@ export class EnginePump {
     for (let count = 0; !this.isStopped;) {
       const event = engine.nextEvent();
       if (event === undefined) return this.endDispatch(count);
+      // What arrived before this event has been dispatched, so its handlers need not wait.
+      this.readBarrier?.open();
       this.onEvent(event);
       // A large unicast message may be a batch of events.
       count += event.type === 'unicast' && event.length > SMALL_BYTES ? EVENTS_AT_ONCE / 2 : 1;
