@@ -12,7 +12,7 @@ const ALLOWANCE_BYTES = 1_048_576;
 const MAX_ALLOWANCE_BYTES = 33_554_432;
 const SECOND_MS = 1_000;
 
-/** The allowance on a link that copies have filled. It holds until it has not been exceeded for this many ms. */
+/** The allowance on a link that copies have filled. It holds for periods of this many ms. */
 const THIN_LINK_BYTES = 131_072;
 const THIN_LINK_MS = 600_000;
 
@@ -33,7 +33,8 @@ export class CopyAllowance {
   private bytes = 0;
   private share = 0;
   private gossipUntil = -Infinity;
-  private thinUntil = -Infinity;
+  /** Set while the link counts as thin: when this period began, and what copies would have cost since. */
+  private thin: { readonly since: number; bytes: number } | undefined;
 
   constructor(private readonly engine: DeliveryParts['engine']) {}
 
@@ -42,7 +43,7 @@ export class CopyAllowance {
     if (audience.size <= MANY_LISTENERS) return true;
     if (now - this.secondAt >= SECOND_MS) this.beginSecond(audience, now);
     const bytes = audience.size * (payloadBytes + COPY_OVERHEAD_BYTES);
-    const share = bytes / this.allowanceFor(audience, now);
+    const share = bytes / this.allowanceFor(audience);
     this.bytes += bytes;
     // One large event says nothing about the next.
     if (share > 1) return false;
@@ -52,15 +53,27 @@ export class CopyAllowance {
   }
 
   private beginSecond(audience: Audience, now: number): void {
-    const isThin = this.bytes > THIN_LINK_BYTES && (now < this.thinUntil || this.isLinkFull(audience, now));
-    if (isThin) this.thinUntil = now + THIN_LINK_MS;
+    this.reviewLink(audience, now);
     this.secondAt = now;
     this.bytes = 0;
     this.share = 0;
   }
 
-  private allowanceFor({ size, spared }: Audience, now: number): number {
-    if (now < this.thinUntil) return THIN_LINK_BYTES;
+  private reviewLink(audience: Audience, now: number): void {
+    const { thin } = this;
+    if (thin === undefined) {
+      if (this.bytes > THIN_LINK_BYTES && this.isLinkFull(audience, now)) this.thin = { since: now, bytes: 0 };
+      return;
+    }
+    thin.bytes += this.bytes;
+    if (now - thin.since < THIN_LINK_MS) return;
+    // The average decides, since one rare event for a large service exceeds the allowance of its second.
+    const bytesPerSecond = (thin.bytes * SECOND_MS) / (now - thin.since);
+    this.thin = bytesPerSecond > THIN_LINK_BYTES ? { since: now, bytes: 0 } : undefined;
+  }
+
+  private allowanceFor({ size, spared }: Audience): number {
+    if (this.thin !== undefined) return THIN_LINK_BYTES;
     return Math.min(MAX_ALLOWANCE_BYTES, (ALLOWANCE_BYTES * spared) / size);
   }
 

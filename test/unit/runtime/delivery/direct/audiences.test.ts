@@ -67,7 +67,11 @@ describe('the path', () => {
       expect([pathOf('a', BYTES), pathOf()]).toEqual([path, 'direct']);
     });
 
-    it('is gossip on a link that was full, until the emitter has been quiet for ten minutes', () => {
+    it.each([
+      [1_500, 'gossip'],
+      [2_500, 'direct'],
+      [60_000, 'direct'],
+    ])('with 256 KiB of copies every %i ms is %s ten minutes after its link was full', (intervalMs, path) => {
       const members = addListeners(128);
       const pathAfter = ms => {
         for (const member of members) member.confirm(1);
@@ -77,7 +81,9 @@ describe('the path', () => {
       for (const member of members) member.isCongested = true;
       expect([0, 1_000].map(pathAfter)).toEqual(['direct', 'gossip']);
       for (const member of members) member.isCongested = false;
-      expect([599_000, 599_000, 600_000].map(pathAfter)).toEqual(['gossip', 'gossip', 'direct']);
+      const paths = times(600_000 / intervalMs, () => pathAfter(intervalMs));
+      expect(paths.slice(0, -1)).not.toContain('direct');
+      expect(paths.at(-1)).toBe(path);
     });
 
     it('stays direct for 64 listeners', () => {
