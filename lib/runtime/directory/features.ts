@@ -1,7 +1,7 @@
 import { announcesInterest, Capability, type NodeId, type Peer } from '../../engine/index.js';
 
-/** Of the delivery protocol: 3 since release 0.7.0, 2 in 0.6.0, and 1 in 0.5.0. Release 0.4.0 announces none, which counts as 0. */
-export const REVISION = 3;
+/** Of the delivery protocol: 1 in release 0.5.0, up to 4 in 0.8.0. Release 0.4.0 announces none, which counts as 0. */
+export const REVISION = 4;
 
 /** A member's `Interest`. Undefined until the member is ready and its profile has arrived, and before release 0.4.0. */
 type Revised = { readonly revision: number } | undefined;
@@ -55,6 +55,13 @@ export const Supports = {
 
   /** 0.8.0: stores dead letters, including those of the departed instances of its service. */
   inheritance: (handling: { readonly heir?: true }): boolean => handling.heir === true,
+
+  /** 0.8.0: sends the dead letters of adopted events to an heir. Assumed of a member that is not ready yet. */
+  deadLetterForwarding: (id: NodeId, interest: Revised): boolean =>
+    announcesInterest(id) && (interest === undefined || hasRevision(interest, 4)),
+
+  /** 0.8.0: says when it joined. */
+  joinQueries: (interest: Revised): boolean => hasRevision(interest, 4),
 } as const;
 
 function hasRevision(interest: Revised, revision: number): boolean {

@@ -67,7 +67,7 @@ export interface RepairRequest extends LanePositions {
   readonly received: number;
 }
 
-/** Asks a member when it joined. Its `origin` is that member, so earlier releases ignore it. It has no positions. */
+/** Asks a member when it joined. Its `origin` is that member. It has no positions. */
 export interface JoinQuery extends LanePositions {
   readonly type: 'joinQuery';
   /** On the sender's clock, ms. */

@@ -1,10 +1,11 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { Supports } from '../../directory/features.js';
 import { APPLICATION_LANE } from '../../directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodePositions, type JoinAnswer, type JoinQuery } from '../messages/positions-messages.js';
 
-/** How long an answer is awaited, ms. Up to release 0.7.0, members give none. */
+/** How long an answer is awaited, ms. */
 const ANSWER_MS = 2_000;
 
 /**
@@ -20,9 +21,10 @@ export class JoinTimes {
     private readonly onKnown: (id: NodeId) => void,
   ) {}
 
-  /** Undefined until `ask()` has ended. -Infinity for a member that has not answered. */
+  /** Undefined until `ask()` has ended. -Infinity for a member that has not answered, or cannot. */
   of(id: NodeId): number | undefined {
-    return this.times.get(id);
+    const { interest } = this.parts.directory.profileOf(id).catalog;
+    return Supports.joinQueries(interest) ? this.times.get(id) : -Infinity;
   }
 
   ask(id: NodeId): void {

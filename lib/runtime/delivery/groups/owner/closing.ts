@@ -2,11 +2,11 @@ import { type NodeId, Timer } from '../../../../engine/index.js';
 import { type Attempt, isWritten } from '../../../load-balancing/attempts.js';
 import type { Outcome } from '../../../load-balancing/candidate.js';
 import type { MessagingParts } from '../../../load-balancing/messaging-parts.js';
-import { EVENT_LANE } from '../../../messaging/group-messages.js';
 import { KEEP_ALIVE_MS, Kind } from '../../../messaging/messages.js';
 import { DeadLetterHold } from './dead-letter-hold.js';
 import { REVIEW_MS } from './dispatcher.js';
 import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
+import { HeirIntroductions } from './heir-introductions.js';
 import { orderIdOf } from './key-order.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 import type { OwnedEvents } from './owned-events.js';
@@ -34,8 +34,7 @@ export class Closing implements HandOverHost {
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
   private readonly adopters = new Map<string, NodeId>();
-  /** The members that were sent `deadLettersTo`. */
-  private readonly introduced = new Set<NodeId>();
+  private readonly introductions: HeirIntroductions;
   private readonly timer = new Timer(now => this.review(now));
   /** Until then, this node waits for an event that runs elsewhere than at its key's member. */
   private returnsUntil = 0;
@@ -47,6 +46,7 @@ export class Closing implements HandOverHost {
     private readonly rebalancer: Rebalancer,
   ) {
     this.hold = new DeadLetterHold(parts, events.keys);
+    this.introductions = new HeirIntroductions(parts, this.hold);
     this.handOvers = new HandOvers(parts, this.hold, this);
   }
 
@@ -110,7 +110,7 @@ export class Closing implements HandOverHost {
     } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
       // A member that cannot adopt the event still runs it. That is enough if there is no further attempt to make.
       this.released.add(attempt);
-      this.introduceTo(member.id);
+      this.introductions.sendTo(member.id);
       this.sender.sendAbout(attempt, Kind.groupRelease);
     }
   }
@@ -126,7 +126,7 @@ export class Closing implements HandOverHost {
       this.events.detach(event);
       event.moveTo('offered');
     }
-    this.introduceTo(member);
+    this.introductions.sendTo(member);
     this.handOvers.begin([event, ...followers], member, now);
     return true;
   }
@@ -150,6 +150,7 @@ export class Closing implements HandOverHost {
 
   /** The stream to the member was discarded. */
   abandoned(member: NodeId): void {
+    this.introductions.abandoned(member);
     for (const handOver of this.to(member)) {
       this.handOvers.end(handOver);
       if (!isWritten(handOver)) this.declined(handOver);
@@ -172,6 +173,7 @@ export class Closing implements HandOverHost {
   }
 
   handedOver(handOver: HandOver): void {
+    this.introductions.handedOver(handOver);
     const orderId = orderIdOf(handOver.events[0]);
     if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
     // The followers go first, or each would be let into the queue.
@@ -193,14 +195,6 @@ export class Closing implements HandOverHost {
     return (
       handOvers.canAdopt(member.id, event, now) && (handOvers.chooseAdopter(event, now) ?? member.id) !== member.id
     );
-  }
-
-  /** Names the service for the dead letters. The profile does too, but that of a short script may not have spread. */
-  private introduceTo(member: NodeId): void {
-    if (this.introduced.has(member) || !this.hold.appliesTo(member)) return;
-    this.introduced.add(member);
-    const { messenger, services } = this.parts;
-    messenger.send(member, Kind.deadLettersTo, 0, Buffer.from(services.name.service), EVENT_LANE);
   }
 
   /** The events that are in no hand-over, and wait for no earlier one of their key. */

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { decodeHandOver, encodeFailure } from '../../../../../../lib/runtime/messaging/group-messages.js';
+import { decodeHandOver, encodeFailure, encodeNumber } from '../../../../../../lib/runtime/messaging/group-messages.js';
 import { GroupLab, OLD, OLD_RETRYING, ONCE, RETRYING, sequences, takeEvents, takeKinds } from '../group-lab.js';
 import { times } from '../../lab.js';
 
@@ -21,6 +21,7 @@ describe('an owner whose application takes dead letters', () => {
     ['hands an event over to a member that takes them too', STORING, ['groupHandOver']],
     ['at first keeps an event with attempts from a member that does not say so', RETRYING, []],
     ['releases an event without attempts to such a member', ONCE, ['deadLettersTo', 'groupRelease']],
+    ['does not name its service to a member of release 0.7.0', { ...ONCE, revision: 3 }, ['groupRelease']],
   ])('%s', (_, profile, kinds) => {
     const member = lab.addWorker(profile);
     lab.emitToGroup();
@@ -28,6 +29,31 @@ describe('an owner whose application takes dead letters', () => {
     close();
     lab.pass(1_000);
     expect(takeKinds(member)).toEqual(kinds);
+  });
+
+  it.each([
+    ['warns once if a member of release 0.7.0 adopts its events', { ...RETRYING, revision: 3 }, 1],
+    ['does not warn if that member takes them too', { ...STORING, revision: 3 }, 0],
+    ['does not warn if the member forwards them', RETRYING, 0],
+  ])('%s', (_, profile, count) => {
+    const member = lab.addWorker(profile);
+    times(2, () => lab.emitToGroup());
+    close();
+    lab.pass(2_500);
+    lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
+    expect(lab.delivery.pending).toBe(0);
+    expect(lab.logs).toEqual(times(count, () => expect.stringContaining('no dead letter')));
+  });
+
+  it('names its service again after the stream to the member was discarded', () => {
+    const member = lab.addWorker();
+    lab.emitToGroup();
+    close();
+    takeKinds(member);
+    member.discardStream();
+    lab.emitToGroup();
+    lab.answer(member, member.take('groupRegister'), 'groupRegistered', encodeNumber(0));
+    expect(takeKinds(member)).toEqual(['groupEvent', 'deadLettersTo', 'groupRelease']);
   });
 
   it.each([
@@ -39,6 +65,16 @@ describe('an owner whose application takes dead letters', () => {
     lab.answer(member, takeEvents(member), 'groupAdopted');
     expect([lab.losses.map(({ reason }) => reason), lab.delivery.pending]).toEqual([reasons, 0]);
   });
+});
+
+it('a member warns if it passes an event whose emitter stored dead letters to one of release 0.7.0', () => {
+  const member = lab.addWorker({ ...RETRYING, revision: 3 });
+  const header = { origin: { id: 'a'.repeat(32), zone: 'eu' }, deadLettersTo: 'cron' };
+  lab.owner.adoptOffered({ sequence: 1, group: 'g', attempt: 1, pattern: 'a', payload: new Uint8Array(), header });
+  lab.pass(0);
+  close();
+  lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
+  expect(lab.logs).toEqual([expect.stringContaining('no dead letter')]);
 });
 
 describe('an event that a member holds', () => {
