@@ -45,6 +45,9 @@ export function connectTransactions(cache: LoadingCache, token: unknown): void {
     const others = cachesByDatabase.get(method.database) ?? [];
     cachesByDatabase.set(method.database, [...others.filter(each => each !== cache && !each.node.isClosed), cache]);
     replace(method);
+    // MikroORM's begin() takes no callback, so it draws the warning.
+    const hasBegin = method.name === 'transactional' && hasMethod(method.holder as Fields, 'begin');
+    if (hasBegin) replace({ ...method, name: 'begin' });
   }
   cache.loads.hangWarning.knowsTransactions = true;
 }
@@ -58,8 +61,11 @@ function findMethod(provider: Fields): TransactionMethod | undefined {
   if (hasMethod(manager, 'transactional') && hasMethod(manager, 'fork')) {
     return onPrototype(manager, 'transactional', each => each.config);
   }
-  const name = ['$transaction', 'transaction', 'transactional'].find(each => hasMethod(provider, each));
-  return name === undefined ? undefined : { holder: provider, name, database: provider, databaseOf: () => provider };
+  // Each of Prisma's extended clients inherits from the original one, and not from the one that it extends.
+  const original = provider['_originalClient'];
+  const holder = (typeof original === 'object' && original !== null ? original : provider) as Fields;
+  const name = ['$transaction', 'transaction', 'transactional'].find(each => hasMethod(holder, each));
+  return name === undefined ? undefined : { holder, name, database: holder, databaseOf: () => holder };
 }
 
 function onPrototype(manager: Fields, name: string, databaseOf: (manager: Fields) => unknown): TransactionMethod {
@@ -114,7 +120,7 @@ function warnOfMissingCallback(cache: LoadingCache, name: string): void {
   cache.client.warn(
     'transaction',
     `${name}() was called without a callback, so the cache cannot see when that transaction ends, and may keep old ` +
-      'values. Pass a callback, or run the whole transaction in cache.transaction().',
+      'values. Use a method that takes a callback, or run the whole transaction in cache.transaction().',
   );
 }
 

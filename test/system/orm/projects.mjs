@@ -1,4 +1,4 @@
-import { BANK, GUIDE, IDENTITY_MAP } from './scenarios.mjs';
+import { BANK, GUIDE, MIKRO_ORM } from './scenarios.mjs';
 
 const NEST = {
   '@nestjs/common': '11.2.14',
@@ -32,10 +32,10 @@ export const PROJECTS = {
   },
   'typeorm-1': { packages: { ...TYPEORM, typeorm: '1.1.4' }, apps: { typeorm: BANK, guide: GUIDE } },
   drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK } },
-  'mikro-orm-6': { packages: mikroOrm('6.6.17', '6.1.2'), apps: { 'mikro-orm-6': [...BANK, ...IDENTITY_MAP] } },
+  'mikro-orm-6': { packages: mikroOrm('6.6.17', '6.1.2'), apps: { 'mikro-orm-6': MIKRO_ORM } },
   'mikro-orm-7': {
     packages: { ...mikroOrm('7.2.16', '7.1.0'), '@mikro-orm/decorators': '7.2.16' },
-    apps: { 'mikro-orm-7': [...BANK, ...IDENTITY_MAP] },
+    apps: { 'mikro-orm-7': MIKRO_ORM },
   },
   prisma: {
     packages: { ...NEST, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },

@@ -169,7 +169,7 @@ export const BANK = [
 ];
 
 /** The limits that the documentation states for MikroORM, and their remedies. */
-export const IDENTITY_MAP = [
+const IDENTITY_MAP = [
   { options: {}, isOld: true, isShared: true },
   { options: { refresh: true }, isOld: false, isShared: true },
   { options: { disableIdentityMap: true }, isOld: false, isShared: false },
@@ -178,7 +178,7 @@ export const IDENTITY_MAP = [
     title: `a loader with ${JSON.stringify(options)} caches ${isOld ? "its request's old entity" : 'the current row'}`,
     async run({ a, b, sql }) {
       const id = await createAccount(sql);
-      await a.whilePaused([a.call('identityMap/findAfterOwnQuery', id, options)], async () => {
+      await a.whilePaused([a.call('mikroOrm/findAfterOwnQuery', id, options)], async () => {
         await b.call('accounts/update', id, 5);
         await b.call('probe/settle');
       });
@@ -189,12 +189,26 @@ export const IDENTITY_MAP = [
     title: `a loader with ${JSON.stringify(options)} ${isShared ? 'shares' : 'hides'} what its request changes later`,
     async run({ a, sql }) {
       const id = await createAccount(sql);
-      await a.whilePaused([a.call('identityMap/changeAfterFind', id, options)], async () => {
+      await a.whilePaused([a.call('mikroOrm/changeAfterFind', id, options)], async () => {
         assert.equal(await a.call('accounts/balance', id), isShared ? -1 : 100);
       });
     },
   },
 ]);
+
+export const MIKRO_ORM = [
+  ...BANK,
+  ...IDENTITY_MAP,
+  {
+    title: 'em.begin() draws a warning',
+    async run({ instances: [, , c] }) {
+      assert.doesNotMatch(c.log, /without a callback/);
+      await c.call('mikroOrm/beginAndCommit');
+      await until(() => c.log.includes('begin() was called without a callback'));
+      c.log = '';
+    },
+  },
+];
 
 export const GUIDE = [
   {

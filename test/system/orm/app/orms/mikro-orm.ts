@@ -16,9 +16,9 @@ const schema = new EntitySchema({
   properties: { id: { type: 'integer', primary: true }, balance: { type: 'integer' } },
 });
 
-/** Shows what a loader gets from the identity map, with and without the options that avoid it. */
+/** What only MikroORM has: an identity map, and `begin()`. */
 @Injectable()
-class IdentityMapService {
+class MikroOrmService {
   constructor(
     private readonly em: EntityManager,
     private readonly probe: Probe,
@@ -27,6 +27,11 @@ class IdentityMapService {
   @GwyhCached({ key: (id: number) => `account:${id}` })
   findOne(id: number, options: object) {
     return this.em.findOneOrFail(Account, id, options);
+  }
+
+  async beginAndCommit() {
+    await this.em.begin();
+    await this.em.commit();
   }
 
   async findAfterOwnQuery(id: number, options: object) {
@@ -86,7 +91,7 @@ export function serveMikroOrm(Transactional: () => MethodDecorator, token: objec
     database: MikroOrmDatabase,
     token,
     imports: [MikroOrmModule.forRoot(options)],
-    providers: [IdentityMapService],
-    services: { identityMap: IdentityMapService },
+    providers: [MikroOrmService],
+    services: { mikroOrm: MikroOrmService },
   });
 }
