@@ -8,6 +8,7 @@ import { Coordinator } from './coordinator.js';
 import type { Keyring } from './crypto/keyring.js';
 import type { Poller } from './flow/poller.js';
 import { FrameDispatch } from './frame-dispatch.js';
+import type { Seeds } from './membership/seeds.js';
 import { challengePath } from './peers/path-validation.js';
 import type { Peer } from './peers/peer.js';
 import type { Transmit } from './peers/transmits.js';
@@ -182,6 +183,10 @@ export class GwyhEngine {
     >
   > {
     return this.coordinator.unicast;
+  }
+
+  get seeds(): Pick<Seeds, 'has' | 'candidates' | 'lastAnswer' | 'wasDialled'> {
+    return this.coordinator.seeds;
   }
 
   /** Replaces the seed endpoints. Call whenever their names are resolved. */

@@ -97,3 +97,13 @@ export function wasListConfirmed(node: GwyhNode): boolean {
 export async function settleEvents(node: GwyhNode): Promise<void> {
   if (node.meters instanceof Meters && node.isRunning) await node['running']!.messaging.settleEvents();
 }
+
+/** Undefined until the node has started. */
+export function connectivityOf(node: GwyhNode): { readonly isPartitioned: boolean } | undefined {
+  return node.meters instanceof Meters ? node['running']?.connectivity : undefined;
+}
+
+/** See `RunningNode.explainFailedJoin()`. */
+export function explainFailedJoin(node: GwyhNode): string | undefined {
+  return node.meters instanceof Meters ? node['running']?.explainFailedJoin() : undefined;
+}

@@ -1,4 +1,12 @@
-import { GwyhBusyError, GwyhNoHandlerError, type GwyhNode, GwyhUnsupportedError } from '../../runtime/index.js';
+import {
+  GwyhBusyError,
+  GwyhNoHandlerError,
+  type GwyhNode,
+  GwyhNotReadyError,
+  GwyhUnsupportedError,
+  type MemberResult,
+} from '../../runtime/index.js';
+import { explainFailedJoin } from '../../runtime/node-internals.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
 import { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';
@@ -28,9 +36,14 @@ export class Confirmation {
   /** Asks every member, since the advertisement of a new cache could still be in flight. */
   async confirm(topic: Topic, invalidation: Invalidation, timeoutMs: number): Promise<void> {
     await this.node.start();
-    const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
     const deadline = this.node.clock.now() + timeoutMs;
-    const results = await this.node.requestAll(REQUEST, encode(topic, invalidation), options);
+    const payload = encode(topic, invalidation);
+    let results = await this.ask(payload, timeoutMs);
+    // After a few seconds without a member, a node takes itself for the cluster's first, and asks nobody.
+    if (results.length === 0 && explainFailedJoin(this.node) !== undefined) {
+      await this.awaitJoin(deadline);
+      results = await this.ask(payload, this.msUntil(deadline));
+    }
     const failures = results.flatMap(({ member, error }) => {
       const hasNoCache = error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
       return error === undefined || hasNoCache ? [] : [{ member, error }];
@@ -42,5 +55,26 @@ export class Confirmation {
     // A cache serves nothing once its node has begun to close.
     const unconfirmed = failures.filter(({ member }) => !this.departures.hasLeft(member.id));
     if (unconfirmed.length > 0) throw new GwyhUnconfirmedError(unconfirmed);
+  }
+
+  private ask(payload: Uint8Array, timeoutMs: number): Promise<MemberResult[]> {
+    const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
+    return this.node.requestAll(REQUEST, payload, options);
+  }
+
+  private async awaitJoin(deadline: number): Promise<void> {
+    try {
+      await this.node.ready({ timeoutMs: this.msUntil(deadline) });
+    } catch (error) {
+      if (!(error instanceof GwyhNotReadyError)) throw error;
+      // The node may have turned out to be a seed in the meantime.
+      const cause = explainFailedJoin(this.node);
+      if (cause !== undefined)
+        throw new GwyhUnconfirmedError([], `The invalidation has reached nobody: this node has never joined. ${cause}`);
+    }
+  }
+
+  private msUntil(deadline: number): number {
+    return Math.max(1, Math.ceil(deadline - this.node.clock.now()));
   }
 }

@@ -48,6 +48,7 @@ export class Seeds {
    * `REJOIN_MS`, because the node may move.
    */
   private readonly answeredBy = new Map<string, Answer>();
+  private readonly dialled = new Set<string>();
   private readonly timer = new Timer(now => this.tick(now));
 
   constructor(
@@ -65,6 +66,7 @@ export class Seeds {
     if (!this.isSet && this.peers.size > 0) this.ask(now);
     this.isSet = true;
     for (const address of this.answeredBy.keys()) if (!addresses.has(address)) this.answeredBy.delete(address);
+    for (const address of this.dialled) if (!addresses.has(address)) this.dialled.delete(address);
     this.hasNewAddress ||= [...addresses].some(address => !known.has(address));
     if (endpoints.length === 0) this.context.timers.cancel(this.timer);
     else if (this.hasNewAddress) this.context.timers.setEarlier(this.timer, now);
@@ -81,6 +83,11 @@ export class Seeds {
 
   lastAnswer(seed: Endpoint): Answer | undefined {
     return this.answeredBy.get(formatEndpoint(seed));
+  }
+
+  /** A node with peers dials only some of a long list. */
+  wasDialled(seed: Endpoint): boolean {
+    return this.dialled.has(formatEndpoint(seed));
   }
 
   /** The live members at a seed. After a crash and a restart, there are two for a while. O(n). */
@@ -143,7 +150,7 @@ export class Seeds {
     const vacant = unconnected.filter(seed => this.occupants(seed, now).length === 0);
     const dialsVacant = vacant.length > 0 && (hasNewAddress || this.takesTurn());
     const wanted = dialsVacant ? vacant : unconnected.filter(seed => !vacant.includes(seed));
-    if (wanted.length > 0) this.dialer.dial(now, wanted[randomUint32(random) % wanted.length]!);
+    if (wanted.length > 0) this.dial(now, wanted[randomUint32(random) % wanted.length]!);
     if (vacant.length > 0) this.context.events.push({ type: 'seed_vacant' });
     const chance = randomUnit(random);
     const pauseMs = vacant.length > 0 ? this.vacantPauseMs * (0.5 + chance) : REJOIN_MS * (0.9 + 0.2 * chance);
@@ -157,7 +164,12 @@ export class Seeds {
     const count = Math.min(seeds.length, SEEDS_AT_ONCE);
     this.asked = Array.from({ length: count }, (_, i) => seeds[(first + i) % seeds.length]!);
     this.askedAt = now;
-    for (const seed of this.asked) this.dialer.dial(now, seed);
+    for (const seed of this.asked) this.dial(now, seed);
+  }
+
+  private dial(now: number, seed: Endpoint): void {
+    this.dialled.add(formatEndpoint(seed));
+    this.dialer.dial(now, seed);
   }
 
   /** Scales with the cluster size, so that members share the dials without coordination. */

@@ -1,9 +1,12 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import type { DatagramNetwork } from '../network/datagram-network.js';
+import { isWildcardHost } from '../network/host-port.js';
 import { isProvider, type Seed } from './seed-provider.js';
 
 /** The start waits this long for the seeds' addresses, ms. */
 const LOOKUP_MS = 2_000;
+
+const LOOPBACK_HOSTS = ['127.0.0.1', '::1', 'localhost'];
 
 /** Whether the default bind must be `::`: the seeds have only IPv6 addresses, or none yet and this machine has only those. */
 export async function needsIpv6(
@@ -25,6 +28,12 @@ export async function needsIpv6(
   await Promise.race([ended, Promise.allSettled(seeds.map(resolveSeed))]);
   cancel();
   return (found.length > 0 ? found : own).every(isIpv6);
+}
+
+/** The hosts at which a socket with this bound address is reached. */
+export function hostsOf(bound: string): string[] {
+  if (isWildcardHost(bound)) return [...LOOPBACK_HOSTS, ...ownAddresses()];
+  return LOOPBACK_HOSTS.includes(bound) ? [bound, 'localhost'] : [bound];
 }
 
 /** Without loopback and link-local addresses. */

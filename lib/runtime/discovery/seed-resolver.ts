@@ -30,7 +30,7 @@ const MAX_LISTED = 256;
 /** Periodically asks the providers for seeds, and resolves the seeds' names. */
 export class SeedResolver {
   private readonly resolved = new Map<string, readonly Endpoint[]>();
-  /** The names whose lookup has failed at least once. */
+  /** The names whose last lookup has failed. */
   private readonly failed = new Set<string>();
   private readonly throttle: LogThrottle;
   /** Pending lookups, which may outlast the resolve interval. */
@@ -55,6 +55,16 @@ export class SeedResolver {
     this.seeds = [...seeds, ...siblingSeeds(local)];
   }
 
+  /** The addresses of the last lookups, without those that are only kept because a lookup has failed. */
+  get current(): Endpoint[] {
+    return this.entries.flatMap(seed => this.currentOf(seed));
+  }
+
+  /** The seeds that have no such address. */
+  get unresolved(): Seed[] {
+    return this.entries.filter(seed => this.currentOf(seed).length === 0);
+  }
+
   /** Resolves now and then periodically, until stopped. */
   start(): void {
     if (this.isStopped) return;
@@ -76,6 +86,18 @@ export class SeedResolver {
     this.isStopped = true;
     for (const lookup of this.unanswered.values()) lookup.abort();
     this.stopTimers();
+  }
+
+  /** The seeds, with each working provider replaced by its list. */
+  private get entries(): Seed[] {
+    return this.seeds.flatMap<Seed>(seed =>
+      this.failed.has(formatSeed(seed)) ? seed : (this.listed.get(seed) ?? seed),
+    );
+  }
+
+  private currentOf(seed: Seed): readonly Endpoint[] {
+    const name = formatSeed(seed);
+    return this.failed.has(name) ? [] : (this.resolved.get(name) ?? []);
   }
 
   private scheduleNext(now: number, delayMs = RESOLVE_MS): void {
@@ -132,6 +154,7 @@ export class SeedResolver {
         provider.list(network, signal).then(resolve, reject);
       });
       this.listed.set(provider, seeds.slice(0, MAX_LISTED));
+      this.failed.delete(provider.name);
       this.forgetUnlisted();
     } catch (error) {
       this.warnOfFailure(provider.name, error);
@@ -155,6 +178,7 @@ export class SeedResolver {
     try {
       const addresses = (await this.network.resolve(seed.host, signal)).filter(address => this.isReachable(address));
       if (signal.aborted) return;
+      this.failed.delete(name);
       if (addresses.length === 0 && this.resolved.get(name)?.length !== 0) this.warnOfFamily(name);
       this.resolved.set(
         name,

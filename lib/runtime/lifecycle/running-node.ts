@@ -24,18 +24,24 @@ import { APPLICATION_LANE } from '../directory/interest.js';
 import { Messaging } from './messaging.js';
 import type { StatusService } from '../status/status-service.js';
 import type { NodeParts } from './node-parts.js';
+import { Connectivity } from './connectivity.js';
+import { holdsUnsentAtExit } from './unsent-events.js';
+import { udpNetwork } from '../network/udp-network.js';
+import { warnAtExit } from '../warnings/exit-warning.js';
 
 /** Runs an engine on a bound socket, and passes its events to the node's other parts. Holds derived keys. */
 export class RunningNode {
   readonly engine: GwyhEngine;
   readonly pump: EnginePump;
   readonly messaging: Messaging;
+  readonly connectivity: Connectivity;
   private readonly portChecker: PortChecker;
   private readonly seeds: SeedResolver;
   private readonly connectionWarnings: ConnectionWarnings;
   private readonly leftBehind: LeftBehindWarnings;
   private keyFile: KeyFileWatcher | undefined;
   private freezes: FreezeDetector | undefined;
+  private cancelExitWarning: (() => void) | undefined;
   private isClosing = false;
 
   constructor(
@@ -92,9 +98,11 @@ export class RunningNode {
       endpoints => {
         statusService.seeds = endpoints;
         engine.setSeeds(network.now(), endpoints);
+        this.connectivity.seedsResolved();
         this.pump.drainSoon();
       },
     );
+    this.connectivity = new Connectivity(parts, engine, this.messaging.directory, this.seeds, socket);
   }
 
   get isReady(): boolean {
@@ -117,8 +125,14 @@ export class RunningNode {
   start(rotateKeys: (keys: readonly string[]) => Promise<void>): void {
     const { settings, queue } = this.parts;
     if (settings.keyFile) this.keyFile = new KeyFileWatcher(settings.keyFile, settings, rotateKeys);
+    if (settings.network === udpNetwork) this.cancelExitWarning = warnAtExit(() => this.losesEventsAtExit());
     this.seeds.start();
     queue.retry();
+  }
+
+  /** The likely cause and the remedy, if the node was given seeds, is none of them, and has never joined. */
+  explainFailedJoin(): string | undefined {
+    return this.connectivity.isOutsider() ? this.connectionWarnings.explainIsolation() : undefined;
   }
 
   metrics(): Record<string, number> {
@@ -181,6 +195,7 @@ export class RunningNode {
   beginClose(): void {
     this.isClosing = true;
     this.connectionWarnings.stop();
+    this.connectivity.stop();
     this.keyFile?.stop();
     this.freezes?.stop();
   }
@@ -201,11 +216,17 @@ export class RunningNode {
 
   /** Stops the timers and erases the keys. */
   stop(): void {
+    this.cancelExitWarning?.();
     this.leftBehind.flush();
     this.portChecker.stop();
     this.messaging.stop();
     this.pump.stop();
     this.engine.wipe();
+  }
+
+  private losesEventsAtExit(): boolean {
+    const { parts, messaging, engine, socket } = this;
+    return !this.connectivity.isLone() && holdsUnsentAtExit(parts.queue, messaging.events, engine, socket);
   }
 
   private dispatch(event: EngineEvent): void {
@@ -260,17 +281,20 @@ export class RunningNode {
             'Update the network driver or plugin, or set "offload: false".',
         );
       case 'unready':
+        this.connectivity.unready();
         // Resolve the seeds now: the lost peers may have new addresses.
         this.seeds.start();
         return parts.listeners.readiness.emit(false);
       case 'ready':
         this.messaging.ready();
+        this.connectivity.ready();
         this.messaging.events.emitter.lone.discard();
         parts.undelivered.flush();
         return parts.listeners.readiness.emit(true);
       default:
         this.messaging.memberChanged(event);
         this.portChecker.memberChanged(event);
+        this.connectivity.memberChanged(event);
         parts.zoneSpellings.note(event.member.zone);
         if (parts.listeners.member(event.type).all.length === 0) return;
         parts.listeners.member(event.type).emit(this.describe(event.member));

@@ -1,0 +1,172 @@
+import { type GwyhEngine, isObserverId, type Member, type MemberEvent } from '../../engine/index.js';
+import type { Directory } from '../directory/directory.js';
+import { JOIN_MS } from '../directory/join-progress.js';
+import { hostsOf } from '../discovery/default-host.js';
+import { SeedContacts } from '../discovery/seed-contacts.js';
+import type { SeedResolver } from '../discovery/seed-resolver.js';
+import { CATCH_UP_MS, LostMembers } from '../members/lost-members.js';
+import { isVisitor } from '../members/visitor.js';
+import type { DatagramSocket } from '../network/datagram-network.js';
+import { PartitionWarnings } from '../warnings/partition-warnings.js';
+import type { NodeParts } from './node-parts.js';
+
+/** Time between reviews while a member is silent or lost, or a seed has not answered, ms. A healthy node has none. */
+const REVIEW_MS = 2_500;
+
+/**
+ * A silence of this many detection times counts like a loss. The smaller side of a partition doubts its own health, and
+ * takes up to ten to declare anyone down.
+ */
+const SILENT_DETECTIONS = 1.5;
+
+/** Follows whether a node is cut off from a part of its cluster, and warns of that. Times are monotonic ms. */
+export class Connectivity {
+  /** Whether instances may be running whose events do not arrive, or have not been caught up on. */
+  isPartitioned = false;
+  private readonly lost: LostMembers;
+  private readonly seeds: SeedContacts;
+  /** A tool has none. */
+  private readonly warnings: PartitionWarnings | undefined;
+  /** The seeds have until then to answer. */
+  private readonly joinBy: number;
+  /** Infinity while the node has reached none of its seeds, or a member is silent. */
+  private caughtUpAt = -Infinity;
+  /** When the node lost its links. Undefined while it is ready, and before its first join. */
+  private unreadyAt: number | undefined;
+  private hasJoined = false;
+  private hasNewLoss = false;
+  private cancelReview: (() => void) | undefined;
+  private isStopped = false;
+
+  constructor(
+    private readonly parts: NodeParts,
+    private readonly engine: GwyhEngine,
+    private readonly directory: Directory,
+    resolver: SeedResolver,
+    socket: DatagramSocket,
+  ) {
+    const { settings, labels } = parts;
+    const instances = (): Member[] => this.instances;
+    const ownHosts = hostsOf(socket.address.address);
+    this.lost = new LostMembers({
+      self: { id: parts.id, zone: settings.zone, startedAt: this.now },
+      isOwnAddress: ({ address, port }) => ownHosts.includes(address) && port === socket.address.port,
+      // An incarnation begins as the time of the start.
+      uptimeOf: ({ incarnation }) => Math.max(0, settings.network.wallClock() - incarnation),
+      instances,
+      serviceOf: member => directory.nameOf(member)?.service,
+      hasLeft: member => engine.member(member)?.state === 'left',
+    });
+    this.seeds = new SeedContacts(engine.seeds, resolver, {
+      instances,
+      isOwnHost: host => ownHosts.includes(host),
+      port: () => socket.address.port,
+    });
+    const isTool = settings.observer || isVisitor({ zone: settings.zone, tags: parts.services.tags });
+    this.warnings = isTool ? undefined : new PartitionWarnings(settings.logger, labels);
+    this.joinBy = this.now + JOIN_MS;
+    this.reviewSoon();
+  }
+
+  /** Whether the node was given seeds, is none of them, and has never joined. */
+  isOutsider(): boolean {
+    if (this.hasJoined || this.parts.settings.isPeersDefault) return false;
+    this.seeds.update(this.now);
+    return this.seeds.hasOthers && !this.seeds.isSeed;
+  }
+
+  /** Whether nothing suggests another instance. */
+  isLone(): boolean {
+    if (this.instances.length > 0 || this.isPartitioned) return false;
+    if (this.hasJoined || (this.parts.settings.isPeersDefault && this.now >= this.joinBy)) return true;
+    this.seeds.update(this.now);
+    return !this.seeds.hasOthers;
+  }
+
+  seedsResolved(): void {
+    this.seeds.update(this.now);
+    if (this.seeds.hasUnanswered) this.reviewSoon();
+  }
+
+  unready(): void {
+    this.unreadyAt = this.now;
+    this.reviewSoon();
+  }
+
+  ready(): void {
+    this.unreadyAt = undefined;
+    if (this.hasJoined) return;
+    this.hasJoined = true;
+    // Nothing from before the first join is caught up on. A cache is flushed instead.
+    this.caughtUpAt = -Infinity;
+    this.update(this.now);
+  }
+
+  memberChanged(event: MemberEvent): void {
+    if (this.isTool(event.member)) return;
+    if (event.type === 'up') this.seeds.memberSeen(event.member.endpoint);
+    this.lost.memberChanged(event, this.now);
+    if (event.type === 'suspect') this.reviewSoon();
+    if (event.type !== 'down') return;
+    this.isPartitioned = true;
+    this.hasNewLoss = true;
+    this.reviewSoon();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelReview?.();
+  }
+
+  private get now(): number {
+    return this.parts.settings.network.now();
+  }
+
+  private get instances(): Member[] {
+    return this.engine.members.filter(member => !this.isTool(member));
+  }
+
+  private get awaitsSeeds(): boolean {
+    return !this.parts.settings.isPeersDefault && this.seeds.hasUnanswered;
+  }
+
+  /** Since when a live member has been suspect or out of reach. Infinity if none is. */
+  private get silentSince(): number {
+    const { unreadyAt = -Infinity } = this;
+    let since = Infinity;
+    for (const { state, changedAt } of this.instances) {
+      if (state === 'suspect') since = Math.min(since, changedAt);
+      else if (changedAt < unreadyAt) since = Math.min(since, unreadyAt);
+    }
+    return since;
+  }
+
+  private isTool({ id, zone }: Member): boolean {
+    return isObserverId(id) || isVisitor({ zone, tags: this.directory.profileOf(id).tags });
+  }
+
+  private reviewSoon(): void {
+    if (this.isStopped) return;
+    this.cancelReview ??= this.parts.settings.network.schedule(this.now + REVIEW_MS, () => this.review(this.now));
+  }
+
+  private review(now: number): void {
+    this.cancelReview = undefined;
+    this.update(now);
+    if (this.isPartitioned || !this.lost.isEmpty || this.awaitsSeeds || this.silentSince < Infinity) this.reviewSoon();
+    if (this.hasNewLoss) this.warnings?.membersLost(this.lost, this.instances.length, now);
+    this.hasNewLoss = false;
+    // `ConnectionWarnings` speaks for a node without peers.
+    if (this.awaitsSeeds && this.engine.peerCount > 0) this.warnings?.seedsSilent(this.seeds.silent(now));
+  }
+
+  private update(now: number): void {
+    this.lost.review(now);
+    if (this.awaitsSeeds) this.seeds.update(now);
+    const isUnreached = this.awaitsSeeds && now >= this.joinBy && this.seeds.hasReachedNone(now);
+    const { intervalMs, missed } = this.parts.settings.heartbeat;
+    const isSilent = now - this.silentSince >= SILENT_DETECTIONS * intervalMs * missed;
+    this.caughtUpAt = isUnreached || isSilent ? Infinity : Math.min(this.caughtUpAt, now + CATCH_UP_MS);
+    this.isPartitioned = now < this.caughtUpAt || this.lost.mayLackEvents;
+  }
+}

@@ -1,0 +1,34 @@
+import type { GwyhEngine } from '../../engine/index.js';
+import type { Delivery } from '../delivery/delivery.js';
+import type { DatagramSocket } from '../network/datagram-network.js';
+import type { BroadcastQueue } from '../pump/broadcast-queue.js';
+
+/**
+ * Whether some of a node's own events have not left it. Only for a process that exits: it packs the next datagram to
+ * see if there is one, and discards it.
+ */
+export function holdsUnsentAtExit(
+  queue: BroadcastQueue,
+  delivery: Delivery,
+  engine: GwyhEngine,
+  socket: DatagramSocket,
+): boolean {
+  const { sender, groupSender, services } = delivery;
+  sender.flush();
+  const forListeners = queue.countBroadcasts() + sender.longestQueue.waiting;
+  const forGroups = groupSender.events.list().length + services.waiting;
+  if (forListeners + forGroups > 0) return true;
+  // The queues below also hold the protocol's own messages.
+  const unicast = sender.log.unconfirmed + delivery.pending;
+  if (unicast + engine.unconfirmedMessages === 0) return false;
+  if (!engine.hasHadLink || sender.isAlone) return true;
+  if (unicast > 0 && awaitsSession(engine)) return true;
+  return engine.nextTransmit() !== undefined || engine.waitingBytes + socket.queuedBytes > 0;
+}
+
+function awaitsSession(engine: GwyhEngine): boolean {
+  const { unicast } = engine;
+  return engine.members.some(
+    ({ id }) => unicast.queuedFor(id) > 0 && engine.peer(id) === undefined && !unicast.isBypassed(id),
+  );
+}
