@@ -118,6 +118,7 @@ export class GwyhNode {
       send: (payload, zones, isForced) => this.running?.send(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
       servicesChanged: () => this.running?.messaging.servicesChanged(),
+      neededRepeat: (zone, member) => this.running?.messaging.repeatNeeds.of(zone, member) ?? 'all',
     });
     this.id = this.parts.id;
     this.zone = this.settings.zone;

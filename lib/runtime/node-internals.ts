@@ -1,3 +1,5 @@
+import { zoneOfChannel } from './events/channel.js';
+import type { GapListener, Gaps } from './events/gaps.js';
 import type { BroadcastOptions } from './events/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import type { Patterns } from './directory/interest.js';
@@ -9,6 +11,8 @@ import type { GroupListener } from './directory/own-groups.js';
 import { ACCEPTED } from './pump/broadcast-queue.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
+
+export type { GapListener, Gaps };
 
 type InternalMethod = 'onBroadcastEvent' | 'announceInterest' | 'setHandlerLoad' | 'serveReserved' | 'emitEvent';
 
@@ -86,6 +90,12 @@ export function becomeHeir(node: GwyhNode): void {
   if (services.groups.isHeir) return;
   services.groups.isHeir = true;
   services.changed();
+}
+
+/** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
+export function trackGaps(node: GwyhNode, channel: string, listener: GapListener): Gaps | undefined {
+  if (!(node.meters instanceof Meters)) return undefined;
+  return node['parts'].preambles.trackGaps(zoneOfChannel(channel), listener);
 }
 
 /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */

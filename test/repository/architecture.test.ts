@@ -249,6 +249,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/base/application-providers.ts',
       'runtime/base/is-promise.ts',
       'runtime/network/background-timer.ts',
+      'runtime/network/wait-limit.ts',
     ]),
   );
 });

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { GwyhCache } from '../../lib/cache/index.js';
 import { GwyhRecordBuilder } from '../../lib/index.js';
 import { Keyring } from '../../lib/engine/crypto/keyring.js';
 import { REJECT_AFTER_MS } from '../../lib/engine/crypto/session-limits.js';
@@ -170,4 +171,19 @@ describe('every datagram of an emitter and two replicas', () => {
     expect(runs).toBe(expectedRuns);
     expect(digest()).toMatchSnapshot();
   });
+});
+
+it('every datagram of invalidations, and of preambles to members with and without a cache', async () => {
+  const cluster = new NodeCluster(1, { conditions: { latencyMs: 2 } });
+  const digest = hashDatagrams(cluster.network);
+  const nodes = await cluster.add(3, node => node.serve('ask', request => request.end()));
+  const [writer, reader] = nodes.slice(0, 2).map(node => new GwyhCache(node));
+  await cluster.pass(500);
+  for (const id of upTo(42)) await reader.wrap(`price:${id}`, () => id, { tags: [`product:${id}`] });
+  for (const id of upTo(40)) void writer.invalidate(`price:${id}`);
+  void writer.invalidateTag('product:40');
+  await cluster.outcome(nodes[0].requestAll('ask', Buffer.alloc(1)));
+  await cluster.pass(500);
+  expect(reader.stats()).toMatchObject({ entries: 1, flushes: 0 });
+  expect(digest()).toMatchSnapshot();
 });

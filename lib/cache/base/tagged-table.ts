@@ -79,6 +79,13 @@ export class TaggedTable<Row extends Tagged> {
     return before - this.size;
   }
 
+  /** Returns how many rows it has deleted. */
+  dropWhere(matches: (row: Row) => boolean): number {
+    const ids = [...this.rows.keys()].filter(id => matches(this.peek(id)!));
+    for (const id of ids) this.delete(id);
+    return ids.length;
+  }
+
   protected idsWithTag(tag: string): string[] {
     const ids = this.byTag.groups.get(tag);
     return ids === undefined ? [] : [...ids];

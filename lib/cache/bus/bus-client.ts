@@ -1,5 +1,7 @@
 import { type GwyhNode, GwyhQueueFullError } from '../../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from '../base/cache-options.js';
+import { FlushLog } from './flush-log.js';
+import type { Freshness } from './freshness.js';
 import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
 import { ALL, type Invalidation } from '../base/invalidation.js';
 import { whenInputHandled } from '../../runtime/node-internals.js';
@@ -29,6 +31,8 @@ type WarningKind =
 export class BusClient {
   sendErrors = 0;
   readonly bus: InvalidationBus;
+  readonly freshness: Freshness;
+  readonly flushes: FlushLog;
   private readonly removeListeners: (() => void)[];
   private readonly throttle: LogThrottle;
   private pendingClear: Promise<void> | undefined;
@@ -41,10 +45,12 @@ export class BusClient {
     private readonly subscriber: Subscriber,
   ) {
     this.bus = InvalidationBus.of(node);
+    this.freshness = this.bus.freshness;
+    this.flushes = new FlushLog(node, settings.logger, subscriber.topic);
     this.throttle = new LogThrottle(node.clock, WARNING_INTERVAL_MS);
     this.bus.subscribers.add(subscriber);
     this.freezeCount = node.freezeCount;
-    const flush = (): void => subscriber.flush();
+    const flush = (): void => subscriber.flush('isolation');
     this.removeListeners = settings.bypassWhenIsolated ? [node.on('unready', flush), node.on('ready', flush)] : [];
   }
 
@@ -58,7 +64,7 @@ export class BusClient {
     const { freezeCount } = this.node;
     if (freezeCount === this.freezeCount) return;
     this.freezeCount = freezeCount;
-    this.subscriber.flush();
+    this.subscriber.flush('freeze');
   }
 
   /** Await before serving what the cache holds: its invalidation may be in the socket. Mostly undefined. */

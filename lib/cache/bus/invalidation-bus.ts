@@ -1,5 +1,8 @@
 import { type GwyhChannel, type GwyhNode, GwyhArgumentError, GwyhOptionsError } from '../../runtime/index.js';
+import { type Gaps, trackGaps } from '../../runtime/node-internals.js';
 import { Confirmation } from './confirmation.js';
+import type { FlushReason } from './flush-log.js';
+import { Freshness } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
@@ -11,8 +14,11 @@ export interface Subscriber {
   readonly topic: Topic;
   /** @param from undefined for the subscriber's own invalidation. */
   apply(invalidation: Invalidation, from?: MemberId): void;
-  /** Invalidations may have been missed. */
-  flush(): void;
+  /**
+   * Invalidations may have been missed.
+   * @param before a sequence number. The values whose loads began later are kept.
+   */
+  flush(reason: FlushReason, before?: number): void;
   keysWithTag?(tag: string): string[];
 }
 
@@ -22,7 +28,9 @@ const buses = new WeakMap<GwyhNode, InvalidationBus>();
 export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
   readonly confirmation: Confirmation;
+  readonly freshness: Freshness;
   private readonly channel: GwyhChannel;
+  private readonly gaps: Gaps | undefined;
   private readonly sentWhileIsolated: Uint8Array[] = [];
 
   static of(node: GwyhNode): InvalidationBus {
@@ -36,14 +44,18 @@ export class InvalidationBus {
   }
 
   private constructor(private readonly node: GwyhNode) {
-    this.channel = node.channel(CACHE_NAMESPACE, { sendAhead: true, onMissed: () => this.flush() });
+    this.channel = node.channel(CACHE_NAMESPACE, { sendAhead: true, onMissed: () => this.flush('missed') });
+    this.freshness = new Freshness(node.clock, before => {
+      for (const each of this.subscribers) each.flush('gap', before);
+    });
+    this.gaps = trackGaps(node, CACHE_NAMESPACE, this.freshness);
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
     this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from));
     serveKeys(node, tag => this.keysWithTag(tag));
     // Losses from before the node joined do not raise `missed`.
     let hasJoined = node.isReady;
     node.on('ready', () => {
-      if (!hasJoined) this.flush();
+      if (!hasJoined) this.flush('join');
       hasJoined = true;
       this.repeat();
     });
@@ -82,11 +94,13 @@ export class InvalidationBus {
 
   private receive(payload: Uint8Array, from: MemberId): void {
     const message = decode(payload);
-    if (message === undefined) this.flush();
+    if (message === undefined) this.flush('unreadable');
     else this.deliver(message.topic, message.invalidation, from);
   }
 
-  private flush(): void {
-    for (const each of this.subscribers) each.flush();
+  private flush(reason: FlushReason): void {
+    for (const each of this.subscribers) each.flush(reason);
+    this.gaps?.settleAll();
+    this.freshness.closeAll();
   }
 }

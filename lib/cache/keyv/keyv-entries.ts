@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type GwyhNode, optionParsers } from '../../runtime/index.js';
 import { BusClient } from '../bus/bus-client.js';
 import { type KeyvSettings, maxLoads } from '../base/cache-options.js';
+import type { FlushReason } from '../bus/flush-log.js';
 import type { Subscriber } from '../bus/invalidation-bus.js';
 import {
   ALL,
@@ -16,6 +17,7 @@ import {
 } from '../base/invalidation.js';
 import { estimateBytes } from '../base/estimate-bytes.js';
 import { ExpiringTable, releaseTime } from '../base/expiring-table.js';
+import { type Moment, momentOf } from '../base/moment.js';
 import { OpenFills } from './open-fills.js';
 import { RecentChanges } from './recent-changes.js';
 import { TaggedTable } from '../base/tagged-table.js';
@@ -36,6 +38,8 @@ interface Written {
   readonly data: unknown;
   readonly digest: string;
   readonly tags: readonly string[];
+  /** The earliest time at which the value's load can have begun. */
+  readonly since: Moment;
   /** On the wall clock, as in Keyv. */
   readonly expiresAt: number;
   /** On the node's clock. Infinity unless the value may predate a change. */
@@ -79,7 +83,9 @@ export class KeyvEntries implements Subscriber {
       this.onFirstHit = undefined;
       return entry.data as Value;
     }
-    const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, this.node.clock.now());
+    const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, momentOf(this.node.clock));
+    // Otherwise all values of a busy key, whose fills are never all closed, would be hidden.
+    if (this.client.freshness.hidesForLong(fills.since)) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());
     this.fills.set(id, fills);
     return undefined;
@@ -105,13 +111,14 @@ export class KeyvEntries implements Subscriber {
     const fills = this.fills.peek(id);
     const mayStore = (fills?.close(performance.now(), digest) ?? true) && !this.client.isBypassing;
     if (fills?.count === 0) this.fills.delete(id);
-    const recheckAt = fills === undefined ? Infinity : this.changes.recheckAt(id, digest, fills.firstMissAt, now);
+    const since = fills?.since ?? momentOf(this.node.clock);
+    const recheckAt = fills === undefined ? Infinity : this.recheckAt(id, digest, fills, now);
     if (fills !== undefined && this.changes.recordFill(id, digest) >= MAX_DISAGREEMENTS) this.warnOfEvictions(key);
     const previous = this.entries.peek(id);
     if (previous !== undefined) previous.isOverwritten = true;
     this.changes.recordChange(id, digest, undefined, now);
     this.dropUnless(id, digest, now);
-    const isStored = mayStore && this.store(id, { key, data, digest, tags: [this.tag], expiresAt, recheckAt });
+    const isStored = mayStore && this.store(id, { key, data, digest, tags: [this.tag], since, expiresAt, recheckAt });
     if (!isStored) this.entries.delete(id);
     // Any set may be a write, even one that was not stored.
     if (this.settings.invalidateOnSet) await this.client.invalidateOthers({ kind: 'key', id, digest });
@@ -120,7 +127,7 @@ export class KeyvEntries implements Subscriber {
 
   async delete(key: string): Promise<boolean> {
     const id = idOf(this.path, key);
-    const entry = this.find(id);
+    const entry = this.findHeld(id);
     if (entry !== undefined) entry.isOverwritten = true;
     await this.client.invalidate({ kind: 'key', id });
     return entry !== undefined;
@@ -155,9 +162,12 @@ export class KeyvEntries implements Subscriber {
     for (const each of this.entries.select(invalidation)) this.dropUnless(each, digest, now);
   }
 
-  flush(): void {
+  flush(reason: FlushReason, before?: number): void {
+    const { size } = this.entries;
     this.overtakeFills(ALL);
-    this.entries.clear();
+    if (before === undefined) this.entries.clear();
+    else this.entries.dropWhere(({ since }) => since.sequence < before);
+    this.client.flushes.record(reason, size - this.entries.size);
   }
 
   /** Keyv passes on a TTL that is a string, as ConfigService returns it. */
@@ -221,13 +231,32 @@ export class KeyvEntries implements Subscriber {
     return false;
   }
 
-  private findAfterInput(id: string): Entry | undefined | Promise<Entry | undefined> {
-    const entry = this.find(id);
-    if (entry === undefined) return undefined;
-    return this.client.whenInputHandled()?.then(() => (entry.isOverwritten ? entry : this.find(id))) ?? entry;
+  private recheckAt(id: string, digest: string, { since, firstMiss }: OpenFills, now: number): number {
+    const afterGap = this.client.freshness.recheckAt(since, this.settings.sharedStoreLagMs);
+    return Math.min(afterGap, this.changes.recheckAt(id, digest, firstMiss.at, now));
   }
 
-  private find(id: string): Entry | undefined {
+  private findAfterInput(id: string): Entry | undefined | Promise<Entry | undefined> {
+    const entry = this.findHeld(id);
+    const input = entry && this.client.whenInputHandled();
+    if (input === undefined) return this.revealAfterGaps(id, entry);
+    return input.then(() => this.revealAfterGaps(id, entry!.isOverwritten ? entry : this.findHeld(id)));
+  }
+
+  /** Returns a promise only if the entry is hidden, and worth a short wait. */
+  private revealAfterGaps(id: string, entry: Entry | undefined): Entry | undefined | Promise<Entry | undefined> {
+    const { freshness } = this.client;
+    if (entry === undefined || !freshness.hides(entry.since)) return entry;
+    return freshness.waitFor(entry.since)?.then(readSequence => this.find(id, readSequence));
+  }
+
+  private find(id: string, readSequence?: number): Entry | undefined {
+    const entry = this.findHeld(id);
+    return entry === undefined || this.client.freshness.hides(entry.since, readSequence) ? undefined : entry;
+  }
+
+  /** Includes a hidden entry. */
+  private findHeld(id: string): Entry | undefined {
     this.client.flushIfThawed();
     const entry = this.entries.get(id);
     if (entry !== undefined && this.isUsable(entry)) return entry;

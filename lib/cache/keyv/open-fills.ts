@@ -1,3 +1,5 @@
+import type { Moment } from '../base/moment.js';
+
 /** An invalidation that arrived while fills were open. */
 interface Conflict {
   /** The digest of the value that the invalidation spared. */
@@ -16,6 +18,8 @@ interface Conflict {
  * trusted once it was set n + 1 times, so that a busy key, whose fills are never all closed, is cached again.
  */
 export class OpenFills {
+  /** A value that `close()` admits holds all that was invalidated before this. */
+  since: Moment;
   /** Counted in two generations, so that misses which no `set` follows are forgotten. */
   private recent = 0;
   private older = 0;
@@ -25,12 +29,14 @@ export class OpenFills {
   /** The last conflict for the value that `latest` spares. */
   private previous: Conflict | undefined;
 
-  /** @param firstMissAt on the node's clock. No open fill is older. */
+  /** @param firstMiss no open fill is older. */
   constructor(
     readonly tags: readonly string[],
     private readonly maxLoadMs: number,
-    readonly firstMissAt: number,
-  ) {}
+    readonly firstMiss: Moment,
+  ) {
+    this.since = firstMiss;
+  }
 
   get count(): number {
     return this.recent + this.older;
@@ -49,6 +55,12 @@ export class OpenFills {
   overtake(spared: string | undefined): void {
     if (spared !== this.latest?.spared) this.previous = this.latest;
     this.latest = { spared, overtaken: this.count, until: this.lastEndsAt, votes: 0 };
+  }
+
+  /** Treats the open fills as overtaken, whatever their values. */
+  restart(now: Moment): void {
+    this.overtake(undefined);
+    this.since = now;
   }
 
   /** Returns whether the value may be stored. */

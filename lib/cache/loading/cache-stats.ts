@@ -20,7 +20,7 @@ export interface GwyhCacheStats {
   invalidated: number;
   /** Entries dropped because of `maxEntries` or `maxBytes`. */
   evictions: number;
-  /** Times that the cache was emptied because it may have missed invalidations. */
+  /** Times that the cache was flushed because it may have missed invalidations. */
   flushes: number;
   /** Invalidations that could not be sent. */
   sendErrors: number;

@@ -26,6 +26,11 @@ export class EntryStore {
     this.table = new EntryTable({ maxEntries, maxBytes, node, now: () => performance.now() });
   }
 
+  /** A hidden entry is stored and kept like any other, but not served. See `Freshness.hides()`. */
+  unlessHidden(entry: Entry | undefined, readSequence?: number): Entry | undefined {
+    return entry === undefined || this.client.freshness.hides(entry.since, readSequence) ? undefined : entry;
+  }
+
   /** Whether the entry may be served within its TTL. */
   isFresh(entry: Entry): boolean {
     return performance.now() < entry.freshUntil && this.isTrusted(entry);

@@ -96,11 +96,12 @@ export class Load {
 
   private conclude(kind: Outcome['kind'], value: unknown): Outcome {
     const { read, since, dependencies } = this;
-    const { recent } = this.parts;
+    const { client, recent } = this.parts;
     const lateTags = dependencies.list().concat(this.computeTags(kind, value));
     const tags = lateTags.length === 0 ? read.tags : read.tags.concat(lateTags);
     const ownRecheckAt = recent.recheckAt(read.id, tags, since.at, read.settings.sourceLagMs);
-    const recheckAt = Math.min(ownRecheckAt, dependencies.recheckAt);
+    const gapRecheckAt = client.freshness.recheckAt(since, read.settings.sourceLagMs);
+    const recheckAt = Math.min(ownRecheckAt, gapRecheckAt, dependencies.recheckAt);
     const isPrivate = this.isPrivate || isChanging(this.scope, read.id, tags);
     this.hasInvalidatedTag = recent.hasTagSince(since, lateTags);
     return { kind, value, tags, since, recheckAt, isPrivate, copy: read.settings.copy };

@@ -2,6 +2,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import { type CacheSettings, maxLoads } from '../base/cache-options.js';
 import { ALL, type Invalidation, quoteKey } from '../base/invalidation.js';
 import { BusClient } from '../bus/bus-client.js';
+import type { FlushReason } from '../bus/flush-log.js';
 import type { Subscriber } from '../bus/invalidation-bus.js';
 import { Counters, type GwyhCacheStats } from './cache-stats.js';
 import { keyTag } from './dependencies.js';
@@ -41,7 +42,7 @@ export class LoadingCache implements Subscriber, LoadParts {
   has(slot: string, id: string): boolean {
     this.client.flushIfThawed();
     const scope = currentScope(this.node);
-    const entry = this.entries.table.peek(slot);
+    const entry = this.entries.unlessHidden(this.entries.table.peek(slot));
     if (entry === undefined || isChanging(scope, id, entry.tags)) return false;
     return scope.transaction === undefined ? this.entries.isUsable(entry) : this.entries.isFresh(entry);
   }
@@ -50,7 +51,7 @@ export class LoadingCache implements Subscriber, LoadParts {
   findPlainHit(slot: string): Entry | undefined {
     if (currentScope(this.node) !== NO_SCOPE) return undefined;
     this.client.flushIfThawed();
-    const entry = this.entries.table.get(slot);
+    const entry = this.entries.unlessHidden(this.entries.table.get(slot));
     if (entry === undefined || !this.entries.isFresh(entry)) return undefined;
     if (this.client.whenInputHandled() !== undefined) return undefined;
     this.counters.hits++;
@@ -62,15 +63,18 @@ export class LoadingCache implements Subscriber, LoadParts {
     const scope = currentScope(this.node);
     // The calling loader may stop waiting for this read, and return a fallback.
     scope.dependencies?.add([keyTag(read.id), ...read.tags]);
-    const isHeld = this.entries.table.peek(read.slot) !== undefined || this.loads.has(read.id);
+    const isHeld = this.entries.table.peek(read.slot) !== undefined || this.loads.sinceOf(read.id) !== undefined;
     const input = isHeld ? this.client.whenInputHandled() : undefined;
     if (input !== undefined) await input;
+    const waiting = this.waitIfHidden(read);
+    const readSequence = waiting && (await waiting);
+    if (waiting !== undefined) this.client.flushIfThawed();
     const entry = this.entries.table.get(read.slot);
     const isWriter = scope !== NO_SCOPE && isChanging(scope, read.id, read.tags.concat(entry?.tags ?? []));
-    const hit = isWriter ? undefined : this.findHit(entry, read, scope);
+    const hit = isWriter ? undefined : this.findHit(this.entries.unlessHidden(entry, readSequence), read, scope);
     if (hit === undefined) this.counters.misses++;
     else this.counters.hits++;
-    const outcome = hit ?? (await this.load(read, scope, isWriter));
+    const outcome = hit ?? (await this.load(read, scope, isWriter, readSequence));
     scope.dependencies?.add(outcome.tags, outcome.recheckAt);
     return valueOf(outcome, read.copy);
   }
@@ -81,9 +85,13 @@ export class LoadingCache implements Subscriber, LoadParts {
     this.recent.record(invalidation);
   }
 
-  flush(): void {
+  flush(reason: FlushReason, before?: number): void {
+    const { table } = this.entries;
+    const { size } = table;
     this.counters.flushes++;
-    this.apply(ALL);
+    if (before === undefined) this.apply(ALL);
+    else this.counters.invalidated += table.dropWhere(({ since }) => since.sequence < before);
+    this.client.flushes.record(reason, size - table.size);
   }
 
   stats(): GwyhCacheStats {
@@ -98,11 +106,17 @@ export class LoadingCache implements Subscriber, LoadParts {
     return stats;
   }
 
+  private waitIfHidden({ id, slot }: Read): Promise<number> | undefined {
+    const { freshness } = this.client;
+    if (freshness.state === 'current') return undefined;
+    return freshness.waitFor(this.entries.table.peek(slot)?.since) ?? freshness.waitFor(this.loads.sinceOf(id));
+  }
+
   private findHit(entry: Entry | undefined, read: Read, scope: Scope): Entry | undefined {
     if (entry !== undefined && this.entries.isFresh(entry)) return entry;
     // A transaction gets no stale value, since the refresh would outlive its connection.
     if (scope.transaction !== undefined) {
-      const pending = scope.transaction.pendingFor(this.entries)?.get(read.id);
+      const pending = this.entries.unlessHidden(scope.transaction.pendingFor(this.entries)?.get(read.id));
       return pending === undefined || isChanging(scope, read.id, pending.tags) ? undefined : pending;
     }
     if (entry === undefined) return undefined;
@@ -115,11 +129,11 @@ export class LoadingCache implements Subscriber, LoadParts {
     return entry;
   }
 
-  private load(read: Read, scope: Scope, isWriter: boolean): Promise<Outcome> {
+  private load(read: Read, scope: Scope, isWriter: boolean, readSequence: number | undefined): Promise<Outcome> {
     if (read.key.includes('[object Object]')) this.warnOfObjectInKey(read.key);
     if (isWriter || !this.client.canFill()) return new Load(this, read, scope, isWriter).start();
     const { transaction } = scope;
-    if (transaction === undefined) return this.loads.load(read, scope);
+    if (transaction === undefined) return this.loads.load(read, scope, readSequence);
     // Another load may be waiting for this transaction's connection, and this one may see rows that are not committed.
     return new Load(this, read, scope).start({ onValue: outcome => this.storeAtCommit(transaction, read, outcome) });
   }

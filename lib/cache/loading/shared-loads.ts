@@ -1,5 +1,6 @@
 import { maxLoads } from '../base/cache-options.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
+import type { Moment } from '../base/moment.js';
 import { TaggedTable } from '../base/tagged-table.js';
 import type { EntryStore } from './entry-store.js';
 import type { Entry } from './entry-table.js';
@@ -37,12 +38,16 @@ export class SharedLoads {
     this.hangWarning = new HangWarning(parts.client);
   }
 
-  has(id: string): boolean {
-    return this.rows.peek(id) !== undefined;
+  /** When the key's newest load began. */
+  sinceOf(id: string): Moment | undefined {
+    return this.rows.peek(id)?.load.since;
   }
 
-  /** Joins the key's load, or starts one. */
-  load(read: Read, scope: Scope): Promise<Outcome> {
+  /** Joins the key's load, or starts one. For `readSequence`, see `Freshness.hides()`. */
+  load(read: Read, scope: Scope, readSequence: number | undefined): Promise<Outcome> {
+    const since = this.sinceOf(read.id);
+    // A missing invalidation may have overtaken that load.
+    if (since !== undefined && this.parts.client.freshness.hides(since, readSequence)) this.rows.delete(read.id);
     const running = this.findRunning(read.id);
     return running === undefined ? this.startInTurn(read, scope) : this.join(running, read, scope);
   }

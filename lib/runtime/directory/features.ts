@@ -53,6 +53,12 @@ export const Supports = {
   /** 0.7.0: reports the events that a member had adopted when it crashed. */
   witnessing: (interest: Revised): boolean => hasRevision(interest, 3),
 
+  /** 0.7.0: reads preambles. */
+  preambles: (interest: Revised): boolean => hasRevision(interest, 3),
+
+  /** 0.8.0: its cache awaits the invalidations that a preamble names and does not repeat, and does not flush. */
+  gaps: (interest: Revised): boolean => hasRevision(interest, 4),
+
   /** 0.8.0: stores dead letters, including those of the departed instances of its service. */
   inheritance: (handling: { readonly heir?: true }): boolean => handling.heir === true,
 

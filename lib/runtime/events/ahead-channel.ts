@@ -1,4 +1,12 @@
-import { BroadcastEvent, type BroadcastMeta, type MissedInfo, type NodeId, put } from '../../engine/index.js';
+import {
+  BroadcastEvent,
+  type BroadcastMeta,
+  type BroadcastOrigin,
+  type MissedInfo,
+  type NodeId,
+  put,
+} from '../../engine/index.js';
+import type { Gaps } from './gaps.js';
 import type { MissedNotifier } from './missed-notifier.js';
 import type { ListenerList, NodeListeners } from './node-listeners.js';
 import { encodePreamble, type Preamble, readTrailer } from './preamble-codec.js';
@@ -16,6 +24,8 @@ export class AheadChannel {
   readonly sent: SentMessages;
   /** Told of messages that a preamble names, and that have not arrived. */
   readonly missed: ListenerList<MissedInfo>;
+  /** If set, such messages are awaited instead. */
+  gaps: Gaps | undefined;
   private readonly senders = new Map<NodeId, ReceivedMessages>();
   /** Earlier messages were never promised to the listeners, or have been reported as missed. */
   private owedSince = -Infinity;
@@ -45,8 +55,10 @@ export class AheadChannel {
     const number = previous.number + 1;
     received.learnOf(previous.number, now - previous.ageMs, this.owedSince);
     received.learnOf(number, now, this.owedSince);
-    if (!received.settle(number)) return;
-    this.deliver(new BroadcastEvent(origin, number, hops, receivedFrom, bytes, start, previous.start));
+    if (received.settle(number)) {
+      this.deliver(new BroadcastEvent(origin, number, hops, receivedFrom, bytes, start, previous.start));
+    }
+    this.gaps?.closeSettled(received, number, number);
   }
 
   /** Afterwards, the listeners have all messages that the preamble names, or know that they lack some. */
@@ -55,7 +67,8 @@ export class AheadChannel {
     const received = this.receivedFrom(origin.id);
     received.learnOf(previous.number, now - previous.ageMs, this.owedSince);
     const count = previous.number - received.settledUpTo;
-    if (count > 0) {
+    this.gaps?.expect(received, previous.number);
+    if (count > 0 && this.gaps === undefined) {
       received.settleUpTo(previous.number);
       this.settleEarlier();
       this.reportMissed({ reason: 'delayed', origin, count });
@@ -66,6 +79,13 @@ export class AheadChannel {
       if (!received.settle(number)) continue;
       this.deliver(new BroadcastEvent(origin, number, hops, receivedFrom, payload, 0, payload.length));
     }
+    this.gaps?.closeSettled(received, previous.number + 1, previous.number + payloads.length);
+  }
+
+  /** A node that is still joining may get a gossiped event without the gossip before it. */
+  beforeEventWhileJoining(origin: BroadcastOrigin): void {
+    if (this.gaps === undefined) this.missed.emit({ reason: 'delayed', origin });
+    else this.gaps.expectJoin();
   }
 
   /** A preamble that names the last known message of another node, if it has sent any. */

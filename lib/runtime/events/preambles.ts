@@ -4,8 +4,10 @@ import type { NodeSettings } from '../config/node-settings.js';
 import type { MissedNotifier } from './missed-notifier.js';
 import type { NodeListeners } from './node-listeners.js';
 import { AheadChannel, type PreambleSource } from './ahead-channel.js';
+import { type GapListener, Gaps } from './gaps.js';
 import { OverheardMessages } from './overheard-messages.js';
 import { type Preamble, MAX_TRAILER_BYTES } from './preamble-codec.js';
+import type { Repeat } from './sent-messages.js';
 
 const NONE: readonly Uint8Array[] = [];
 
@@ -23,6 +25,8 @@ export class Preambles {
     private readonly settings: Pick<NodeSettings, 'network' | 'maxMessageBytes'>,
     private readonly listeners: NodeListeners,
     private readonly missed: MissedNotifier,
+    /** For a channel that tracks gaps. The member is undefined for gossip. */
+    private readonly neededRepeat: (zone: string, member: NodeId | undefined) => Repeat,
   ) {
     listeners.missed.add(() => {
       for (const channel of this.channels) if (missed.affects(channel.zone)) channel.settleEarlier();
@@ -41,6 +45,15 @@ export class Preambles {
       this.byZone.set(zone, channel);
     }
     if (onMissed !== undefined) this.channelOf(zone)!.missed.add(onMissed);
+  }
+
+  /** Lets an open channel await late messages. Other nodes are assumed to do the same, so they get shorter preambles. */
+  trackGaps(zone: string, listener: GapListener): Gaps | undefined {
+    const channel = this.channelOf(zone);
+    // A subclass's `channel()` may have dropped the option.
+    if (channel === undefined) return undefined;
+    channel.gaps = new Gaps(this.settings.network, listener);
+    return channel.gaps;
   }
 
   has(zone: string): boolean {
@@ -64,19 +77,29 @@ export class Preambles {
   takeForMember(id: NodeId): readonly Uint8Array[] | undefined {
     if (this.channels.length === 0) return undefined;
     let preambles: readonly Uint8Array[] | undefined;
-    for (const { sent } of this.channels) {
-      if (!sent.hasNewsForMember(id)) continue;
-      preambles = (preambles ?? NONE).concat(sent.takeForMember(id, this.settings.network.now()));
+    for (const channel of this.channels) {
+      if (!channel.sent.hasNewsForMember(id)) continue;
+      const taken = channel.sent.takeForMember(id, this.repeatOf(channel, id), this.settings.network.now());
+      preambles = (preambles ?? NONE).concat(taken);
     }
     return preambles;
+  }
+
+  /** Like `takeForMember()`. A new listener needs a stamp from before it listened, so all recent messages are repeated. */
+  takeForGreeting(id: NodeId, zone: string): readonly Uint8Array[] | undefined {
+    const { sent, gaps } = this.channelOf(zone)!;
+    if (gaps !== undefined) sent.forgetMember(id);
+    if (!sent.hasNewsForMember(id)) return this.takeForMember(id);
+    return sent.takeForMember(id, 'all', this.settings.network.now()).concat(this.takeForMember(id) ?? NONE);
   }
 
   /** The caller must gossip them in that lane of the send queue. */
   takeForGossip(lane: string): readonly Uint8Array[] {
     if (this.channels.length === 0) return NONE;
     let preambles = NONE;
-    for (const { sent } of this.channels) {
-      if (sent.hasNewsForLane(lane)) preambles = preambles.concat(sent.takeForLane(lane, this.settings.network.now()));
+    for (const channel of this.channels) {
+      if (!channel.sent.hasNewsForLane(lane)) continue;
+      preambles = preambles.concat(channel.sent.takeForLane(lane, this.repeatOf(channel), this.settings.network.now()));
     }
     return preambles;
   }
@@ -85,7 +108,7 @@ export class Preambles {
   peekForGossip(lane: string): Uint8Array[] {
     return this.channels
       .filter(({ sent }) => sent.hasNewsForLane(lane))
-      .flatMap(({ sent }) => sent.peekForLane(lane, this.settings.network.now()));
+      .flatMap(channel => channel.sent.peekForLane(lane, this.repeatOf(channel), this.settings.network.now()));
   }
 
   /** For an event that this node passes on for its emitter. */
@@ -94,10 +117,9 @@ export class Preambles {
     return received.concat(this.overheard.preamblesOf(emitter, this.settings.network.now()));
   }
 
-  /** A node that is still joining may get a gossiped event without the gossip before it. */
   beforeGossipedEvent(origin: BroadcastOrigin): void {
     if (this.hasJoined) return;
-    for (const channel of this.channels) channel.missed.emit({ reason: 'delayed', origin });
+    for (const channel of this.channels) channel.beforeEventWhileJoining(origin);
   }
 
   /** The member's stream was discarded. */
@@ -109,5 +131,13 @@ export class Preambles {
     const channel = this.channelOf(preamble.zone);
     if (channel !== undefined && this.listeners.isChannelOpen(channel.zone)) channel.receivePreamble(preamble, source);
     else this.overheard.add(source.origin.id, preamble, this.settings.network.now());
+  }
+
+  close(): void {
+    for (const { gaps } of this.channels) gaps?.stop();
+  }
+
+  private repeatOf({ zone, gaps }: AheadChannel, member?: NodeId): Repeat {
+    return gaps === undefined ? 'all' : this.neededRepeat(zone, member);
   }
 }

@@ -35,6 +35,10 @@ export class ReceivedMessages {
     this.highestAt = at;
   }
 
+  areSettled(first: number, last: number): boolean {
+    return last <= this.settled.findLast(range => range.first <= first)!.last;
+  }
+
   /** Returns false if the message was settled already. */
   settle(number: number): boolean {
     const index = this.settled.findLastIndex(({ first }) => first <= number);

@@ -8,6 +8,12 @@ import { addTrailer, encodePreamble, LENGTH_BYTES, type Stamp } from './preamble
 const RECENT_MS = 2_000;
 const RECENT_BYTES = 65_536;
 
+/** `latest` suits a listener that awaits the other messages. It saves that wait after a single write. */
+const REPEATED_BYTES = { none: 0, latest: 256, all: RECENT_BYTES } as const;
+
+/** Which of the recent messages a preamble repeats. */
+export type Repeat = keyof typeof REPEATED_BYTES;
+
 /** With its header, a preamble then fits one notice, and a unicast receiver never skips it. */
 const PREAMBLE_PAYLOAD_BYTES = 880;
 
@@ -63,23 +69,23 @@ export class SentMessages {
     return this.knownInLane(lane) < this.last;
   }
 
-  takeForMember(id: NodeId, now: number): Uint8Array[] {
+  takeForMember(id: NodeId, repeat: Repeat, now: number): Uint8Array[] {
     const known = this.inStreams.get(id) ?? 0;
     put(this.inStreams, id, this.last, MAX_MEMBERS);
-    return this.preamblesAfter(known, now);
+    return this.preamblesAfter(known, repeat, now);
   }
 
-  peekForLane(lane: string, now: number): Uint8Array[] {
-    return this.preamblesAfter(this.knownInLane(lane), now);
+  peekForLane(lane: string, repeat: Repeat, now: number): Uint8Array[] {
+    return this.preamblesAfter(this.knownInLane(lane), repeat, now);
   }
 
-  takeForLane(lane: string, now: number): Uint8Array[] {
-    const preambles = this.peekForLane(lane, now);
+  takeForLane(lane: string, repeat: Repeat, now: number): Uint8Array[] {
+    const preambles = this.peekForLane(lane, repeat, now);
     this.inLanes.set(lane, this.last);
     return preambles;
   }
 
-  /** The member's stream was discarded. */
+  /** The member gets the recent messages once more. */
   forgetMember(id: NodeId): void {
     this.inStreams.delete(id);
   }
@@ -98,11 +104,11 @@ export class SentMessages {
     }
   }
 
-  /** At least one, which has no payloads if no message is recent. */
-  private preamblesAfter(known: number, now: number): Uint8Array[] {
+  /** At least one, which has no payloads if no message is repeated. */
+  private preamblesAfter(known: number, repeat: Repeat, now: number): Uint8Array[] {
     this.forgetOld(now, RECENT_BYTES);
     const preambles: Uint8Array[] = [];
-    let number = Math.max(known, this.last - this.recent.length);
+    let number = this.lastUnrepeated(known, REPEATED_BYTES[repeat]);
     do {
       const payloads = this.payloadsAfter(number);
       const previous = this.stampOf(number, now);
@@ -110,6 +116,16 @@ export class SentMessages {
       number += payloads.length;
     } while (number < this.last);
     return preambles;
+  }
+
+  private lastUnrepeated(known: number, maxBytes: number): number {
+    const lowest = Math.max(known, this.last - this.recent.length);
+    let bytes = 0;
+    for (let number = this.last; number > lowest; number--) {
+      bytes += sizeOf(this.find(number)!.payload);
+      if (bytes > maxBytes) return number;
+    }
+    return lowest;
   }
 
   /** As many as fit one preamble. */

@@ -4,6 +4,7 @@ import type { DeliveryParts } from '../delivery/messages/delivery-parts.js';
 import { Delivery } from '../delivery/delivery.js';
 import { Directory } from '../directory/directory.js';
 import { JoinProgress } from '../directory/join-progress.js';
+import { RepeatNeeds } from '../directory/repeat-needs.js';
 import type { Services } from '../directory/services.js';
 import { Reachability } from '../load-balancing/reachability.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
@@ -37,6 +38,7 @@ interface MessagingHost
 /** Connects the users of unicast on a running node: the directory, direct events, queue groups and requests. */
 export class Messaging {
   readonly directory: Directory;
+  readonly repeatNeeds: RepeatNeeds;
   readonly events: Delivery;
   readonly client: RequestClient;
   readonly allCaller: AllCaller;
@@ -65,6 +67,7 @@ export class Messaging {
     const messenger = new Messenger(self, settings, engine, pump, host.preambles, hooks);
     this.messenger = messenger;
     const profileChanged = (id: NodeId, haveTagsChanged: boolean): void => {
+      this.repeatNeeds.reset();
       this.client.routesChanged();
       this.events.profileChanged(id);
       this.sharedNames.profileChanged(id);
@@ -78,6 +81,7 @@ export class Messaging {
     this.reachability = reachability;
     const join = new JoinProgress(engine, scheduler, () => pump.drainSoon());
     this.join = join;
+    this.repeatNeeds = new RepeatNeeds(engine, directory, join);
     const router = new Router(self, engine, directory, reachability, join, query =>
       this.server.servesOwnCall(query.handler),
     );
@@ -130,6 +134,7 @@ export class Messaging {
   }
 
   memberChanged(event: MemberEvent): void {
+    this.repeatNeeds.reset();
     this.join.memberChanged(event, this.scheduler.now());
     this.client.routesChanged();
     this.directory.memberChanged(event.member.id);

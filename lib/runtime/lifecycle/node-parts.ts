@@ -3,6 +3,7 @@ import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
 import { BackpressureWarnings } from '../warnings/backpressure-warnings.js';
 import type { Loss } from '../delivery/groups/base/lost-events.js';
 import { Preambles } from '../events/preambles.js';
+import type { Repeat } from '../events/sent-messages.js';
 import { Channels } from '../events/channel.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { Expectation } from '../config/expected-groups.js';
@@ -24,6 +25,7 @@ interface PartsHost extends LabelSource {
   readonly send: Send;
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   servicesChanged(): void;
+  neededRepeat(zone: string, member: NodeId | undefined): Repeat;
 }
 
 /** The parts of a node that exist before it starts, and so can take handlers, listeners and broadcasts. */
@@ -72,7 +74,7 @@ export class NodeParts {
       // On a virtual clock, a send loop that yields would wait forever.
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
     );
-    this.preambles = new Preambles(settings, this.listeners, this.missed);
+    this.preambles = new Preambles(settings, this.listeners, this.missed, host.neededRepeat);
     this.channels = new Channels(
       settings.ordered,
       this.preambles,
@@ -108,6 +110,7 @@ export class NodeParts {
     this.undelivered.flush(unconfirmedBroadcasts + this.queue.countBroadcasts());
     this.missed.flush();
     this.labels.flush();
+    this.preambles.close();
     this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
   }
 }

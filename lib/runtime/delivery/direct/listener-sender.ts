@@ -471,7 +471,7 @@ export class ListenerSender extends PacedListener {
       content,
       isRestricted,
       behind: undefined,
-      preambles: isPreceded ? parts.preambles.takeForMember(this.member.id) : undefined,
+      preambles: isPreceded ? this.takePreambles(kind) : undefined,
     };
     parts.engine.send(isFlushing ? parts.engine.now : parts.scheduler.now(), this.member.id, message);
     if (!isFlushing) parts.pump.drainAfterReactions();
@@ -481,6 +481,12 @@ export class ListenerSender extends PacedListener {
   private needsPreambles(kind: number, topic: Topic | undefined): boolean {
     if (!this.host.parts.preambles.has(this.lane.name)) return topic !== undefined;
     return kind === Kind.eventPositions && !this.usesNotices;
+  }
+
+  private takePreambles(kind: number): readonly Uint8Array[] | undefined {
+    const { preambles } = this.host.parts;
+    const { id } = this.member;
+    return kind === Kind.eventPositions ? preambles.takeForGreeting(id, this.lane.name) : preambles.takeForMember(id);
   }
 
   private get flagsAtCursor(): number {

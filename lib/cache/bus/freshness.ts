@@ -1,0 +1,100 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import type { GapListener } from '../../runtime/node-internals.js';
+import { type Moment, nextSequence } from '../base/moment.js';
+import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
+
+/** A gap that has outlasted its wait shows that newer ones will too, until it is this old, ms. */
+const SLOW_GAP_MS = 1_000;
+
+/** `behind`: a message has named invalidations that have not arrived. */
+export type CacheState = 'current' | 'behind';
+
+/**
+ * How current the caches of a node are. A value is hidden while a gap is open that is newer than the value's load.
+ * See docs/internals/protocol/cache.md.
+ */
+export class Freshness implements GapListener {
+  private readonly gaps = new Map<object, OpenGap>();
+  /** Sequence numbers: values from before the first are hidden, and those from before the second for good. */
+  private hiddenBefore = 0;
+  private expiredBefore = 0;
+
+  /** @param onExpired gets the sequence number before which values will never count again. */
+  constructor(
+    private readonly clock: GwyhNode['clock'],
+    private readonly onExpired: (before: number) => void,
+  ) {}
+
+  get state(): CacheState {
+    return this.gaps.size > 0 ? 'behind' : 'current';
+  }
+
+  /**
+   * Whether a value whose load began at `since` must not be served.
+   * @param readSequence from `waitFor()`. The gaps that have opened during that wait do not concern its read.
+   */
+  hides(since: Moment, readSequence?: number): boolean {
+    if (since.sequence > this.hiddenBefore) return false;
+    if (readSequence === undefined || since.sequence < this.expiredBefore) return true;
+    return this.gapsAfter(since).some(({ first }) => first.sequence < readSequence);
+  }
+
+  /** Whether the value is hidden by a gap that has outlasted its wait. */
+  hidesForLong(since: Moment): boolean {
+    if (!this.hides(since)) return false;
+    return since.sequence < this.expiredBefore || this.gapsAfter(since).some(({ ageMs }) => ageMs >= MAX_WAIT_MS);
+  }
+
+  /**
+   * Waits briefly for the gaps that hide a value, which is cheaper than a load. Resolves with the sequence number of
+   * this call. Returns undefined if the value is not hidden, or will probably stay so.
+   */
+  waitFor(since: Moment | undefined): Promise<number> | undefined {
+    if (since === undefined || !this.hides(since) || this.hidesForLong(since)) return undefined;
+    for (const { ageMs } of this.gaps.values()) if (ageMs >= MAX_WAIT_MS && ageMs < SLOW_GAP_MS) return undefined;
+    const readSequence = nextSequence();
+    return Promise.all(this.gapsAfter(since).map(gap => gap.wait())).then(() => readSequence);
+  }
+
+  /** When a value must be loaded again because its source may have lagged behind a missing invalidation, or Infinity. */
+  recheckAt(since: Moment, lagMs: number): number {
+    if (lagMs === 0) return Infinity;
+    let caughtUpAt = -Infinity;
+    for (const { last } of this.gaps.values()) {
+      if (last.sequence < since.sequence) caughtUpAt = Math.max(caughtUpAt, last.at + lagMs);
+    }
+    return since.at < caughtUpAt ? caughtUpAt : Infinity;
+  }
+
+  opened(key: object): void {
+    if (this.gaps.has(key)) this.gaps.get(key)!.grow();
+    else this.gaps.set(key, new OpenGap(this.clock));
+    this.hiddenBefore = this.gaps.get(key)!.last.sequence;
+  }
+
+  closed(key: object): void {
+    const gap = this.gaps.get(key)!;
+    this.gaps.delete(key);
+    gap.end();
+    if (gap.last.sequence < this.hiddenBefore) return;
+    this.hiddenBefore = this.expiredBefore;
+    for (const { last } of this.gaps.values()) this.hiddenBefore = Math.max(this.hiddenBefore, last.sequence);
+  }
+
+  expired(keys: readonly object[]): void {
+    for (const key of keys) {
+      this.expiredBefore = Math.max(this.expiredBefore, this.gaps.get(key)!.last.sequence);
+      this.closed(key);
+    }
+    this.onExpired(this.expiredBefore);
+  }
+
+  /** Call when all caches have been emptied. */
+  closeAll(): void {
+    for (const key of this.gaps.keys()) this.closed(key);
+  }
+
+  private gapsAfter(since: Moment): OpenGap[] {
+    return [...this.gaps.values()].filter(({ last }) => since.sequence < last.sequence);
+  }
+}

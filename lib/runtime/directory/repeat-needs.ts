@@ -1,0 +1,40 @@
+import { type GwyhEngine, type NodeId, put } from '../../engine/index.js';
+import type { Repeat } from '../events/sent-messages.js';
+import type { Directory } from './directory.js';
+import { Supports } from './features.js';
+import type { JoinProgress } from './join-progress.js';
+
+/** How much a preamble must repeat of a channel that tracks gaps, which the cache's does since release 0.8.0. */
+export class RepeatNeeds {
+  /** By the channel's zone. */
+  private readonly ofGossip = new Map<string, Repeat>();
+
+  constructor(
+    private readonly engine: GwyhEngine,
+    private readonly directory: Directory,
+    private readonly join: JoinProgress,
+  ) {}
+
+  /** @param member undefined for gossip, which must serve all members. */
+  of(zone: string, member: NodeId | undefined): Repeat {
+    if (member !== undefined) return this.ofMember(zone, member);
+    if (!this.join.wasListConfirmed(this.engine.now)) return 'all';
+    return this.ofGossip.get(zone) ?? put(this.ofGossip, zone, this.ofAllMembers(zone));
+  }
+
+  /** Call when a member or its profile has changed. */
+  reset(): void {
+    this.ofGossip.clear();
+  }
+
+  private ofAllMembers(zone: string): Repeat {
+    return this.engine.members.some(({ id }) => this.ofMember(zone, id) === 'all') ? 'all' : 'latest';
+  }
+
+  private ofMember(zone: string, id: NodeId): Repeat {
+    const { interest } = this.directory.profileOf(id).catalog;
+    if (interest === undefined) return Supports.interest(id) ? 'all' : 'none';
+    if (!interest.lanes.has(zone) || !Supports.preambles(interest)) return 'none';
+    return Supports.gaps(interest) ? 'latest' : 'all';
+  }
+}
