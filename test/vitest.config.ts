@@ -11,7 +11,7 @@ const QUICK = [
   `{unit,support,programs}/**/${NOT_LONG}`,
   'repository/{architecture,public-api}',
   'repository/docs/{api-reference,commands,deployment,options,protocol-*}',
-  'simulation/wire-digests',
+  'simulation/{wire-digests,cache/busy-writer}',
   // Property tests, with their first seed. The others take less CPU in the mode `simulation`.
   'simulation/{delivery/services,groups/random-groups}',
   'integration/sockets/{entry-points,fake-timers,offload,request-context}',

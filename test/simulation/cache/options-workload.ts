@@ -23,7 +23,7 @@ export async function runOptionsWorkload(seed) {
   const writes = Array.from({ length: KEYS }, () => []);
   /** For each instance and key, the versions whose invalidation it has applied, and when. */
   const applied = caches.map(() => writes.map(() => []));
-  const result = { invalid: [], served: 0 };
+  const result = { invalid: [], served: 0, freezes: 0 };
   /** For each tag, when the last invalidation that may concern its keys was applied everywhere. */
   const lastChangeAt = [0, 0, 0];
   let wallClockStep = 0;
@@ -61,6 +61,7 @@ export async function runOptionsWorkload(seed) {
     const kind = pick(['key', 'key', 'key', 'tag', 'tag', 'tag', 'all', 'freeze']);
     if (kind === 'freeze') {
       // No invalidation is sent, as if both instances had slept through it.
+      result.freezes++;
       wallClockStep += 60_000;
       caches.forEach(cache => cache.has(''));
     } else {

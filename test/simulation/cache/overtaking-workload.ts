@@ -5,16 +5,19 @@ import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 import { startServer } from '../groups/servers.js';
+import { watchFlushes } from './flush-rule.js';
 
 const logger = { warn() {} };
 const encode = change => bytes(JSON.stringify(change));
 const decode = payload => JSON.parse(text(payload));
 
 /** Both caches of a node. `isCached()` tells whether a reader would get the value from before the change. */
-function createCaches(node) {
+function createCaches(node, hasWritten) {
   const cache = new GwyhCache(node, { ttlMs: Infinity, logger });
   const keyv = new Keyv(new GwyhKeyvStore(node, { logger, sharedStoreLagMs: 0, invalidateOnSet: false }));
   return {
+    cache,
+    needlessFlushes: watchFlushes(node, hasWritten),
     key: {
       fill: key => cache.wrap(key, () => 'old'),
       invalidate: key => cache.invalidate(key),
@@ -62,7 +65,8 @@ export async function runOvertakingWorkload(seed, size, { loss, haveAllCaches })
   const cluster = new NodeCluster(seed, { conditions: { latencyMs: 0.5, jitterMs: 0.2 } });
   const readers = [];
   const writers = [];
-  const result = { stale: [], ways: new Set() };
+  const result = { stale: [], ways: new Set(), needlessLoads: 0 };
+  let hasWritten = false;
 
   async function check(reader, change) {
     // A reader that has joined since has nothing cached.
@@ -80,14 +84,14 @@ export async function runOvertakingWorkload(seed, size, { loss, haveAllCaches })
     ];
     const reader = await startServer(cluster, handlers, { service: 'readers' });
     reader.node.serve('ask', request => handle(decode(request.payload)).then(() => request.end()));
-    reader.caches = createCaches(reader.node);
+    reader.caches = createCaches(reader.node, () => hasWritten);
     readers.push(reader);
   }
 
   async function addOther(hasCaches) {
     const other = await startServer(cluster, [['all', false, () => {}]], { service: 'others' });
     if (!hasCaches) return;
-    other.caches = createCaches(other.node);
+    other.caches = createCaches(other.node, () => hasWritten);
     other.node.serve('change', async request => {
       await invalidate(other, decode(request.payload));
       request.end(bytes('changed'));
@@ -98,10 +102,13 @@ export async function runOvertakingWorkload(seed, size, { loss, haveAllCaches })
   for (let i = 0; i < size - 2; i++) await addOther(haveAllCaches || i < 4);
   for (let i = 0; i < 2; i++) await addReader();
   await cluster.converge();
+  const warmed = [...readers, ...writers];
+  for (const { caches } of warmed) await caches.key.fill('unchanged');
   const conditions = { loss, latencyMs: pick([0.5, 5, 30]), jitterMs: pick([0.2, 5]) };
   cluster.network.conditions = () => conditions;
 
   async function change(round) {
+    hasWritten = true;
     const writer = pick(writers);
     const way = WAYS[round % WAYS.length];
     const burst = () => (random.below(8) === 0 ? pick([3, 100]) : 0);
@@ -125,5 +132,10 @@ export async function runOvertakingWorkload(seed, size, { loss, haveAllCaches })
     await cluster.network.run(pick([1, 20, 200]));
   }
   await cluster.network.run(3_000);
-  return result;
+  // A gap that never closes shows only after 30 s.
+  await cluster.pass(30_000, 5_000);
+  for (const { node, caches } of warmed) {
+    if (node.metrics().missed === 0) await caches.cache.wrap('unchanged', () => result.needlessLoads++);
+  }
+  return { ...result, needlessFlushes: [...readers, ...writers].flatMap(({ caches }) => caches.needlessFlushes()) };
 }

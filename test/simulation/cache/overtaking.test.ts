@@ -20,8 +20,13 @@ describe.each(seedsUpTo(1))('seed %i', seed => {
     "no message overtakes its sender's invalidations among %i instances, all with caches: %s",
     async (size, haveAllCaches) => {
       const loss = LOSSES[(seed - 1) % LOSSES.length];
-      const { stale, ways } = await runOvertakingWorkload(seed, size, { loss, haveAllCaches });
+      const { stale, ways, needlessFlushes, needlessLoads } = await runOvertakingWorkload(seed, size, {
+        loss,
+        haveAllCaches,
+      });
       expect(stale).toEqual([]);
+      expect(needlessFlushes).toEqual([]);
+      expect(needlessLoads).toBe(0);
       expect([...ways].toSorted()).toEqual(WAYS.toSorted());
     },
   );

@@ -3,6 +3,7 @@ import { Keyv } from 'keyv';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { createDeployment } from '../../support/nodes/deployment.js';
+import { watchFlushes } from './flush-rule.js';
 import { SharedStore } from './shared-store.js';
 
 const logger = { warn() {} };
@@ -60,7 +61,8 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   const caches = new Map();
   const loads = new Set();
   let lastKey = 0;
-  const result = { stale: [], checked: 0 };
+  const result = { stale: [], checked: 0, reads: 0, loads: 0 };
+  const flushWatches = [];
   const awake = () => instances.filter(instance => !instance.isStalled);
 
   deployment.onStep = () => {
@@ -72,19 +74,26 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   };
   async function join() {
     const instance = await deployment.start();
+    instance.node.serve('ask', request => request.end());
     caches.set(instance, createCache(instance.node, shared));
+    flushWatches.push(watchFlushes(instance.node, () => result.reads > 0));
     return instance;
   }
   function read(instance, key) {
     const endsAt = network.now() + random.below(pick([50, 500, 5_000]));
-    const load = (version = versions[key]) =>
-      new Promise(resolve => loads.add({ instance, endsAt, finish: () => resolve(version) }));
+    const load = (version = versions[key]) => {
+      result.loads++;
+      return new Promise(resolve => loads.add({ instance, endsAt, finish: () => resolve(version) }));
+    };
+    result.reads++;
     void caches.get(instance).wrap(`${key}`, load, { tags: [tagOf(key)] });
   }
   function write(instance, key) {
     versions[key]++;
     const cache = caches.get(instance);
     void (random.unit() < 0.8 ? cache.invalidate(`${key}`) : cache.invalidateTag(tagOf(key)));
+    // Its preamble can open a gap.
+    if (key % 2 === 0) instance.node.requestAll('ask', new Uint8Array(1)).catch(() => undefined);
   }
   async function work(ms, writeRatio) {
     for (let step = 0; step < 20; step++) {
@@ -139,5 +148,7 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
     await work(15_000, 0);
     await check(context);
   }
-  return result;
+  // A gap that never closes shows only after 30 s.
+  await deployment.pass(30_000, 5_000);
+  return { ...result, needlessFlushes: flushWatches.flatMap(list => list()) };
 }

@@ -1,4 +1,7 @@
 import { expect, it } from 'vitest';
+import { GwyhCache } from '../../../lib/cache/index.js';
+import { holdChannelMessages } from '../../support/nodes/late-channels.js';
+import { disableRelays } from '../../support/nodes/no-relays.js';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 
 /** Opens the channel, and logs its messages and losses, and the node's events and requests. */
@@ -67,4 +70,62 @@ it('a node without onMissed raises missed for a message that it will no longer d
   await ask(cluster, sender, receiver);
   await cluster.pass(1_000);
   expect(log).toEqual(['missed', 'request']);
+});
+
+/** The receiver learns of the channel's messages only from preambles. */
+async function startWithLateChannel(size) {
+  const cluster = new NodeCluster(1);
+  const all = [];
+  await cluster.add(size, node => all.push(observe(node)));
+  const [sender, receiver] = all;
+  holdChannelMessages(receiver.node);
+  return { cluster, sender, receiver };
+}
+
+it('a preamble that was discarded with its stream is sent again', async () => {
+  const { cluster, sender, receiver } = await startWithLateChannel(2);
+  cluster.isolate(receiver.node);
+  await sender.send('news');
+  const failing = sender.node.request('ask', bytes(), { member: receiver.node.id }).catch(error => error);
+  await cluster.network.run(10);
+  sender.node['running'].messaging.abandon(receiver.node.id, false);
+  cluster.network.heal();
+  await cluster.outcome(failing);
+  await cluster.pass(1_500);
+  await ask(cluster, sender.node, receiver.node);
+  expect(receiver.log.slice(0, 2)).toEqual(['news', 'request']);
+});
+
+it('a preamble goes ahead of an event that travels as a notice', async () => {
+  disableRelays();
+  const { cluster, sender, receiver } = await startWithLateChannel(4);
+  cluster.cut(cluster.instances[0], cluster.instances[1]);
+  await sender.node.broadcast(bytes('first'));
+  await cluster.pass(12_000);
+  await sender.send('news');
+  await sender.node.broadcast(bytes('second'));
+  await cluster.until(() => receiver.log.includes('second'), 15_000);
+  expect(receiver.log).toEqual(['first', 'news', 'second']);
+});
+
+it('a gossiped event that reaches a joining node follows onMissed, and finds its cache hidden', async () => {
+  const cluster = new NodeCluster(1, { conditions: { latencyMs: 5, jitterMs: 1 } });
+  // Neither is ready while it waits for the silent seed.
+  const peers = ['10.9.0.1:6969', '10.9.0.2:6969'];
+  const sender = cluster.create({ bind: peers[0], peers });
+  await sender.start();
+  const { node, log } = observe(cluster.create({ peers }));
+  const cache = new GwyhCache(node);
+  const early = [];
+  let hasJoined = false;
+  node.on('ready', () => (hasJoined = true));
+  node.onBroadcast(() => hasJoined || early.push([log.at(-2), cache.has('a'), cache.stats().flushes]));
+  await node.start();
+  await cache.wrap('a', () => 'old');
+  await cluster.pass(100);
+  void sender.broadcast(bytes('event'));
+  await cluster.until(() => hasJoined);
+  expect(early[0]).toEqual(['missed', false, 0]);
+  expect(cache.stats()).toMatchObject({ entries: 0, flushes: 1 });
+  expect(cluster.warnings.join()).not.toContain('flushed');
 });

@@ -27,9 +27,9 @@ async function start(size = 20) {
   return { cluster, all, sender, receiver: all.at(-1), ask };
 }
 
-const startWorker = ({ node }, handle) => {
+const startWorker = ({ node }, handle, initialMs = 100) => {
   const server = new GwyhServer(node, { logger: node.logger });
-  server.addHandler('job', handle, true, { queue: 'workers', attempts: 2, backoff: { initialMs: 100 } });
+  server.addHandler('job', handle, true, { queue: 'workers', attempts: 2, backoff: { initialMs } });
   return new Promise(resolve => server.listen(resolve));
 };
 
@@ -127,7 +127,7 @@ describe('a preamble', () => {
     expect(await measure()).toBeLessThan(before + 10);
   });
 
-  it('is not gossiped if the messages were gossiped themselves', async () => {
+  it('is not needed by a gossiped event after gossiped messages', async () => {
     const { cluster, all, sender } = await start();
     for (const { node } of all) node.onBroadcast(() => {});
     await cluster.pass(2_000);
@@ -137,7 +137,10 @@ describe('a preamble', () => {
     expect(sender.node.metrics().broadcastsSent - before).toBe(2);
   });
 
-  it('goes ahead of an event that a member has taken over and passes on', async () => {
+  it.each([
+    ['passes on', false],
+    ['hands over when it closes', true],
+  ])('goes ahead of an event that a member has taken over and %s', async (_, closes) => {
     const cluster = new NodeCluster(1);
     const emitter = await startServer(cluster);
     const { send } = observe(emitter.node);
@@ -145,7 +148,7 @@ describe('a preamble', () => {
     const { log } = second;
     await second.node.start();
     let fail;
-    await startWorker(first, () => new Promise((_, reject) => (fail = reject)));
+    await startWorker(first, () => new Promise((_, reject) => (fail = reject)), closes ? 400 : 100);
     await cluster.converge();
 
     // The second worker hears nothing of the emitter any more.
@@ -162,6 +165,7 @@ describe('a preamble', () => {
     expect(log).toEqual([]);
 
     fail(new Error('The first attempt fails.'));
+    if (closes) void cluster.sleep(10).then(() => first.node.close());
     await cluster.network.run(500);
     expect(log).toEqual(['missed', 'event']);
   });

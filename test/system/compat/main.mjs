@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { Cluster } from './cluster.mjs';
 import { CURRENT, installVersions, RELEASES } from './installations.mjs';
 import { cache } from './scenarios/cache.mjs';
+import { cacheFlushes } from './scenarios/cache-flushes.mjs';
 import { commandLine } from './scenarios/command-line.mjs';
 import { mixedCluster } from './scenarios/mixed-cluster.mjs';
 import { publicNames } from './scenarios/public-names.mjs';
@@ -105,6 +106,7 @@ const SCENARIOS = [
   { name: 'queue groups beside releases that ignore them', releases: ['0.1.0', '0.2.0'], run: queueGroups },
   { name: 'clients for one service', releases: since('0.1.0'), run: serviceClients },
   { name: 'cache invalidations', releases: since('0.2.0'), run: cache },
+  { name: 'cache flushes in a rolling upgrade', releases: since('0.7.0'), run: cacheFlushes, blocks: true },
   { name: 'socket.io recovery', releases: since('0.3.0'), run: recovery },
   // Each release has every option and variable of the earlier ones.
   { name: 'options and variables', releases: ALL.slice(-1), run: settings },

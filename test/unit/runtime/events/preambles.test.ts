@@ -35,3 +35,18 @@ it.each([0, 12, 14, 15, 20])('behind %i queued notices, an event in a notice fol
   emit();
   expect(kinds.slice(0, kinds.indexOf(Kind.events)).filter(kind => kind === Kind.preamble)).toHaveLength(3);
 });
+
+it.each([
+  [[true, true], 0],
+  [[false, true], 1],
+  [[true, false, true], 1],
+])('after messages of which %j were gossiped, a gossiped event needs %i preambles', (wereGossiped, expected) => {
+  const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
+  const preambles = new Preambles(settings, new NodeListeners(console), {});
+  preambles.open(ZONE, undefined);
+  for (const isGossiped of wereGossiped) {
+    preambles.numberMessage(ZONE, new Uint8Array(1));
+    if (isGossiped) preambles.channelOf(ZONE).sent.markGossiped();
+  }
+  expect(preambles.takeForGossip('')).toHaveLength(expected);
+});
