@@ -5,7 +5,7 @@ import type { Topic } from '../base/invalidation.js';
 const CAUSES = {
   join: 'The node has joined the cluster, and lacks earlier invalidations. To warm the cache, await node.ready() first.',
   missed: 'The node has missed messages, which may include invalidations. Its warning "Missed ..." names the cause.',
-  gap: 'Another instance has made invalidations that never arrived. Look for a crash or a full send queue there.',
+  gap: "Another instance's invalidations never arrived. Look for a crash, a full send queue or a network fault.",
   freeze:
     'The process stood still, and may have missed invalidations. Look for a blocked event loop, a paused or throttled ' +
     'container, or a step of the system clock.',
