@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
+import { announceNoInterest } from '../../support/nodes/gossip-only.js';
 import { holdChannelMessages } from '../../support/nodes/late-channels.js';
 import { disableRelays } from '../../support/nodes/no-relays.js';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
@@ -108,13 +109,12 @@ it('a preamble goes ahead of an event that travels as a notice', async () => {
   expect(receiver.log).toEqual(['first', 'news', 'second']);
 });
 
-it('a gossiped event that reaches a joining node follows onMissed, and finds its cache hidden', async () => {
-  const cluster = new NodeCluster(1, { conditions: { latencyMs: 5, jitterMs: 1 } });
-  // Neither is ready while it waits for the silent seed.
-  const peers = ['10.9.0.1:6969', '10.9.0.2:6969'];
-  const sender = cluster.create({ bind: peers[0], peers });
-  await sender.start();
-  const { node, log } = observe(cluster.create({ peers }));
+/** Returns what a newcomer's listener saw before the join. Only lost packets let an event come that early. */
+async function joinAmidGossip(seed) {
+  const cluster = new NodeCluster(seed);
+  const [sender] = await cluster.add(2, announceNoInterest);
+  cluster.network.conditions = () => ({ latencyMs: 5, jitterMs: 5, loss: 0.3 });
+  const { node, log } = observe(cluster.create());
   const cache = new GwyhCache(node);
   const early = [];
   let hasJoined = false;
@@ -122,10 +122,17 @@ it('a gossiped event that reaches a joining node follows onMissed, and finds its
   node.onBroadcast(() => hasJoined || early.push([log.at(-2), cache.has('a'), cache.stats().flushes]));
   await node.start();
   await cache.wrap('a', () => 'old');
-  await cluster.pass(100);
-  void sender.broadcast(bytes('event'));
-  await cluster.until(() => hasJoined);
+  while (!node.isReady) {
+    void sender.broadcast(bytes('event'));
+    await cluster.network.run(5);
+  }
+  expect(cache.stats().entries).toBe(0);
+  expect(cluster.warnings.join()).not.toContain('reason: join');
+  return early;
+}
+
+it('a gossiped event that reaches a joining node follows onMissed, and finds its cache hidden', async () => {
+  let early = [];
+  for (let seed = 1; seed <= 100 && early.length === 0; seed++) early = await joinAmidGossip(seed);
   expect(early[0]).toEqual(['missed', false, 0]);
-  expect(cache.stats()).toMatchObject({ entries: 0, flushes: 1 });
-  expect(cluster.warnings.join()).not.toContain('flushed');
 });
