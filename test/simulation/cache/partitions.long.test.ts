@@ -61,13 +61,14 @@ describe('a partition', () => {
     [1, 90_000],
     [2, 90_000],
   ])('of %i instances that heals %i ms after a write lasts until the old entries are gone', async (apart, ms) => {
-    const { cluster, network, all, cutOff } = await setUp(4, 0.1);
+    const { cluster, network, all, observe, cutOff } = await setUp(4, 0.1);
     for (const { cache } of all) for (const key of 'ab') await cache.wrap(key, () => 1);
     await cutOff(...all.slice(0, apart));
     await network.until(Promise.all([all[0].cache.invalidate('a'), all[3].cache.invalidate('b')]));
     await cluster.pass(ms);
     expect(all.filter(isStale)).toHaveLength(4);
     network.heal();
+    expect(await observe(all, 14_000)).toEqual([true]);
     expect(await cluster.until(() => all.some(each => isStale(each) && !isPartitioned(each)), 40_000)).toBe(false);
     expect(all.filter(isPartitioned)).toHaveLength(0);
   });
@@ -246,6 +247,7 @@ describe('a seed that has never answered', () => {
     await cluster.pass(4 * MINUTE);
     expect(all.map(seedWarnings)).toEqual([1, 1, 0, 0].map(i => [expect.stringContaining(`: ${HOSTS[i]}:6969.`)]));
     network.heal();
+    expect(await observe(all, 14_000)).toEqual([true]);
     expect(await cluster.until(() => all.some(each => each.cache.has('a') && !isPartitioned(each)), 40_000)).toBe(
       false,
     );
