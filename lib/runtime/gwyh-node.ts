@@ -256,6 +256,7 @@ export class GwyhNode {
   /**
    * Sends a message to all nodes that listen, or to those in `options.zones`. Resolves when the listeners have room for
    * more, or after waiting a second for them, so awaiting each call provides backpressure. Delivery is not acknowledged. The payload is copied before the call returns.
+   * On a healthy link the message has left when the promise resolves, unless it is part of a long loop or a burst.
    *
    * Rejects with a GwyhMessageTooLargeError, a GwyhClosedError, a GwyhOptionsError for invalid arguments or options, or a
    * GwyhQueueFullError when the send queue exceeds `maxSendQueueBytes`.

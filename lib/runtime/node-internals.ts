@@ -55,8 +55,8 @@ export function emitToService(
   const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
   const { messaging, pump } = node['running']!;
   const wait = messaging.events.services.emit(target, pattern, zones, payload);
-  if (wait === undefined) return pump.whenSent(node['parts'].queue.accepted(payload.length));
-  return target.confirm ? wait : pump.whenSent(ACCEPTED, wait);
+  if (wait === undefined) return pump.whenSent('event', node['parts'].queue.accepted(payload.length));
+  return target.confirm ? wait : pump.whenSent('event', ACCEPTED, wait);
 }
 
 /** See `EnginePump.whenInputHandled()`. */

@@ -95,7 +95,8 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
    * @param pattern A string, number or object, matched against `@EventPattern()`.
    * @param data A supported value (see docs/reference/payloads.md) or a {@link GwyhRecord}. If omitted, handlers get
    *   `undefined`.
-   * @returns An Observable that completes when the event is accepted for sending, which does not confirm delivery. Use
+   * @returns An Observable that completes when the event is accepted for sending, which does not confirm delivery. On
+   * a healthy link it has then left, unless it is part of a long loop or a burst. Use
    * `await lastValueFrom(client.emit(...))` for backpressure. It fails with `GwyhEncodeError`,
    * `GwyhMessageTooLargeError`, `GwyhQueueFullError`, `GwyhClosedError` or `GwyhBindError`. A failure without a
    * subscriber is logged.

@@ -76,7 +76,8 @@ export class Emitter {
       this.countUnwanted(groupPattern, routedAs, zones);
     wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
     if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
-    return parts.pump.whenSent(parts.queue.accepted(payload.length), wait);
+    const kind = audience.lane.name === APPLICATION_LANE ? 'event' : 'channel';
+    return parts.pump.whenSent(kind, parts.queue.accepted(payload.length), wait);
   }
 
   /**

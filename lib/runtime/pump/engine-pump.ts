@@ -4,7 +4,7 @@ import { withSlack } from '../network/timer-slack.js';
 import { DatagramSender } from './datagram-sender.js';
 import { InputWait, MIN_STALL_MS } from './input-wait.js';
 import { ReadBarrier } from './read-barrier.js';
-import { SendBarrier } from './send-barrier.js';
+import { type MessageKind, SendBarrier } from './send-barrier.js';
 import { mayAnnounceAfterStall } from './stall.js';
 import { WorkTimer } from './work-timer.js';
 
@@ -201,8 +201,8 @@ export class EnginePump {
   }
 
   /** Returns the promise of an emit, which resolves once the event has left. See `SendBarrier.hold()`. */
-  whenSent(accepted: Promise<void>, backpressure?: Promise<void>): Promise<void> {
-    return this.usesBarriers ? this.sendBarrier.hold(accepted, backpressure) : (backpressure ?? accepted);
+  whenSent(kind: MessageKind, accepted: Promise<void>, backpressure?: Promise<void>): Promise<void> {
+    return this.usesBarriers ? this.sendBarrier.hold(kind, accepted, backpressure) : (backpressure ?? accepted);
   }
 
   /** Resolves once the datagrams that have arrived are handled. Undefined if there is nothing to wait for. */

@@ -10,6 +10,9 @@ export const UNCHECKED_WORK_MS = 1;
 /** A reader waits for further turns of the event loop for at most this long, ms, so that a flood cannot starve it. */
 export const MAX_CATCH_UP_MS = 10;
 
+/** Opening the barrier costs about as much as so many checks, and spares a loop of reads all further ones. */
+const CHECKS_PER_OPENING = 16;
+
 interface ReadBarrierHost {
   /** Whether datagrams have been read whose events are not dispatched yet. */
   hasUnhandled(): boolean;
@@ -24,6 +27,7 @@ export class ReadBarrier {
   arrivals = READS_PER_TURN;
   /** Whether whatever started the running code and its promise callbacks cannot have overtaken a datagram. */
   private isOpen = false;
+  private checks = 0;
   private caughtUp: Promise<void> | undefined;
   /** The event loop's total working time when the socket was last looked at, ms. */
   private checkedAtWorkMs = -Infinity;
@@ -40,6 +44,8 @@ export class ReadBarrier {
   wait(): Promise<void> | undefined {
     if (this.isOpen) return undefined;
     if (this.caughtUp === undefined && this.mayHaveInput()) this.caughtUp = new Promise(this.startCatchUp);
+    this.checks = (this.checks + 1) % CHECKS_PER_OPENING;
+    if (this.caughtUp === undefined && this.checks === 0) this.open();
     return this.caughtUp;
   }
 

@@ -6,6 +6,15 @@ import { ACCEPTED } from './broadcast-queue.js';
  */
 export const LOOP_SENDS = 16;
 
+/**
+ * Of the application's events that are emitted at once, only so many are held. A producer that awaits only the last one
+ * of each burst could otherwise not gather several bursts. `Promise.all()` still waits, through the first ones.
+ */
+export const BURST_EVENTS = 64;
+
+/** An event of the application, or a channel's message, such as an invalidation. */
+export type MessageKind = 'event' | 'channel';
+
 interface SendBarrierHost {
   /** Whether messages may wait for a send that is scheduled. */
   hasUnsent(): boolean;
@@ -31,6 +40,8 @@ export class SendBarrier {
   private needsSend = false;
   /** Whether callers were released whose callbacks may not have run yet. */
   private hasResumed = false;
+  /** The application's events that the running code and its promise callbacks have emitted. */
+  private burstEvents = 0;
 
   constructor(private readonly host: SendBarrierHost) {}
 
@@ -39,7 +50,7 @@ export class SendBarrier {
    * @param accepted the result of `BroadcastQueue.accepted()`.
    * @param backpressure the wait for consumers that are behind.
    */
-  hold(accepted: Promise<void>, backpressure?: Promise<void>): Promise<void> {
+  hold(kind: MessageKind, accepted: Promise<void>, backpressure?: Promise<void>): Promise<void> {
     if (backpressure !== undefined) return this.resumeAfter(backpressure);
     const isLoop = this.sends >= LOOP_SENDS;
     // A caller that resumed together with a loop would count as part of it.
@@ -48,6 +59,7 @@ export class SendBarrier {
     if (!this.host.hasUnsent()) return isBesideLoop ? accepted : ACCEPTED;
     this.needsSend = this.sends > 0;
     if (isLoop) return ACCEPTED;
+    if (kind === 'event' && this.sends === 0 && this.countInBurst() > BURST_EVENTS) return accepted;
     this.nextSend ??= new Promise(this.keepResolve);
     return this.nextSend;
   }
@@ -60,6 +72,16 @@ export class SendBarrier {
     this.resolveNextSend();
     this.follow(this.sends + 1);
   }
+
+  private countInBurst(): number {
+    if (this.burstEvents === 0) this.host.afterReactions(this.endBurst);
+    this.burstEvents++;
+    return this.burstEvents;
+  }
+
+  private readonly endBurst = (): void => {
+    this.burstEvents = 0;
+  };
 
   private readonly keepResolve = (resolve: () => void): void => {
     this.resolveNextSend = resolve;

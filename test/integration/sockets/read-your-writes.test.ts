@@ -31,9 +31,10 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
   /** Whether what the writer has sent so far makes the condition true. */
   async function sentSuffices(condition) {
     held = [];
-    for (let i = 0; i < 200 && !condition(); i++) await pause(5);
+    for (let i = 0; i < 200 && !(await condition()); i++) await pause(5);
+    const result = await condition();
     sendHeld();
-    return condition();
+    return result;
   }
 
   async function add(options) {
@@ -74,6 +75,12 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
     await Promise.all(keys.map(key => writer.cache.invalidate(key)));
     expect(writer.node.metrics().datagramsSent - datagramsSent).toBeLessThan(25);
     expect(await sentSuffices(isEmpty)).toBe(true);
+  });
+
+  it("a Keyv store's deletions have left when they resolve", async () => {
+    await reader.store.set('d', 'old');
+    for (const key of 'abcd') await writer.store.delete(key);
+    expect(await sentSuffices(async () => !(await reader.store.has('d')))).toBe(true);
   });
 
   it('awaited broadcasts have left', async () => {
@@ -141,6 +148,14 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
       return value;
     };
     expect(await readAfter(() => writer.cache.invalidate('slow'), read, { isConnectionHot: true })).toBe('new');
+  });
+
+  it('concurrent readers share a load that fails while they wait', async () => {
+    let loads = 0;
+    const loader = () => Promise.reject(new Error(`load ${++loads}`));
+    const read = () => Promise.allSettled([1, 2, 3].map(() => reader.cache.wrap('failing', loader)));
+    await readAfter(() => writer.node.broadcast(Uint8Array.of(0)), read, { isConnectionHot: true });
+    expect(loads).toBe(1);
   });
 
   it('a long loop of invalidations is batched', async () => {

@@ -295,7 +295,7 @@ export class Lab extends Clock {
         drainSoon: drain,
         drainAfterMessage: drain,
         drainAfterReactions: drain,
-        whenSent: (accepted, backpressure) => backpressure ?? accepted,
+        whenSent: (_kind, accepted, backpressure) => backpressure ?? accepted,
       },
       missed: {
         add: (event, channel) => this.missed.push({ ...event, channel }),
