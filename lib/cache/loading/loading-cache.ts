@@ -63,7 +63,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     const scope = currentScope(this.node);
     // The calling loader may stop waiting for this read, and return a fallback.
     scope.dependencies?.add([keyTag(read.id), ...read.tags]);
-    const isHeld = this.entries.table.peek(read.slot) !== undefined || this.loads.sinceOf(read.id) !== undefined;
+    const isHeld = this.entries.table.peek(read.slot) !== undefined;
     const input = isHeld ? this.client.whenInputHandled() : undefined;
     if (input !== undefined) await input;
     const waiting = this.waitIfHidden(read);

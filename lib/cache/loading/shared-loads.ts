@@ -1,6 +1,6 @@
 import { maxLoads } from '../base/cache-options.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
-import type { Moment } from '../base/moment.js';
+import { type Moment, momentOf } from '../base/moment.js';
 import { TaggedTable } from '../base/tagged-table.js';
 import type { EntryStore } from './entry-store.js';
 import type { Entry } from './entry-table.js';
@@ -72,6 +72,13 @@ export class SharedLoads {
    */
   private async join(load: Load, read: Read, scope: Scope): Promise<Outcome> {
     const joinedAt = this.parts.node.clock.now();
+    const input = this.parts.client.whenInputHandled();
+    if (input !== undefined) {
+      const joined = momentOf(this.parts.node.clock);
+      await input;
+      const mayBeDropped = this.parts.recent.hasAnySince(joined) && this.findRunning(read.id) !== load;
+      if (mayBeDropped) return this.loadNext(read, scope);
+    }
     const followsInvalidation = this.parts.recent.hasAnySince(load.since);
     const outcome = await load.outcome!;
     if (load.hasTimedOut) return outcome;
