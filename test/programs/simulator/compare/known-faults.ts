@@ -2,7 +2,5 @@ import type { Column } from './figures.js';
 
 /** By row, the columns that may miss the saved figures without failing CI. Delete a line when its fault is fixed. */
 export const KNOWN_FAULTS: Readonly<Record<string, readonly Column[]>> = {
-  'together: cache beside requests': ['bytes', 'datagrams'],
-  'together: bulk invalidation before an event': ['loads', 'p99Ms'],
-  'together: short outage': ['loads', 'bytes', 'datagrams'],
+  'together: short outage': ['bytes', 'datagrams'],
 };
