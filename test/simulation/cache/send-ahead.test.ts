@@ -148,7 +148,7 @@ describe('a preamble', () => {
     const { log } = second;
     await second.node.start();
     let fail;
-    await startWorker(first, () => new Promise((_, reject) => (fail = reject)), closes ? 400 : 100);
+    await startWorker(first, () => new Promise((_, reject) => (fail = reject)), closes ? 20_000 : 100);
     await cluster.converge();
 
     // The second worker hears nothing of the emitter any more.
@@ -165,9 +165,12 @@ describe('a preamble', () => {
     expect(log).toEqual([]);
 
     fail(new Error('The first attempt fails.'));
-    if (closes) void cluster.sleep(10).then(() => first.node.close());
+    if (closes) await cluster.outcome(cluster.sleep(10).then(() => first.node.close()));
     await cluster.network.run(500);
-    expect(log).toEqual(['missed', 'event']);
+    // During a close, the node also notices the crash. The event then waits for the rest of its backoff.
+    expect(second.node.metrics().missed).toBe(closes ? 1 : 0);
+    expect(log).toEqual(closes ? ['missed', 'missed'] : ['missed', 'event']);
+    expect(await cluster.until(() => log.includes('event'), 40_000)).toBe(true);
   });
 });
 
