@@ -65,6 +65,7 @@ Options:
                           events, or some of ${EVENT_ROWS.map(({ name }) => name).join(',')} (default: all)
                         services: ${SERVICE_ROWS.map(({ name }) => name).join(',')} (default: all)
                         operations: connected,builtIn,departed,failed,handover (default: all)
+  --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
   --transports <name>   services: gwyh or nats (default: both)
   --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
                         invalidation: as for services, with one warm-up for all runs

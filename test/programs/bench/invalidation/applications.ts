@@ -4,13 +4,14 @@ import { Controller, type LoggerService, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { type ClientProxy, ClientsModule, EventPattern, Payload, Transport } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
-import { type Contender, REPLICAS, TTL_MS } from './workload.js';
+import { type Contender, TTL_MS } from './workload.js';
 
 /** The argument of a replica's process, as JSON. */
 export interface ReplicaSetup {
   readonly contender: Contender;
+  readonly replicas: number;
+  /** This replica's address with gwyh, and otherwise that of Redis. */
   readonly host: string;
-  /** This replica's port with gwyh, and otherwise that of Redis. */
   readonly port: number;
   readonly seed: string;
   readonly maxEntries: number;
@@ -28,7 +29,7 @@ export interface Application {
 /** @param onDropped called when an invalidation has reached this replica's cache. */
 type Create = (setup: ReplicaSetup, logger: LoggerService, onDropped: (key: string) => void) => Promise<Application>;
 
-const gwyh: Create = async ({ host, port, seed, maxEntries }, logger, onDropped) => {
+const gwyh: Create = async ({ host, port, seed, replicas, maxEntries }, logger, onDropped) => {
   const { GwyhModule, GwyhNode } = await import('../../../../lib/index.js');
   const { GwyhCache, GwyhCacheModule } = await import('../../../../lib/cache/index.js');
   const { InvalidationBus } = await import('../../../../lib/cache/bus/invalidation-bus.js');
@@ -46,7 +47,7 @@ const gwyh: Create = async ({ host, port, seed, maxEntries }, logger, onDropped)
   // The cache has no event for a dropped key. A later subscriber of its bus is called right after it.
   InvalidationBus.of(node).subscribers.add({ topic: 'cache', apply: ({ id }) => onDropped(id), flush() {} });
   return {
-    isConnected: () => node.isReady && node.members().length === REPLICAS - 1,
+    isConnected: () => node.isReady && node.members().length === replicas - 1,
     fill: (key, value) => cache.wrap(key, () => value),
     has: key => cache.has(key),
     invalidate: key => cache.invalidate(key),

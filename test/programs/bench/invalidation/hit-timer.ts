@@ -1,14 +1,19 @@
 /** Times the hits of one cache, in a process of its own so that no other cache's code affects V8's optimizer. */
 import { serveQuestions } from '../processes.js';
-import { type HitCache, keyOf, TTL_MS, valueOf } from './workload.js';
+import { type HitCache, keyOf, listOf, type NestReader, TTL_MS, valueOf } from './workload.js';
 
 const ENTRIES = 1_000;
 
+const [, , , kind, redisUrl] = process.argv;
+
 let loads = 0;
-const load = () => valueOf(loads++);
+const load = () => (kind === 'list' ? listOf : valueOf)(loads++);
 
 /** Returns the call that reads a key, and loads it on a miss. */
-async function createReader(name: HitCache): Promise<(key: string) => Promise<unknown>> {
+async function createReader(name: HitCache | NestReader): Promise<(key: string) => Promise<unknown>> {
+  if (name === 'decorator') return (await import('./nest-readers.js')).readByDecorator(load);
+  if (name === 'store') return (await import('./nest-readers.js')).readByCacheManager(load);
+  if (name === 'redis') return (await import('./nest-readers.js')).readByCacheManager(load, redisUrl);
   if (name === 'gwyh') {
     const { GwyhNode } = await import('../../../../lib/runtime/index.js');
     const { GwyhCache } = await import('../../../../lib/cache/index.js');
@@ -34,11 +39,12 @@ const read = await createReader(process.argv[2] as HitCache);
 const keys = Array.from({ length: ENTRIES }, (_, id) => keyOf(id));
 for (const key of keys) await read(key);
 
-/** Answers with the CPU time of one hit, µs. */
-serveQuestions<{ hits: number }>('ready', async ({ hits }) => {
+/** Answers with the time of one hit, µs. */
+serveQuestions<{ hits: number; clock: 'cpu' | 'elapsed' }>('ready', async ({ hits, clock }) => {
+  const startedAt = performance.now();
   const before = process.cpuUsage();
   for (let i = 0; i < hits; i++) await read(keys[i % ENTRIES]!);
   const { user, system } = process.cpuUsage(before);
   if (loads !== ENTRIES) throw new Error(`${loads - ENTRIES} reads of ${process.argv[2]} were not hits.`);
-  return (user + system) / hits;
+  return (clock === 'cpu' ? user + system : 1_000 * (performance.now() - startedAt)) / hits;
 });

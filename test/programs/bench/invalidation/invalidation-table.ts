@@ -1,9 +1,29 @@
 import { spreadText, sumText } from '../../report/text.js';
 import { textTable } from '../text-table.js';
 import { verdictsText } from '../verdicts.js';
-import { hitRatiosOf, type InvalidationResult, ratiosOf } from './result.js';
+import {
+  hitRatiosOf,
+  type InvalidationResult,
+  nestRatiosOf,
+  ratiosOf,
+  SIZE_FIGURES,
+  sizeRatiosOf,
+  withDelay,
+} from './result.js';
 import { judge } from './targets.js';
-import { type Contender, CONTENDERS, HIT_CACHES, type HitCache, PER_SECOND, REPLICAS } from './workload.js';
+import {
+  type Contender,
+  CONTENDERS,
+  DELAY_MS,
+  HIT_CACHES,
+  type HitCache,
+  LIST_ROWS,
+  type NestReader,
+  PER_SECOND,
+  REPLICAS,
+  VALUE_KINDS,
+  type ValueKind,
+} from './workload.js';
 
 const FIGURES = ['p50Ms', 'p99Ms', 'cpuMs', 'bytes', 'packets'] as const;
 
@@ -18,6 +38,9 @@ const HIT_TITLES: Record<HitCache, string> = {
 
 export const INVALIDATION_HEAD = ['Contender', 'p50, ms', 'p99, ms', 'CPU, ms', 'Bytes', 'Packets', 'Lost'];
 export const HIT_HEAD = ['Cache', 'CPU per hit, µs', 'Ratio to lru-cache'];
+export const DELAYED_HEAD = [`With a delay of ${DELAY_MS} ms`, 'p50, ms', 'p99, ms', 'Lost'];
+export const NEST_HIT_HEAD = ['A hit through', 'A small object, µs', `A list of ${LIST_ROWS} of them, µs`];
+export const SIZE_HEAD = ['Entries', 'Hit, µs', 'Miss, µs', 'Invalidation, µs', 'Longest pause, ms'];
 
 export const INVALIDATION_LOAD = `Each of ${REPLICAS} replicas caches the same keys, and invalidates ${PER_SECOND} of them a second.`;
 
@@ -28,7 +51,10 @@ export function invalidationTable(result: InvalidationResult): string {
 CPU, bytes and packets are per invalidation, for all replicas and Redis.
 Figures are the median and range of ${runs} run(s) of ${seconds} s, after ${warmUpSeconds} s of warm-up. Ratios are taken run by run.\n`,
     textTable(INVALIDATION_HEAD, invalidationCells([result])),
+    textTable(DELAYED_HEAD, delayedCells([result])),
     textTable(HIT_HEAD, hitCells([result])),
+    textTable(NEST_HIT_HEAD, nestHitCells([result])),
+    textTable(SIZE_HEAD, sizeCells([result])),
     verdictsText(judge(result)),
   ].join('\n');
 }
@@ -57,4 +83,36 @@ export function hitCells(results: readonly InvalidationResult[]): string[][] {
     spreadText(results.flatMap(({ hitsUs }) => hitsUs.map(run => run[cache]))),
     spreadText(results.flatMap(result => hitRatiosOf(result, cache))),
   ]);
+}
+
+export function delayedCells(results: readonly InvalidationResult[]): string[][] {
+  return invalidationCells(results.map(withDelay)).map(cells => [...cells.slice(0, 3), cells.at(-1)!]);
+}
+
+export function nestHitCells(results: readonly InvalidationResult[]): string[][] {
+  const row = (title: string, valuesOf: (result: InvalidationResult, kind: ValueKind) => number[]) => [
+    title,
+    ...VALUE_KINDS.map(kind => spreadText(results.flatMap(result => valuesOf(result, kind)))),
+  ];
+  const times = (title: string, reader: NestReader) =>
+    row(title, ({ nestHitsUs = [] }, kind) => nestHitsUs.map(run => run[kind][reader]));
+  return [
+    times('@GwyhCached()', 'decorator'),
+    times('cache-manager on GwyhKeyvStore', 'store'),
+    times('cache-manager on Redis', 'redis'),
+    row('Ratio of GwyhKeyvStore to Redis', (result, kind) => nestRatiosOf(result, kind, 'store', 'redis')),
+    row('Ratio of @GwyhCached() to lru-cache', (result, kind) => nestRatiosOf(result, kind, 'decorator', 'lru-cache')),
+  ];
+}
+
+export function sizeCells(results: readonly InvalidationResult[]): string[][] {
+  const rows = results
+    .flatMap(({ sizes = [] }) => sizes)
+    .map(({ entries, runs, releaseDelayMs }) => [
+      entries.toLocaleString('en'),
+      ...SIZE_FIGURES.map(figure => spreadText(runs.map(run => run[figure]))),
+      spreadText([releaseDelayMs]),
+    ]);
+  const ratios = SIZE_FIGURES.map(figure => spreadText(results.flatMap(result => sizeRatiosOf(result, figure))));
+  return [...rows, ['Ratio', ...ratios, '']];
 }

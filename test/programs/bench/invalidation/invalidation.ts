@@ -6,14 +6,15 @@ import { poissonSchedule } from '../members/schedule.js';
 import { checkRequirements } from '../requirements.js';
 import { invalidationTable } from './invalidation-table.js';
 import { measureContender } from './measure-contender.js';
-import { measureHits } from './measure-hits.js';
+import { measureHits, measureNestHits, measureSizes } from './measure-hits.js';
+import { DELAYED, type Network, ONE_HOST } from './networks.js';
 import type { InvalidationResult } from './result.js';
 import { judge } from './targets.js';
-import { CONTENDERS, PER_SECOND, REPLICAS } from './workload.js';
+import { CONTENDERS, PER_SECOND } from './workload.js';
 
 /** About 100 s after its start, every Node.js process runs a full garbage collection. The warm-up lasts beyond that. */
-const DEFAULTS = { runs: 5, warmUpSeconds: 120, seconds: 30, hitsPerRound: 200_000 };
-const QUICK = { runs: 1, warmUpSeconds: 2, seconds: 2, hitsPerRound: 20_000 };
+const DEFAULTS = { runs: 5, warmUpSeconds: 120, seconds: 30, hitsPerRound: 200_000, sizes: [100_000, 1_000_000] };
+const QUICK = { runs: 1, warmUpSeconds: 2, seconds: 2, hitsPerRound: 20_000, sizes: [1_000, 10_000] };
 
 export const invalidation: Bench<InvalidationResult> = {
   summary: "cache invalidations and hits, beside Nest's Redis transport and bentocache",
@@ -24,19 +25,31 @@ export const invalidation: Bench<InvalidationResult> = {
     const warmUpSeconds = countOption(args, '--warm-up') ?? defaults.warmUpSeconds;
     const seconds = countOption(args, '--seconds') ?? defaults.seconds;
     const chosen = choicesOption(args, '--only', CONTENDERS);
+    const parts = choicesOption(args, '--parts', ['plain', 'delayed', 'hits', 'sizes']);
     checkRequirements('invalidation', ['ip', 'tc'], 'redis');
 
-    progress(`${chosen.join(', ')}: ${warmUpSeconds} s of warm-up, then ${runs} x ${seconds} s`);
-    const roles = Array.from({ length: REPLICAS }, () => ({ service: 'shop', emits: 'invalidations' }));
-    const schedule = poissonSchedule(roles, PER_SECOND, warmUpSeconds + runs * seconds);
-    const load = { schedule, warmUpSeconds, seconds, runs, whenAllReady: barrier(chosen.length) };
-    const results = await Promise.all(chosen.map(contender => measureContender(contender, load)));
-    const contenders = Object.fromEntries(chosen.map((contender, i) => [contender, results[i]]));
+    async function measureOn(network: Network): Promise<InvalidationResult['contenders']> {
+      progress(`${network.replicas} replicas: ${warmUpSeconds} s of warm-up, then ${runs} x ${seconds} s`);
+      const roles = Array.from({ length: network.replicas }, () => ({ service: 'shop', emits: 'invalidations' }));
+      const schedule = poissonSchedule(roles, PER_SECOND, warmUpSeconds + runs * seconds);
+      const load = { schedule, warmUpSeconds, seconds, runs, whenAllReady: barrier(chosen.length) };
+      const results = await Promise.all(chosen.map(contender => measureContender(contender, network, load)));
+      return Object.fromEntries(chosen.map((contender, i) => [contender, results[i]]));
+    }
+    const contenders = parts.includes('plain') ? await measureOn(ONE_HOST) : {};
+    const delayed = parts.includes('delayed') ? await measureOn(DELAYED) : {};
 
-    progress('hits');
+    progress('hits and sizes');
+    const hits = defaults.hitsPerRound;
     const hitsUs = [];
-    for (let run = 0; run < runs; run++) hitsUs.push(await measureHits(defaults.hitsPerRound));
-    return { warmUpSeconds, seconds, runs, bentocacheVersion: versionOf('bentocache'), contenders, hitsUs };
+    const nestHitsUs = [];
+    for (let run = 0; run < (parts.includes('hits') ? runs : 0); run++) {
+      hitsUs.push(await measureHits(hits));
+      nestHitsUs.push({ small: await measureNestHits(hits, 'small'), list: await measureNestHits(hits, 'list') });
+    }
+    const sizes = parts.includes('sizes') ? await measureSizes(defaults.sizes, runs) : [];
+    const bentocacheVersion = versionOf('bentocache');
+    return { warmUpSeconds, seconds, runs, bentocacheVersion, contenders, delayed, hitsUs, nestHitsUs, sizes };
   },
 
   table: invalidationTable,

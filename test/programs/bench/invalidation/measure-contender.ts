@@ -1,15 +1,15 @@
 import { nowUs, pauseUntil } from '../clock.js';
-import type { Host } from '../hosts.js';
 import type { PlannedEvent } from '../members/schedule.js';
 import { pause, until, Worker } from '../processes.js';
-import { type Counters, readCounters, withSharedHost } from '../shared-host.js';
+import { type Counters, readCounters } from '../shared-host.js';
 import { percentile, roundedAll } from '../statistics.js';
 import { type Broker, startBroker } from '../transports/broker.js';
 import type { ReplicaSetup } from './applications.js';
 import { countLost, latenciesOf, type ReplicaReport } from './drops.js';
+import type { Network } from './networks.js';
 import type { ReplicaCommand } from './replica.js';
 import type { ContenderResult, Durations } from './result.js';
-import { type Contender, CONTENDERS, REPLICAS } from './workload.js';
+import { type Contender, CONTENDERS } from './workload.js';
 
 export interface Load extends Durations {
   readonly schedule: readonly PlannedEvent[];
@@ -31,16 +31,25 @@ const DRAIN_MS = 2_000;
 
 const ask = <Answer>(replica: Worker, command: ReplicaCommand) => replica.ask<Answer>(command);
 
-/** Runs the load on new processes in a new namespace. */
-export function measureContender(contender: Contender, load: Load): Promise<ContenderResult> {
-  return withSharedHost(async host => {
+/** Runs the load on new processes and hosts. */
+export function measureContender(contender: Contender, network: Network, load: Load): Promise<ContenderResult> {
+  return network.withHosts(async ([brokerHost, ...hosts]) => {
     const replicas: Worker[] = [];
     let broker: Broker | undefined;
     try {
       try {
-        if (contender !== 'gwyh') broker = await startBroker('redis', host.address, host.prefix);
-        for (let i = 0; i < REPLICAS; i++) {
-          replicas.push(await startReplica(contender, host, broker?.port ?? FIRST_PORT + i, load.schedule.length));
+        if (contender !== 'gwyh') broker = await startBroker('redis', brokerHost!.address, brokerHost!.prefix);
+        const common = {
+          contender,
+          replicas: hosts.length,
+          seed: `${hosts[0]!.address}:${FIRST_PORT}`,
+          maxEntries: load.schedule.length,
+        };
+        for (const [i, { address, prefix }] of hosts.entries()) {
+          const host = broker === undefined ? address : brokerHost!.address;
+          const setup: ReplicaSetup = { ...common, host, port: broker?.port ?? FIRST_PORT + i };
+          const [replica] = await Worker.start(REPLICA, [JSON.stringify(setup)], { prefix });
+          replicas.push(replica);
         }
         await fillCaches(contender, replicas, load.schedule.length);
       } finally {
@@ -54,13 +63,6 @@ export function measureContender(contender: Contender, load: Load): Promise<Cont
       await broker?.end();
     }
   });
-}
-
-async function startReplica(contender: Contender, host: Host, port: number, maxEntries: number): Promise<Worker> {
-  const { address, prefix } = host;
-  const setup: ReplicaSetup = { contender, host: address, port, seed: `${address}:${FIRST_PORT}`, maxEntries };
-  const [replica] = await Worker.start(REPLICA, [JSON.stringify(setup)], { prefix });
-  return replica;
 }
 
 async function fillCaches(contender: Contender, replicas: readonly Worker[], keys: number): Promise<void> {

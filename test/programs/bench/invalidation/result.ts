@@ -1,4 +1,4 @@
-import type { Contender, HitCache } from './workload.js';
+import type { Contender, HitCache, NestReader, ValueKind } from './workload.js';
 
 /** One contender in one run. */
 export interface Figures {
@@ -19,6 +19,16 @@ export interface ContenderResult {
   readonly redisVersion?: string;
 }
 
+export const SIZE_FIGURES = ['hitUs', 'missUs', 'invalidationUs'] as const;
+export type SizeFigures = Record<(typeof SIZE_FIGURES)[number], number>;
+
+export interface SizeResult {
+  readonly entries: number;
+  readonly runs: readonly SizeFigures[];
+  /** The event loop's longest delay while all entries are released. */
+  readonly releaseDelayMs: number;
+}
+
 /** The runs follow one warm-up, without a pause. */
 export interface Durations {
   readonly warmUpSeconds: number;
@@ -31,6 +41,31 @@ export interface InvalidationResult extends Durations {
   readonly contenders: Partial<Record<Contender, ContenderResult>>;
   /** The CPU time of a hit in each run, µs. */
   readonly hitsUs: readonly Record<HitCache, number>[];
+  /** With a delay between the hosts. Their bytes and packets are not counted. */
+  readonly delayed?: InvalidationResult['contenders'];
+  /** The elapsed time of a hit in each run, µs. */
+  readonly nestHitsUs?: readonly Record<ValueKind, Record<NestReader, number>>[];
+  readonly sizes?: readonly SizeResult[];
+}
+
+/** The result with the figures of the delayed network in place of the others. */
+export function withDelay(result: InvalidationResult): InvalidationResult {
+  return { ...result, contenders: result.delayed ?? {} };
+}
+
+export function nestRatiosOf(
+  { nestHitsUs = [] }: InvalidationResult,
+  kind: ValueKind,
+  ours: NestReader,
+  other: NestReader,
+): number[] {
+  return nestHitsUs.map(run => run[kind][ours] / run[kind][other]);
+}
+
+/** The cost in the large cache divided by that in the small one, in each run. */
+export function sizeRatiosOf({ sizes = [] }: InvalidationResult, figure: keyof SizeFigures): number[] {
+  const [small, large] = sizes;
+  return large?.runs.map((run, i) => run[figure] / small!.runs[i]![figure]) ?? [];
 }
 
 /** gwyh's figure divided by that of another contender, in each run that has both. */

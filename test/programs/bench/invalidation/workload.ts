@@ -6,7 +6,19 @@ export type Contender = (typeof CONTENDERS)[number];
 export const HIT_CACHES = ['gwyh', 'lru-cache', 'bentocache', 'bentocache-plain'] as const;
 export type HitCache = (typeof HIT_CACHES)[number];
 
+/** How an application reads. `store` and `redis` are behind cache-manager, and lru-cache is the yardstick. */
+export const NEST_READERS = ['decorator', 'lru-cache', 'store', 'redis'] as const;
+export type NestReader = (typeof NEST_READERS)[number];
+
+export const VALUE_KINDS = ['small', 'list'] as const;
+export type ValueKind = (typeof VALUE_KINDS)[number];
+export const LIST_ROWS = 50;
+
 export const REPLICAS = 8;
+
+/** In the rows with a delay: the replicas, and the time from any host to another. */
+export const DELAYED_REPLICAS = 3;
+export const DELAY_MS = 1;
 
 /** Invalidations of each replica. */
 export const PER_SECOND = 4;
@@ -27,4 +39,8 @@ export function idOf(key: string): number {
 
 export function valueOf(id: number): object {
   return { id, name: `Product ${id}`, price: 19.99, isAvailable: true };
+}
+
+export function listOf(id: number): object {
+  return Array.from({ length: LIST_ROWS }, (_, row) => valueOf(id + row));
 }

@@ -40,6 +40,10 @@ export class Namespaces {
     execFileSync('ip', end.split(' '));
   }
 
+  move(device: string, from: string, to: string): void {
+    this.ip(from, `link set ${device} netns ${this.fullName(to)}`);
+  }
+
   /** `ip` inside of one, with arguments parted by single spaces. */
   ip(name: string, args: string): string {
     return execFileSync('ip', ['-n', this.fullName(name), ...args.split(' ')], { encoding: 'utf8' });

@@ -1,12 +1,19 @@
 import {
+  DELAYED_HEAD,
+  delayedCells,
   HIT_HEAD,
   hitCells,
   INVALIDATION_HEAD,
   INVALIDATION_LOAD,
   invalidationCells,
+  NEST_HIT_HEAD,
+  nestHitCells,
+  SIZE_HEAD,
+  sizeCells,
 } from '../../bench/invalidation/invalidation-table.js';
 import { HIT_ROUNDS } from '../../bench/invalidation/measure-hits.js';
 import type { InvalidationResult } from '../../bench/invalidation/result.js';
+import { DELAY_MS, DELAYED_REPLICAS } from '../../bench/invalidation/workload.js';
 import { markdownTable } from '../text.js';
 import type { Section } from './section.js';
 
@@ -29,9 +36,17 @@ of ${seconds} s follow each other in the same processes.`,
 all replicas and Redis, and include heartbeats and headers. An invalidation is lost if any replica has missed it. Ratios are
 taken within each run.`,
       markdownTable(INVALIDATION_HEAD, invalidationCells(results)),
+      `On a real network, an invalidation takes one hop, where a broker takes two. In the next table, Redis and each of ${DELAYED_REPLICAS}
+replicas have a namespace of their own. A router process between them holds every packet for at least ${DELAY_MS} ms.`,
+      markdownTable(DELAYED_HEAD, delayedCells(results)),
       `A hit is one awaited read of a small object with a TTL, among 1,000 entries. Each cache has a process of its own. They take
 turns, and a run gives the median of ${HIT_ROUNDS} rounds.`,
       markdownTable(HIT_HEAD, hitCells(results)),
+      `The same reads in a Nest application, as elapsed time. cache-manager is \`get()\` of \`CacheModule\`, and Redis is on loopback.`,
+      markdownTable(NEST_HIT_HEAD, nestHitCells(results)),
+      `The last table has the elapsed time of awaited calls on a lone instance, with keys from all over a full \`GwyhCache\`. At the end,
+all entries expire at once, and the pause is the event loop's longest delay while they are released.`,
+      markdownTable(SIZE_HEAD, sizeCells(results)),
     ];
   },
 };
