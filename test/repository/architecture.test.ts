@@ -248,6 +248,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/logging/log-throttle.ts',
       'runtime/base/application-providers.ts',
       'runtime/base/is-promise.ts',
+      'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
       'runtime/network/wait-limit.ts',
     ]),

@@ -15,12 +15,14 @@ export interface Tagged {
 export class TaggedTable<Row extends Tagged> {
   /** Rows dropped because of `maxRows` or `maxBytes`. */
   evictions = 0;
+  /** Of all rows together. */
+  protected tagCount = 0;
   private rows: LRUCache<string, Row>;
   private wasLarge = false;
   private readonly byTag = new IdIndex<string>();
 
   constructor(
-    private readonly maxRows: number,
+    protected readonly maxRows: number,
     private readonly maxBytes = Number.MAX_SAFE_INTEGER,
   ) {
     this.rows = this.createRows();
@@ -62,6 +64,7 @@ export class TaggedTable<Row extends Tagged> {
     this.rows = this.createRows();
     this.wasLarge = false;
     this.byTag.groups.clear();
+    this.tagCount = 0;
   }
 
   /** The ids of the rows that an invalidation covers. */
@@ -93,10 +96,12 @@ export class TaggedTable<Row extends Tagged> {
 
   protected index(id: string, row: Row): void {
     for (const tag of row.tags) this.byTag.add(tag, id);
+    this.tagCount += row.tags.length;
   }
 
   protected unindex(id: string, row: Row): void {
     for (const tag of row.tags) this.byTag.delete(tag, id);
+    this.tagCount -= row.tags.length;
   }
 
   private createRows(): LRUCache<string, Row> {

@@ -79,7 +79,7 @@ export class BusClient {
     this.warn(
       'unstarted',
       'The cache stores nothing until its node has started, because no invalidation can arrive. ' +
-        'Await node.start() first. To warm the cache in a cluster, await node.ready(): joining flushes it.',
+        'Await node.start() first. Joining flushes the cache, so warm it again on the "ready" event of the node.',
     );
     return false;
   }

@@ -3,7 +3,7 @@ import { LogThrottle } from '../../runtime/logging/log-throttle.js';
 import type { Topic } from '../base/invalidation.js';
 
 const CAUSES = {
-  join: 'The node has joined the cluster, and lacks earlier invalidations. To warm the cache, await node.ready() first.',
+  join: 'The node has joined the cluster, and lacks earlier invalidations. Warm the cache again on its "ready" event.',
   missed: 'The node has missed messages, which may include invalidations. Its warning "Missed ..." names the cause.',
   gap: "Another instance's invalidations never arrived. Look for a crash, a full send queue or a network fault.",
   freeze:

@@ -1,11 +1,16 @@
 import type { Invalidation } from '../base/invalidation.js';
+import type { Moment } from '../base/moment.js';
+import type { Outcome } from './outcome.js';
 
 /** No id begins with this character. */
 const KEY_PREFIX = '=';
 
 /** The tags of a value that the invalidation of any key, or of any tag, may concern. */
-export const ANY_KEY = `${KEY_PREFIX}*`;
+const ANY_KEY = `${KEY_PREFIX}*`;
 export const ANY_TAG = '*';
+
+/** Replaces more tags than the cache can hold. */
+export const ANYTHING: readonly string[] = [ANY_KEY, ANY_TAG];
 
 const MAX_TAGS = 10_000;
 
@@ -25,28 +30,34 @@ export function tagsCoveredBy({ kind, id }: Invalidation): [own: string, any: st
 
 /** What a running loader has read from the cache. Its value is invalid as soon as one of those values is. */
 export class Dependencies {
+  /** For each tag, the sequence number of its first read. The value held all that was invalidated before. */
+  readonly tags = new Map<string, number>();
   /** The earliest time at which one of the values must be loaded again because of `sourceLagMs`. */
   recheckAt = Infinity;
-  private tags: Set<string> | undefined;
+  /** When the load of the oldest value began, on the node's clock. */
+  oldestAt = Infinity;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
 
-  add(tags: readonly string[], recheckAt = Infinity): void {
-    this.recheckAt = Math.min(this.recheckAt, recheckAt);
+  constructor(private readonly start: Moment) {}
+
+  add(tags: readonly string[], sequence: number): void {
     if (this.state !== 'collecting') return;
-    this.tags ??= new Set();
-    for (const tag of tags) this.tags.add(tag);
+    for (const tag of tags) this.tags.set(tag, Math.min(sequence, this.tags.get(tag) ?? Infinity));
     if (this.tags.size <= MAX_TAGS) return;
-    this.tags = new Set([ANY_KEY, ANY_TAG]);
+    this.tags.clear();
+    this.add(ANYTHING, this.start.sequence);
     this.state = 'overflowed';
   }
 
-  list(): string[] {
-    return this.tags === undefined ? [] : [...this.tags];
+  addOutcome({ tags, recheckAt, since }: Outcome, sequence: number): void {
+    this.add(tags, sequence);
+    this.recheckAt = Math.min(this.recheckAt, recheckAt);
+    this.oldestAt = Math.min(this.oldestAt, since.at);
   }
 
   /** A socket or timer that the loader has created keeps this object, so it must not stay large. */
   end(): void {
     this.state = 'ended';
-    this.tags = undefined;
+    this.tags.clear();
   }
 }

@@ -43,7 +43,7 @@ export class EntryStore {
 
   /** For an entry outside the table, where no invalidation drops it. */
   isStillValid(id: string, entry: Entry): boolean {
-    return this.isFresh(entry) && !this.recent.hasTagSince(entry.since, [keyTag(id), ...entry.tags]);
+    return this.isFresh(entry) && !this.recent.hasTagSince(entry.since.sequence, [keyTag(id), ...entry.tags]);
   }
 
   setIfStillValid(id: string, entry: Entry): void {
@@ -80,7 +80,9 @@ export class EntryStore {
     const freshUntil = now + ttlMs;
     const staleUntil = freshUntil + settings.staleMs;
     const releaseAt = releaseTime(now, staleUntil);
-    return { kind, value, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil, releaseAt };
+    // An ORM may still hold the loader's object, and let its request change it.
+    const stored = copy === undefined ? value : copy(value);
+    return { kind, value: stored, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil, releaseAt };
   }
 
   private isTrusted({ recheckAt }: Outcome): boolean {

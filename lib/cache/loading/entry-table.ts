@@ -1,10 +1,14 @@
 import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalidation.js';
 import { ExpiringTable } from '../base/expiring-table.js';
-import { tagsCoveredBy } from './dependencies.js';
+import { ANYTHING, isKeyTag, tagsCoveredBy } from './dependencies.js';
 import type { Outcome } from './outcome.js';
 
 /** Begins each slot that is not a plain key. */
 const ESCAPE = '\0';
+
+/** Inherited tags multiply with the entries that read each other, so a cache holds about this many for each entry. */
+const TAGS_PER_ENTRY = 25;
+const MIN_TAG_BUDGET = 250_000;
 
 /** A value that a `GwyhCache` has stored. */
 export interface Entry extends Outcome {
@@ -17,6 +21,10 @@ export interface Entry extends Outcome {
 
 /** Holds entries by slot instead of by id. Most keys are their own slot, so that a hit builds and hashes no string. */
 export class EntryTable extends ExpiringTable<Entry> {
+  override set(slot: string, entry: Entry): void {
+    super.set(slot, withinTagBudget(entry, this.tagCount, this.maxRows));
+  }
+
   /** Includes the entries that were built from those. A slot can occur twice. */
   override select(invalidation: Invalidation): string[] {
     const { kind, id } = invalidation;
@@ -25,6 +33,14 @@ export class EntryTable extends ExpiringTable<Entry> {
     const [own, any] = tagsCoveredBy(invalidation);
     return slots.concat(this.idsWithTag(own), this.idsWithTag(any));
   }
+}
+
+/** If the entry's inherited tags do not fit beside those that are held, any invalidation drops it instead. */
+export function withinTagBudget(entry: Entry, heldTags: number, maxEntries: number): Entry {
+  const { tags } = entry;
+  const budget = Math.max(MIN_TAG_BUDGET, TAGS_PER_ENTRY * maxEntries);
+  const fits = tags.length <= TAGS_PER_ENTRY || heldTags + tags.length <= budget;
+  return fits || !tags.some(isKeyTag) ? entry : { ...entry, tags: ANYTHING };
 }
 
 export function slotOf(path: string, key: string): string {

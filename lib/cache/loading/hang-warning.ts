@@ -6,14 +6,8 @@ import type { Load } from './load.js';
 const HANG_MS = 10_000;
 const CHECK_MS = 1_000;
 
-const DEADLOCK_ADVICE =
-  ' If they are in database transactions, they may hold all the connections that the load needs: pass "transactions" ' +
-  'to GwyhCacheModule.forRoot(), or use cache.transaction().';
-
 /** Warns of a shared load that does not end. That needs a timer, since in a deadlock no further read may come. */
 export class HangWarning {
-  /** Whether the module's `transactions` option rules that deadlock out. */
-  knowsTransactions = false;
   /** Oldest first. */
   private readonly loads = new Set<Load>();
   private readonly timer = new BackgroundTimer(() => this.check());
@@ -39,7 +33,8 @@ export class HangWarning {
       this.client.warn(
         'hang',
         `The load of the cache key ${quoteKey(load.read.key)} has run for ${HANG_MS / 1_000} s, and its readers still ` +
-          `wait.${this.knowsTransactions ? '' : DEADLOCK_ADVICE} Set "loadTimeoutMs" to limit the wait.`,
+          'wait. Set "loadTimeoutMs" to limit that. Readers in database transactions may hold all the connections that ' +
+          'the load needs: pass "transactions" to GwyhCacheModule.forRoot(), and run hand-made ones in cache.transaction().',
       );
     }
     if (this.loads.size > 0) this.timer.start(CHECK_MS);

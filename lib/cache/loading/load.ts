@@ -35,7 +35,7 @@ export class Load {
   hasTimedOut = false;
   /** Whether a tag was invalidated during the load that only its end has revealed: a computed or an inherited one. */
   hasInvalidatedTag = false;
-  private readonly dependencies = new Dependencies();
+  private readonly dependencies: Dependencies;
 
   /** @param isPrivate whether it is known already that the scope changes this key. */
   constructor(
@@ -45,6 +45,7 @@ export class Load {
     private readonly isPrivate = false,
   ) {
     this.since = scope.transaction?.start ?? momentOf(parts.node.clock);
+    this.dependencies = new Dependencies(this.since);
   }
 
   start(listener: LoadListener = {}): Promise<Outcome> {
@@ -97,14 +98,22 @@ export class Load {
   private conclude(kind: Outcome['kind'], value: unknown): Outcome {
     const { read, since, dependencies } = this;
     const { client, recent } = this.parts;
-    const lateTags = dependencies.list().concat(this.computeTags(kind, value));
-    const tags = lateTags.length === 0 ? read.tags : read.tags.concat(lateTags);
+    const computed = this.computeTags(kind, value);
+    const inherited = [...dependencies.tags];
+    const tags = read.tags.concat(
+      computed,
+      inherited.map(([tag]) => tag),
+    );
     const ownRecheckAt = recent.recheckAt(read.id, tags, since.at, read.settings.sourceLagMs);
     const gapRecheckAt = client.freshness.recheckAt(since, read.settings.sourceLagMs);
     const recheckAt = Math.min(ownRecheckAt, gapRecheckAt, dependencies.recheckAt);
     const isPrivate = this.isPrivate || isChanging(this.scope, read.id, tags);
-    this.hasInvalidatedTag = recent.hasTagSince(since, lateTags);
-    return { kind, value, tags, since, recheckAt, isPrivate, copy: read.settings.copy };
+    this.hasInvalidatedTag =
+      recent.hasTagSince(since.sequence, computed) ||
+      inherited.some(([tag, readAt]) => recent.hasTagSince(readAt, [tag]));
+    // A value is as old as the oldest that it was built from.
+    const oldest = dependencies.oldestAt < since.at ? { ...since, at: dependencies.oldestAt } : since;
+    return { kind, value, tags, since: oldest, recheckAt, isPrivate, copy: read.settings.copy };
   }
 
   private computeTags(kind: Outcome['kind'], value: unknown): readonly string[] {

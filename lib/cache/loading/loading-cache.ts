@@ -1,6 +1,7 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { type CacheSettings, maxLoads } from '../base/cache-options.js';
 import { ALL, type Invalidation, quoteKey } from '../base/invalidation.js';
+import { nextSequence } from '../base/moment.js';
 import { BusClient } from '../bus/bus-client.js';
 import type { FlushReason } from '../bus/flush-log.js';
 import type { Subscriber } from '../bus/invalidation-bus.js';
@@ -23,8 +24,8 @@ export class LoadingCache implements Subscriber, LoadParts {
   readonly counters = new Counters();
   readonly client: BusClient;
   readonly recent: RecentInvalidations;
-  readonly loads: SharedLoads;
   readonly writer: Writer;
+  private readonly loads: SharedLoads;
   private readonly entries: EntryStore;
 
   constructor(
@@ -61,8 +62,9 @@ export class LoadingCache implements Subscriber, LoadParts {
   async read(read: Read): Promise<unknown> {
     this.client.flushIfThawed();
     const scope = currentScope(this.node);
+    const validFrom = scope.transaction?.start.sequence ?? nextSequence();
     // The calling loader may stop waiting for this read, and return a fallback.
-    scope.dependencies?.add([keyTag(read.id), ...read.tags]);
+    scope.dependencies?.add([keyTag(read.id), ...read.tags], validFrom);
     const isHeld = this.entries.table.peek(read.slot) !== undefined;
     const input = isHeld ? this.client.whenInputHandled() : undefined;
     if (input !== undefined) await input;
@@ -75,7 +77,7 @@ export class LoadingCache implements Subscriber, LoadParts {
     if (hit === undefined) this.counters.misses++;
     else this.counters.hits++;
     const outcome = hit ?? (await this.load(read, scope, isWriter, readSequence));
-    scope.dependencies?.add(outcome.tags, outcome.recheckAt);
+    scope.dependencies?.addOutcome(outcome, validFrom);
     return valueOf(outcome, read.copy);
   }
 
@@ -140,10 +142,21 @@ export class LoadingCache implements Subscriber, LoadParts {
 
   private storeAtCommit(transaction: Transaction, read: Read, outcome: Outcome): void {
     if (outcome.value === undefined) return;
+    if (transaction.running === undefined && this.node.clock.now() - transaction.start.at > this.settings.maxLoadMs) {
+      this.warnOfEndedTransaction(read.key);
+    }
     const pending = transaction.pendingFor(this.entries);
     const entry = pending && this.entries.createEntry(read, outcome);
     if (entry === undefined) this.counters.discardedLoads++;
     else pending!.add(read.id, entry);
+  }
+
+  private warnOfEndedTransaction(key: string): void {
+    this.client.warn(
+      'transaction',
+      `The value of the cache key ${quoteKey(key)} is not cached, because its caller was started in a transaction that ` +
+        'has ended. Start timers and workers outside transactions.',
+    );
   }
 
   private warnOfObjectInKey(key: string): void {

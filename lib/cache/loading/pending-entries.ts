@@ -1,10 +1,11 @@
 import type { EntryStore } from './entry-store.js';
-import type { Entry } from './entry-table.js';
+import { type Entry, withinTagBudget } from './entry-table.js';
 
 /** The values that a transaction has loaded for one cache. It holds no more of them than that cache could. */
 export class PendingEntries {
   private readonly byId = new Map<string, Entry>();
   private bytes = 0;
+  private tagCount = 0;
 
   constructor(private readonly store: EntryStore) {}
 
@@ -17,7 +18,8 @@ export class PendingEntries {
     const { maxEntries, maxBytes = Infinity } = this.store.settings;
     const bytes = this.bytes + entry.bytes - (this.byId.get(id)?.bytes ?? 0);
     if (this.byId.size >= maxEntries || bytes > maxBytes) return;
-    this.byId.set(id, entry);
+    this.byId.set(id, withinTagBudget(entry, this.tagCount, maxEntries));
+    this.tagCount += entry.tags.length;
     this.bytes = bytes;
   }
 

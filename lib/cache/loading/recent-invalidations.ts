@@ -29,7 +29,7 @@ export class RecentInvalidations {
   }
 
   /** Whether one of the tags may have been invalidated. */
-  hasTagSince({ sequence }: Moment, tags: readonly string[]): boolean {
+  hasTagSince(sequence: number, tags: readonly string[]): boolean {
     return tags.length > 0 && this.sequences.latestOf(tags) > sequence;
   }
 

@@ -1,3 +1,4 @@
+import { cutForLog } from '../../runtime/base/text-size.js';
 import { maxLoads } from '../base/cache-options.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { type Moment, momentOf } from '../base/moment.js';
@@ -23,7 +24,7 @@ interface Row {
 
 /** The loads that concurrent readers share, and whose values are stored at once. None runs in a transaction. */
 export class SharedLoads {
-  readonly hangWarning: HangWarning;
+  private readonly hangWarning: HangWarning;
   /** The newest load of each key, until it is invalidated. */
   private readonly rows: TaggedTable<Row>;
   private readonly limit: LoadLimit;
@@ -169,7 +170,7 @@ export class SharedLoads {
     this.parts.client.warn(
       'refresh',
       `The load of the cache key ${quoteKey(key)} failed, so its old value is served until "staleMs" ends. ` +
-        `Cause: ${JSON.stringify(cause)}`,
+        `Cause: ${JSON.stringify(cutForLog(cause))}`,
     );
   }
 }

@@ -49,7 +49,6 @@ export function connectTransactions(cache: LoadingCache, token: unknown): void {
     const hasBegin = method.name === 'transactional' && hasMethod(method.holder as Fields, 'begin');
     if (hasBegin) replace({ ...method, name: 'begin' });
   }
-  cache.loads.hangWarning.knowsTransactions = true;
 }
 
 function findMethod(provider: Fields): TransactionMethod | undefined {

@@ -95,3 +95,40 @@ it.each([
   await a.invalidateTag('5');
   expect(a.has('page')).toBe(false);
 });
+
+it('a loader that invalidates a key and then reads it is cached', async () => {
+  const { a } = await startPair();
+  await a.wrap('page', () =>
+    a
+      .namespace('shop')
+      .invalidate('price')
+      .then(() => price(a)),
+  );
+  expect(a.has('page')).toBe(true);
+});
+
+it("an entry is not stored if its loader's snapshot is older than an inner invalidation", async () => {
+  const { a, b, settle } = await startPair();
+  await a.wrap('page', () =>
+    a.transaction(() =>
+      b
+        .namespace('shop')
+        .invalidate('price')
+        .then(settle)
+        .then(() => price(a)),
+    ),
+  );
+  expect(a.has('page')).toBe(false);
+});
+
+it("entries whose inherited tags exceed the cache's budget go with any invalidation", async () => {
+  const { a } = await startPair();
+  const tags = Array.from({ length: 9_000 }, (_, i) => `${i}`);
+  const fill = i => a.wrap(`page:${i}`, () => a.wrap('list', () => 1, { tags }));
+  for (let i = 0; i < 30; i++) await fill(i);
+  await a.invalidate('page:0');
+  expect([a.has('page:25'), a.has('page:26')]).toEqual([true, false]);
+  await fill(26);
+  await a.invalidate('other');
+  expect(a.has('page:26')).toBe(true);
+});

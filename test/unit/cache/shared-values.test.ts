@@ -54,3 +54,11 @@ it('a key that was built from an object draws a warning', async () => {
   await a.wrap(`list:${{ page: 1 }}`, () => 1);
   expect(warnings).toEqual([expect.stringContaining('JSON.stringify()')]);
 });
+
+it('with "copy", a later change of the loaded object does not reach the readers', async () => {
+  const { a } = await startPair({ copy: structuredClone });
+  const entity = { price: 1 };
+  await a.wrap('k', () => entity);
+  entity.price = -1;
+  expect(await a.wrap('k', () => 'unused')).toEqual({ price: 1 });
+});

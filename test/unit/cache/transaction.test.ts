@@ -212,6 +212,17 @@ describe('work that outlives its transaction', () => {
     expect(await transaction.run(() => a.wrap('changed', () => 'unused'))).toBe('new');
   });
 
+  it('draws a warning if it still loads after a minute', async () => {
+    const { a, network, warnings } = await startPair();
+    const transaction = begin(a);
+    await transaction.commit();
+    await transaction.run(() => read(a, 1));
+    expect(warnings).toEqual([]);
+    network.advance(60_001);
+    await transaction.run(() => read(a, 1));
+    expect(warnings).toEqual([expect.stringContaining('outside transactions')]);
+  });
+
   it('can confirm an invalidation, and begin a transaction of its own', async () => {
     const { a, b, network } = await startPair();
     await read(b, 'old');
