@@ -109,7 +109,9 @@ export async function settleEvents(node: GwyhNode): Promise<void> {
 }
 
 /** Undefined until the node has started. */
-export function connectivityOf(node: GwyhNode): { readonly isPartitioned: boolean } | undefined {
+export function connectivityOf(
+  node: GwyhNode,
+): { readonly isPartitioned: boolean; readonly partitionedUntil: number } | undefined {
   return node.meters instanceof Meters ? node['running']?.connectivity : undefined;
 }
 

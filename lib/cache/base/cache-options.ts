@@ -21,6 +21,11 @@ interface CommonOptions {
   maxEntries?: number | string;
   /** A load that has run for this many milliseconds is presumed to have failed. Default: 60,000. */
   maxLoadMs?: number | string;
+  /**
+   * While other instances may be cut off, entries last at most this many milliseconds from the start of their load.
+   * Default: `Infinity`.
+   */
+  partitionTtlMs?: number | string;
   /** Whether to cache nothing while the node is not ready, which includes a lone instance. Default: false. */
   bypassWhenIsolated?: boolean | string;
   /** Receives warnings, for example about invalidations that could not be sent. Default: the node's logger. */
@@ -138,6 +143,7 @@ type Parsers<Options> = Record<keyof Options, OptionParser<unknown>>;
 const STORE_OPTIONS = {
   maxEntries: integer(1, Number.MAX_SAFE_INTEGER),
   maxLoadMs: lifetime,
+  partitionTtlMs: lifetime,
   bypassWhenIsolated: boolean,
   logger: parseLogger,
 } satisfies Parsers<CommonOptions>;
@@ -184,6 +190,7 @@ export type StoreSettings = {
 };
 
 export interface KeyvSettings extends StoreSettings {
+  readonly partitionTtlMs: number;
   readonly invalidateOnSet: boolean;
   readonly sharedStoreLagMs: number;
   readonly maxBytes: number | undefined;
@@ -204,6 +211,7 @@ export interface CacheSettings extends StoreSettings {
   readonly loadDefaults: LoadSettings;
   readonly maxBytes: number | undefined;
   readonly sizeOf: ValueFunction | undefined;
+  readonly partitionTtlMs: number;
   readonly enabled: boolean;
 }
 
@@ -264,6 +272,7 @@ export function withCacheDefaults(
     sourceLagMs = 0,
     copy,
     enabled = true,
+    partitionTtlMs = Infinity,
     maxBytes,
     sizeOf,
     ...common
@@ -273,6 +282,7 @@ export function withCacheDefaults(
     ...withDefaults(node, common),
     loadDefaults: { ttlMs, ttlOf, staleMs, loadTimeoutMs, sourceLagMs, copy },
     enabled,
+    partitionTtlMs,
     maxBytes,
     sizeOf,
   };

@@ -1,17 +1,14 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import type { GapListener } from '../../runtime/node-internals.js';
+import { connectivityOf, type GapListener } from '../../runtime/node-internals.js';
 import { type Moment, nextSequence } from '../base/moment.js';
 import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
 
 /** A gap that has outlasted its wait shows that newer ones will too, until it is this old, ms. */
 const SLOW_GAP_MS = 1_000;
 
-/** `behind`: a message has named invalidations that have not arrived. */
-export type CacheState = 'current' | 'behind';
-
 /**
- * How current the caches of a node are. A value is hidden while a gap is open that is newer than the value's load.
- * See docs/internals/protocol/cache.md.
+ * How current the caches of a node are: current, behind or partitioned. A value is hidden while a gap is open that is
+ * newer than the value's load. See docs/internals/protocol/cache.md.
  */
 export class Freshness implements GapListener {
   private readonly gaps = new Map<object, OpenGap>();
@@ -21,12 +18,21 @@ export class Freshness implements GapListener {
 
   /** @param onExpired gets the sequence number before which values will never count again. */
   constructor(
-    private readonly clock: GwyhNode['clock'],
+    private readonly node: GwyhNode,
     private readonly onExpired: (before: number) => void,
   ) {}
 
-  get state(): CacheState {
-    return this.gaps.size > 0 ? 'behind' : 'current';
+  /** Whether a message has named invalidations that have not arrived. */
+  get isBehind(): boolean {
+    return this.gaps.size > 0;
+  }
+
+  /** Whether a value was older than `partitionTtlMs` during a partition. It does not count again afterwards. */
+  hasOutlived(since: Moment, partitionTtlMs: number): boolean {
+    if (partitionTtlMs === Infinity) return false;
+    const expiresAt = since.at + partitionTtlMs;
+    const partitionedUntil = connectivityOf(this.node)?.partitionedUntil ?? -Infinity;
+    return expiresAt <= partitionedUntil && expiresAt <= this.node.clock.now();
   }
 
   /**
@@ -68,7 +74,7 @@ export class Freshness implements GapListener {
 
   opened(key: object): void {
     if (this.gaps.has(key)) this.gaps.get(key)!.grow();
-    else this.gaps.set(key, new OpenGap(this.clock));
+    else this.gaps.set(key, new OpenGap(this.node.clock));
     this.hiddenBefore = this.gaps.get(key)!.last.sequence;
   }
 

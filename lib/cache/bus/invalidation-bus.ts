@@ -45,7 +45,7 @@ export class InvalidationBus {
 
   private constructor(private readonly node: GwyhNode) {
     this.channel = node.channel(CACHE_NAMESPACE, { sendAhead: true, onMissed: () => this.flush('missed') });
-    this.freshness = new Freshness(node.clock, before => {
+    this.freshness = new Freshness(node, before => {
       for (const each of this.subscribers) each.flush('gap', before);
     });
     this.gaps = trackGaps(node, CACHE_NAMESPACE, this.freshness);

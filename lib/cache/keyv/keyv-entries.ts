@@ -85,7 +85,10 @@ export class KeyvEntries implements Subscriber {
     }
     const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, momentOf(this.node.clock));
     // Otherwise all values of a busy key, whose fills are never all closed, would be hidden.
-    if (this.client.freshness.hidesForLong(fills.since)) fills.restart(momentOf(this.node.clock));
+    const { freshness } = this.client;
+    const isUseless =
+      freshness.hidesForLong(fills.since) || freshness.hasOutlived(fills.since, this.settings.partitionTtlMs);
+    if (isUseless) fills.restart(momentOf(this.node.clock));
     fills.open(performance.now());
     this.fills.set(id, fills);
     return undefined;
@@ -265,7 +268,8 @@ export class KeyvEntries implements Subscriber {
   }
 
   /** Expires an entry 1 ms before Keyv would, which would call `delete()` and so evict it everywhere. */
-  private isUsable({ expiresAt, recheckAt }: Entry): boolean {
+  private isUsable({ since, expiresAt, recheckAt }: Entry): boolean {
+    if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
     if (recheckAt !== Infinity && this.node.clock.now() >= recheckAt) return false;
     return Date.now() < expiresAt && !this.client.isBypassing;
   }

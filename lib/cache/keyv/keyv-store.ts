@@ -52,10 +52,11 @@ export class GwyhKeyvStore extends EventEmitter {
       invalidateOnSet = true,
       sharedStoreLagMs = 1_000,
       maxBytes,
+      partitionTtlMs = Infinity,
       ...common
     } = parseOptions(options, KEYV_OPTIONS);
     const settings = withDefaults(node, common);
-    this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs, maxBytes });
+    this.entries = new KeyvEntries(node, { ...settings, invalidateOnSet, sharedStoreLagMs, maxBytes, partitionTtlMs });
     this.keyv = new Keyv({ store: this.entries, namespace: undefined });
     useQuickDeserializer(this.keyv);
     this.keyv.on('error', error => this.listenerCount('error') > 0 && this.emit('error', error));

@@ -85,7 +85,8 @@ export class EntryStore {
     return { kind, value: stored, tags, since, recheckAt, isPrivate, copy, bytes, freshUntil, staleUntil, releaseAt };
   }
 
-  private isTrusted({ recheckAt }: Outcome): boolean {
+  private isTrusted({ since, recheckAt }: Outcome): boolean {
+    if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
     return (recheckAt === Infinity || this.node.clock.now() < recheckAt) && !this.client.isBypassing;
   }
 

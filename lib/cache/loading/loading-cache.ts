@@ -110,7 +110,7 @@ export class LoadingCache implements Subscriber, LoadParts {
 
   private waitIfHidden({ id, slot }: Read): Promise<number> | undefined {
     const { freshness } = this.client;
-    if (freshness.state === 'current') return undefined;
+    if (!freshness.isBehind) return undefined;
     return freshness.waitFor(this.entries.table.peek(slot)?.since) ?? freshness.waitFor(this.loads.sinceOf(id));
   }
 

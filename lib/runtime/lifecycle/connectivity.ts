@@ -21,8 +21,8 @@ const SILENT_DETECTIONS = 1.5;
 
 /** Follows whether a node is cut off from a part of its cluster, and warns of that. Times are monotonic ms. */
 export class Connectivity {
-  /** Whether instances may be running whose events do not arrive, or have not been caught up on. */
-  isPartitioned = false;
+  /** The end of the last partition, or Infinity during one. */
+  partitionedUntil = -Infinity;
   private readonly lost: LostMembers;
   private readonly seeds: SeedContacts;
   /** A tool has none. */
@@ -68,6 +68,11 @@ export class Connectivity {
     this.reviewSoon();
   }
 
+  /** Whether instances may be running whose events do not arrive, or have not been caught up on. */
+  get isPartitioned(): boolean {
+    return this.partitionedUntil === Infinity;
+  }
+
   /** Whether the node was given seeds, is none of them, and has never joined. */
   isOutsider(): boolean {
     if (this.hasJoined || this.parts.settings.isPeersDefault) return false;
@@ -108,7 +113,7 @@ export class Connectivity {
     this.lost.memberChanged(event, this.now);
     if (event.type === 'suspect') this.reviewSoon();
     if (event.type !== 'down') return;
-    this.isPartitioned = true;
+    this.partitionedUntil = Infinity;
     this.hasNewLoss = true;
     this.reviewSoon();
   }
@@ -167,6 +172,7 @@ export class Connectivity {
     const { intervalMs, missed } = this.parts.settings.heartbeat;
     const isSilent = now - this.silentSince >= SILENT_DETECTIONS * intervalMs * missed;
     this.caughtUpAt = isUnreached || isSilent ? Infinity : Math.min(this.caughtUpAt, now + CATCH_UP_MS);
-    this.isPartitioned = now < this.caughtUpAt || this.lost.mayLackEvents;
+    const isPartitioned = now < this.caughtUpAt || this.lost.mayLackEvents;
+    this.partitionedUntil = isPartitioned ? Infinity : Math.min(this.partitionedUntil, now);
   }
 }

@@ -1,15 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { PartitionWatch } from '../../../lib/cache/bus/partition-watch.js';
-import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
+import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClosedError } from '../../../lib/runtime/index.js';
+import { connectivityOf } from '../../../lib/runtime/node-internals.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const MINUTE = 60_000;
 const HOSTS = ['10.9.0.1', '10.9.0.2'];
 const WRONG_KEYS = [`hex:${'b1234567'.repeat(8)}`];
 
-/** Each call creates its watch late, as a lazily loaded module would. */
-const isPartitioned = ({ node }) => new PartitionWatch(node).isPartitioned;
+const isPartitioned = ({ node }) => connectivityOf(node)?.isPartitioned ?? false;
 const isStale = ({ cache }) => cache.has('a') || cache.has('b');
 const confirm = ({ cache }) => cache.invalidate('a', { confirm: true });
 const lossWarnings = ({ warnings }) => warnings.filter(line => line.startsWith('Lost contact'));
@@ -222,15 +221,14 @@ describe('a seed that has never answered', () => {
   it.each([HOSTS[0], 'shop.test'])('counts as a partition until the node joins through %s', async seed => {
     const { cluster, network, start } = await setUp(0);
     const node = cluster.create({ peers: [seed] });
-    const watch = new PartitionWatch(node);
-    expect(watch.isPartitioned).toBe(false);
+    expect(isPartitioned({ node })).toBe(false);
     await node.start();
     await cluster.pass(6_000);
-    expect(watch.isPartitioned).toBe(true);
+    expect(isPartitioned({ node })).toBe(true);
     network.names.set('shop.test', [HOSTS[0]]);
     await start({ bind: `${HOSTS[0]}:6969`, peers: [] });
-    await cluster.until(() => node.isReady || !watch.isPartitioned);
-    expect([node.isReady, watch.isPartitioned]).toEqual([true, false]);
+    await cluster.until(() => node.isReady || !isPartitioned({ node }));
+    expect([node.isReady, isPartitioned({ node })]).toEqual([true, false]);
   });
 
   it('is not hidden by sibling workers, and counts until the old entries are gone', async () => {
@@ -317,5 +315,50 @@ describe('confirm on a node without members', () => {
     all[0].close();
     await cluster.pass(5_000);
     expect(await cluster.outcome(confirm(all[1]))).toBeUndefined();
+  });
+});
+
+const READERS = {
+  GwyhCache(node) {
+    const cache = new GwyhCache(node, { partitionTtlMs: '10s', staleMs: Infinity });
+    return (key, value) => cache.wrap(key, () => value);
+  },
+  GwyhKeyvStore(node) {
+    const store = new GwyhKeyvStore(node, { partitionTtlMs: '10s', invalidateOnSet: false, sharedStoreLagMs: 0 });
+    return async (key, value) => (await store.get(key)) ?? store.set(key, value).then(() => value);
+  },
+};
+
+describe('partitionTtlMs', () => {
+  it.each(Object.keys(READERS))('limits the entries of %s on both sides, and only during a partition', async name => {
+    const { all, cluster, network, cutOff } = await setUp(4);
+    const readers = all.map(({ node }) => READERS[name](node));
+    async function readAfter(ms, key, value) {
+      await cluster.pass(ms);
+      return (await Promise.all(readers.map(read => read(key, value)))).join('');
+    }
+    await readAfter(0, 'unread', 1);
+    expect([await readAfter(0, 'k', 1), await readAfter(20_000, 'k', 2)]).toEqual(['1111', '1111']);
+    await cutOff(...all.slice(2));
+    expect([await readAfter(0, 'k', 2), await readAfter(9_500, 'k', 3), await readAfter(500, 'k', 3)]).toEqual([
+      '2222',
+      '2222',
+      '3333',
+    ]);
+    network.heal();
+    expect([await readAfter(MINUTE, 'unread', 4), await readAfter(20_000, 'unread', 5)]).toEqual(['4444', '4444']);
+  });
+
+  it('counts from the load of the oldest value that an entry was built from', async () => {
+    const { all, cluster, cutOff } = await setUp(2);
+    const cache = new GwyhCache(all[0].node, { partitionTtlMs: '10s' });
+    const price = () => cache.wrap('price', () => 1);
+    await cutOff(all[0]);
+    await price();
+    await cluster.pass(9_000);
+    await cache.wrap('page', price);
+    expect(cache.has('page')).toBe(true);
+    await cluster.pass(1_000);
+    expect(cache.has('page')).toBe(false);
   });
 });

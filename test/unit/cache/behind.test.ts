@@ -51,18 +51,18 @@ describe.each(Object.entries(CACHES))('a %s that is behind', (name, create) => {
   it('hides its entries, and serves the unchanged ones again when the gap has closed', async () => {
     const { cluster, cache, freshness, overtake, read, has, late } = await start(create);
     await overtake();
-    expect([freshness.state, await has('kept'), await has(CHANGED)]).toEqual(['behind', false, false]);
+    expect([freshness.isBehind, await has('kept'), await has(CHANGED)]).toEqual([true, false, false]);
     expect(await cluster.outcome(cache.wrap('kept', () => Promise.reject('down')))).toBe('down');
     late.release();
     await cluster.pass(31_000, 31_000);
-    expect([freshness.state, await read('kept'), await read(CHANGED)]).toEqual(['current', 'old', 'new']);
+    expect([freshness.isBehind, await read('kept'), await read(CHANGED)]).toEqual([false, 'old', 'new']);
     expect(cluster.warnings).toEqual([]);
   });
 
   it('is not behind at all after one short key', async () => {
     const { freshness, overtake, has } = await start(create);
     await overtake('kept');
-    expect([freshness.state, await has('kept'), await has(CHANGED)]).toEqual(['current', false, true]);
+    expect([freshness.isBehind, await has('kept'), await has(CHANGED)]).toEqual([false, false, true]);
   });
 
   it.each([
@@ -147,7 +147,7 @@ describe.each(Object.entries(CACHES))('a %s that is behind', (name, create) => {
       expect.stringContaining(`${name} flushed 1 cache entry (reason: gap, count: 1)`),
     ]);
     await overtake('short');
-    expect(freshness.state).toBe('current');
+    expect(freshness.isBehind).toBe(false);
   });
 
   it('is current after a flush, which is logged only if it drops entries', async () => {
@@ -157,7 +157,7 @@ describe.each(Object.entries(CACHES))('a %s that is behind', (name, create) => {
       to['parts'].missed.add({ reason: 'lost' }, undefined);
       await cluster.pass(2_000);
     }
-    expect([freshness.state, await read(CHANGED)]).toEqual(['current', 'new']);
+    expect([freshness.isBehind, await read(CHANGED)]).toEqual([false, 'new']);
     await cluster.pass(31_000, 31_000);
     expect(cluster.warnings.filter(line => line.includes('flushed'))).toEqual([
       expect.stringContaining(`${name} flushed 2 cache entries (reason: missed, count: 1)`),
