@@ -54,7 +54,7 @@ export class GwyhCacheNamespace {
 
   /**
    * Drops a key here at once, and then on all other instances. Call it after the write has committed, or within
-   * `transaction()`. Starts the node if necessary, and resolves when the node has accepted the message.
+   * `transaction()`. Starts the node if necessary, and resolves when the message has left, or is queued for a slow link.
    * Rejects if the node is closed or fails to start.
    *
    * With `confirm`, resolves when every live member has dropped the key, or rejects with a GwyhUnconfirmedError.
