@@ -61,7 +61,9 @@ export function emitToService(
 
 /** See `EnginePump.whenInputHandled()`. */
 export function whenInputHandled(node: GwyhNode): Promise<void> | undefined {
-  return node.meters instanceof Meters ? node['running']?.pump.whenInputHandled() : undefined;
+  // Every cache hit comes here, so the check for a mock comes last.
+  const wait = node['running']?.pump?.whenInputHandled();
+  return wait !== undefined && node.meters instanceof Meters ? wait : undefined;
 }
 
 /** See `GroupEmitter.expect()`. The node need not be running yet. */

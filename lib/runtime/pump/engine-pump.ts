@@ -207,7 +207,7 @@ export class EnginePump {
 
   /** Resolves once the datagrams that have arrived are handled. Undefined if there is nothing to wait for. */
   whenInputHandled(): Promise<void> | undefined {
-    if (!this.usesBarriers) return undefined;
+    if (this.readBarrier?.isOpen || !this.usesBarriers) return undefined;
     this.readBarrier ??= this.createReadBarrier();
     return this.readBarrier.wait();
   }

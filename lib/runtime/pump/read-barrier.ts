@@ -26,7 +26,7 @@ export class ReadBarrier {
   /** Datagrams read since the last look at the socket. Unknown at first, so there may be more. */
   arrivals = READS_PER_TURN;
   /** Whether whatever started the running code and its promise callbacks cannot have overtaken a datagram. */
-  private isOpen = false;
+  isOpen = false;
   private checks = 0;
   private caughtUp: Promise<void> | undefined;
   /** The event loop's total working time when the socket was last looked at, ms. */
