@@ -30,6 +30,7 @@ export function releaseTime(now: number, expiresAt: number): number {
 /** Releases the memory of expired rows, with one timer. That comes a little late, so readers must check the expiry. */
 export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
   private readonly byReleaseTime = new IdIndex<number>();
+  private releasing: Iterator<void> | undefined;
   private readonly timer = createSweepTimer(new WeakRef(this));
 
   constructor(private readonly options: ExpiringTableOptions) {
@@ -43,17 +44,14 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
 
   sweep(): void {
     if (this.options.node.isClosed) return;
-    const now = this.options.now();
-    let released = 0;
-    for (const [releaseAt, ids] of this.byReleaseTime.groups) {
-      if (releaseAt > now) continue;
-      for (const id of ids) {
-        this.delete(id);
-        released++;
-        if (released === ROWS_AT_ONCE) return this.timer.start(1);
-      }
+    this.releasing ??= this.release(this.options.now());
+    for (let count = 0; count < ROWS_AT_ONCE; count++) {
+      if (!this.releasing.next().done) continue;
+      this.releasing = undefined;
+      if (this.byReleaseTime.groups.size > 0) this.timer.start(SWEEP_MS);
+      return;
     }
-    if (this.byReleaseTime.groups.size > 0) this.timer.start(SWEEP_MS);
+    this.timer.start(1);
   }
 
   protected override index(id: string, row: Row): void {
@@ -66,6 +64,20 @@ export class ExpiringTable<Row extends Expiring> extends TaggedTable<Row> {
   protected override unindex(id: string, row: Row): void {
     super.unindex(id, row);
     this.byReleaseTime.delete(row.releaseAt, id);
+  }
+
+  /** Each step looks at one row. */
+  private *release(now: number): Iterator<void> {
+    for (const [releaseAt, ids] of this.byReleaseTime.groups) {
+      if (releaseAt > now) continue;
+      // Emptying a large set would make V8 rehash it several times.
+      this.byReleaseTime.groups.delete(releaseAt);
+      for (const id of ids) {
+        // The row may have been replaced between two steps.
+        if (this.peek(id)?.releaseAt === releaseAt) this.delete(id);
+        yield;
+      }
+    }
   }
 }
 

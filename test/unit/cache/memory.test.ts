@@ -23,6 +23,10 @@ it('expired rows are released a few thousand at a time', () => {
   for (let i = 0; i < 5_000; i++) table.set(`${i}`, { tags: [], releaseAt: 0 });
   table.sweep();
   expect(table.size).toBe(3_000);
+  table.set('2500', { tags: [], releaseAt: 2 });
+  table.sweep();
+  table.sweep();
+  expect(table.select({ kind: 'all' })).toEqual(['2500']);
 });
 
 it('lifetimes of up to a day share a few hundred release times, none of them early', () => {
