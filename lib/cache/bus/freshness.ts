@@ -40,7 +40,7 @@ export class Freshness implements GapListener {
    * @param readSequence from `waitFor()`. The gaps that have opened during that wait do not concern its read.
    */
   hides(since: Moment, readSequence?: number): boolean {
-    if (since.sequence > this.hiddenBefore) return false;
+    if (this.hiddenBefore === 0 || since.sequence > this.hiddenBefore) return false;
     if (readSequence === undefined || since.sequence < this.expiredBefore) return true;
     return this.gapsAfter(since).some(({ first }) => first.sequence < readSequence);
   }

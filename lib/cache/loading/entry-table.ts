@@ -30,6 +30,7 @@ export class EntryTable extends ExpiringTable<Entry> {
     const { kind, id } = invalidation;
     if (kind === 'all') return super.select(invalidation);
     const slots = kind === 'key' ? super.select({ kind, id: slotOfId(id) }) : [];
+    if (this.tagCount === 0) return slots;
     const [own, any] = tagsCoveredBy(invalidation);
     return slots.concat(this.idsWithTag(own), this.idsWithTag(any));
   }
