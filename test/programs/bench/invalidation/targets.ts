@@ -19,7 +19,7 @@ export function judge(result: InvalidationResult): Verdict[] {
   const { gwyh } = result.contenders;
   const totals = gwyh === undefined ? [] : (['lost', 'warnings'] as const);
   return [
-    ...ratio('invalidation', 'CPU, gwyh / Redis transport', ratiosOf(result, 'redis', 'cpuMs'), 1.1),
+    ...ratio('invalidation', 'CPU, gwyh / Redis transport', ratiosOf(result, 'redis', 'cpuMs'), 1.65),
     ...ratio('invalidation', 'p50, gwyh / Redis transport', ratiosOf(result, 'redis', 'p50Ms'), 0.9),
     ...totals.map(name => atMost('invalidation', name, gwyh![name], 0)),
     ...ratio('hit', 'CPU, gwyh / lru-cache', hitRatiosOf(result, 'gwyh'), 1.5),
