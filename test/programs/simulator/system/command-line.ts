@@ -17,6 +17,7 @@ Options:
   --commit <commit>   run this commit instead of the working tree
   --replacement       measure only what replacing one instance costs, which is quicker
   --scale             measure only the bytes per node, with one service that is an eighth of the cluster
+  --wave <n>          with --scale, start so many nodes every two seconds, which takes less CPU (all at once)
   --json              one JSON object in place of a table
   --help
 
@@ -35,6 +36,7 @@ interface CommandLine {
   readonly commit?: string;
   readonly replacement?: boolean;
   readonly scale?: boolean;
+  readonly wave?: number;
   readonly json?: boolean;
   readonly help?: boolean;
 }
@@ -50,11 +52,12 @@ export function parseSystemCommandLine(args: string[]): CommandLine {
       commit: { type: 'string' },
       replacement: { type: 'boolean' },
       scale: { type: 'boolean' },
+      wave: { type: 'string' },
       json: { type: 'boolean' },
       help: { type: 'boolean' },
     },
   });
-  const whole = (name: keyof SystemOptions, min: number, max: number): number => {
+  const whole = (name: keyof SystemOptions | 'wave', min: number, max: number): number => {
     const value = Number(values[name]);
     if (Number.isInteger(value) && value >= min && value <= max) return value;
     throw new UsageError(`--${name} takes a whole number from ${min} to ${max}.`);
@@ -62,8 +65,10 @@ export function parseSystemCommandLine(args: string[]): CommandLine {
   const loss = Number(values.loss);
   if (!(loss >= 0 && loss < 1)) throw new UsageError('--loss takes a share below 1, such as 0.02.');
   const nodes = whole('nodes', 6, 20_000);
+  if (values.wave !== undefined && !values.scale) throw new UsageError('--wave needs --scale.');
   return {
     ...values,
+    wave: values.wave === undefined ? undefined : whole('wave', 1, nodes),
     options: { nodes, zones: whole('zones', 1, REGIONS.length), loss, seed: whole('seed', 0, 2 ** 32) },
   };
 }

@@ -13,7 +13,15 @@ const onPhase = (phase: string): void => {
 };
 
 await runProgram(async () => {
-  const { options, commit, replacement, scale, json = false, help } = parseSystemCommandLine(process.argv.slice(2));
+  const {
+    options,
+    commit,
+    replacement,
+    scale,
+    wave,
+    json = false,
+    help,
+  } = parseSystemCommandLine(process.argv.slice(2));
   if (help) {
     process.stdout.write(HELP);
     return 0;
@@ -25,7 +33,7 @@ await runProgram(async () => {
     print(result, json);
     return result.failures.length === 0 ? 0 : 1;
   }
-  const result = scale ? await system.runScale(onPhase) : await system.run(onPhase);
+  const result = scale ? await system.runScale(onPhase, wave) : await system.run(onPhase);
   print(result, json);
   return result.failures.length === 0 ? 0 : 1;
 });

@@ -23,6 +23,7 @@ export const INVALIDATIONS = 10;
 const KINDS: readonly Kind[] = ['plain', 'group', 'request', 'cache'];
 const TEXT = 'x'.repeat(200);
 const TIMEOUT_MS = 120_000;
+const WAVE_INTERVAL_MS = 2_000;
 
 /** The messages of one kind in one phase. */
 interface Stream {
@@ -90,14 +91,14 @@ export class System {
   }
 
   /** One instance sends to a large service and to all caches, and is replaced while its last events are recent. */
-  runScale(onPhase: (name: string) => void): Promise<ScaleResult> {
+  runScale(onPhase: (name: string) => void, wave = Infinity): Promise<ScaleResult> {
     const { cluster, services, options } = this;
     const phase = <T>(name: string, run: () => T): T => (onPhase(name), run());
     const steady = (kind: Kind): Stream => this.steady.find(each => each.kind === kind)!;
     const replicas = Math.ceil(options.nodes / NODES_PER_REPLICA);
     const bytesBefore = heldBytes();
     return runInVirtualTime(cluster.network, async () => {
-      await phase('joining', () => this.joinByService(replicas));
+      await phase('joining', () => this.joinByService(replicas, wave, onPhase));
       const emitter = cluster.running(services[0]).at(-1)!;
       const replace = async (): Promise<void> => {
         await cluster.replace(emitter);
@@ -132,16 +133,23 @@ export class System {
     return { name, handlers, hasCache: true };
   }
 
-  /** Starts one replica of each service, and then all others at once. */
-  private async joinByService(replicas: number): Promise<void> {
+  /** Starts one replica of each service, and then the others, `wave` at a time. */
+  private async joinByService(replicas: number, wave: number, onPhase: (name: string) => void): Promise<void> {
     const { cluster, services } = this;
     const { nodes } = this.options;
     const small = services.slice(0, Math.min(SMALL_SERVICES, services.length - 1));
     const large = services.at(-1)!;
     for (const service of [...small, large]) await cluster.start(service);
     await cluster.sleep(3_000);
-    for (let i = 1; i < replicas; i++) await cluster.start(large);
-    for (let i = small.length; i < nodes - replicas; i++) await cluster.start(small[i % small.length]!);
+    const others = new Array<Service>(replicas - 1).fill(large);
+    for (let i = small.length; i < nodes - replicas; i++) others.push(small[i % small.length]!);
+    for (const service of others) {
+      if (cluster.instances.length % wave === 0) {
+        await cluster.sleep(WAVE_INTERVAL_MS);
+        onPhase(`${cluster.instances.length} nodes have started`);
+      }
+      await cluster.start(service);
+    }
     await cluster.sleep(5_000);
     await this.waitForMembers();
   }
