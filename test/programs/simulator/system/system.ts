@@ -141,7 +141,7 @@ export class System {
     const large = services.at(-1)!;
     for (const service of [...small, large]) await cluster.start(service);
     await cluster.sleep(3_000);
-    const others = new Array<Service>(replicas - 1).fill(large);
+    const others = Array.from({ length: replicas - 1 }, () => large);
     for (let i = small.length; i < nodes - replicas; i++) others.push(small[i % small.length]!);
     for (const service of others) {
       if (cluster.instances.length % wave === 0) {
