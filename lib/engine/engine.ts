@@ -243,11 +243,11 @@ export class GwyhEngine {
     const { membership, dissemination, poller, unicast, transmits } = this.coordinator;
     this.needsNoAnswer = false;
     if (haveLeft) transmits.reuse();
-    poller.flush(this.now);
-    membership.updates.flush(this.now);
+    poller.sendPending(this.now);
+    membership.updates.sendPending(this.now);
     dissemination.sendEarly(this.now);
-    dissemination.flush(this.now);
-    unicast.flush(this.now);
+    dissemination.sendPending(this.now);
+    unicast.sendPending(this.now);
     return transmits.next(this.now, takesRuns);
   }
 
@@ -369,7 +369,7 @@ export class GwyhEngine {
   /** Asks the links to confirm the recent own messages. Returns whether all of them have. */
   requestConfirmations(now: number): boolean {
     this.now = now;
-    this.coordinator.dissemination.flush(now);
+    this.coordinator.dissemination.sendPending(now);
     return this.coordinator.reconciliation.requestConfirmations(now);
   }
 

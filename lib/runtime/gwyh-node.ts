@@ -117,8 +117,8 @@ export class GwyhNode {
       // Before the start, a broadcast stays in the queue.
       send: (payload, zones, isForced) => this.running?.send(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
-      servicesChanged: () => this.running?.messaging.servicesChanged(),
-      neededRepeat: (zone, member) => this.running?.messaging.repeatNeeds.of(zone, member) ?? 'all',
+      handlersChanged: () => this.running?.messaging.handlersChanged(),
+      neededRepeat: (channelId, member) => this.running?.messaging.repeatNeeds.of(channelId, member) ?? 'all',
     });
     this.id = this.parts.id;
     this.zone = this.settings.zone;
@@ -227,7 +227,7 @@ export class GwyhNode {
    * @internal
    */
   announceInterest(listener: object, patterns?: Patterns): () => void {
-    return this.parts.services.interest.set(APPLICATION_LANE, listener, patterns);
+    return this.parts.handlers.interest.set(APPLICATION_LANE, listener, patterns);
   }
 
   /**
@@ -306,7 +306,7 @@ export class GwyhNode {
    * @internal
    */
   joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void {
-    return this.parts.services.groups.join(patterns, listener);
+    return this.parts.handlers.groups.join(patterns, listener);
   }
 
   /** A broadcast channel for a library. Throws a GwyhArgumentError unless the name has 1 to 58 bytes. */
@@ -326,7 +326,7 @@ export class GwyhNode {
 
   /** @internal */
   serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
-    return this.parts.services.add(name, handler, options);
+    return this.parts.handlers.add(name, handler, options);
   }
 
   /**
@@ -398,18 +398,18 @@ export class GwyhNode {
    * handlers have ended, or after `closeTimeoutMs`. The node can still send. `close()` drains too.
    */
   async drain(): Promise<void> {
-    this.parts.services.drain();
+    this.parts.handlers.drain();
     await this.running?.messaging.drain();
   }
 
   /** This node's current tags. */
   get tags(): Tags {
-    return this.parts.services.tags;
+    return this.parts.handlers.tags;
   }
 
   /** Replaces this node's tags. Throws a GwyhOptionsError unless they are strings, of 4,096 bytes at most in total. */
   setTags(tags: Tags): void {
-    this.parts.services.setTags(parseTags(tags, 'tags'));
+    this.parts.handlers.setTags(parseTags(tags, 'tags'));
   }
 
   /** Sets one tag, or removes it if the value is `undefined`, and keeps the others. Throws like `setTags()`. */

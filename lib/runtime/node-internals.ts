@@ -1,4 +1,4 @@
-import { zoneOfChannel } from './events/channel.js';
+import { channelIdOf } from './events/channel.js';
 import type { GapListener, Gaps } from './events/gaps.js';
 import type { BroadcastOptions } from './events/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
@@ -75,29 +75,29 @@ export function expectGroups(node: GwyhNode, expectations: readonly Expectation[
 
 /** See `OwnGroups.listen()`. */
 export function listenAsService(node: GwyhNode, listener: GroupListener, patterns?: Patterns): void {
-  if (node.meters instanceof Meters && !node.isObserver) node['parts'].services.groups.listen(listener, patterns);
+  if (node.meters instanceof Meters && !node.isObserver) node['parts'].handlers.groups.listen(listener, patterns);
 }
 
 /** @param isListening whether the listener passes the losses on to the application. */
 export function setLossListener(node: GwyhNode, listener: (loss: Loss) => void, isListening: () => boolean): void {
   if (!(node.meters instanceof Meters)) return;
   node['parts'].onLoss = listener;
-  node['parts'].services.groups.takesDeadLetters = isListening;
+  node['parts'].handlers.groups.takesDeadLetters = isListening;
 }
 
 /** See `OwnGroups.isHeir`. */
 export function becomeHeir(node: GwyhNode): void {
   if (!(node.meters instanceof Meters) || node.isObserver) return;
-  const { services } = node['parts'];
-  if (services.groups.isHeir) return;
-  services.groups.isHeir = true;
-  services.changed();
+  const { handlers } = node['parts'];
+  if (handlers.groups.isHeir) return;
+  handlers.groups.isHeir = true;
+  handlers.changed();
 }
 
 /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
 export function trackGaps(node: GwyhNode, channel: string, listener: GapListener): Gaps | undefined {
   if (!(node.meters instanceof Meters)) return undefined;
-  return node['parts'].preambles.trackGaps(zoneOfChannel(channel), listener);
+  return node['parts'].preambles.trackGaps(channelIdOf(channel), listener);
 }
 
 /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */

@@ -6,7 +6,7 @@ export type BusEvent = ReturnType<typeof decodeEvent>;
 
 type Listener = (event: BusEvent) => unknown;
 
-interface Topic {
+interface Subscription {
   readonly listeners: Set<Listener>;
   readonly matches: ((trigger: string) => boolean) | undefined;
 }
@@ -14,8 +14,8 @@ interface Topic {
 /** Carries the events of a node's engines with one key, on one ordered channel. */
 export class TriggerBus {
   private readonly channel: GwyhChannel;
-  private readonly triggers = new Map<string, Topic>();
-  private readonly patterns = new Map<string, Topic>();
+  private readonly triggers = new Map<string, Subscription>();
+  private readonly patterns = new Map<string, Subscription>();
   /** Set while there are listeners. */
   private stopReceiving: (() => void) | undefined;
   /** Until a payload has lost a part, which is logged once. */
@@ -40,14 +40,17 @@ export class TriggerBus {
 
   /** Returns a function that removes the listener. Call it once. */
   subscribe(name: string, isPattern: boolean, listener: Listener): () => void {
-    const topics = isPattern ? this.patterns : this.triggers;
-    const topic = topics.get(name) ?? { listeners: new Set(), matches: isPattern ? compileGlob(name) : undefined };
-    topics.set(name, topic);
-    topic.listeners.add(listener);
+    const subscriptions = isPattern ? this.patterns : this.triggers;
+    const subscription = subscriptions.get(name) ?? {
+      listeners: new Set(),
+      matches: isPattern ? compileGlob(name) : undefined,
+    };
+    subscriptions.set(name, subscription);
+    subscription.listeners.add(listener);
     this.stopReceiving ??= this.channel.onBroadcast(bytes => this.deliver(bytes));
     return () => {
-      topic.listeners.delete(listener);
-      if (topic.listeners.size === 0) topics.delete(name);
+      subscription.listeners.delete(listener);
+      if (subscription.listeners.size === 0) subscriptions.delete(name);
       if (this.triggers.size + this.patterns.size > 0) return;
       this.stopReceiving!();
       this.stopReceiving = undefined;
@@ -81,10 +84,10 @@ export class TriggerBus {
   private deliver(bytes: Uint8Array): void {
     const event = decodeEvent(bytes);
     const matching = [...this.patterns.values()].filter(({ matches }) => matches!(event.pattern));
-    for (const topic of [this.triggers.get(event.pattern), ...matching]) {
+    for (const subscription of [this.triggers.get(event.pattern), ...matching]) {
       // A listener may add or remove others.
-      for (const listener of Array.from(topic?.listeners ?? []))
-        if (topic!.listeners.has(listener)) void this.call(listener, event);
+      for (const listener of Array.from(subscription?.listeners ?? []))
+        if (subscription!.listeners.has(listener)) void this.call(listener, event);
     }
   }
 

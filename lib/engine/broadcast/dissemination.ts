@@ -124,7 +124,7 @@ export class Dissemination {
   }
 
   /**
-   * Sends an own message to all links, if they have room for it. A short one waits in a batch until `flush`. Before the
+   * Sends an own message to all links, if they have room for it. A short one is batched until `sendPending`. Before the
    * node has joined, the message is held.
    * @param isForced whether to ignore backpressure, within the capacity of the outboxes.
    */
@@ -133,7 +133,7 @@ export class Dissemination {
     const { segmentation, early } = this;
     this.sendEarly(now);
     if (!segmentation.append(payload, zones)) {
-      this.flush(now);
+      this.sendPending(now);
       if (!segmentation.begin(payload.length, zones)) return 'too_large';
       if (!this.hasJoined) early.push(payload, zones, segmentation.segment.count, now);
       else if (early.length > 0 || !this.send(payload, now, isForced)) return 'queue_full';
@@ -160,7 +160,7 @@ export class Dissemination {
     if (!this.hasJoined) return;
     for (let message = this.early.peek(); message !== undefined; message = this.early.peek()) {
       if (!this.segmentation.append(message.payload, message.zones)) {
-        this.flush(now);
+        this.sendPending(now);
         this.segmentation.begin(message.payload.length, message.zones);
         if (!this.send(message.payload, now)) return;
       }
@@ -169,7 +169,7 @@ export class Dissemination {
   }
 
   /** Sends the open batch, if there is one. */
-  flush(now: number): void {
+  sendPending(now: number): void {
     const frame = this.segmentation.close();
     if (frame !== undefined) this.originate(frame, now);
   }
@@ -181,7 +181,7 @@ export class Dissemination {
 
   /** Leaves a gap in the own stream that nobody can repair. */
   skipSequence(now: number): void {
-    this.flush(now);
+    this.sendPending(now);
     this.skip({ segments: 1, at: now }, now);
     this.ownMessages.skip(this.lastSequence);
   }
@@ -482,7 +482,7 @@ export class Dissemination {
   }
 
   private sweep(now: number): void {
-    this.flush(now);
+    this.sendPending(now);
     this.cache.noteSendDelay(sendDelayMs(this.peers.broadcastLinks, this.streams.table, this.cache, now), now);
     this.cache.trim(now);
     this.receiver.reassembly.expire(now, this.context.options.repairCache.maxAgeMs);

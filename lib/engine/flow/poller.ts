@@ -63,7 +63,7 @@ export class Poller {
     if (isDue) this.poll(now);
   }
 
-  flush(now: number): void {
+  sendPending(now: number): void {
     if (this.isRequested) this.poll(now);
   }
 
@@ -89,7 +89,7 @@ export class Poller {
       this.polledFrom = this.polledSequence + 1;
     }
     // The zones of an open batch are not recorded yet.
-    if (streams.own.scopes !== undefined) this.dissemination.flush(now);
+    if (streams.own.scopes !== undefined) this.dissemination.sendPending(now);
     const zones = commonZones(streams.own, this.polledFrom, lastSequence);
     this.polledAt = now;
     this.polledSequence = lastSequence;
@@ -97,7 +97,7 @@ export class Poller {
     this.isRequested = false;
     if (!hasJoined) return;
     // Or other zones would seem to be behind.
-    if (zones === undefined) markers.flush(now);
+    if (zones === undefined) markers.sendPending(now);
     const all = this.leftBehind;
     const first = all.length > MAX_LEFT_BEHIND ? (this.round * MAX_LEFT_BEHIND) % all.length : 0;
     const { options, writer } = this.context;

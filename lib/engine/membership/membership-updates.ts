@@ -8,7 +8,7 @@ import type { Peer } from '../peers/peer.js';
 import { writeUpdates } from '../wire/member-frames.js';
 
 /**
- * Min time between flushes, ms; the first after an idle period is immediate. Batches updates when many nodes start
+ * Min time between two sendings, ms; the first after an idle period is immediate. Batches updates when many nodes start
  * together, at the cost of a delay per hop.
  */
 export const UPDATE_PAUSE_MS = 50;
@@ -56,7 +56,7 @@ interface Item {
   readonly since: number;
   /** Links that sent or were sent this update. */
   readonly knownBy: Peer[];
-  /** Whether the update is flushed without waiting for a heartbeat. */
+  /** Whether the update is sent without waiting for a heartbeat. */
   readonly isUrgent: boolean;
 }
 
@@ -68,14 +68,14 @@ export class MembershipUpdates {
   private count = 0;
   /** The value of `count` when each peer last had every update. */
   private readonly caughtUpTo = new WeakMap<Peer, number>();
-  /** Links to send to in the next flush; 0 when no urgent update is pending. */
+  /** Links to send to next time; 0 when no urgent update is pending. */
   private fanout = 0;
-  private flushedAt = -Infinity;
+  private lastSentAt = -Infinity;
   private dueAt = -Infinity;
   private pauseMs = UPDATE_PAUSE_MS;
   /** Round-robin index into the links. */
   private turn = 0;
-  /** Only wakes the engine, which flushes before it sends. */
+  /** Only wakes the engine, which then calls `sendPending()`. */
   private readonly timer = new Timer(() => undefined);
 
   /** @param recordFor returns a member's current record at send time. */
@@ -104,17 +104,17 @@ export class MembershipUpdates {
     return this.items.size > MANY_UPDATES;
   }
 
-  /** The next flush need not wait. */
+  /** The next `sendPending()` need not wait. */
   hurry(now: number): void {
     this.dueAt = now;
   }
 
-  /** Sends urgent updates if a flush is due. */
-  flush(now: number): void {
+  /** Sends urgent updates if they are due. */
+  sendPending(now: number): void {
     if (this.fanout === 0 || now < this.dueAt) return;
     this.forgetOld(now);
     this.pauseMs = Math.min(Math.max(UPDATE_PAUSE_MS, PAUSE_PER_UPDATE_MS * this.items.size), MAX_UPDATE_PAUSE_MS);
-    this.flushedAt = now;
+    this.lastSentAt = now;
     const { links } = this.peers;
     for (let i = 0; i < links.length && this.fanout > 0; i++) {
       this.turn = (this.turn + 1) % links.length;
@@ -205,7 +205,7 @@ export class MembershipUpdates {
     if (items.size > MAX_UPDATES) items.delete(items.keys().next().value!);
     if (fanout === 0) return;
     // A new update does not wait for the trickle interval of an earlier one.
-    if (this.fanout <= 1) this.dueAt = Math.min(this.dueAt, this.flushedAt + this.pauseMs);
+    if (this.fanout <= 1) this.dueAt = Math.min(this.dueAt, this.lastSentAt + this.pauseMs);
     this.fanout = Math.max(this.fanout, fanout);
     if (this.dueAt > now) this.context.timers.setEarlier(this.timer, this.dueAt);
   }

@@ -59,10 +59,10 @@ export class PositionSender {
   private readonly inFlight = new Map<number, Page>();
   /** Undefined until the first acknowledgement, which an empty page asks for. */
   private peerJoinedAt: number | undefined;
-  /** Whether the last flush left positions behind. */
+  /** Whether the last `sendPending()` left positions behind. */
   private isBlocked = false;
   private timeouts = 0;
-  private readonly flushTimer = new Timer(now => this.flush(now));
+  private readonly sendTimer = new Timer(now => this.sendPending(now));
   private readonly retransmitTimer = new Timer(now => this.retransmit(now));
 
   /** @param nextPageId unique within the node, so that a late acknowledgement cannot match a page of a later link. */
@@ -79,13 +79,13 @@ export class PositionSender {
     if (isRoutine && this.peer.isBorder) return this.defer(position, now);
     this.pending.set(position, isRoutine && this.pending.get(position) !== false);
     const isRing = this.peer.roles.isRingFeed || this.peer.roles.isRingSubscriber;
-    this.context.timers.setEarlier(this.flushTimer, now + (isRing ? MAX_RING_DELAY_MS : MAX_DELAY_MS));
+    this.context.timers.setEarlier(this.sendTimer, now + (isRing ? MAX_RING_DELAY_MS : MAX_DELAY_MS));
   }
 
   /** Sends the position by that time. */
   sendBy(position: StreamPosition, deadline: number): void {
     this.pending.set(position, false);
-    this.context.timers.setEarlier(this.flushTimer, deadline);
+    this.context.timers.setEarlier(this.sendTimer, deadline);
   }
 
   /** Sends the position now, unless an acknowledgement is outstanding anyway. */
@@ -99,9 +99,9 @@ export class PositionSender {
     this.deferred.delete(position);
   }
 
-  flush(now: number): void {
+  sendPending(now: number): void {
     const { pending, inFlight, peerJoinedAt } = this;
-    this.context.timers.cancel(this.flushTimer);
+    this.context.timers.cancel(this.sendTimer);
     if (peerJoinedAt === undefined) {
       if (pending.size > 0 && inFlight.size === 0) this.send([], now);
     } else {
@@ -122,11 +122,11 @@ export class PositionSender {
     // Counted from the first transmission: any delay makes the peer seem older, so it expects too much, never too little.
     this.peerJoinedAt = Math.max(this.peerJoinedAt ?? -Infinity, page.sentAt - memberForMs);
     if (this.inFlight.size === 0) this.context.timers.cancel(this.retransmitTimer);
-    if (this.isBlocked) this.flush(now);
+    if (this.isBlocked) this.sendPending(now);
   }
 
   close(): void {
-    this.context.timers.cancel(this.flushTimer);
+    this.context.timers.cancel(this.sendTimer);
     this.context.timers.cancel(this.retransmitTimer);
     this.context.timers.cancel(this.deferTimer);
   }
@@ -146,7 +146,7 @@ export class PositionSender {
   private sendDeferred(now: number): void {
     for (const position of this.deferred) if (!this.pending.has(position)) this.pending.set(position, true);
     this.deferred.clear();
-    this.flush(now);
+    this.sendPending(now);
   }
 
   private takeRecords(joinedAt: number, now: number): PositionRecord[] {

@@ -84,7 +84,7 @@ export class Reconciliation implements PositionSource {
 
   /** Pending positions share the heartbeat's datagram, and their acknowledgement that of the reply. */
   heartbeatSent(peer: Peer, now: number): void {
-    this.senders.get(peer)?.flush(now);
+    this.senders.get(peer)?.sendPending(now);
   }
 
   /** The peer asked for segments that have expired: the position tells it so. */
@@ -99,7 +99,7 @@ export class Reconciliation implements PositionSource {
     if (ownMessages.unconfirmed === 0 && now - own.position.highestAt > RECENT_MS) return true;
     this.closingSince = Math.min(this.closingSince, now);
     // Other zones cannot confirm restricted messages before their marker, which may be 10 s away.
-    markers.flush(now);
+    markers.sendPending(now);
     if (ownMessages.unconfirmed > 0 && now - this.closingSince >= ENTRUST_MS) {
       for (const peer of this.peers.broadcastLinks)
         if (markers.entrust(peer, ownMessages.settled + 1, now)) this.confirmations.delete(peer);

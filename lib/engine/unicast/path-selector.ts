@@ -217,7 +217,7 @@ export class PathSelector {
   private depart(relay: Peer, number: number, now: number): void {
     // On a near path, a retransmission is as quick as a relay.
     const isStrikePossible = this.relayedNumber > 0 && this.directRoundTripMs > NEAR_MS;
-    this.probation.recordDeparture(isStrikePossible ? number - this.relayedNumber : Infinity);
+    this.probation.recordFailover(isStrikePossible ? number - this.relayedNumber : Infinity);
     this.state = { name: 'bypassed', relay, delay: new PathDelay(), since: now, probes: 0, probedAt: -Infinity };
   }
 

@@ -1,7 +1,7 @@
 /** A path that loses the stream again within so many frames gets a strike. */
 const FEW_FRAMES = 24;
 
-/** So many strikes in a row start a probation. The first departure is never a strike. */
+/** So many strikes in a row start a probation. The first failover is never a strike. */
 const STRIKES = 2;
 
 /** A probation ends after so many answered probes in a row. At 30 % loss, one try in 300 succeeds. */
@@ -22,7 +22,7 @@ export class Probation {
   }
 
   /** @param frames how many the direct path has carried since it won the stream back. Infinity if it never had to. */
-  recordDeparture(frames: number): void {
+  recordFailover(frames: number): void {
     this.strikes = frames <= FEW_FRAMES ? this.strikes + 1 : 0;
     this.cleanProbes = 0;
     this.firstRelayedNumber = Infinity;

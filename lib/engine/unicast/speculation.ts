@@ -175,7 +175,7 @@ export class Speculation {
 
   /** Call for each frame. */
   sendCopies(data: UnicastData, now: number): void {
-    this.sendAhead(data, now);
+    this.sendBeforeHandshake(data, now);
     const occasion = this.planned ?? (this.isRaced(data, now) ? { name: 'loss' } : undefined);
     if (occasion !== undefined) this.sendViaRelays(occasion, data, now);
   }
@@ -200,7 +200,7 @@ export class Speculation {
     return this.lateAcks.isCongested(now) || this.context.overload.isBehind(now);
   }
 
-  private sendAhead(data: UnicastData, now: number): void {
+  private sendBeforeHandshake(data: UnicastData, now: number): void {
     const { early, budget, zoneRoute } = this.host;
     const way = this.wayAhead(now);
     // A relay that has answered carries the stream itself.

@@ -60,7 +60,7 @@ export class Unicast implements ConnectionHost {
     this.early = new EarlyData(context, transmits, (from, frame, now) => this.onEarly(from, frame, now));
   }
 
-  /** Whether `flush` has nothing to do. */
+  /** Whether `sendPending` has nothing to do. */
   get isIdle(): boolean {
     return this.active.size === 0;
   }
@@ -143,7 +143,7 @@ export class Unicast implements ConnectionHost {
   }
 
   /** Tops up the outboxes. Called before each datagram is packed, so that the messages of one turn share frames. */
-  flush(now: number): void {
+  sendPending(now: number): void {
     if (this.active.size === 0) return;
     for (const connection of this.active) if (connection.transmit(now)) this.active.delete(connection);
   }

@@ -223,7 +223,7 @@ export class GwyhClientProxy<Events = unknown, Requests = unknown> extends Clien
 
   /** @internal */
   flushWarnings(): void {
-    this.events.lost.flush();
+    this.events.lost.reportPending();
   }
 
   /** Adds a listener for `missed`, membership or readiness events. Returns a function that removes it. */

@@ -55,7 +55,7 @@ export class UndeliveredHooks {
 
   async finish(): Promise<void> {
     const { gracePeriodMs, logger } = this.settings;
-    this.flush();
+    this.reportPending();
     if (await this.running.settled(gracePeriodMs)) return;
     logger.warn(
       `${this.running.size} calls of @OnGwyhUndelivered() are still running after ${gracePeriodMs} ms. Closing anyway; raise "gracePeriodMs" to wait longer.`,
@@ -64,7 +64,7 @@ export class UndeliveredHooks {
 
   private add(loss: Loss): void {
     const { clock } = this.node;
-    if (this.hasMethods() && this.losses.push(loss) === 1) clock.schedule(clock.now(), () => this.flush());
+    if (this.hasMethods() && this.losses.push(loss) === 1) clock.schedule(clock.now(), () => this.reportPending());
   }
 
   private hasMethods(): boolean {
@@ -76,7 +76,7 @@ export class UndeliveredHooks {
     return this.methods.length > 0;
   }
 
-  private flush(): void {
+  private reportPending(): void {
     for (const loss of this.losses.splice(0)) {
       for (const call of this.methods) this.running.track(call(this.describe(loss)));
     }

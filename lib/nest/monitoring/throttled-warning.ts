@@ -30,7 +30,7 @@ export class ThrottledWarning {
   }
 
   /** Logs what was suppressed, and lets the next warning through at once. */
-  flush(): void {
+  reportPending(): void {
     this.warnings.reset();
   }
 }

@@ -29,12 +29,12 @@ export class Coalescer<T> {
     if (this.cancel !== undefined) return;
     const now = this.clock.now();
     const at = Math.max(now + collectMs, this.emittedAt + intervalMs);
-    if (at > now) this.cancel = this.clock.schedule(at, this.flush);
-    else this.flush();
+    if (at > now) this.cancel = this.clock.schedule(at, this.reportPending);
+    else this.reportPending();
   }
 
   /** Emits what is pending now. */
-  readonly flush = (): void => {
+  readonly reportPending = (): void => {
     const { pending } = this;
     if (pending === undefined) return;
     this.cancel?.();
@@ -44,9 +44,9 @@ export class Coalescer<T> {
     this.options.emit(pending);
   };
 
-  /** Flushes, and ends the interval. */
+  /** Reports what is pending, and ends the interval. */
   reset(): void {
-    this.flush();
+    this.reportPending();
     this.emittedAt = -Infinity;
   }
 }

@@ -102,7 +102,7 @@ export class Delivery {
       this.groupSender.receive(message);
       if (message.kind === Kind.groupRefused) this.services.wake();
     });
-    const own = parts.services.groups;
+    const own = parts.handlers.groups;
     own.onPlainChange = () => this.services.memberChanged(sender.self);
     own.onChange = () => {
       this.groupReceiver.joinedAt = parts.scheduler.now();
@@ -145,10 +145,10 @@ export class Delivery {
   }
 
   /** Call before a request to the member, so that it does not overtake earlier events. */
-  flushBeforeRequest(to: NodeId): void {
-    this.sender.flushBeforeRequest(to);
-    this.groupSender.flushBeforeRequest(to);
-    this.order.flushBeforeRequest(to);
+  sendBeforeRequest(to: NodeId): void {
+    this.sender.sendBeforeRequest(to);
+    this.groupSender.sendBeforeRequest(to);
+    this.order.sendBeforeRequest(to);
   }
 
   beginDrain(): void {
@@ -171,7 +171,7 @@ export class Delivery {
   giveUpEvents(): void {
     this.services.stop();
     this.groupSender.stop();
-    this.lost.flush();
+    this.lost.reportPending();
   }
 
   stop(): void {
@@ -202,14 +202,14 @@ export class Delivery {
   }
 
   profileChanged(id: NodeId): void {
-    this.sender.flush();
+    this.sender.sendPending();
     this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
     this.failedEmitters.sendPositions(id);
     this.updateGroups(id);
   }
 
   pathChanged(id: NodeId, state: PathState): void {
-    this.sender.flush();
+    this.sender.sendPending();
     this.sender.audiences.pathChanged(id, state !== 'responsive', this.parts.scheduler.now());
     if (state === 'responsive') this.updateGroups(id);
     if (state !== 'cut') return;
@@ -219,7 +219,7 @@ export class Delivery {
 
   /** The stream to the member was discarded. */
   abandoned(id: NodeId): void {
-    this.sender.flush();
+    this.sender.sendPending();
     this.sender.audiences.pathChanged(id, undefined, this.parts.scheduler.now());
     if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.sendPositions(id);
     this.groupReceiver.abandoned(id);

@@ -2,7 +2,7 @@ import { BroadcastEvent } from '../../engine/index.js';
 import { GwyhQueueFullError } from '../base/errors.js';
 import { NEST_NAMESPACE, PROBE_CHANNEL } from '../base/reserved-names.js';
 import { APPLICATION_LANE } from '../directory/interest.js';
-import { channelOf, zoneOfChannel } from '../events/channel.js';
+import { channelOf, channelIdOf } from '../events/channel.js';
 import { QUIET_MS, SMALL_BYTES } from '../pump/engine-pump.js';
 import type { Addressing } from './direct/audiences.js';
 import { CopyAllowance } from './direct/copy-allowance.js';
@@ -15,7 +15,7 @@ import type { DeliveryParts } from './messages/delivery-parts.js';
 import { afterBoth, type Pacer } from './pacing/pacer.js';
 
 /** Probes show how gossip spreads, so they are always gossiped. */
-const PROBE_LANE = zoneOfChannel(PROBE_CHANNEL);
+const PROBE_LANE = channelIdOf(PROBE_CHANNEL);
 
 /** In a burst of small events, the pacer is asked for the first, and then once in so many. */
 const CHECKED_EVENTS = 16;
@@ -119,7 +119,8 @@ export class Emitter {
     engine.context.counters.broadcastsSent++;
     direct.batcher.add(audience, topic, payload, sequence, groupPattern);
     // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
-    if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now)) direct.flush();
+    if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now))
+      direct.sendPending();
     else pump.drainAfterMessage(payload.length);
     this.sentAt = now;
     return sequence;

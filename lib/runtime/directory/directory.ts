@@ -20,7 +20,7 @@ import {
   WHOLE,
 } from './profile.js';
 import type { Scheduler } from '../messaging/scheduler.js';
-import type { Services } from './services.js';
+import type { OwnHandlers } from './own-handlers.js';
 import type { MemberName } from '../members/member-info.js';
 
 /** Changes within this time are announced together. */
@@ -103,17 +103,17 @@ export class Directory {
     private readonly engine: GwyhEngine,
     private readonly messenger: Messenger,
     private readonly scheduler: Scheduler,
-    private readonly services: Services,
+    private readonly handlers: OwnHandlers,
     private readonly onChange: (id: NodeId, haveTagsChanged: boolean) => void,
     private readonly beforeProfiles: (to: NodeId) => void,
   ) {
     const { id } = messenger.self;
-    this.replace(profileRecord(id, 0, EMPTY_PROFILE, services.name));
+    this.replace(profileRecord(id, 0, EMPTY_PROFILE, handlers.name));
     this.updateOwnEntry();
   }
 
   profileOf(id: NodeId): Profile {
-    return id === this.messenger.self.id ? this.services.profile : (this.entries.get(id)?.record ?? EMPTY_PROFILE);
+    return id === this.messenger.self.id ? this.handlers.profile : (this.entries.get(id)?.record ?? EMPTY_PROFILE);
   }
 
   /** Travels with the profile, so it is unknown for a member without tags or advertised names until `fetch()`. */
@@ -171,7 +171,7 @@ export class Directory {
   }
 
   announceSoon(): void {
-    if (this.batchTimer.isSet || (this.changes === 0 && this.services.isBlank)) return;
+    if (this.batchTimer.isSet || (this.changes === 0 && this.handlers.isBlank)) return;
     this.scheduler.at(this.batchTimer, Math.max(this.scheduler.now() + BATCH_MS, this.pausedUntil));
   }
 
@@ -378,10 +378,10 @@ export class Directory {
 
   private updateOwnEntry(): void {
     const { id } = this.messenger.self;
-    const { profile } = this.services;
+    const { profile } = this.handlers;
     const { version, tags, catalog } = this.entries.get(id)!.record;
     if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
-    this.replace(profileRecord(id, version + 1, profile, this.services.name));
+    this.replace(profileRecord(id, version + 1, profile, this.handlers.name));
   }
 
   private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {

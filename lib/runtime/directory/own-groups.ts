@@ -52,7 +52,7 @@ export class OwnGroups {
   private readonly plainListeners = new Map<GroupListener, LaneInterest>();
 
   constructor(
-    private readonly services: {
+    private readonly handlers: {
       add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes: number): () => void;
       changed(): void;
     },
@@ -80,7 +80,7 @@ export class OwnGroups {
     if (patterns?.names.length || patterns?.wildcards.length)
       this.plainListeners.set(listener, new LaneInterest(0, patterns));
     else if (!this.plainListeners.delete(listener)) return;
-    this.services.changed();
+    this.handlers.changed();
     this.onPlainChange?.();
   }
 
@@ -106,7 +106,7 @@ export class OwnGroups {
         const ruleBytes = retried.has(group) ? Buffer.byteLength(JSON.stringify(rule)) + 1 : 0;
         if (retried.has(group)) this.attempts = [...this.attempts, rule];
         removers.push(
-          this.services.add(pattern, rejectRequest, { namespace: GROUP_NAMESPACE + group, wildcards }, ruleBytes),
+          this.handlers.add(pattern, rejectRequest, { namespace: GROUP_NAMESPACE + group, wildcards }, ruleBytes),
         );
         this.listeners.set(group, listener);
       }

@@ -2,7 +2,7 @@ import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTE
 import { parseJson } from '../base/parse-json.js';
 import { DRAINING_KEY } from '../base/reserved-names.js';
 import { isTags, NO_TAGS, type Tags } from '../config/tags.js';
-import type { ServiceName } from '../messaging/messages.js';
+import type { HandlerName } from '../messaging/messages.js';
 import { compilePattern } from '../messaging/wildcards.js';
 import { type Handling, parseHandling } from './handling.js';
 import { applyEdits, findEdits } from './catalog-edits.js';
@@ -22,10 +22,10 @@ export const WHOLE = 256 ** VERSION_BYTES - 1;
 const SWEEP_CATALOGS = 64;
 const NEWLINE = 10;
 
-/** The names that a member advertises, as `ServiceName` keys. Replicas share one catalog. */
+/** The names that a member advertises, as `HandlerName` keys. Replicas share one catalog. */
 export class Catalog {
   private readonly names: ReadonlySet<string>;
-  private readonly patterns: readonly ((service: ServiceName) => boolean)[];
+  private readonly patterns: readonly ((handler: HandlerName) => boolean)[];
 
   /** @param json The encoded form. Members pass it on unchanged, with any fields of a later version. */
   constructor(
@@ -45,8 +45,8 @@ export class Catalog {
     return this.names.has(DRAINING_KEY) || this.handling.draining === true;
   }
 
-  serves(service: ServiceName): boolean {
-    return this.names.has(service.key) || this.patterns.some(matches => matches(service));
+  serves(handler: HandlerName): boolean {
+    return this.names.has(handler.key) || this.patterns.some(matches => matches(handler));
   }
 
   /** The keys whose namespace starts with the prefix. */
@@ -95,11 +95,11 @@ export function profileRecord(
 }
 
 /** Returns a test for the names that a pattern matches within its namespace. */
-export function compileKey(key: string): (service: ServiceName) => boolean {
+export function compileKey(key: string): (handler: HandlerName) => boolean {
   const split = key.indexOf('\0');
   const namespace = key.slice(0, split);
   const matches = compilePattern(key.slice(split + 1));
-  return service => service.namespace === namespace && matches(service.name);
+  return handler => handler.namespace === namespace && matches(handler.name);
 }
 
 /** The bodies of `have` or `want` messages. */

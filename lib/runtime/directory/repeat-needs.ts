@@ -6,7 +6,7 @@ import type { JoinProgress } from './join-progress.js';
 
 /** How much a preamble must repeat of a channel that tracks gaps, which the cache's does since release 0.8.0. */
 export class RepeatNeeds {
-  /** By the channel's zone. */
+  /** By channel id. */
   private readonly ofGossip = new Map<string, Repeat>();
 
   constructor(
@@ -16,10 +16,10 @@ export class RepeatNeeds {
   ) {}
 
   /** @param member undefined for gossip, which must serve all members. */
-  of(zone: string, member: NodeId | undefined): Repeat {
-    if (member !== undefined) return this.ofMember(zone, member);
+  of(channelId: string, member: NodeId | undefined): Repeat {
+    if (member !== undefined) return this.ofMember(channelId, member);
     if (!this.join.wasListConfirmed(this.engine.now)) return 'all';
-    return this.ofGossip.get(zone) ?? put(this.ofGossip, zone, this.ofAllMembers(zone));
+    return this.ofGossip.get(channelId) ?? put(this.ofGossip, channelId, this.ofAllMembers(channelId));
   }
 
   /** Call when a member or its profile has changed. */
@@ -27,14 +27,14 @@ export class RepeatNeeds {
     this.ofGossip.clear();
   }
 
-  private ofAllMembers(zone: string): Repeat {
-    return this.engine.members.some(({ id }) => this.ofMember(zone, id) === 'all') ? 'all' : 'latest';
+  private ofAllMembers(channelId: string): Repeat {
+    return this.engine.members.some(({ id }) => this.ofMember(channelId, id) === 'all') ? 'all' : 'latest';
   }
 
-  private ofMember(zone: string, id: NodeId): Repeat {
+  private ofMember(channelId: string, id: NodeId): Repeat {
     const { interest } = this.directory.profileOf(id).catalog;
     if (interest === undefined) return Supports.interest(id) ? 'all' : 'none';
-    if (!interest.lanes.has(zone) || !Supports.preambles(interest)) return 'none';
+    if (!interest.lanes.has(channelId) || !Supports.preambles(interest)) return 'none';
     return Supports.gaps(interest) ? 'latest' : 'all';
   }
 }

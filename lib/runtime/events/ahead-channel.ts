@@ -31,17 +31,17 @@ export class AheadChannel {
   private owedSince = -Infinity;
 
   constructor(
-    readonly zone: string,
+    readonly channelId: string,
     private readonly clock: { now(): number },
     private readonly listeners: NodeListeners,
     private readonly nodeMissed: Pick<MissedNotifier, 'add' | 'raise'>,
   ) {
-    this.sent = new SentMessages(zone);
+    this.sent = new SentMessages(channelId);
     this.missed = listeners.createList();
   }
 
   /** Call when the listeners know that they may lack any message so far. */
-  settleEarlier(): void {
+  stopExpectingEarlier(): void {
     this.owedSince = this.clock.now();
   }
 
@@ -70,7 +70,7 @@ export class AheadChannel {
     this.gaps?.expect(received, previous.number);
     if (count > 0 && this.gaps === undefined) {
       received.settleUpTo(previous.number);
-      this.settleEarlier();
+      this.stopExpectingEarlier();
       this.reportMissed({ reason: 'delayed', origin, count });
     }
     received.learnOf(previous.number + payloads.length, now, this.owedSince);
@@ -93,18 +93,18 @@ export class AheadChannel {
     const received = this.senders.get(origin);
     if (received === undefined) return undefined;
     const previous = { number: received.highest, ageMs: this.clock.now() - received.highestAt };
-    return encodePreamble({ zone: this.zone, origin, previous, payloads: [] });
+    return encodePreamble({ channelId: this.channelId, origin, previous, payloads: [] });
   }
 
   /** The messages will not be delivered any more, so a channel without `onMissed` needs the node's `missed`. */
   private reportMissed(info: MissedInfo): void {
     if (this.missed.all.length > 0) return this.missed.emit(info);
-    this.nodeMissed.add(info, this.zone);
+    this.nodeMissed.add(info, this.channelId);
     this.nodeMissed.raise();
   }
 
   private deliver(event: BroadcastEvent): void {
-    this.listeners.emitChannel(this.zone, event);
+    this.listeners.emitChannel(this.channelId, event);
   }
 
   private receivedFrom(id: NodeId): ReceivedMessages {

@@ -46,10 +46,10 @@ export interface GwyhChannelOptions {
   readonly sendAhead?: boolean;
 }
 
-/** A channel is a zone that no node is in, so versions without channels forward its messages and do not deliver them. */
+/** A channel's id travels as a zone that no node is in, so versions without channels only forward its messages. */
 const PREFIX = '\0gwyh:';
 
-export function zoneOfChannel(name: string): string {
+export function channelIdOf(name: string): string {
   return PREFIX + name;
 }
 
@@ -58,7 +58,7 @@ export function channelOf(zones: readonly string[] | undefined): string | undefi
   return zones?.length === 1 && zones[0]!.startsWith(PREFIX) ? zones[0] : undefined;
 }
 
-/** The channels of a node, by their zones. */
+/** The channels of a node, by their ids. */
 export class Channels {
   /** One handle that asks for order gets it for all handles of the channel. */
   private readonly ordered = new Set<string>();
@@ -71,14 +71,14 @@ export class Channels {
     private readonly meters: Meters,
     private readonly broadcast: (payload: Uint8Array, zones: readonly string[]) => Promise<void>,
     /** Tells other members that this node listens. Returns a function that withdraws the listener. */
-    private readonly announce: (zone: string, listener: object) => () => void,
+    private readonly announce: (channelId: string, listener: object) => () => void,
   ) {}
 
-  readonly isOrdered = (zone: string): boolean => this.ordered.has(zone) && !this.preambles.has(zone);
+  readonly isOrdered = (channelId: string): boolean => this.ordered.has(channelId) && !this.preambles.has(channelId);
 
-  deliver(zone: string, event: BroadcastEvent): void {
-    const ahead = this.preambles.channelOf(zone);
-    if (ahead === undefined) this.listeners.emitChannel(zone, event);
+  deliver(channelId: string, event: BroadcastEvent): void {
+    const ahead = this.preambles.channelOf(channelId);
+    if (ahead === undefined) this.listeners.emitChannel(channelId, event);
     else ahead.receiveOriginal(event);
   }
 
@@ -96,11 +96,11 @@ export class Channels {
     }
     if (onMissed !== undefined && typeof onMissed !== 'function')
       throw new GwyhOptionsError('onMissed', onMissed, 'use a function.');
-    const zone = zoneOfChannel(name);
-    const zones = [zone];
-    if (ordered) this.ordered.add(zone);
-    if (onMissed) this.listeners.missed.add(info => (this.missed.affects(zone) ? onMissed(info) : undefined));
-    if (sendAhead) this.preambles.open(zone, onMissed);
+    const channelId = channelIdOf(name);
+    const zones = [channelId];
+    if (ordered) this.ordered.add(channelId);
+    if (onMissed) this.listeners.missed.add(info => (this.missed.affects(channelId) ? onMissed(info) : undefined));
+    if (sendAhead) this.preambles.open(channelId, onMissed);
     const pattern = name === PROBE_CHANNEL ? undefined : `channel:${name}`;
     return {
       broadcast: payload => {
@@ -108,19 +108,21 @@ export class Channels {
         return this.broadcast(payload, zones);
       },
       onBroadcast: listener =>
-        pattern === undefined ? this.listeners.channel(zone).add(listener) : this.addListed(zone, pattern, listener),
+        pattern === undefined
+          ? this.listeners.channel(channelId).add(listener)
+          : this.addListed(channelId, pattern, listener),
     };
   }
 
   /** Announces the listener, and counts its messages in the statistics, as events of the pattern. */
-  private addListed(zone: string, pattern: string, listener: BroadcastListener): () => void {
-    if (!this.listeners.isChannelOpen(zone)) this.preambles.channelOf(zone)?.settleEarlier();
+  private addListed(channelId: string, pattern: string, listener: BroadcastListener): () => void {
+    if (!this.listeners.isChannelOpen(channelId)) this.preambles.channelOf(channelId)?.stopExpectingEarlier();
     const listing = this.meters.addHandler({ kind: 'event', pattern });
-    const remove = this.listeners.channel(zone).add((payload, meta) => {
+    const remove = this.listeners.channel(channelId).add((payload, meta) => {
       if (listing.isFirst) listing.meter.count++;
       return listener(payload, meta);
     });
-    const withdraw = this.announce(zone, listing);
+    const withdraw = this.announce(channelId, listing);
     return () => {
       withdraw();
       listing.remove();

@@ -71,13 +71,13 @@ export class MissedNotifier {
 
   /** Raises what is pending now. */
   raise(): void {
-    this.notifications.flush();
+    this.notifications.reportPending();
   }
 
   /** Raises and logs what is pending now. */
-  flush(): void {
+  reportPending(): void {
     this.raise();
-    for (const log of Object.values(this.logs)) log.flush();
+    for (const log of Object.values(this.logs)) log.reportPending();
   }
 }
 

@@ -89,11 +89,11 @@ export class NodeListeners {
     return this.members.get(event) ?? put(this.members, event, new ListenerList(this.onError));
   }
 
-  channel(zone: string): ListenerList<Uint8Array, BroadcastMeta> {
-    return this.channels.get(zone) ?? put(this.channels, zone, new ListenerList(this.onError));
+  channel(channelId: string): ListenerList<Uint8Array, BroadcastMeta> {
+    return this.channels.get(channelId) ?? put(this.channels, channelId, new ListenerList(this.onError));
   }
 
-  readonly isChannelOpen = (zone: string): boolean => (this.channels.get(zone)?.all.length ?? 0) > 0;
+  readonly isChannelOpen = (channelId: string): boolean => (this.channels.get(channelId)?.all.length ?? 0) > 0;
 
   emitBroadcast(event: BroadcastEvent): void {
     this.broadcastEvent.emit(event);
@@ -101,8 +101,8 @@ export class NodeListeners {
     event.release();
   }
 
-  emitChannel(zone: string, event: BroadcastEvent): void {
-    this.channels.get(zone)!.emit(event.payload, event);
+  emitChannel(channelId: string, event: BroadcastEvent): void {
+    this.channels.get(channelId)!.emit(event.payload, event);
     event.release();
   }
 

@@ -16,22 +16,22 @@ interface LastMessage {
  * a node that does.
  */
 export class OverheardMessages {
-  /** By sender and zone. */
+  /** By sender and channel. */
   private readonly senders = new Map<NodeId, Map<string, LastMessage>>();
 
-  add(origin: NodeId, { zone, previous, payloads }: Preamble, now: number): void {
+  add(origin: NodeId, { channelId, previous, payloads }: Preamble, now: number): void {
     const channels = this.senders.get(origin) ?? new Map<string, LastMessage>();
     this.senders.delete(origin);
     put(this.senders, origin, channels, MAX_SENDERS);
     const number = previous.number + payloads.length;
     const at = payloads.length > 0 ? now : now - previous.ageMs;
-    if (number > (channels.get(zone)?.number ?? 0)) put(channels, zone, { number, at }, MAX_CHANNELS);
+    if (number > (channels.get(channelId)?.number ?? 0)) put(channels, channelId, { number, at }, MAX_CHANNELS);
   }
 
   /** For each channel, a preamble that names the sender's last known message. */
   preamblesOf(origin: NodeId, now: number): Uint8Array[] {
-    return Array.from(this.senders.get(origin) ?? [], ([zone, { number, at }]) =>
-      encodePreamble({ zone, origin, previous: { number, ageMs: now - at }, payloads: [] }),
+    return Array.from(this.senders.get(origin) ?? [], ([channelId, { number, at }]) =>
+      encodePreamble({ channelId, origin, previous: { number, ageMs: now - at }, payloads: [] }),
     );
   }
 }

@@ -29,8 +29,7 @@ export interface Stamp {
 
 /** What goes ahead of an event, a request or a reply, for one channel. */
 export interface Preamble {
-  /** The channel's reserved zone. */
-  readonly zone: string;
+  readonly channelId: string;
   /** The node that has sent the channel's messages. Undefined for the preamble's own sender. */
   readonly origin: NodeId | undefined;
   /** The last message that is not repeated here. */
@@ -75,10 +74,10 @@ export function readTrailer(bytes: Uint8Array, start: number, end: number): Trai
   return undefined;
 }
 
-export function encodePreamble({ zone, origin = '', previous, payloads }: Preamble): Uint8Array {
+export function encodePreamble({ channelId, origin = '', previous, payloads }: Preamble): Uint8Array {
   const stamp = new Uint8Array(STAMP_BYTES);
   writeStamp(stamp, 0, previous);
-  const fields = [Buffer.from(zone), Buffer.from(origin, 'hex'), stamp, ...payloads];
+  const fields = [Buffer.from(channelId), Buffer.from(origin, 'hex'), stamp, ...payloads];
   const body = Buffer.allocUnsafe(fields.reduce((sum, field) => sum + LENGTH_BYTES + field.length, 0));
   let at = 0;
   for (const field of fields) {
@@ -100,11 +99,11 @@ export function decodePreamble(body: Uint8Array): Preamble | undefined {
     if (at > bytes.length) return undefined;
     fields.push(bytes.subarray(start, at));
   }
-  const [zone, origin, stamp, ...payloads] = fields;
-  if (zone === undefined || origin === undefined || stamp === undefined) return undefined;
+  const [channelId, origin, stamp, ...payloads] = fields;
+  if (channelId === undefined || origin === undefined || stamp === undefined) return undefined;
   if (stamp.length < STAMP_BYTES || ![0, NODE_ID_BYTES].includes(origin.length)) return undefined;
   return {
-    zone: zone.toString(),
+    channelId: channelId.toString(),
     origin: origin.length === 0 ? undefined : origin.toString('hex'),
     previous: readStamp(stamp, 0),
     payloads,

@@ -13,11 +13,11 @@ const NONE: readonly Uint8Array[] = [];
 
 /**
  * Keeps the application's messages from overtaking the channels with the option `sendAhead`, which are known here by
- * their zones. See docs/internals/protocol/preambles.md.
+ * their ids. See docs/internals/protocol/preambles.md.
  */
 export class Preambles {
   private readonly channels: AheadChannel[] = [];
-  private readonly byZone = new Map<string, AheadChannel>();
+  private readonly byId = new Map<string, AheadChannel>();
   private readonly overheard = new OverheardMessages();
   private hasJoined = false;
 
@@ -26,47 +26,47 @@ export class Preambles {
     private readonly listeners: NodeListeners,
     private readonly missed: MissedNotifier,
     /** For a channel that tracks gaps. The member is undefined for gossip. */
-    private readonly neededRepeat: (zone: string, member: NodeId | undefined) => Repeat,
+    private readonly neededRepeat: (channelId: string, member: NodeId | undefined) => Repeat,
   ) {
     listeners.missed.add(() => {
-      for (const channel of this.channels) if (missed.affects(channel.zone)) channel.settleEarlier();
+      for (const channel of this.channels) if (missed.affects(channel.channelId)) channel.stopExpectingEarlier();
     });
     listeners.readiness.add(isReady => {
       if (!isReady || this.hasJoined) return;
       this.hasJoined = true;
-      for (const channel of this.channels) channel.settleEarlier();
+      for (const channel of this.channels) channel.stopExpectingEarlier();
     });
   }
 
-  open(zone: string, onMissed: ((info: MissedInfo) => void) | undefined): void {
-    if (!this.has(zone)) {
-      const channel = new AheadChannel(zone, this.settings.network, this.listeners, this.missed);
+  open(channelId: string, onMissed: ((info: MissedInfo) => void) | undefined): void {
+    if (!this.has(channelId)) {
+      const channel = new AheadChannel(channelId, this.settings.network, this.listeners, this.missed);
       this.channels.push(channel);
-      this.byZone.set(zone, channel);
+      this.byId.set(channelId, channel);
     }
-    if (onMissed !== undefined) this.channelOf(zone)!.missed.add(onMissed);
+    if (onMissed !== undefined) this.channelOf(channelId)!.missed.add(onMissed);
   }
 
   /** Lets an open channel await late messages. Other nodes are assumed to do the same, so they get shorter preambles. */
-  trackGaps(zone: string, listener: GapListener): Gaps | undefined {
-    const channel = this.channelOf(zone);
+  trackGaps(channelId: string, listener: GapListener): Gaps | undefined {
+    const channel = this.channelOf(channelId);
     // A subclass's `channel()` may have dropped the option.
     if (channel === undefined) return undefined;
     channel.gaps = new Gaps(this.settings.network, listener);
     return channel.gaps;
   }
 
-  has(zone: string): boolean {
-    return this.channelOf(zone) !== undefined;
+  has(channelId: string): boolean {
+    return this.channelOf(channelId) !== undefined;
   }
 
-  channelOf(zone: string): AheadChannel | undefined {
-    return this.byZone.get(zone);
+  channelOf(channelId: string): AheadChannel | undefined {
+    return this.byId.get(channelId);
   }
 
   /** Returns what to send for a message of any channel. Throws a GwyhMessageTooLargeError. */
-  numberMessage(zone: string, payload: Uint8Array): Uint8Array {
-    const channel = this.channelOf(zone);
+  numberMessage(channelId: string, payload: Uint8Array): Uint8Array {
+    const channel = this.channelOf(channelId);
     if (channel === undefined) return payload;
     const maxBytes = this.settings.maxMessageBytes - MAX_TRAILER_BYTES;
     if (payload.length > maxBytes) throw new GwyhMessageTooLargeError(payload.length, maxBytes);
@@ -86,8 +86,8 @@ export class Preambles {
   }
 
   /** Like `takeForMember()`. A new listener needs a stamp from before it listened, so all recent messages are repeated. */
-  takeForGreeting(id: NodeId, zone: string): readonly Uint8Array[] | undefined {
-    const { sent, gaps } = this.channelOf(zone)!;
+  takeForGreeting(id: NodeId, channelId: string): readonly Uint8Array[] | undefined {
+    const { sent, gaps } = this.channelOf(channelId)!;
     if (gaps !== undefined) sent.forgetMember(id);
     if (!sent.hasNewsForMember(id)) return this.takeForMember(id);
     return sent.takeForMember(id, 'all', this.settings.network.now()).concat(this.takeForMember(id) ?? NONE);
@@ -128,8 +128,9 @@ export class Preambles {
   }
 
   receive(preamble: Preamble, source: PreambleSource): void {
-    const channel = this.channelOf(preamble.zone);
-    if (channel !== undefined && this.listeners.isChannelOpen(channel.zone)) channel.receivePreamble(preamble, source);
+    const channel = this.channelOf(preamble.channelId);
+    if (channel !== undefined && this.listeners.isChannelOpen(channel.channelId))
+      channel.receivePreamble(preamble, source);
     else this.overheard.add(source.origin.id, preamble, this.settings.network.now());
   }
 
@@ -137,7 +138,7 @@ export class Preambles {
     for (const { gaps } of this.channels) gaps?.stop();
   }
 
-  private repeatOf({ zone, gaps }: AheadChannel, member?: NodeId): Repeat {
-    return gaps === undefined ? 'all' : this.neededRepeat(zone, member);
+  private repeatOf({ channelId, gaps }: AheadChannel, member?: NodeId): Repeat {
+    return gaps === undefined ? 'all' : this.neededRepeat(channelId, member);
   }
 }

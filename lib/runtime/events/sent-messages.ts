@@ -40,7 +40,7 @@ export class SentMessages {
   /** The numbers of the last messages that entered the broadcast stream in a row. No later gossip can pass them. */
   private readonly gossiped = { after: 0, upTo: 0 };
 
-  constructor(private readonly zone: string) {}
+  constructor(private readonly channelId: string) {}
 
   /** Returns the message to send. */
   add(payload: Uint8Array, now: number): Uint8Array {
@@ -112,7 +112,7 @@ export class SentMessages {
     do {
       const payloads = this.payloadsAfter(number);
       const previous = this.stampOf(number, now);
-      preambles.push(encodePreamble({ zone: this.zone, origin: undefined, previous, payloads }));
+      preambles.push(encodePreamble({ channelId: this.channelId, origin: undefined, previous, payloads }));
       number += payloads.length;
     } while (number < this.last);
     return preambles;

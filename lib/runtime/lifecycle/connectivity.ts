@@ -62,7 +62,7 @@ export class Connectivity {
       isOwnHost: host => ownHosts.includes(host),
       port: () => socket.address.port,
     });
-    const isTool = settings.observer || isVisitor({ zone: settings.zone, tags: parts.services.tags });
+    const isTool = settings.observer || isVisitor({ zone: settings.zone, tags: parts.handlers.tags });
     this.warnings = isTool ? undefined : new PartitionWarnings(settings.logger, labels);
     this.joinBy = this.now + JOIN_MS;
     this.reviewSoon();

@@ -8,7 +8,7 @@ import type { NodeParts } from './node-parts.js';
 export const MAX_TIMEOUTS = 5;
 
 /** Once one peer holds all events, the other links get this many ms: that peer may be about to close as well. */
-export const FLUSH_MS = 1_000;
+export const LINGER_MS = 1_000;
 
 const POLL_MS = 10;
 
@@ -36,7 +36,7 @@ export async function leaveGracefully(
     const awaited = sender.countAwaited(now);
     const isOverdue = now >= deadline;
     if (isOverdue && delivery.groupSender.beginLastRound()) {
-      deadline = now + Math.min(FLUSH_MS, closeTimeoutMs);
+      deadline = now + Math.min(LINGER_MS, closeTimeoutMs);
       limit = deadline;
     }
     // A farewell ends the log, so it would tell the replicas that they have missed the events that wait for their service.
@@ -46,17 +46,17 @@ export async function leaveGracefully(
       remaining -= awaited + services.waiting;
       services.giveUpWaiting();
       if (sender.sayFarewell(now)) {
-        deadline = Math.max(deadline, now + FLUSH_MS);
-        limit = Math.max(limit, now + Math.min(FLUSH_MS, closeTimeoutMs));
+        deadline = Math.max(deadline, now + LINGER_MS);
+        limit = Math.max(limit, now + Math.min(LINGER_MS, closeTimeoutMs));
       }
     }
     const hasSpread = engine.requestConfirmations(now);
     pump.drain();
     const unconfirmed = delivery.countUnconfirmed(now);
-    if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : FLUSH_MS));
+    if (unconfirmed < remaining) deadline = Math.min(limit, now + (unconfirmed > 0 ? closeTimeoutMs : LINGER_MS));
     remaining = unconfirmed;
-    const isFlushed = sender.hasSaidFarewell && hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
-    if ((remaining === 0 && isFlushed) || now >= deadline || !engine.expectsPeers(now)) break;
+    const isAllSent = sender.hasSaidFarewell && hasSpread && engine.waitingBytes + socket.queuedBytes === 0;
+    if ((remaining === 0 && isAllSent) || now >= deadline || !engine.expectsPeers(now)) break;
     await pause(POLL_MS);
   }
   // A gap tells the listeners of events that were accepted, and never left the queue.

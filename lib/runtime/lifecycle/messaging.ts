@@ -5,7 +5,7 @@ import { Delivery } from '../delivery/delivery.js';
 import { Directory } from '../directory/directory.js';
 import { JoinProgress } from '../directory/join-progress.js';
 import { RepeatNeeds } from '../directory/repeat-needs.js';
-import type { Services } from '../directory/services.js';
+import type { OwnHandlers } from '../directory/own-handlers.js';
 import { Reachability } from '../load-balancing/reachability.js';
 import { Kind, NO_BYTES } from '../messaging/messages.js';
 import { Messenger } from '../messaging/messenger.js';
@@ -13,7 +13,7 @@ import type { MemberIdentity } from '../messaging/request-types.js';
 import { Scheduler } from '../messaging/scheduler.js';
 import type { EnginePump } from '../pump/engine-pump.js';
 import type { LossListener } from '../delivery/groups/base/lost-events.js';
-import { FLUSH_MS, MAX_TIMEOUTS } from './graceful-leave.js';
+import { LINGER_MS, MAX_TIMEOUTS } from './graceful-leave.js';
 import type { MessagingParts } from '../load-balancing/messaging-parts.js';
 import { Router } from '../load-balancing/router.js';
 import { AllCaller } from '../requests/call-all.js';
@@ -30,7 +30,7 @@ const DRAIN_POLL_MS = 5;
 interface MessagingHost
   extends LossListener, Omit<DeliveryParts & RequestParts, keyof MessagingParts | 'pump' | 'sharedNames'> {
   readonly settings: NodeSettings;
-  readonly services: Services;
+  readonly handlers: OwnHandlers;
   readonly labels: MessagingParts['labels'];
   tagsChanged(id: NodeId): void;
 }
@@ -57,11 +57,11 @@ export class Messaging {
     pump: EnginePump,
     private readonly host: MessagingHost,
   ) {
-    const { settings, services } = host;
+    const { settings, handlers } = host;
     const scheduler = new Scheduler(settings.network);
     this.scheduler = scheduler;
     const hooks = {
-      beforeRequest: (to: NodeId) => this.events.flushBeforeRequest(to),
+      beforeRequest: (to: NodeId) => this.events.sendBeforeRequest(to),
       resumeWriters: () => this.resumeWriters(),
     };
     const messenger = new Messenger(self, settings, engine, pump, host.preambles, hooks);
@@ -73,7 +73,7 @@ export class Messaging {
       this.sharedNames.profileChanged(id);
       if (haveTagsChanged) host.tagsChanged(id);
     };
-    const directory = new Directory(engine, messenger, scheduler, services, profileChanged, to =>
+    const directory = new Directory(engine, messenger, scheduler, handlers, profileChanged, to =>
       this.events.groups.sendVacancies(to),
     );
     this.directory = directory;
@@ -87,7 +87,7 @@ export class Messaging {
     );
     const shared = { engine, messenger, scheduler, directory, join, reachability, router };
     this.sharedNames = new SharedServiceNames({ ...host, ...shared });
-    const parts = { ...host, ...shared, pump, meters: services.meters, sharedNames: this.sharedNames };
+    const parts = { ...host, ...shared, pump, meters: handlers.meters, sharedNames: this.sharedNames };
     this.client = new RequestClient(parts);
     this.allCaller = new AllCaller(parts, this.client);
     this.oneWay = new OneWaySender(parts);
@@ -121,7 +121,7 @@ export class Messaging {
     this.server.replies.resume();
   }
 
-  servicesChanged(): void {
+  handlersChanged(): void {
     this.client.routesChanged();
     this.directory.announceSoon();
     this.events.farewells.interestChanged();
@@ -163,7 +163,7 @@ export class Messaging {
     for (const request of served) request.cancel();
   }
 
-  /** Waits for running handlers, after `Services.drain()`. */
+  /** Waits for running handlers, after `OwnHandlers.drain()`. */
   drain(): Promise<void> {
     this.draining ??= this.awaitHandlers();
     return this.draining;
@@ -192,7 +192,7 @@ export class Messaging {
       await this.waitWhile(() => events.pending >= pending, Math.min(limit, scheduler.now() + closeTimeoutMs));
     }
     if (events.groupSender.beginLastRound())
-      await this.waitWhile(() => events.pending > 0, scheduler.now() + Math.min(FLUSH_MS, closeTimeoutMs));
+      await this.waitWhile(() => events.pending > 0, scheduler.now() + Math.min(LINGER_MS, closeTimeoutMs));
     events.groups.stop();
     events.giveUpEvents();
   }

@@ -13,7 +13,7 @@ import { type LabelSource, MemberLabels } from '../warnings/member-labels.js';
 import { MissedNotifier } from '../events/missed-notifier.js';
 import { NodeListeners } from '../events/node-listeners.js';
 import { QueryParser } from '../requests/query.js';
-import { Services } from '../directory/services.js';
+import { OwnHandlers } from '../directory/own-handlers.js';
 import { Meters } from '../statistics/meters.js';
 import { describeInstance } from '../status/instance.js';
 import type { InstanceInfo } from '../status/status-types.js';
@@ -24,8 +24,8 @@ import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
 interface PartsHost extends LabelSource {
   readonly send: Send;
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
-  servicesChanged(): void;
-  neededRepeat(zone: string, member: NodeId | undefined): Repeat;
+  handlersChanged(): void;
+  neededRepeat(channelId: string, member: NodeId | undefined): Repeat;
 }
 
 /** The parts of a node that exist before it starts, and so can take handlers, listeners and broadcasts. */
@@ -42,7 +42,7 @@ export class NodeParts {
   readonly queue: BroadcastQueue;
   readonly preambles: Preambles;
   readonly channels: Channels;
-  readonly services: Services;
+  readonly handlers: OwnHandlers;
   readonly queries: QueryParser;
   readonly zoneSpellings: ZoneSpellings;
   /** The groups that clients have expected before the node started. */
@@ -82,10 +82,10 @@ export class NodeParts {
       this.missed,
       this.meters,
       host.broadcastOnChannel,
-      (zone, listener) => this.services.interest.set(zone, listener),
+      (channelId, listener) => this.handlers.interest.set(channelId, listener),
     );
     const name = { service: this.instance.service, host: this.instance.host };
-    this.services = new Services(name, settings, this.meters, host.servicesChanged);
+    this.handlers = new OwnHandlers(name, settings, this.meters, host.handlersChanged);
     this.queries = new QueryParser(settings);
     this.zoneSpellings = new ZoneSpellings(logger);
     this.zoneSpellings.note(settings.zone);
@@ -107,9 +107,9 @@ export class NodeParts {
 
   /** Logs what was held back, and rejects the broadcasts that still wait. */
   close(unconfirmedBroadcasts: number): void {
-    this.undelivered.flush(unconfirmedBroadcasts + this.queue.countBroadcasts());
-    this.missed.flush();
-    this.labels.flush();
+    this.undelivered.reportPending(unconfirmedBroadcasts + this.queue.countBroadcasts());
+    this.missed.reportPending();
+    this.labels.reportPending();
     this.preambles.close();
     this.queue.close(new GwyhClosedError('The node was closed before the broadcast was sent.'));
   }

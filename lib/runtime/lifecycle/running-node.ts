@@ -63,7 +63,7 @@ export class RunningNode {
         parts.queue.retry();
         this.messaging.resumeWriters();
       },
-      () => this.messaging.events.sender.flush(),
+      () => this.messaging.events.sender.sendPending(),
     );
     const self = Object.freeze({ id, zone: settings.zone });
     this.leftBehind = new LeftBehindWarnings(network, labels);
@@ -74,7 +74,7 @@ export class RunningNode {
       tagsChanged: member => listeners.member('tags').emit(this.describe(engine.member(member)!)),
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
-      interest: parts.services.interest,
+      interest: parts.handlers.interest,
       messageLost: message => listeners.messageLost.emit(message),
       leftBehind: this.leftBehind,
       handlerLoad: origin => parts.handlerLoad?.(origin),
@@ -204,7 +204,7 @@ export class RunningNode {
   async leave(): Promise<number> {
     const { engine, messaging, parts } = this;
     messaging.events.gossip.isClosing = true;
-    parts.services.drain();
+    parts.handlers.drain();
     await messaging.close();
     await leaveGracefully(parts, engine, this.pump, this.socket, messaging.events);
     // Not earlier: a job may close before its seeds are resolved.
@@ -217,7 +217,7 @@ export class RunningNode {
   /** Stops the timers and erases the keys. */
   stop(): void {
     this.cancelExitWarning?.();
-    this.leftBehind.flush();
+    this.leftBehind.reportPending();
     this.portChecker.stop();
     this.messaging.stop();
     this.pump.stop();
@@ -289,7 +289,7 @@ export class RunningNode {
         this.messaging.ready();
         this.connectivity.ready();
         this.messaging.events.emitter.lone.discard();
-        parts.undelivered.flush();
+        parts.undelivered.reportPending();
         return parts.listeners.readiness.emit(true);
       default:
         this.messaging.memberChanged(event);

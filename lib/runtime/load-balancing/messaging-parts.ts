@@ -2,7 +2,7 @@ import type { GwyhEngine } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import type { Directory } from '../directory/directory.js';
 import type { JoinProgress } from '../directory/join-progress.js';
-import type { Services } from '../directory/services.js';
+import type { OwnHandlers } from '../directory/own-handlers.js';
 import type { Messenger } from '../messaging/messenger.js';
 import type { Scheduler } from '../messaging/scheduler.js';
 import type { Meters } from '../statistics/meters.js';
@@ -14,7 +14,7 @@ import type { Router } from './router.js';
 export interface MessagingParts {
   readonly settings: NodeSettings;
   readonly engine: GwyhEngine;
-  readonly services: Services;
+  readonly handlers: OwnHandlers;
   readonly messenger: Messenger;
   readonly scheduler: Scheduler;
   readonly directory: Directory;

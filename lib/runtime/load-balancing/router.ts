@@ -7,7 +7,7 @@ import type { Directory } from '../directory/directory.js';
 import type { Catalog } from '../directory/profile.js';
 import { type JoinProgress, PROPAGATION_MS } from '../directory/join-progress.js';
 import { STARTING_NAME, STATUS_NAMESPACE } from '../base/reserved-names.js';
-import { type ServiceName, serviceName } from '../messaging/messages.js';
+import { type HandlerName, handlerName } from '../messaging/messages.js';
 import type { MemberHealth, Reachability } from './reachability.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
 
@@ -17,7 +17,7 @@ const MAX_FETCHES = 16;
 const MAX_ROUTES = 1_024;
 const MAX_AVOIDED = 32;
 
-const STARTING = serviceName(STATUS_NAMESPACE, STARTING_NAME);
+const STARTING = handlerName(STATUS_NAMESPACE, STARTING_NAME);
 
 interface Route {
   readonly balancer: Balancer;
@@ -29,7 +29,7 @@ interface Route {
 /** What decides the members that may be chosen. */
 export interface RouteQuery {
   /** The name under which members advertise the handler. */
-  readonly handler: ServiceName;
+  readonly handler: HandlerName;
   readonly startedAt: number;
   readonly zones: readonly string[] | undefined;
   readonly tags?: readonly (readonly [string, string])[] | undefined;

@@ -2,7 +2,7 @@ import type { NodeId } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { cutText } from '../base/text-size.js';
 import { parseJson } from '../base/parse-json.js';
-import { NO_BYTES, type ServiceName } from './messages.js';
+import { NO_BYTES, type HandlerName } from './messages.js';
 import type { MemberIdentity } from './request-types.js';
 import { GROUP_NAMESPACE } from '../base/reserved-names.js';
 
@@ -84,7 +84,7 @@ export function describeError({ name, message }: HandlerError): string {
 }
 
 /** The name that a member must advertise to get an event. Unlike that of a request, it can have any length. */
-export function groupService(group: string, pattern: string): ServiceName {
+export function groupHandlerName(group: string, pattern: string): HandlerName {
   const namespace = GROUP_NAMESPACE + group;
   return { namespace, name: pattern, key: `${namespace}\0${pattern}`, prefix: NO_BYTES };
 }

@@ -76,7 +76,7 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 const MAX_NAME_BYTES = 1_024;
 
-export interface ServiceName {
+export interface HandlerName {
   readonly namespace: string;
   readonly name: string;
   /** Both, separated by NUL. */
@@ -86,7 +86,7 @@ export interface ServiceName {
 }
 
 /** Throws a GwyhOptionsError if either part is invalid. */
-export function serviceName(namespace: string, name: string): ServiceName {
+export function handlerName(namespace: string, name: string): HandlerName {
   if (!isName(name) || name === '') {
     throw new GwyhArgumentError('name', name, `use a string of 1 to ${MAX_NAME_BYTES} bytes of UTF-8.`);
   }
@@ -103,7 +103,7 @@ function isName(value: unknown): boolean {
   return typeof value === 'string' && fitsBytes(value, MAX_NAME_BYTES);
 }
 
-export function encodeRequest({ prefix }: ServiceName, payload: Uint8Array): Uint8Array {
+export function encodeRequest({ prefix }: HandlerName, payload: Uint8Array): Uint8Array {
   const body = Buffer.allocUnsafe(prefix.length + payload.length);
   body.set(prefix);
   body.set(payload, prefix.length);
@@ -111,7 +111,7 @@ export function encodeRequest({ prefix }: ServiceName, payload: Uint8Array): Uin
 }
 
 /** Undefined if malformed. Returns `previous` if the name is the same, which saves decoding it. */
-export function decodeServiceName(body: Uint8Array, previous?: ServiceName): ServiceName | undefined {
+export function decodeHandlerName(body: Uint8Array, previous?: HandlerName): HandlerName | undefined {
   if (previous !== undefined && startsWith(body, previous.prefix)) return previous;
   const end = 2 + 256 * (body[0] ?? 0) + (body[1] ?? 0);
   if (end > body.length) return undefined;

@@ -220,7 +220,7 @@ export class OffloadSocket implements DatagramSocket {
   private readonly handleEvents = (status: number): void => {
     this.input.isReadDue = false;
     const wasBlocked = this.queue.length > 0;
-    if (wasBlocked) this.flush();
+    if (wasBlocked) this.sendPending();
     if (this.isClosed) return;
     // libuv stops polling a socket with a pending error.
     if (status < 0 || (wasBlocked && this.queue.length === 0)) {
@@ -230,7 +230,7 @@ export class OffloadSocket implements DatagramSocket {
     this.read(0, this.deliver);
   };
 
-  private flush(): void {
+  private sendPending(): void {
     for (let run = this.queue.peek(); run !== undefined; run = this.queue.peek()) {
       if (!this.transmit(run.to, run.bytes, run.segmentBytes) || this.isClosed) return;
       this.queue.shift();

@@ -6,7 +6,7 @@ import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
 import { patternOfKey } from '../statistics/pattern-of-key.js';
 import type { Account } from '../messaging/memory-budget.js';
-import { encodeRequest, isBytes, type ServiceName, serviceName } from '../messaging/messages.js';
+import { encodeRequest, isBytes, type HandlerName, handlerName } from '../messaging/messages.js';
 import type { RequestOptions } from '../messaging/request-types.js';
 import type { RouteQuery } from '../load-balancing/router.js';
 
@@ -35,7 +35,7 @@ export interface Query extends RouteQuery {
   readonly account: Account;
 }
 
-type KnownName = ServiceName & Account & Pick<Query, 'pattern'>;
+type KnownName = HandlerName & Account & Pick<Query, 'pattern'>;
 
 export class QueryParser {
   private readonly names = new Map<string, KnownName>();
@@ -84,7 +84,7 @@ export class QueryParser {
   private handlerOf(namespace: string, name: string): KnownName {
     let handler = this.names.get(name);
     if (handler?.namespace === namespace) return handler;
-    const parsed = serviceName(namespace, name);
+    const parsed = handlerName(namespace, name);
     handler = { ...parsed, bytes: 0, pattern: patternOfKey(parsed.key)?.pattern };
     if (this.names.size >= MAX_CACHED_NAMES) this.names.clear();
     this.names.set(name, handler);

@@ -41,7 +41,7 @@ export class ReplyQueue {
   /** Runs the handler now, or when there is room for its reply. */
   start(request: ServedRequest): void {
     const { id } = request.from;
-    if (request.service.replyBytes <= SMALL_REPLY_BYTES) return this.run(request);
+    if (request.registration.replyBytes <= SMALL_REPLY_BYTES) return this.run(request);
     if (!this.deferred.has(id) && this.hasRoom(id)) return this.reserveAndRun(request);
     this.deferred.set(id, (this.deferred.get(id) ?? new Set<ServedRequest>()).add(request));
   }
@@ -56,9 +56,9 @@ export class ReplyQueue {
   }
 
   firstReplied(request: ServedRequest, bytes: number): void {
-    const { service } = request;
-    service.replyBytes =
-      service.replyBytes === 0 ? bytes : service.replyBytes + SIZE_GAIN * (bytes - service.replyBytes);
+    const { registration } = request;
+    registration.replyBytes =
+      registration.replyBytes === 0 ? bytes : registration.replyBytes + SIZE_GAIN * (bytes - registration.replyBytes);
     this.unreserve(request);
   }
 
@@ -102,7 +102,7 @@ export class ReplyQueue {
   }
 
   private reserveAndRun(request: ServedRequest): void {
-    request.reservedBytes = Math.ceil(request.service.replyBytes);
+    request.reservedBytes = Math.ceil(request.registration.replyBytes);
     this.reserve(request.from.id, request.reservedBytes);
     this.run(request);
   }

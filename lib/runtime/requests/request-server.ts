@@ -3,12 +3,12 @@ import { runInCleanContext } from '../base/async-context.js';
 import { isPromise } from '../base/is-promise.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
 import {
-  decodeServiceName,
+  decodeHandlerName,
   encodeSizes,
   KEEP_ALIVE_MS,
   Kind,
   REQUEST_OVERHEAD_BYTES,
-  type ServiceName,
+  type HandlerName,
 } from '../messaging/messages.js';
 import { ReplyQueue } from './reply-queue.js';
 import type { MemberIdentity } from '../messaging/request-types.js';
@@ -44,7 +44,7 @@ export class RequestServer implements ReplySink {
   readonly replies: ReplyQueue;
   private readonly budget: MemoryBudget;
   private readonly callers = new Map<NodeId, Caller>();
-  private lastName: ServiceName | undefined;
+  private lastName: HandlerName | undefined;
   private isClosed = false;
   private readonly expiryTimer = new Timer(() => this.expire());
 
@@ -85,7 +85,7 @@ export class RequestServer implements ReplySink {
   /** Refuses the requests whose handlers have not started. They could otherwise start after the application has ended. */
   refuseWaiting(): void {
     for (const request of this.replies.waiting) {
-      if (!request.service.isAdvertised || request.from.id === this.parts.messenger.self.id) continue;
+      if (!request.registration.isAdvertised || request.from.id === this.parts.messenger.self.id) continue;
       this.counters.requestsRefused++;
       request.cancel(Kind.busy);
     }
@@ -96,7 +96,7 @@ export class RequestServer implements ReplySink {
     for (const [id, caller] of this.callers) {
       if (caller.state === 'routing' && this.parts.engine.peer(id) !== undefined) this.notify(caller, DRAIN_NOTICE_MS);
     }
-    if (!this.parts.services.advertisesNames) return;
+    if (!this.parts.handlers.advertisesNames) return;
     // A member's first request may be on its way.
     for (const { id } of this.parts.engine.members) {
       const peer = this.parts.engine.peer(id);
@@ -121,14 +121,14 @@ export class RequestServer implements ReplySink {
   }
 
   /** Whether this node's own request is taken during a drain: a handler that is still running may have made it. */
-  servesOwnCall(name: ServiceName): boolean {
-    return this.parts.services.isDraining && this.size > 0 && this.parts.services.find(name)?.isAdvertised === true;
+  servesOwnCall(name: HandlerName): boolean {
+    return this.parts.handlers.isDraining && this.size > 0 && this.parts.handlers.find(name)?.isAdvertised === true;
   }
 
   send(request: ServedRequest, kind: number, body: Uint8Array): void {
     if (!request.hasReplied && (kind === Kind.reply || kind === Kind.lastReply)) {
       request.hasReplied = true;
-      request.service.meter?.countRequest(request.startedAt!);
+      request.registration.meter?.countRequest(request.startedAt!);
       this.replies.firstReplied(request, body.length);
     }
     if (kind === Kind.failed || kind === Kind.tooLarge) request.hasFailed = true;
@@ -138,7 +138,7 @@ export class RequestServer implements ReplySink {
 
   charge(request: ServedRequest, bytes: number): void {
     request.heldBytes += bytes;
-    this.budget.charge(request.service, bytes);
+    this.budget.charge(request.registration, bytes);
   }
 
   remove(request: ServedRequest): void {
@@ -146,7 +146,7 @@ export class RequestServer implements ReplySink {
     this.size--;
     if (!request.isAwaited) this.charge(request, -request.heldBytes);
     this.replies.remove(request);
-    const { meter } = request.service;
+    const { meter } = request.registration;
     if (meter === undefined) return;
     if (request.startedAt === undefined) {
       meter.backlog--;
@@ -165,47 +165,59 @@ export class RequestServer implements ReplySink {
 
   private accept(caller: Caller, { id, body, length }: UnicastEvent): void {
     if (caller.requests.has(id)) return;
-    const name = body && decodeServiceName(body, this.lastName);
+    const name = body && decodeHandlerName(body, this.lastName);
     this.lastName = name;
     const bytes = length - (name?.prefix.length ?? 0);
     if (body === undefined || bytes > this.parts.settings.maxMessageBytes) {
       return this.refuse(caller, Kind.tooLarge, id, encodeSizes(bytes, this.parts.settings.maxMessageBytes));
     }
-    const service = name && this.parts.services.find(name);
-    if (name === undefined || service === undefined) return this.refuse(caller, Kind.noHandler, id);
-    if (service.isAdvertised && caller.state === 'idle') caller.state = 'routing';
+    const registration = name && this.parts.handlers.find(name);
+    if (name === undefined || registration === undefined) return this.refuse(caller, Kind.noHandler, id);
+    if (registration.isAdvertised && caller.state === 'idle') caller.state = 'routing';
     const isOwn = caller.identity.id === this.parts.messenger.self.id;
-    const isDraining = service.isAdvertised && this.parts.services.isDraining && !(isOwn && this.servesOwnCall(name));
+    const isDraining =
+      registration.isAdvertised && this.parts.handlers.isDraining && !(isOwn && this.servesOwnCall(name));
     if (isDraining && caller.state === 'routing') this.notify(caller, DRAIN_NOTICE_MS);
-    const isLeaving = this.isClosed && !service.answersWhileLeaving;
-    if (isDraining || isLeaving || this.replies.isOverdrawn || !this.budget.admits(service, 1)) {
+    const isLeaving = this.isClosed && !registration.answersWhileLeaving;
+    if (isDraining || isLeaving || this.replies.isOverdrawn || !this.budget.admits(registration, 1)) {
       return this.refuse(caller, Kind.busy, id);
     }
-    const request = new ServedRequest(this, service, id, caller.identity, name.name, body.subarray(name.prefix.length));
+    const request = new ServedRequest(
+      this,
+      registration,
+      id,
+      caller.identity,
+      name.name,
+      body.subarray(name.prefix.length),
+    );
     caller.requests.set(id, request);
     this.size++;
     this.charge(request, bytes + REQUEST_OVERHEAD_BYTES);
     this.parts.scheduler.after(this.expiryTimer, KEEP_ALIVE_MS);
-    if (service.meter !== undefined) service.meter.backlog++;
+    if (registration.meter !== undefined) registration.meter.backlog++;
     this.replies.start(request);
   }
 
   /** The handler gets a request that is already over, so that it holds no memory here and cannot reply. */
   private acceptOneWay({ from, body, length }: UnicastEvent): void {
-    const name = body && decodeServiceName(body, this.lastName);
+    const name = body && decodeHandlerName(body, this.lastName);
     this.lastName = name;
-    const service = name && this.parts.services.find(name);
-    if (service === undefined || this.isClosed || length - name!.prefix.length > this.parts.settings.maxMessageBytes) {
+    const registration = name && this.parts.handlers.find(name);
+    if (
+      registration === undefined ||
+      this.isClosed ||
+      length - name!.prefix.length > this.parts.settings.maxMessageBytes
+    ) {
       this.counters.requestsRefused++;
       return;
     }
     const payload = body!.subarray(name!.prefix.length);
-    const request = new ServedRequest(this, service, 0, this.parts.messenger.identify(from), name!.name, payload);
+    const request = new ServedRequest(this, registration, 0, this.parts.messenger.identify(from), name!.name, payload);
     request.isOver = true;
-    if (service.meter !== undefined) service.meter.count++;
+    if (registration.meter !== undefined) registration.meter.count++;
     this.counters.requestsServed++;
     try {
-      const result = runInCleanContext(service.handler, request);
+      const result = runInCleanContext(registration.handler, request);
       if (isPromise(result)) result.then(undefined, this.parts.onListenerError);
     } catch (error) {
       this.parts.onListenerError(error);
@@ -213,7 +225,7 @@ export class RequestServer implements ReplySink {
   }
 
   private run(request: ServedRequest): void {
-    const { handler, meter } = request.service;
+    const { handler, meter } = request.registration;
     this.counters.requestsServed++;
     if (meter !== undefined) {
       meter.backlog--;

@@ -3,7 +3,7 @@ import { runInCleanContext } from '../base/async-context.js';
 import { cutText } from '../base/text-size.js';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from '../messaging/messages.js';
 import type { IncomingRequest, MemberIdentity } from '../messaging/request-types.js';
-import type { Service } from '../directory/services.js';
+import type { Registration } from '../directory/own-handlers.js';
 import { callListener, type RequestParts } from './call.js';
 
 /** Fits the smallest `maxMessageBytes`. */
@@ -44,7 +44,7 @@ export class ServedRequest implements IncomingRequest {
 
   constructor(
     sink: ReplySink,
-    readonly service: Service,
+    readonly registration: Registration,
     readonly id: number,
     readonly from: MemberIdentity,
     readonly name: string,
@@ -90,7 +90,8 @@ export class ServedRequest implements IncomingRequest {
   fail(error: unknown): void {
     const { name, message: detail } = Object(error) as Partial<Error>;
     const message = cutText(format('%s', detail ?? error), MAX_ERROR_BYTES, Buffer.byteLength);
-    if (!this.isOver) this.service.meter?.recordError({ name: typeof name === 'string' ? name : 'Error', message });
+    if (!this.isOver)
+      this.registration.meter?.recordError({ name: typeof name === 'string' ? name : 'Error', message });
     this.finish(Kind.failed, Buffer.from(message));
   }
 

@@ -21,8 +21,8 @@ export class SharedServiceNames {
 
   /** Compares this node with the member. A name that was set by hand may be shared on purpose, by web and worker. */
   profileChanged(id: NodeId): void {
-    const { settings, messenger, services } = this.parts;
-    if (settings.service === undefined && services.interest.isAnnounced) this.compare(messenger.self.id, id);
+    const { settings, messenger, handlers } = this.parts;
+    if (settings.service === undefined && handlers.interest.isAnnounced) this.compare(messenger.self.id, id);
   }
 
   /** Must be called once the node has announced its interest. Before that, its own catalog lacks the event handlers. */

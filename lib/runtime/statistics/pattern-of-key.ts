@@ -1,7 +1,7 @@
 import type { PatternInfo } from './statistics-types.js';
 import { GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../base/reserved-names.js';
 
-/** How a served or requested name is listed. Undefined for the node's own services, which are not listed. */
+/** How a served or requested name is listed. Undefined for the built-in handlers, which are not listed. */
 export function patternOfKey(key: string, hasWildcards = false): PatternInfo | undefined {
   const split = key.indexOf('\0');
   const namespace = key.slice(0, split);

@@ -42,9 +42,9 @@ export class LeftBehindWarnings {
     this.origins.add(new Map([[origin, 'has stopped waiting for this node']]));
   }
 
-  flush(): void {
-    this.listeners.flush();
-    this.origins.flush();
+  reportPending(): void {
+    this.listeners.reportPending();
+    this.origins.reportPending();
   }
 
   private summarize(ending: string): Coalescer<Notes> {

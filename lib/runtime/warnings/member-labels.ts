@@ -60,7 +60,7 @@ export class MemberLabels {
     );
   }
 
-  flush(): void {
+  reportPending(): void {
     for (const message of this.waiting.keys()) this.warnNow(message);
   }
 

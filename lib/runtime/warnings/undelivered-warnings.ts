@@ -13,12 +13,12 @@ export class UndeliveredWarnings {
   add(count: number): void {
     if (count === 0) return;
     this.count += count;
-    if (!this.isQuiet) this.flush();
+    if (!this.isQuiet) this.reportPending();
     this.isQuiet = true;
   }
 
   /** Logs what was held back plus `more`, and lets the next loss be logged at once. */
-  flush(more = 0): void {
+  reportPending(more = 0): void {
     const count = this.count + more;
     this.count = 0;
     this.isQuiet = false;

@@ -1,6 +1,6 @@
 /** Makes a node that has not started announce no interest, like one of release 0.3.0. Emitters then gossip every event. */
 export function announceNoInterest(node) {
-  Object.defineProperty(node.parts.services.interest, 'current', { value: undefined });
+  Object.defineProperty(node.parts.handlers.interest, 'current', { value: undefined });
 }
 
 /** Makes a running node gossip its events, however few the listeners are. */

@@ -42,8 +42,8 @@ export class Markers {
   private readonly budget = new ScopeBudget();
   /** The own messages since the last marker. */
   private unmarked: { first: number; last: number; zones: readonly string[] } | undefined;
-  private flushedAt = -Infinity;
-  private readonly timer = new Timer(now => this.flush(now));
+  private lastSentAt = -Infinity;
+  private readonly timer = new Timer(now => this.sendPending(now));
 
   constructor(
     private readonly context: EngineContext,
@@ -59,7 +59,7 @@ export class Markers {
   /** Notes the zones of a new segment or batch. Call before it is forwarded. */
   record(stream: OriginStream, segment: Segment, now: number): void {
     const zones = restrictionOf(segment.zones);
-    if (stream.isOwn && !sameZones(this.unmarked?.zones, zones)) this.flush(now);
+    if (stream.isOwn && !sameZones(this.unmarked?.zones, zones)) this.sendPending(now);
     if (zones === undefined) return;
     const first = segment.sequence - segment.index;
     const last = first + (segment.count - 1) + (segment.span - 1);
@@ -68,11 +68,11 @@ export class Markers {
   }
 
   /** Sends the marker for the own restricted messages so far. */
-  flush(now: number): void {
+  sendPending(now: number): void {
     const { unmarked } = this;
     if (unmarked === undefined) return;
     this.unmarked = undefined;
-    this.flushedAt = now;
+    this.lastSentAt = now;
     this.context.timers.cancel(this.timer);
     if (!this.peers.hasOtherZones) return;
     for (let { first } = unmarked; first <= unmarked.last; first += MAX_MARKER_SPAN) {
@@ -122,12 +122,12 @@ export class Markers {
     // A job that has just joined may have no link to its own zone or to those addressed.
     if (this.hasAudience(scope) && links.every(peer => peer.isUnresponsive || isWithheld(own, peer, scope.zones, now)))
       for (const peer of links) own.link(peer).grantTransit(now + TRANSIT_LEASE_MS);
-    if (this.unmarked !== undefined && scope.last - this.unmarked.first >= MAX_MARKER_SPAN) this.flush(now);
+    if (this.unmarked !== undefined && scope.last - this.unmarked.first >= MAX_MARKER_SPAN) this.sendPending(now);
     if (this.unmarked !== undefined) this.unmarked.last = scope.last;
     else {
       this.unmarked = { ...scope, zones: scope.zones.slice() };
       const intervalMs = this.staysInZone(scope) ? OWN_ZONE_MARKER_INTERVAL_MS : MARKER_INTERVAL_MS;
-      this.context.timers.set(this.timer, Math.max(now + MARKER_DELAY_MS, this.flushedAt + intervalMs));
+      this.context.timers.set(this.timer, Math.max(now + MARKER_DELAY_MS, this.lastSentAt + intervalMs));
     }
   }
 

@@ -193,7 +193,7 @@ export class EventDispatcher implements EventRouteHost {
   /** Drops the events that still wait, and logs what was held back. */
   close(): void {
     this.backlog.clear();
-    this.undecodable.flush();
+    this.undecodable.reportPending();
   }
 
   handlerRejected(pattern: string, error: unknown): void {

@@ -112,8 +112,8 @@ export class HandlerBacklog {
     this.shares.clear();
     this.cancelCheck?.();
     this.cancelCheck = undefined;
-    this.overflow.flush();
-    this.overdue.flush();
+    this.overflow.reportPending();
+    this.overdue.reportPending();
   }
 
   private push(queue: HandlerQueue, event: WaitingEvent, now: number): void {

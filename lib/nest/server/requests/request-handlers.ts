@@ -257,7 +257,7 @@ export class RequestHandlers {
       this.replyWithError(request, INTERNAL_ERROR);
       this.logFailure(request, failure.filtered);
     }
-    (request as ServedRequest).service.meter?.recordError(summarizeError(failure.thrown));
+    (request as ServedRequest).registration.meter?.recordError(summarizeError(failure.thrown));
   }
 
   private replyWithError(request: IncomingRequest, reply: unknown): void {

@@ -48,7 +48,7 @@ export class DirectSender {
   private readonly active = new Set<ListenerSender>();
   private readonly reviewTimer = new Timer(now => this.review(now));
   private readonly reminders = new Reminders((...reminder) => this.gossipFence(...reminder));
-  isFlushing = false;
+  isSendingBatch = false;
   /** Set once the `ServiceOrder` exists, which is created later. */
   isHeld: ListenerHost['isHeld'] = () => false;
 
@@ -80,8 +80,8 @@ export class DirectSender {
     return this.closingSince < Infinity;
   }
 
-  flush(): void {
-    this.batcher.flush();
+  sendPending(): void {
+    this.batcher.sendPending();
   }
 
   /** Numbers the lane's next direct event. */
@@ -97,7 +97,7 @@ export class DirectSender {
   sendFence(lane: Lane, now: number): void {
     const { offset } = lane;
     if (lane.fence.offset === offset) return;
-    this.flush();
+    this.sendPending();
     const positions = lane.positions.all.filter(({ sequence }) => sequence > lane.fence.last);
     this.gossipFence(lane, positions, now);
     lane.fence = { last: lane.last, offset };
@@ -109,8 +109,8 @@ export class DirectSender {
   }
 
   /** Call before a request to the member, so that it does not overtake the application's events. */
-  flushBeforeRequest(to: NodeId): void {
-    this.flush();
+  sendBeforeRequest(to: NodeId): void {
+    this.sendPending();
     const { now } = this.parts.engine;
     const lane = this.log.lanes.get(APPLICATION_LANE);
     const hasGossiped = lane !== undefined && now - lane.gossipedAt < RECENT_MS;
@@ -119,7 +119,7 @@ export class DirectSender {
   }
 
   receive(from: NodeId, progress: Progress, now: number): void {
-    this.flush();
+    this.sendPending();
     // Lanes are never deleted, so only this node's own events may create one.
     const listener = this.log.lanes.has(progress.lane) ? this.audiences.listenerOf(from, progress.lane) : undefined;
     if (listener === undefined) return;
@@ -131,7 +131,7 @@ export class DirectSender {
 
   memberChanged(event: MemberEvent, now: number): void {
     const { id } = event.member;
-    this.flush();
+    this.sendPending();
     this.audiences.forgetDown(now);
     if (event.type === 'up' && !this.audiences.get(id)) this.signalGapToOldMember(event.member, now);
     this.audiences.memberChanged(event, now);
@@ -142,7 +142,7 @@ export class DirectSender {
 
   /** Asks all listeners to confirm what they have. */
   beginClose(now: number): void {
-    this.flush();
+    this.sendPending();
     this.closingSince = now;
     for (const listener of this.active)
       if (!listener.transmit(now) || listener.backlog.next === undefined) listener.poll(now);
@@ -151,7 +151,7 @@ export class DirectSender {
   /** How many events a closing node still waits for. Listeners that are left behind or unreachable do not count. */
   countAwaited(now: number): number {
     if (this.hasSaidFarewell) return 0;
-    this.flush();
+    this.sendPending();
     // While no link answers, a farewell would reach nobody, so all unconfirmed events count.
     const { hasHeardLink } = this;
     this.wasHeardWhileClosing ||= hasHeardLink;
@@ -167,7 +167,7 @@ export class DirectSender {
   /** Leaves the last events with the members that stay. Returns whether it is worth waiting for their confirmation. */
   sayFarewell(now: number): boolean {
     this.hasSaidFarewell = true;
-    this.flush();
+    this.sendPending();
     const lanes = [...this.log.lanes.values()].filter(({ last }) => last > 0);
     if (lanes.length > 0) this.farewell.say(lanes, now);
     return lanes.length > 0 && this.hasHeardLink;
@@ -187,7 +187,7 @@ export class DirectSender {
   }
 
   remove(listener: ListenerSender): void {
-    this.flush();
+    this.sendPending();
     const { isDown, isVisitor } = listener.member;
     listener.backlog.removeWhile(() => true, !isVisitor && (isDown || this.isAlone) ? 'dropped' : 'unwanted');
     this.active.delete(listener);
@@ -227,12 +227,12 @@ export class DirectSender {
     const { at } = batch;
     lane.last = batch.last;
     forEachTopic(batch, (topic, last) => lane.positions.record(topic, last, at));
-    this.isFlushing = true;
+    this.isSendingBatch = true;
     for (const listener of listeners) {
       listener.push(batch, at);
       this.activate(listener);
     }
-    this.isFlushing = false;
+    this.isSendingBatch = false;
     if (this.isAlone && batch.entry === undefined) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
@@ -272,7 +272,7 @@ export class DirectSender {
 
   private review(now: number): void {
     const { maxAgeMs } = this.parts.settings.repairCache;
-    this.flush();
+    this.sendPending();
     for (const listener of this.active) {
       const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
       // Drops the older half at once, because each separate gap raises `missed`.

@@ -78,9 +78,9 @@ export interface ListenerHost {
   readonly log: EventLog;
   readonly isClosing: boolean;
   /** Whether a new batch is being sent, whose events have had their drain scheduled. */
-  readonly isFlushing: boolean;
+  readonly isSendingBatch: boolean;
   /** Passes the open batch to its listeners. */
-  flush(): void;
+  sendPending(): void;
   /** Whether an event for one service must wait for an earlier one that takes another way to the member. */
   isHeld(entry: ServiceEntry, to: NodeId): boolean;
   /** Whether another member has been heard since that time, so that gossip may get through. */
@@ -271,7 +271,7 @@ export class ListenerSender extends PacedListener {
   }
 
   /** Whether events or a greeting wait for a silent listener, which notices may not reach in time. */
-  isUntold(forMs: number, now: number): boolean {
+  needsReminder(forMs: number, now: number): boolean {
     const { member, backlog } = this;
     const isWaiting = backlog.events > 0 || this.greetedEpoch !== undefined;
     if (member.isDown || member.isVisitor || !isWaiting || !this.isUnreachable(forMs, now)) return false;
@@ -309,7 +309,7 @@ export class ListenerSender extends PacedListener {
 
   /** Requests a report, and tells the listener how far the lane goes. */
   override poll(now: number): void {
-    this.host.flush();
+    this.host.sendPending();
     if (this.path.state !== 'probing' && !this.member.isDown) this.sendPoll(0, now);
   }
 
@@ -453,7 +453,7 @@ export class ListenerSender extends PacedListener {
 
   /** Keeps the body and the prefix. */
   private send(lane: number, kind: number, id: number, body: Uint8Array, prefix = NO_BYTES, topic?: Topic): void {
-    const { parts, notices, isFlushing, isClosing } = this.host;
+    const { parts, notices, isSendingBatch, isClosing } = this.host;
     const isPreceded = this.needsPreambles(kind, topic);
     if (this.usesNotices && isPreceded) notices.sendPreambles(parts.preambles);
     if (this.usesNotices) return notices.send(this.member.id, kind, id, Buffer.concat([prefix, body]));
@@ -473,8 +473,8 @@ export class ListenerSender extends PacedListener {
       behind: undefined,
       preambles: isPreceded ? this.takePreambles(kind) : undefined,
     };
-    parts.engine.send(isFlushing ? parts.engine.now : parts.scheduler.now(), this.member.id, message);
-    if (!isFlushing) parts.pump.drainAfterReactions();
+    parts.engine.send(isSendingBatch ? parts.engine.now : parts.scheduler.now(), this.member.id, message);
+    if (!isSendingBatch) parts.pump.drainAfterReactions();
   }
 
   /** A channel with `sendAhead` repeats itself only before a greeting, to show a newcomer what preceded its join. */

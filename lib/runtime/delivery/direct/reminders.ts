@@ -25,7 +25,7 @@ export class Reminders {
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
     for (const listener of listeners) {
       const { lane } = listener;
-      if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || !listener.isUntold(UNTOLD_MS, now)) continue;
+      if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || !listener.needsReminder(UNTOLD_MS, now)) continue;
       if (this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
     }
   }

@@ -94,7 +94,7 @@ export class GroupEmitter {
 
   /** From now on, the matching events wait for these groups as for one that has lost its last member. */
   expect(expectations: readonly Expectation[]): void {
-    if (this.hasEmitted) this.direct.flush();
+    if (this.hasEmitted) this.direct.sendPending();
     const since = this.hasEmitted ? this.parts.engine.now : -Infinity;
     for (const each of expectations) this.known.expect(each, since);
   }
@@ -194,7 +194,7 @@ export class GroupEmitter {
 
   /** Makes `fetchMissingGroups()` wait for announced profiles, if the log has events that a new group could get. */
   beginClose(): void {
-    this.direct.flush();
+    this.direct.sendPending();
     const recent = this.direct.log.filter(batch => batch.groupSequence > 0 || batch.entry !== undefined);
     if (recent.length > 0) this.profilesAtClose.addOutdated();
   }
@@ -265,7 +265,7 @@ export class GroupEmitter {
     };
     const isTaken = ({ topic, topics = [topic], groupPattern }: Batch): boolean =>
       topics.some(({ pattern }) => behind.some(each => each.matches(groupPattern ?? pattern!)));
-    this.direct.flush();
+    this.direct.sendPending();
     for (const batch of log.filter(each => each.groupSequence > 0 && each.at >= this.forgottenAt && isTaken(each))) {
       const { at, groupPattern } = batch;
       if (at < since) {
@@ -298,7 +298,7 @@ export class GroupEmitter {
     const forgotten = known.forget(now - FORGET_MS);
     if (known.vacantSince < Infinity) this.parts.scheduler.at(this.forgetTimer, known.vacantSince + FORGET_MS + 1);
     if (forgotten.length === 0) return;
-    this.direct.flush();
+    this.direct.sendPending();
     this.forgottenAt = this.parts.scheduler.now();
     const removed = forgotten.filter(each => !known.isExpected(each));
     for (const group of new Set(removed.map(each => each.group))) {

@@ -51,7 +51,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
       sequence === (open.last && open.last + 1) &&
       groupSequence === (open.groupSequence && open.groupSequence + open.count) &&
       groupPattern === open.groupPattern;
-    if (!continues || isAlone || this.length + size > MAX_BYTES) this.flush();
+    if (!continues || isAlone || this.length + size > MAX_BYTES) this.sendPending();
     const page = isAlone ? this.log.pages.take(size) : this.page;
     this.open ??= {
       topic,
@@ -81,7 +81,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     this.length += size;
     this.audience = audience;
     batch.count++;
-    if (batch.count === MAX_EVENTS || isAlone) this.flush();
+    if (batch.count === MAX_EVENTS || isAlone) this.sendPending();
   }
 
   /** Copies the body into a batch of its own. */
@@ -93,7 +93,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
     entry: ServiceEntry,
     now: number,
   ): void {
-    this.flush();
+    this.sendPending();
     const payloads = Buffer.allocUnsafe(LENGTH_BYTES + body.length);
     writeUint(payloads, 0, LENGTH_BYTES, body.length);
     payloads.set(body, LENGTH_BYTES);
@@ -121,7 +121,7 @@ export class Batcher<Audience extends { readonly lane: Lane }> {
   }
 
   /** Seals the open batch. */
-  flush(): void {
+  sendPending(): void {
     const { open: batch, length } = this;
     if (batch === undefined) return;
     this.open = undefined;

@@ -4,10 +4,10 @@ import { parseJson } from '../../base/parse-json.js';
 import type { Directory } from '../../directory/directory.js';
 import { Supports } from '../../directory/features.js';
 import { isStrings, type LaneInterest } from '../../directory/interest.js';
-import { zoneOfChannel } from '../../events/channel.js';
+import { channelIdOf } from '../../events/channel.js';
 
 /** A late cache invalidation means stale reads. */
-const URGENT_LANE = zoneOfChannel('gwyh.cache');
+const URGENT_LANE = channelIdOf('gwyh.cache');
 
 /** A longer pattern is routed like a message without one. */
 const MAX_PATTERN_LENGTH = 1_024;

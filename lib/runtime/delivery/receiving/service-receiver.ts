@@ -55,21 +55,21 @@ export class ServiceReceiver {
 
   /** An event without a pattern in its topic may be for any handler. */
   handles(pattern: string | undefined): boolean {
-    const { groups } = this.parts.services;
+    const { groups } = this.parts.handlers;
     if (pattern === undefined) return groups.plain !== undefined;
     return groups.listenerOf({ group: NO_GROUP, pattern }) !== undefined;
   }
 
   /** @param id the event's sequence in the log. */
   receive(from: NodeId, id: number, body: Uint8Array): void {
-    const { engine, messenger, services } = this.parts;
+    const { engine, messenger, handlers } = this.parts;
     // A copy, because the event may wait, and the body may be a view of a much larger buffer.
     const message = decodeGroupMessage(Buffer.from(body));
     if (message?.group !== NO_GROUP) {
       engine.context.counters.drop('malformed');
       return this.answer(from, id, 'dropped');
     }
-    const listener = this.isClosed ? undefined : services.groups.listenerOf(message);
+    const listener = this.isClosed ? undefined : handlers.groups.listenerOf(message);
     if (listener === undefined) return this.refuse(from, id);
     const emitter = this.emitterOf(from);
     const { events } = emitter;

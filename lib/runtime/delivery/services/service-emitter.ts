@@ -1,5 +1,5 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
-import { groupService } from '../../messaging/group-messages.js';
+import { groupHandlerName } from '../../messaging/group-messages.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { readKey } from '../../messaging/event-key.js';
 import type { WaitingDelivery } from '../../statistics/delivery-table.js';
@@ -197,7 +197,7 @@ export class ServiceEmitter implements ServiceEventHost {
     const { catalog } = directory.profileOf(id);
     for (const [entry, { sequence, pattern, payload }] of this.replicas.listSince(service, since)) {
       for (const destination of this.recipients.find(entry.address)?.destinations ?? []) {
-        if (!catalog.serves(groupService(destination.group, pattern)) || !entry.sendToGroup(destination.group))
+        if (!catalog.serves(groupHandlerName(destination.group, pattern)) || !entry.sendToGroup(destination.group))
           continue;
         this.sender.sendLate(destination, { sequence, payload }, false, scheduler.now());
       }

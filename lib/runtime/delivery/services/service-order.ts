@@ -39,10 +39,10 @@ export class ServiceOrder implements EventOrder {
   }
 
   /** A request must not pass the group events that are held for the replica, so they leave now. */
-  flushBeforeRequest(replica: NodeId): void {
+  sendBeforeRequest(replica: NodeId): void {
     if (!this.awaitedReplicas.delete(replica)) return;
     this.requested = replica;
-    this.dispatcher.flushAll(this.parts.scheduler.now());
+    this.dispatcher.sendAllPending(this.parts.scheduler.now());
     this.requested = undefined;
   }
 
@@ -65,7 +65,7 @@ export class ServiceOrder implements EventOrder {
     return isHeld;
   }
 
-  flushed(now: number): void {
+  pendingSent(now: number): void {
     for (const id of this.awaitedReplicas)
       if (this.dispatcher.isEmpty || !this.parts.messenger.isLive(id)) this.awaitedReplicas.delete(id);
     if (this.heldReplicas.size === 0) return;

@@ -5,14 +5,14 @@ import { NEST_NAMESPACE, STARTING_NAME, STATUS_NAMESPACE } from '../../base/rese
 import { Supports } from '../../directory/features.js';
 import { APPLICATION_LANE, LaneInterest } from '../../directory/interest.js';
 import type { Catalog } from '../../directory/profile.js';
-import { groupService, NO_GROUP } from '../../messaging/group-messages.js';
-import { serviceName } from '../../messaging/messages.js';
+import { groupHandlerName, NO_GROUP } from '../../messaging/group-messages.js';
+import { handlerName } from '../../messaging/messages.js';
 import { type ServiceAddress, Topic } from '../log/topic.js';
 import { type Destination, type KnownGroups, restrictToService } from '../groups/base/known-groups.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import type { DownReplicas } from './down-replicas.js';
 
-const STARTING = serviceName(STATUS_NAMESPACE, STARTING_NAME);
+const STARTING = handlerName(STATUS_NAMESPACE, STARTING_NAME);
 
 /** A live member of a service. */
 interface Replica {
@@ -120,12 +120,12 @@ export class ServiceRecipients {
   }
 
   private describe(id: NodeId, zone: string): Replica {
-    const { directory, messenger, services } = this.parts;
+    const { directory, messenger, handlers } = this.parts;
     const { catalog } = directory.profileOf(id);
     const { interest, handling } = catalog;
     const isSelf = id === messenger.self.id;
     const lane = interest?.lanes.get(APPLICATION_LANE);
-    const patterns = isSelf ? services.groups.plain : (handling.plain ?? lane?.patterns);
+    const patterns = isSelf ? handlers.groups.plain : (handling.plain ?? lane?.patterns);
     const isOld = !Supports.serviceEvents(id, interest);
     const takesLog = isSelf || (lane !== undefined && Supports.serviceLog(interest));
     return {
@@ -145,7 +145,7 @@ export class ServiceRecipients {
       each => each.plain?.matches(pattern) ?? (each.mayHidePlain && groups.length === 0),
     );
     const hasWorker = groups.some(({ group }) =>
-      replicas.some(({ catalog }) => catalog.serves(groupService(group, pattern))),
+      replicas.some(({ catalog }) => catalog.serves(groupHandlerName(group, pattern))),
     );
     if (groups.length === 0 && handlers.length === 0) this.warnIfMeantForRequest(address, replicas);
     // A draining member no longer tells which groups the service has.
@@ -184,6 +184,6 @@ export class ServiceRecipients {
 }
 
 function hasRequestHandler(replicas: readonly Replica[], pattern: string): boolean {
-  const request = { ...groupService('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+  const request = { ...groupHandlerName('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
   return replicas.some(({ catalog }) => catalog.serves(request));
 }

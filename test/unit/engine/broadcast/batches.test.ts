@@ -42,7 +42,7 @@ describe('messages that are broadcast together', () => {
     const lab = new BroadcastLab();
     const peer = link(lab, 1);
     for (let i = 0; i < 23; i++) lab.dissemination.broadcast(new Uint8Array(100), undefined, 0);
-    lab.dissemination.flush(0);
+    lab.dissemination.sendPending(0);
     expect(shapes(peer)).toEqual([
       [Frame.batch, 1, 11],
       [Frame.batch, 12, 11],
@@ -57,7 +57,7 @@ describe('messages that are broadcast together', () => {
     for (const zones of [['a'], ['a'], ['b'], ['b', 'a'], undefined, undefined]) {
       lab.dissemination.broadcast(new Uint8Array(1), zones, 0);
     }
-    lab.dissemination.flush(0);
+    lab.dissemination.sendPending(0);
     expect(framesTo(peer).map(frame => [frame[4], frame[frame[0] === Frame.batch ? 6 : 8]])).toEqual([
       [1, ['a']],
       [3, ['b']],
@@ -70,7 +70,7 @@ describe('messages that are broadcast together', () => {
     const lab = new BroadcastLab();
     const peer = lab.link(1);
     for (const bytes of [1, 1, 2_000, 1, 1]) lab.dissemination.broadcast(new Uint8Array(bytes), undefined, 0);
-    lab.dissemination.flush(0);
+    lab.dissemination.sendPending(0);
     expect(takeFrom(peer).segments.toSorted()).toEqual(range(1, 6));
   });
 });

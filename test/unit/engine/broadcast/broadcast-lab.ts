@@ -51,7 +51,7 @@ export class BroadcastLab extends EngineLab {
   /** Broadcasts without waiting for more messages to share the frame. */
   broadcast(payload: Uint8Array, zones: readonly string[] | undefined, now: number) {
     const result = this.dissemination.broadcast(payload, zones, now);
-    this.dissemination.flush(now);
+    this.dissemination.sendPending(now);
     return result;
   }
 

@@ -45,10 +45,10 @@ it('an introduction is not gossiped', () => {
   const membership = new Membership(lab.context, lab.peers, new LocalHealth(), 1, host);
   const peer = lab.meet(1, { isSubscriber: true });
   membership.peerConnected(peer, 1, endpointOf(1), 0);
-  membership.updates.flush(0);
+  membership.updates.sendPending(0);
   expect(framesTo(peer).length).toBe(1);
   membership.introduce([{ id: idOf(2), incarnation: 1, state: 'up', endpoint: endpointOf(2), zone: 'here' }], 0);
-  membership.updates.flush(UPDATE_PAUSE_MS);
+  membership.updates.sendPending(UPDATE_PAUSE_MS);
   expect(membership.table.live.length).toBe(2);
   expect(framesTo(peer)).toEqual([]);
 });

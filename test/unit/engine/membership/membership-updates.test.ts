@@ -42,9 +42,9 @@ function learn(what: UpdateResult, now: number, from?: Peer, told = record(0x99)
   news.record(told, what, now, from);
 }
 
-/** The links that a flush sends to. */
-function flush(now: number): Peer[] {
-  news.flush(now);
+/** The links that `sendPending()` sends to. */
+function sendPending(now: number): Peer[] {
+  news.sendPending(now);
   return links.filter(link => framesTo(link).length > 0);
 }
 
@@ -57,13 +57,13 @@ function heartbeat(to: Peer, now: number): number {
   }, 0);
 }
 
-describe('a flush', () => {
+describe('sendPending()', () => {
   it('forwards received updates to some links, round-robin', () => {
     const [teller] = links;
     learn('changed', 0, teller);
-    const first = flush(0);
+    const first = sendPending(0);
     learn('changed', 1_000, teller, record(0x98));
-    const second = flush(1_000);
+    const second = sendPending(1_000);
     expect([first.length, second.length]).toEqual([FANOUT, FANOUT]);
     expect(new Set([...first, ...second]).size).toBe(2 * FANOUT);
     expect([...first, ...second]).not.toContain(teller);
@@ -71,41 +71,41 @@ describe('a flush', () => {
 
   it('sends local observations and the own record to all links', () => {
     learn('changed', 0);
-    expect(flush(0).length).toBe(LINKS);
+    expect(sendPending(0).length).toBe(LINKS);
     held.set(lab.context.options.id, record(0x80));
     news.announce(1_000);
-    expect(flush(1_000).length).toBe(LINKS);
+    expect(sendPending(1_000).length).toBe(LINKS);
   });
 
   it('sends a down update to all links', () => {
     learn('changed', 0, links[0], record(0x99, { state: 'down' }));
-    expect(flush(0)).toEqual(expect.arrayContaining(links.slice(1)));
+    expect(sendPending(0)).toEqual(expect.arrayContaining(links.slice(1)));
   });
 
   it('trickles to the remaining links, except those that sent the update', () => {
     learn('changed', 0, links[0]);
-    const told = flush(0);
+    const told = sendPending(0);
     const [first, teller, ...others] = links.slice(1).filter(link => !told.includes(link));
-    expect(flush(TRICKLE_MS - 1)).toEqual([]);
-    expect(flush(TRICKLE_MS)).toEqual([first]);
+    expect(sendPending(TRICKLE_MS - 1)).toEqual([]);
+    expect(sendPending(TRICKLE_MS)).toEqual([first]);
     learn('known', TRICKLE_MS, teller);
-    const rounds = Array.from({ length: others.length + 1 }, (_, i) => flush((i + 2) * TRICKLE_MS));
+    const rounds = Array.from({ length: others.length + 1 }, (_, i) => sendPending((i + 2) * TRICKLE_MS));
     expect(rounds).toEqual([...others.map(link => [link]), []]);
   });
 
   it('is not triggered by a confirmation', () => {
     learn('confirmed', 0, links[0]);
-    expect([flush(0), lab.context.timers.size]).toEqual([[], 0]);
+    expect([sendPending(0), lab.context.timers.size]).toEqual([[], 0]);
     expect(heartbeat(links[1]!, 10)).toBe(1);
   });
 
   it('waits for the pause, then uses the highest pending fanout', () => {
     learn('changed', 0, links[0]);
-    flush(0);
+    sendPending(0);
     learn('changed', 1, links[0], record(0x98));
     learn('changed', 2, undefined, record(0x97));
-    expect(flush(UPDATE_PAUSE_MS - 1)).toEqual([]);
-    expect(flush(UPDATE_PAUSE_MS).length).toBe(LINKS);
+    expect(sendPending(UPDATE_PAUSE_MS - 1)).toEqual([]);
+    expect(sendPending(UPDATE_PAUSE_MS).length).toBe(LINKS);
   });
 
   it.each([
@@ -114,17 +114,17 @@ describe('a flush', () => {
     ['very many', MAX_UPDATES, MAX_UPDATE_PAUSE_MS],
   ])('waits longer after %s, to batch them', (_, count, pauseMs) => {
     for (let i = 0; i < count; i++) learn('changed', 0, undefined, record(0x100 + i));
-    expect(flush(0).length).toBe(LINKS);
+    expect(sendPending(0).length).toBe(LINKS);
     learn('changed', 1, undefined, record(0x99));
-    expect(flush(pauseMs - 1)).toEqual([]);
-    expect(flush(pauseMs).length).toBe(LINKS);
+    expect(sendPending(pauseMs - 1)).toEqual([]);
+    expect(sendPending(pauseMs).length).toBe(LINKS);
   });
 });
 
 describe('a heartbeat', () => {
   it('piggybacks each missing update once', () => {
     learn('changed', 0, links[0]);
-    const told = flush(0);
+    const told = sendPending(0);
     const others = links.slice(1).filter(link => !told.includes(link));
     expect([...told, links[0]!].map(link => heartbeat(link, 10))).toEqual([0, 0, 0, 0]);
     expect(others.map(link => heartbeat(link, 10))).toEqual(others.map(() => 1));

@@ -39,7 +39,7 @@ let knocked: string[];
 let peer: Peer;
 /** A source of updates. Not a link, so it receives no gossip. */
 let teller: Peer;
-/** Advances with each flush, so that the pause has always passed. */
+/** Advances with each `sendPending()`, so that the pause has always passed. */
 let clock: number;
 
 function startLab(overrides: ConstructorParameters<typeof EngineLab>[0] = {}): void {
@@ -74,14 +74,14 @@ function meet(number: number, now = clock, incarnation = 1): Peer {
   const met = lab.meet(number, { now, isSubscriber: true });
   membership.peerConnected(met, incarnation, endpointOf(number), now);
   membership.isolation.linksChanged(now);
-  flush();
+  sendPending();
   for (const link of lab.peers.links) framesTo(link);
   return met;
 }
 
-/** Flushes pending updates, so that later ones are not delayed. */
-function flush(): void {
-  membership.updates.flush(clock);
+/** Sends pending updates, so that later ones are not delayed. */
+function sendPending(): void {
+  membership.updates.sendPending(clock);
   clock += UPDATE_PAUSE_MS;
 }
 
@@ -118,7 +118,7 @@ const numberIn = (id: Uint8Array) => Buffer.from(id).readUInt32BE().toString(16)
 
 /** Records sent to the peer, as number, incarnation, state and suspecters. */
 function newsTo(to: Peer): string[] {
-  flush();
+  sendPending();
   return framesTo(to)
     .filter(([type]) => type === Frame.membershipUpdates)
     .flatMap(frame => frame.slice(1) as [Uint8Array, number, number, unknown, string, ...Uint8Array[]][])
@@ -202,7 +202,7 @@ describe('a membership update', () => {
         Array.from({ length: 10 }, (_, i) => record(number + i, 5)),
       );
     }
-    flush();
+    sendPending();
     const frames = framesTo(peer).filter(([type]) => type === Frame.membershipUpdates);
     expect(frames.flatMap(frame => frame.slice(1)).length).toBe(260);
     expect(frames.length).toBeGreaterThan(5);
@@ -241,22 +241,22 @@ describe('a membership update', () => {
 describe('consecutive updates', () => {
   it('are sent at once when idle, and batched during the pause', () => {
     hear(teller, [record(9, 5)], 1_000);
-    membership.updates.flush(1_000);
+    membership.updates.sendPending(1_000);
     expect(framesTo(peer).length).toBe(1);
     for (let number = 0x100; number < 0x105; number++) {
       hear(teller, [record(number, 5)], 1_010);
-      membership.updates.flush(1_010);
+      membership.updates.sendPending(1_010);
     }
-    membership.updates.flush(1_000 + UPDATE_PAUSE_MS - 1);
+    membership.updates.sendPending(1_000 + UPDATE_PAUSE_MS - 1);
     expect(framesTo(peer)).toEqual([]);
-    membership.updates.flush(1_000 + UPDATE_PAUSE_MS);
+    membership.updates.sendPending(1_000 + UPDATE_PAUSE_MS);
     const [frame, ...more] = framesTo(peer);
     expect([frame!.length, more]).toEqual([1 + 5, []]);
   });
 
   it('set a timer for the end of the pause', () => {
     hear(peer, [record(9, 5)], 1_000);
-    membership.updates.flush(1_000);
+    membership.updates.sendPending(1_000);
     expect(lab.context.timers.size).toBe(0);
     hear(peer, [record(10, 5)], 1_010);
     expect(lab.context.timers.deadline()).toBe(1_000 + UPDATE_PAUSE_MS);
@@ -653,7 +653,7 @@ describe('a handshake', () => {
     expect(membership.table.get(idOf(9))!.endpoint).toEqual(elsewhere);
     newsTo(peer);
     hear(met, [record(9, 6, 'up', null)]);
-    flush();
+    sendPending();
     expect(framesTo(peer)).toMatchObject([
       [Frame.membershipUpdates, [nodeIdToBytes(idOf(9)), 6, 0, encodeEndpoint(elsewhere), 'here']],
     ]);
@@ -794,7 +794,7 @@ describe('a peer that proved a new address', () => {
     newsTo(peer);
     framesTo(other);
     hear(peer, [record(1, 2, 'up', null)]);
-    flush();
+    sendPending();
     const news = framesTo(other).filter(([type]) => type === Frame.membershipUpdates);
     expect(news).toMatchObject([
       [Frame.membershipUpdates, [nodeIdToBytes(peer.id), 2, 0, encodeEndpoint(elsewhere), 'here']],
@@ -821,7 +821,7 @@ describe('pages of members', () => {
 
   it('come eight at a time, and the next request goes on where they ended', () => {
     for (let number = 0x100; number < 0x100 + 300; number++) hear(peer, [record(number, 1)]);
-    flush();
+    sendPending();
     const numbers: number[] = [];
     let after: number | undefined;
     for (let round = 0; round < 10; round++) {

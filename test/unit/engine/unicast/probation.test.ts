@@ -3,7 +3,7 @@ import { PathSelector } from '../../../../lib/engine/unicast/path-selector.js';
 import { MEMBER, UnicastLab } from '../../../support/engine/unicast-lab.js';
 
 /** A stream that has left the direct path several times, each time that many frames after its return. */
-function createFlapping({ departures = 3, frames = 24, directMs = 40, relayMs = directMs } = {}) {
+function createFlapping({ failovers = 3, frames = 24, directMs = 40, relayMs = directMs } = {}) {
   const lab = new UnicastLab();
   const member = lab.connect();
   const relay = lab.link(2);
@@ -19,7 +19,7 @@ function createFlapping({ departures = 3, frames = 24, directMs = 40, relayMs = 
       if (isAnswered) selector.ackedDirectly(number, 0);
       return selector.name;
     });
-  for (let i = 0; i < departures; i++) {
+  for (let i = 0; i < failovers; i++) {
     if (i > 0) probe();
     number += frames;
     selector.ackedVia(relay, number, 0);
@@ -31,7 +31,7 @@ function createFlapping({ departures = 3, frames = 24, directMs = 40, relayMs = 
 describe('a direct path that keeps losing the stream', () => {
   it.each([
     [{}, 'relayed'],
-    [{ departures: 2 }, 'direct'],
+    [{ failovers: 2 }, 'direct'],
     [{ frames: 25 }, 'direct'],
     [{ directMs: 1.6 }, 'relayed'],
     [{ directMs: 1.5 }, 'direct'],

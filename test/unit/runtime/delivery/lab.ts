@@ -13,11 +13,11 @@ import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/dir
 import { JoinProgress } from '../../../../lib/runtime/directory/join-progress.js';
 import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
 import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
-import { zoneOfChannel } from '../../../../lib/runtime/events/channel.js';
+import { channelIdOf } from '../../../../lib/runtime/events/channel.js';
 import {
   decodeGroupMessage,
   decodeWithHeader,
-  groupService,
+  groupHandlerName,
 } from '../../../../lib/runtime/messaging/group-messages.js';
 import { Preambles } from '../../../../lib/runtime/events/preambles.js';
 import { NodeListeners } from '../../../../lib/runtime/events/node-listeners.js';
@@ -26,7 +26,7 @@ import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
 import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
 import { DeliveryTable } from '../../../../lib/runtime/statistics/delivery-table.js';
 
-export const CHANNEL = zoneOfChannel('news');
+export const CHANNEL = channelIdOf('news');
 export const TOOL = { tags: { 'gwyh-visitor': 'watch' } };
 export const times = (length, create) => Array.from({ length }, (_, i) => create(i));
 
@@ -134,7 +134,7 @@ class Member {
         ? []
         : lanes.map(lane => [lane, new LaneInterest(epoch, names === 'all' ? undefined : { names, wildcards })]);
     const keys = isPattern =>
-      groups.filter(each => each.includes('*') === isPattern).map(each => groupService(...each.split(' ')).key);
+      groups.filter(each => each.includes('*') === isPattern).map(each => groupHandlerName(...each.split(' ')).key);
     this.catalog = new Catalog(
       keys(false),
       keys(true),
@@ -284,7 +284,7 @@ export class Lab extends Clock {
     const parts = {
       ...createMessaging(this),
       settings: this.settings,
-      services: { groups: this.ownGroups, name: { service: 'shop' } },
+      handlers: { groups: this.ownGroups, name: { service: 'shop' } },
       engine: this.engine,
       scheduler: this.scheduler,
       queue: this.queue,
@@ -363,7 +363,7 @@ export class Lab extends Clock {
   /** Emits in a turn of its own. */
   emit(...event) {
     const promise = this.queueEvent(...event);
-    this.sender.flush();
+    this.sender.sendPending();
     return promise;
   }
 

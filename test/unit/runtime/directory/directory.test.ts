@@ -28,12 +28,12 @@ function createDirectory() {
     isLive: id => engine.member(id)?.state === 'up',
     send: (to, kind, _id, body) => sent.push({ to, kind, body }),
   };
-  const services = { name: NAME, profile: EMPTY_PROFILE };
+  const handlers = { name: NAME, profile: EMPTY_PROFILE };
   const directory = new Directory(
     engine,
     messenger,
     new Scheduler(network),
-    services,
+    handlers,
     () => {},
     () => {},
   );

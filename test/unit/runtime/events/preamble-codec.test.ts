@@ -7,7 +7,7 @@ import {
 } from '../../../../lib/runtime/events/preamble-codec.js';
 
 const PREAMBLE = {
-  zone: '\0größe',
+  channelId: '\0größe',
   origin: 'ab'.repeat(16),
   previous: { number: 2 ** 48 - 1, ageMs: 7 },
   payloads: [Buffer.from('one'), Buffer.alloc(0), Buffer.alloc(300, 1)],

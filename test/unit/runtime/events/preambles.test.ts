@@ -6,7 +6,7 @@ import { Kind } from '../../../../lib/runtime/messaging/messages.js';
 import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
 
 const ID = 'ab'.repeat(16);
-const ZONE = '\0news';
+const CHANNEL_ID = '\0news';
 
 it.each([0, 12, 14, 15, 20])('behind %i queued notices, an event in a notice follows all its preambles', queued => {
   let isBlocked = true;
@@ -20,14 +20,14 @@ it.each([0, 12, 14, 15, 20])('behind %i queued notices, an event in a notice fol
   const notices = new Notices(ID, queue, Infinity, () => {});
   const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
   const preambles = new Preambles(settings, new NodeListeners(console), {});
-  preambles.open(ZONE, undefined);
+  preambles.open(CHANNEL_ID, undefined);
   const emit = () => {
     notices.sendPreambles(preambles);
     notices.send(ID, Kind.events, 1, new Uint8Array(1));
   };
 
   for (let i = 0; i < queued; i++) notices.send(ID, Kind.eventProgress, 0, new Uint8Array(1));
-  for (let i = 0; i < 3; i++) preambles.numberMessage(ZONE, new Uint8Array(800));
+  for (let i = 0; i < 3; i++) preambles.numberMessage(CHANNEL_ID, new Uint8Array(800));
   emit();
   isBlocked = false;
   queue.retry();
@@ -43,10 +43,10 @@ it.each([
 ])('after messages of which %j were gossiped, a gossiped event needs %i preambles', (wereGossiped, expected) => {
   const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
   const preambles = new Preambles(settings, new NodeListeners(console), {});
-  preambles.open(ZONE, undefined);
+  preambles.open(CHANNEL_ID, undefined);
   for (const isGossiped of wereGossiped) {
-    preambles.numberMessage(ZONE, new Uint8Array(1));
-    if (isGossiped) preambles.channelOf(ZONE).sent.markGossiped();
+    preambles.numberMessage(CHANNEL_ID, new Uint8Array(1));
+    if (isGossiped) preambles.channelOf(CHANNEL_ID).sent.markGossiped();
   }
   expect(preambles.takeForGossip('')).toHaveLength(expected);
 });

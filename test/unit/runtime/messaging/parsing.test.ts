@@ -3,10 +3,10 @@ import { expect, it } from 'vitest';
 import { UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../../../lib/engine/index.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import {
-  decodeServiceName,
+  decodeHandlerName,
   decodeSizes,
   encodeRequest,
-  serviceName,
+  handlerName,
 } from '../../../../lib/runtime/messaging/messages.js';
 import {
   Catalog,
@@ -29,8 +29,8 @@ it('reads names and profiles as written', () => {
     fc.uint8Array(),
     fc.dictionary(name, name),
     (space, served, payload, tags) => {
-      const service = serviceName(space, served);
-      expect(decodeServiceName(encodeRequest(service, payload), serviceName(space, `${served}x`))).toEqual(service);
+      const service = handlerName(space, served);
+      expect(decodeHandlerName(encodeRequest(service, payload), handlerName(space, `${served}x`))).toEqual(service);
       const [body] = encodeProfiles([profileRecord(OWNER, 7, { tags, catalog: new Catalog([service.key], []) }, NAME)]);
       const [record] = new ProfileDecoder().decode(body);
       expect([record.author, record.version, record.tags, record.catalog.serves(service)]).toEqual([
@@ -75,11 +75,11 @@ it('never throws on malformed bodies', () => {
   const member = fc.oneof(field, fc.tuple(fc.constant(OWNER), field, fc.constant({})), fc.tuple(field, field, field));
   const decoder = new ProfileDecoder();
   const property = fc.property(fc.uint8Array({ maxLength: 50 }), fc.tuple(catalog, member), (body, lines) => {
-    for (const decode of [decodeServiceName, decodeSizes, decodeReferences, bytes => decoder.decode(bytes)]) {
+    for (const decode of [decodeHandlerName, decodeSizes, decodeReferences, bytes => decoder.decode(bytes)]) {
       expect(() => decode(body)).not.toThrow();
     }
     const records = decoder.decode(Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join(''))) ?? [];
-    expect(() => [...encodeReferences(records), records[0]?.catalog.serves(serviceName('', 'a'))]).not.toThrow();
+    expect(() => [...encodeReferences(records), records[0]?.catalog.serves(handlerName('', 'a'))]).not.toThrow();
   });
   fc.assert(property, { seed: 1, numRuns: 500 });
 });

@@ -15,6 +15,6 @@ it('logs one summary per interval, which leads with a name', () => {
   warnings.listenerLeftBehind('f', 'silent');
   clock.advance(20_000);
   expect(lines).toEqual([expect.stringMatching(/^"service-a" is too slow.*"service-c".*and 2 more/)]);
-  warnings.flush();
+  warnings.reportPending();
   expect(lines[1]).toMatch(/^"service-f" has stopped answering/);
 });

@@ -67,7 +67,7 @@ export class LostEvents {
   readonly counters = { groupEventsLost: 0, groupEventsFailed: 0 };
   private readonly unlogged = new Map<string, Loss & { count: number }>();
   private quietUntil = -Infinity;
-  private readonly timer = new Timer(() => this.flush());
+  private readonly timer = new Timer(() => this.reportPending());
 
   constructor(private readonly parts: MessagingParts & LossListener) {}
 
@@ -102,7 +102,7 @@ export class LostEvents {
     );
   }
 
-  flush(): void {
+  reportPending(): void {
     const entries = [...this.unlogged.values()];
     this.unlogged.clear();
     this.quietUntil = this.parts.scheduler.now() + LOG_INTERVAL_MS;

@@ -101,7 +101,7 @@ export class GroupReceiver implements HeldEventHost {
   /** Tells owners to choose other members. Their events are still taken, so that none is moved and loses its order. */
   beginDrain(): void {
     this.drainAcks = new Map();
-    if (this.parts.services.groups.isEmpty) return;
+    if (this.parts.handlers.groups.isEmpty) return;
     this.announceDrain(this.parts.messenger.self.id);
     for (const [id, { isGone }] of this.owners) if (!isGone) this.announceDrain(id);
   }
@@ -247,7 +247,7 @@ export class GroupReceiver implements HeldEventHost {
 
   private passToHandlers(event: HeldEvent): void {
     const { message } = event;
-    const listener = this.isClosed ? undefined : this.parts.services.groups.listenerOf(message);
+    const listener = this.isClosed ? undefined : this.parts.handlers.groups.listenerOf(message);
     if (listener !== undefined && runInCleanContext(listener, message, event)) this.counters.groupEventsReceived++;
     else event.takeBack(Kind.groupRefused);
   }

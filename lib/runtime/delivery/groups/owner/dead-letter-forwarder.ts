@@ -56,8 +56,8 @@ export class DeadLetterForwarder {
 
   /** The service that gets the event's dead letter, unless that is for this node to report. */
   serviceOf({ header }: OutgoingEvent): string | undefined {
-    const { directory, services } = this.parts;
-    if (header?.origin === undefined || header.isReported || services.groups.takesDeadLetters()) return undefined;
+    const { directory, handlers } = this.parts;
+    if (header?.origin === undefined || header.isReported || handlers.groups.takesDeadLetters()) return undefined;
     if (header.deadLettersTo !== undefined) return header.deadLettersTo;
     // An emitter of an earlier release does not say that it stores dead letters, but its successor does.
     const service = directory.nameOf(header.origin.id)?.service;
@@ -93,7 +93,7 @@ export class DeadLetterForwarder {
     for (const id of this.unanswered.keys()) this.drop(this.takeUnanswered(id), 'closed');
     for (const { waiting } of this.queues.values())
       while (waiting.length > 0) this.drop(waiting.shift()!.letter, 'closed');
-    this.warnings.flush();
+    this.warnings.reportPending();
   }
 
   private receive({ from, kind, id }: UnicastEvent): void {

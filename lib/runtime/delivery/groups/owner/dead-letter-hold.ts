@@ -20,8 +20,8 @@ export class DeadLetterHold {
 
   /** Whether this node's application stores dead letters, and the member's is not known to. */
   appliesTo(member: NodeId): boolean {
-    const { directory, services } = this.parts;
-    return !Supports.deadLetters(directory.profileOf(member).catalog.handling) && services.groups.takesDeadLetters();
+    const { directory, handlers } = this.parts;
+    return !Supports.deadLetters(directory.profileOf(member).catalog.handling) && handlers.groups.takesDeadLetters();
   }
 
   /** The later events of its key stay or move with it. */

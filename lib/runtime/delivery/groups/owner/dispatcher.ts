@@ -24,7 +24,7 @@ export interface EventOrder {
   /** Whether the member must first be sent an earlier event. */
   holdsGroupEvent(event: OutgoingEvent, member: NodeId, now: number): boolean;
   /** Events may have left the queue. */
-  flushed(now: number): void;
+  pendingSent(now: number): void;
 }
 
 /** The routes of one group that have queued events. Their events leave in the order of their emits. */
@@ -32,7 +32,7 @@ interface QueuedRoutes {
   readonly routes: Set<OutgoingRoute>;
   /** Whether a member is about to become available. Later events of the group then wait too. */
   isHeld: boolean;
-  /** Whether a member may have become available since the last flush. */
+  /** Whether a member may have become available since the last `sendPending()`. */
   isDue: boolean;
 }
 
@@ -47,7 +47,7 @@ export class Dispatcher {
   /** The routes in which a member has refused events. */
   private readonly limited = new Set<OutgoingRoute>();
   private readonly reviewTimer = new Timer(now => this.review(now));
-  private readonly flushTimer = new Timer(now => this.flushDue(now));
+  private readonly sendTimer = new Timer(now => this.sendDue(now));
 
   constructor(
     private readonly parts: MessagingParts,
@@ -67,7 +67,7 @@ export class Dispatcher {
     const { route } = event;
     const queue = this.queues.size === 0 ? undefined : this.queues.get(orderOf(route));
     if (queue !== undefined) queue.isDue ||= this.canMove(queue, now);
-    if (queue?.isDue) this.flushDue(now);
+    if (queue?.isDue) this.sendDue(now);
     const choice = route.queued > 0 || queue?.isHeld ? undefined : this.choose(event, now);
     if (typeof choice === 'object') {
       this.assign(event, choice, now);
@@ -101,12 +101,12 @@ export class Dispatcher {
     for (const queue of queues) {
       if (queue === undefined) continue;
       queue.isDue = true;
-      this.parts.scheduler.after(this.flushTimer, 0);
+      this.parts.scheduler.after(this.sendTimer, 0);
     }
   }
 
-  flushAll(now: number): void {
-    this.flush([...this.queues.values()], now);
+  sendAllPending(now: number): void {
+    this.sendPending([...this.queues.values()], now);
   }
 
   private enqueue(event: OutgoingEvent): QueuedRoutes {
@@ -144,13 +144,13 @@ export class Dispatcher {
     return typeof this.choose(first!.peek()!, now) === 'object';
   }
 
-  private flushDue(now: number): void {
+  private sendDue(now: number): void {
     const due = [...this.queues.values()].filter(({ isDue }) => isDue);
-    this.flush(due, now);
+    this.sendPending(due, now);
   }
 
   /** Sends the events of all these groups in the order of their emits. A route without a member holds up no other. */
-  private flush(queues: readonly QueuedRoutes[], now: number): void {
+  private sendPending(queues: readonly QueuedRoutes[], now: number): void {
     for (const queue of queues) {
       queue.isDue = false;
       queue.isHeld = false;
@@ -166,7 +166,7 @@ export class Dispatcher {
       this.assign(this.dequeue(route), choice, now);
       if (route.queued > 0) insertSorted(routes, route);
     }
-    this.order?.flushed(now);
+    this.order?.pendingSent(now);
   }
 
   /** @param passed the members that must first be sent an earlier event. */
@@ -218,7 +218,7 @@ export class Dispatcher {
     }
     // An event that expires lets the next of its key into the queue, perhaps that of a route which was already visited.
     for (let hasExpired = true; hasExpired;) hasExpired = this.expireEvents(now);
-    this.flushAll(now);
+    this.sendAllPending(now);
     if (!this.isEmpty || this.limited.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 

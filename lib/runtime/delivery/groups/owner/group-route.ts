@@ -1,7 +1,7 @@
 import { type NodeId, put } from '../../../../engine/index.js';
 import type { MemoryBudget } from '../../../messaging/memory-budget.js';
 import type { RouteQuery } from '../../../load-balancing/router.js';
-import { groupService } from '../../../messaging/group-messages.js';
+import { groupHandlerName } from '../../../messaging/group-messages.js';
 import { describeValue } from '../../../base/errors.js';
 import type { Destination } from '../base/known-groups.js';
 import type { MessagingParts } from '../../../load-balancing/messaging-parts.js';
@@ -56,7 +56,7 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     this.group = group;
     this.blocked = new BlockedEvents(this, parts, budget);
     this.keyScope = `\0${member ?? ''}\0${group}`;
-    this.query = { ...destination, handler: groupService(group, pattern), startedAt: 0, mustAdvertise: !member };
+    this.query = { ...destination, handler: groupHandlerName(group, pattern), startedAt: 0, mustAdvertise: !member };
   }
 
   /** The blocked events have a window of their own. */

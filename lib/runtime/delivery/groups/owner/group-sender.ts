@@ -154,10 +154,10 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   }
 
   /** Events need not wait for the registration at a member that is trusted with a request. */
-  flushBeforeRequest(to: NodeId): void {
+  sendBeforeRequest(to: NodeId): void {
     if (this.events.dispatcher.isEmpty || this.registrations.has(to)) return;
     this.registrations.confirm(to);
-    this.events.dispatcher.flushAll(this.parts.scheduler.now());
+    this.events.dispatcher.sendAllPending(this.parts.scheduler.now());
   }
 
   /** Must be called when a member may have become available. */

@@ -21,8 +21,8 @@ export class HeirIntroductions {
   sendTo(member: NodeId): void {
     if (this.introduced.has(member) || !this.hold.appliesTo(member) || !this.forwards(member)) return;
     this.introduced.add(member);
-    const { messenger, services } = this.parts;
-    messenger.send(member, Kind.deadLettersTo, 0, Buffer.from(services.name.service), EVENT_LANE);
+    const { messenger, handlers } = this.parts;
+    messenger.send(member, Kind.deadLettersTo, 0, Buffer.from(handlers.name.service), EVENT_LANE);
   }
 
   /** The stream to the member was discarded, perhaps with the introduction. */
@@ -31,11 +31,11 @@ export class HeirIntroductions {
   }
 
   handedOver({ member, events }: HandOver): void {
-    const { directory, services, settings, labels } = this.parts;
+    const { directory, handlers, settings, labels } = this.parts;
     if (this.hasWarned || this.forwards(member)) return;
     if (Supports.deadLetters(directory.profileOf(member).catalog.handling)) return;
     const isForHeir = events.some(({ header }) => header?.deadLettersTo !== undefined);
-    if (!isForHeir && !services.groups.takesDeadLetters()) return;
+    if (!isForHeir && !handlers.groups.takesDeadLetters()) return;
     this.hasWarned = true;
     settings.logger.warn(
       `Unfinished events were handed over to ${labels.nameOf(member)}, which runs release 0.7.0 or earlier. If it gives ` +

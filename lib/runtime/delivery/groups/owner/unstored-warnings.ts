@@ -20,7 +20,7 @@ export class UnstoredWarnings {
     { service: string; eventId: string; cause: UnstoredCause; count: number }
   >();
   private quietUntil = -Infinity;
-  private readonly timer = new Timer(() => this.flush());
+  private readonly timer = new Timer(() => this.reportPending());
 
   constructor(private readonly parts: MessagingParts) {}
 
@@ -32,7 +32,7 @@ export class UnstoredWarnings {
     scheduler.at(this.timer, Math.max(scheduler.now(), this.quietUntil));
   }
 
-  flush(): void {
+  reportPending(): void {
     this.quietUntil = this.parts.scheduler.now() + LOG_INTERVAL_MS;
     for (const { service, eventId, cause, count } of this.unlogged.values()) {
       const letters = count === 1 ? `1 dead letter (${eventId})` : `${count} dead letters (first ${eventId})`;

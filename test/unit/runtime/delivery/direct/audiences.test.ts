@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PROBE_CHANNEL } from '../../../../../lib/runtime/base/reserved-names.js';
-import { zoneOfChannel } from '../../../../../lib/runtime/events/channel.js';
+import { channelIdOf } from '../../../../../lib/runtime/events/channel.js';
 import { CHANNEL, Lab, times, TOOL } from '../lab.js';
 
 let lab;
@@ -129,7 +129,7 @@ describe('the path', () => {
   });
 
   it('is gossip for probes, and once an interest is no longer known', () => {
-    expect(pathOf(null, 10, [zoneOfChannel(PROBE_CHANNEL)])).toBe('gossip');
+    expect(pathOf(null, 10, [channelIdOf(PROBE_CHANNEL)])).toBe('gossip');
     lab.add().announce({ hasInterest: false });
     expect(pathOf()).toBe('gossip');
   });
@@ -182,7 +182,7 @@ it('the events of a node that is alone count as undelivered', () => {
   lab.emit();
   lab.emit(null);
   lab.delivery.emitter.emit(Buffer.alloc(1), undefined, undefined, 'a');
-  lab.sender.flush();
+  lab.sender.sendPending();
   expect([lab.counters.broadcastsUndelivered, lab.counters.broadcastsUnheard, lab.unhandled]).toEqual([2, 3, ['a']]);
 });
 

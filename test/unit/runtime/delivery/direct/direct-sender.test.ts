@@ -145,7 +145,7 @@ describe('a listener', () => {
   ])('is polled once before requests that could overtake events: %s', (_, act, polls) => {
     act();
     listener.take();
-    times(2, () => lab.sender.flushBeforeRequest(listener.id));
+    times(2, () => lab.sender.sendBeforeRequest(listener.id));
     expect(listener.take()).toHaveLength(polls);
   });
 });

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GwyhMessageTooLargeError } from '../../../../../../lib/runtime/base/errors.js';
 import { KnownGroups } from '../../../../../../lib/runtime/delivery/groups/base/known-groups.js';
-import { encodeAge, groupService } from '../../../../../../lib/runtime/messaging/group-messages.js';
+import { encodeAge, groupHandlerName } from '../../../../../../lib/runtime/messaging/group-messages.js';
 import { Lab, times } from '../../lab.js';
 
 let lab;
@@ -11,7 +11,7 @@ beforeEach(() => {
 
 const join = (groups = ['g a'], fields) => lab.add({ names: null, groups }, fields);
 const emitEachSecond = count => times(count, () => [lab.emit(), lab.pass(1_000)]);
-const vacancy = (ms, pattern = 'a') => [groupService('g', pattern).key, false, 'eu', ms];
+const vacancy = (ms, pattern = 'a') => [groupHandlerName('g', pattern).key, false, 'eu', ms];
 
 /** Has a member tell its age, if it was asked. Returns the events that the members then get. */
 function answer(member, ageMs) {

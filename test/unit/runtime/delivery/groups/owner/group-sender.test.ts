@@ -282,7 +282,7 @@ describe('a registration', () => {
   });
 
   it('is not awaited before a request', () => {
-    lab.delivery.flushBeforeRequest(first.id);
+    lab.delivery.sendBeforeRequest(first.id);
     expect(got(first)).toEqual([2]);
   });
 

@@ -10,7 +10,7 @@ import type { Handling } from './handling.js';
 import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
 import { OwnGroups } from './own-groups.js';
 import type { Account } from '../messaging/memory-budget.js';
-import { type ServiceName, serviceName } from '../messaging/messages.js';
+import { type HandlerName, handlerName } from '../messaging/messages.js';
 import { Catalog, compileKey, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { hasWildcards } from '../messaging/wildcards.js';
@@ -19,24 +19,24 @@ import type { MemberName } from '../members/member-info.js';
 /** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */
 const MAX_ADVERTISED_BYTES = UNICAST_EXTRA_BYTES - 8_192;
 
-export interface Service extends Account {
+export interface Registration extends Account {
   readonly handler: RequestHandler;
   readonly isAdvertised: boolean;
   readonly isListedWhileDraining: boolean;
   readonly answersWhileLeaving: boolean;
-  readonly matches: ((service: ServiceName) => boolean) | undefined;
+  readonly matches: ((name: HandlerName) => boolean) | undefined;
   readonly meter: Meter | undefined;
   /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
   replyBytes: number;
 }
 
 /** This node's handlers and tags. They can be set before the node starts. */
-export class Services {
+export class OwnHandlers {
   isDraining = false;
   readonly groups = new OwnGroups(this);
   readonly interest: OwnInterest;
   tags: Tags;
-  private readonly byKey = new Map<string, Service>();
+  private readonly byKey = new Map<string, Registration>();
   private advertisedBytes = 0;
   private cachedProfile: Profile | undefined;
 
@@ -77,7 +77,7 @@ export class Services {
 
   add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes = 0): () => void {
     const { namespace = '', wildcards, advertise = true, listWhileDraining = false } = options;
-    const { key } = serviceName(namespace, name);
+    const { key } = handlerName(namespace, name);
     if (typeof handler !== 'function') throw new GwyhArgumentError('handler', handler, 'use a function.');
     if (this.byKey.has(key)) {
       throw new GwyhArgumentError('name', name, 'this node already serves it. Remove the other handler first.');
@@ -91,7 +91,7 @@ export class Services {
     const pattern = patternOfKey(key, matches !== undefined);
     // The handlers of a queue group are listed by the layer that runs them.
     const listing = pattern?.kind === 'request' ? this.meters.addHandler(pattern) : undefined;
-    const service = {
+    const registration = {
       handler,
       isAdvertised: advertise,
       isListedWhileDraining: listWhileDraining,
@@ -101,11 +101,11 @@ export class Services {
       bytes: 0,
       replyBytes: 0,
     };
-    this.byKey.set(key, service);
+    this.byKey.set(key, registration);
     this.advertisedBytes += bytes;
     this.changed();
     return () => {
-      if (this.byKey.get(key) !== service) return;
+      if (this.byKey.get(key) !== registration) return;
       this.byKey.delete(key);
       listing?.remove();
       this.advertisedBytes -= bytes;
@@ -113,10 +113,10 @@ export class Services {
     };
   }
 
-  find(name: ServiceName): Service | undefined {
+  find(name: HandlerName): Registration | undefined {
     const exact = this.byKey.get(name.key);
     if (exact !== undefined) return exact;
-    for (const service of this.byKey.values()) if (service.matches?.(name)) return service;
+    for (const registration of this.byKey.values()) if (registration.matches?.(name)) return registration;
     return undefined;
   }
 
