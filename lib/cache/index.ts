@@ -19,5 +19,5 @@ export type {
 } from './nest/gwyh-cache.module.js';
 export { GwyhKeyvStore } from './keyv/keyv-store.js';
 export { GwyhLoadTimeoutError } from './loading/load-timeout-error.js';
-export type { GwyhCacheStats } from './loading/cache-stats.js';
+export type { GwyhCacheStats } from './base/cache-stats.js';
 export { GwyhUnconfirmedError } from './bus/unconfirmed-error.js';

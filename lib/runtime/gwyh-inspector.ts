@@ -1,11 +1,9 @@
 import type { NodeId } from '../engine/index.js';
 import { delay } from './config/scalars.js';
 import type { GwyhNode } from './gwyh-node.js';
-import { GwyhRemoteError, GwyhTimeoutError } from './requests/request-errors.js';
+import { requestJson } from './status/json-requests.js';
 import type { NodeStatus, PathState } from './status/status-types.js';
 import { STATUS_NAMESPACE } from './base/reserved-names.js';
-
-const MAX_REPLY_BYTES = 1_048_576;
 
 /**
  * Queries the status service that every node runs. Methods take member ids, the node's own included. They reject like
@@ -39,24 +37,7 @@ export class GwyhInspector {
     return this.ask(from, 'path', { to, timeoutMs: this.timeoutMs }, 3 * this.timeoutMs);
   }
 
-  private async ask<Answer>(member: NodeId, name: string, body = {}, timeoutMs = this.timeoutMs): Promise<Answer> {
-    const { clock } = this.node;
-    const controller = new AbortController();
-    // The request's own timeout ends with the first chunk.
-    const cancelTimer = clock.schedule(clock.now() + timeoutMs, () =>
-      controller.abort(new GwyhTimeoutError(name, member, `no reply within ${timeoutMs} ms.`)),
-    );
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    const next = (chunk: Uint8Array): void => {
-      chunks.push(chunk);
-      bytes += chunk.length;
-      if (bytes > MAX_REPLY_BYTES) controller.abort(new GwyhRemoteError(name, member, 'the reply is too large.'));
-    };
-    const options = { namespace: STATUS_NAMESPACE, member, timeoutMs, signal: controller.signal };
-    await new Promise((complete, error) => {
-      this.node.requestStream(name, Buffer.from(JSON.stringify(body)), { next, complete, error }, options);
-    }).finally(cancelTimer);
-    return JSON.parse(Buffer.concat(chunks).toString()) as Answer;
+  private ask<Answer>(member: NodeId, name: string, body = {}, timeoutMs = this.timeoutMs): Promise<Answer> {
+    return requestJson(this.node, name, body, { namespace: STATUS_NAMESPACE, member, timeoutMs });
   }
 }

@@ -75,5 +75,6 @@ export type {
 } from './statistics/statistics-types.js';
 export { GwyhInspector } from './gwyh-inspector.js';
 export { UNKNOWN_SERVICE } from './base/reserved-names.js';
+export type { CacheStatus } from './status/cache-status.js';
 export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status/status-types.js';
 export { GWYH_VISITOR, isVisitor } from './members/visitor.js';

@@ -251,6 +251,8 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
       'runtime/network/wait-limit.ts',
+      'runtime/status/cache-status.ts',
+      'runtime/status/json-requests.ts',
     ]),
   );
 });

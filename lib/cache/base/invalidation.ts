@@ -9,6 +9,9 @@ export type MemberId = MemberIdentity['id'];
 /** Separates the keys of `GwyhCache` from those of `GwyhKeyvStore`. */
 export type Topic = 'cache' | 'keyv';
 
+/** The topics as users know them. */
+export const CACHE_TYPES = { cache: 'GwyhCache', keyv: 'GwyhKeyvStore' } as const;
+
 export interface Invalidation {
   readonly kind: 'key' | 'tag' | 'all';
   readonly id: string;

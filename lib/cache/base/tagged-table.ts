@@ -67,6 +67,15 @@ export class TaggedTable<Row extends Tagged> {
     this.tagCount = 0;
   }
 
+  /** The ids of all rows, the most recently used first, or all tags. */
+  ids(kind: 'key' | 'tag'): Iterable<string> {
+    return kind === 'key' ? this.rows.keys() : this.byTag.groups.keys();
+  }
+
+  countWithTag(tag: string): number {
+    return this.byTag.groups.get(tag)?.size ?? 0;
+  }
+
   /** The ids of the rows that an invalidation covers. */
   select({ kind, id }: Invalidation): string[] {
     if (kind === 'key') return this.rows.has(id) ? [id] : [];

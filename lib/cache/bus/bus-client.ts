@@ -1,8 +1,9 @@
 import { type GwyhNode, GwyhQueueFullError } from '../../runtime/index.js';
 import type { InvalidateSettings, StoreSettings } from '../base/cache-options.js';
-import { FlushLog } from './flush-log.js';
+import type { FlushReason } from './flush-log.js';
 import type { Freshness } from './freshness.js';
-import { InvalidationBus, type Subscriber } from './invalidation-bus.js';
+import { InvalidationBus } from './invalidation-bus.js';
+import type { Subscriber } from './subscriber.js';
 import { ALL, type Invalidation } from '../base/invalidation.js';
 import { whenInputHandled } from '../../runtime/node-internals.js';
 import { LogThrottle } from '../../runtime/logging/log-throttle.js';
@@ -32,8 +33,7 @@ export class BusClient {
   sendErrors = 0;
   readonly bus: InvalidationBus;
   readonly freshness: Freshness;
-  readonly flushes: FlushLog;
-  private readonly removeListeners: (() => void)[];
+  private readonly onIsolation = (): void => this.subscriber.flush('isolation');
   private readonly throttle: LogThrottle;
   private pendingClear: Promise<void> | undefined;
   private isClosed = false;
@@ -46,17 +46,15 @@ export class BusClient {
   ) {
     this.bus = InvalidationBus.of(node);
     this.freshness = this.bus.freshness;
-    this.flushes = new FlushLog(node, settings.logger, subscriber.topic);
     this.throttle = new LogThrottle(node.clock, WARNING_INTERVAL_MS);
     this.bus.subscribers.add(subscriber);
     this.freezeCount = node.freezeCount;
-    const flush = (): void => subscriber.flush('isolation');
-    this.removeListeners = settings.bypassWhenIsolated ? [node.on('unready', flush), node.on('ready', flush)] : [];
+    if (settings.bypassWhenIsolated) this.bus.isolation.listeners.add(this.onIsolation);
   }
 
   get isBypassing(): boolean {
     if (this.isClosed || this.node.isClosed || this.settings.enabled === false) return true;
-    return this.settings.bypassWhenIsolated && !this.node.isReady;
+    return this.settings.bypassWhenIsolated && this.bus.isolation.isIsolated;
   }
 
   /** Call before each read: after a freeze, the invalidations that were missed take a while to arrive or be reported. */
@@ -108,6 +106,10 @@ export class BusClient {
     }
   }
 
+  recordFlush(reason: FlushReason, entries: number): void {
+    this.bus.totals[this.subscriber.topic].flushes.record(reason, entries, this.settings);
+  }
+
   /** Logs at most one warning of each kind per interval. */
   warn(kind: WarningKind, message: string): void {
     if (this.throttle.admit(kind)) this.settings.logger.warn(message);
@@ -115,9 +117,11 @@ export class BusClient {
 
   close(): void {
     this.isClosed = true;
-    this.bus.subscribers.delete(this.subscriber);
-    for (const remove of this.removeListeners.splice(0)) remove();
-    this.subscriber.apply(ALL);
+    const { bus, subscriber } = this;
+    const wasOpen = bus.subscribers.delete(subscriber);
+    bus.isolation.listeners.delete(this.onIsolation);
+    subscriber.apply(ALL);
+    if (wasOpen) bus.totals[subscriber.topic].addClosed(subscriber);
   }
 
   private async send(invalidation: Invalidation): Promise<void> {

@@ -12,7 +12,7 @@ import { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';
 import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 
-const REQUEST = 'invalidate';
+export const CONFIRM_REQUEST = 'invalidate';
 
 /** Both sides of `confirm`, which sends an invalidation as a request too. */
 export class Confirmation {
@@ -24,7 +24,7 @@ export class Confirmation {
   ) {
     this.departures = new Departures(node);
     node.serveReserved(
-      REQUEST,
+      CONFIRM_REQUEST,
       request => {
         receive(request.payload, request.from.id);
         request.end();
@@ -59,7 +59,7 @@ export class Confirmation {
 
   private ask(payload: Uint8Array, timeoutMs: number): Promise<MemberResult[]> {
     const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
-    return this.node.requestAll(REQUEST, payload, options);
+    return this.node.requestAll(CONFIRM_REQUEST, payload, options);
   }
 
   private async awaitJoin(deadline: number): Promise<void> {

@@ -1,6 +1,6 @@
 import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
 import { LogThrottle } from '../../runtime/logging/log-throttle.js';
-import type { Topic } from '../base/invalidation.js';
+import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
 
 const CAUSES = {
   join: 'The node has joined the cluster, and lacks earlier invalidations. Warm the cache again on its "ready" event.',
@@ -12,8 +12,6 @@ const CAUSES = {
   isolation: 'The node has lost its last peer or found one again, and "bypassWhenIsolated" is set.',
   unreadable: 'An invalidation could not be read. If a later release has sent it, upgrade this instance.',
 } as const;
-
-const NAMES: Record<Topic, string> = { cache: 'GwyhCache', keyv: 'GwyhKeyvStore' };
 
 /** For each reason, ms. A line has the count, which shows the flushes in between. */
 const LOG_INTERVAL_MS = 1_000;
@@ -28,30 +26,30 @@ export interface Flush {
   readonly at: number;
 }
 
-/** Counts and logs the flushes of one cache that have dropped entries. */
+/** Counts and logs the flushes that have dropped entries, for a node's caches of one type. */
 export class FlushLog {
   readonly counts: Record<FlushReason, number> = { join: 0, missed: 0, gap: 0, freeze: 0, isolation: 0, unreadable: 0 };
   last: Flush | undefined;
-  private readonly throttle: LogThrottle;
+  private readonly throttles = new WeakMap<object, LogThrottle>();
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly logger: Pick<GwyhLogger, 'warn'>,
     private readonly topic: Topic,
-  ) {
-    this.throttle = new LogThrottle(node.clock, LOG_INTERVAL_MS);
-  }
+  ) {}
 
-  record(reason: FlushReason, entries: number): void {
+  /** @param settings of the cache, which has its own logger and so its own throttle. */
+  record(reason: FlushReason, entries: number, settings: { readonly logger: Pick<GwyhLogger, 'warn'> }): void {
     // The cache of a closed node serves nothing, so it loses nothing.
     if (entries === 0 || this.node.isClosed) return;
     this.counts[reason]++;
     this.last = { reason, entries, at: this.node.clock.now() };
-    if (!this.throttle.admit(reason)) return;
+    const throttle = this.throttles.get(settings) ?? new LogThrottle(this.node.clock, LOG_INTERVAL_MS);
+    this.throttles.set(settings, throttle);
+    if (!throttle.admit(reason)) return;
     const dropped = `${entries} cache ${entries === 1 ? 'entry' : 'entries'}`;
-    const message = `${NAMES[this.topic]} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;
+    const message = `${CACHE_TYPES[this.topic]} flushed ${dropped} (reason: ${reason}, count: ${this.counts[reason]}). ${CAUSES[reason]}`;
     // A join is part of every deploy.
     if (reason === 'join') this.node.logger.log(message);
-    else this.logger.warn(message);
+    else settings.logger.warn(message);
   }
 }

@@ -1,4 +1,4 @@
-import type { GwyhNode } from '../../runtime/index.js';
+import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
 import { connectivityOf, type GapListener } from '../../runtime/node-internals.js';
 import { type Moment, nextSequence } from '../base/moment.js';
 import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
@@ -25,6 +25,11 @@ export class Freshness implements GapListener {
   /** Whether a message has named invalidations that have not arrived. */
   get isBehind(): boolean {
     return this.gaps.size > 0;
+  }
+
+  get state(): CacheStatus['state'] {
+    if (connectivityOf(this.node)?.isPartitioned) return 'partitioned';
+    return this.isBehind ? 'behind' : 'current';
   }
 
   /** Whether a value was older than `partitionTtlMs` during a partition. It does not count again afterwards. */

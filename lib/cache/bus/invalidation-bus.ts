@@ -1,26 +1,26 @@
-import { type GwyhChannel, type GwyhNode, GwyhArgumentError, GwyhOptionsError } from '../../runtime/index.js';
+import {
+  type CacheStatus,
+  type GwyhChannel,
+  type GwyhNode,
+  GwyhArgumentError,
+  GwyhOptionsError,
+} from '../../runtime/index.js';
 import { type Gaps, trackGaps } from '../../runtime/node-internals.js';
+import { cacheStatusSources } from '../../runtime/status/cache-status.js';
 import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
+import { Isolation } from './isolation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
+import { lookUp } from './lookup.js';
+import type { Subscriber } from './subscriber.js';
+import { serveTools } from './tool-requests.js';
+import { Totals } from './totals.js';
 
 /** Further invalidations of an isolated node are left to retransmission and `missed`. */
 const MAX_REPEATS = 1_000;
-
-export interface Subscriber {
-  readonly topic: Topic;
-  /** @param from undefined for the subscriber's own invalidation. */
-  apply(invalidation: Invalidation, from?: MemberId): void;
-  /**
-   * Invalidations may have been missed.
-   * @param before a sequence number. The values whose loads began later are kept.
-   */
-  flush(reason: FlushReason, before?: number): void;
-  keysWithTag?(tag: string): string[];
-}
 
 const buses = new WeakMap<GwyhNode, InvalidationBus>();
 
@@ -29,6 +29,8 @@ export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
   readonly confirmation: Confirmation;
   readonly freshness: Freshness;
+  readonly isolation: Isolation;
+  readonly totals: Readonly<Record<Topic, Totals>>;
   private readonly channel: GwyhChannel;
   private readonly gaps: Gaps | undefined;
   private readonly sentWhileIsolated: Uint8Array[] = [];
@@ -43,22 +45,45 @@ export class InvalidationBus {
     return bus;
   }
 
+  /** Undefined if the node never had a cache. */
+  static find(node: GwyhNode): InvalidationBus | undefined {
+    return buses.get(node);
+  }
+
   private constructor(private readonly node: GwyhNode) {
+    this.totals = {
+      cache: new Totals(node, 'cache', this.subscribers),
+      keyv: new Totals(node, 'keyv', this.subscribers),
+    };
     this.channel = node.channel(CACHE_NAMESPACE, { sendAhead: true, onMissed: () => this.flush('missed') });
     this.freshness = new Freshness(node, before => {
       for (const each of this.subscribers) each.flush('gap', before);
     });
     this.gaps = trackGaps(node, CACHE_NAMESPACE, this.freshness);
-    this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id));
-    this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from));
+    this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id, 'broadcast'));
+    this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from, 'request'));
     serveKeys(node, tag => this.keysWithTag(tag));
+    serveTools(node, {
+      find: name => ({ ...lookUp([...this.subscribers], name, node.clock.now()), state: this.freshness.state }),
+      broadcast: ({ topic, invalidation }) => {
+        this.deliver(topic, invalidation, node.id);
+        return this.broadcast(topic, invalidation);
+      },
+    });
+    cacheStatusSources.set(node, () => this.status());
+    this.isolation = new Isolation(node);
     // Losses from before the node joined do not raise `missed`.
-    let hasJoined = node.isReady;
-    node.on('ready', () => {
+    let hasJoined = !this.isolation.isIsolated;
+    this.isolation.listeners.add(isIsolated => {
+      if (isIsolated) return;
       if (!hasJoined) this.flush('join');
       hasJoined = true;
       this.repeat();
     });
+  }
+
+  status(): CacheStatus[] {
+    return Object.values(this.totals).flatMap(each => each.status(this.freshness.state) ?? []);
   }
 
   /** Applies an invalidation to the caches of this node. */
@@ -69,8 +94,9 @@ export class InvalidationBus {
   broadcast(topic: Topic, invalidation: Invalidation): Promise<void> {
     const payload = encode(topic, invalidation);
     // Those with a digest are mostly fills, and would evict newer values.
-    const isRepeated = !this.node.isReady && invalidation.digest === undefined;
+    const isRepeated = this.isolation.isIsolated && invalidation.digest === undefined;
     if (isRepeated && this.sentWhileIsolated.length < MAX_REPEATS) this.sentWhileIsolated.push(payload);
+    this.totals[topic].invalidationsSent++;
     return this.channel.broadcast(payload);
   }
 
@@ -92,10 +118,12 @@ export class InvalidationBus {
     for (const payload of this.sentWhileIsolated.splice(0)) this.channel.broadcast(payload).catch(() => undefined);
   }
 
-  private receive(payload: Uint8Array, from: MemberId): void {
+  private receive(payload: Uint8Array, from: MemberId, carrier: 'broadcast' | 'request'): void {
     const message = decode(payload);
-    if (message === undefined) this.flush('unreadable');
-    else this.deliver(message.topic, message.invalidation, from);
+    if (message === undefined) return this.flush('unreadable');
+    // A confirmed invalidation arrives in both ways.
+    if (carrier === 'broadcast') this.totals[message.topic].invalidationsReceived++;
+    this.deliver(message.topic, message.invalidation, from);
   }
 
   private flush(reason: FlushReason): void {

@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { type GwyhNode, optionParsers } from '../../runtime/index.js';
 import { BusClient } from '../bus/bus-client.js';
 import { type KeyvSettings, maxLoads } from '../base/cache-options.js';
+import { Counters, type GwyhCacheStats, statsOf } from '../base/cache-stats.js';
 import type { FlushReason } from '../bus/flush-log.js';
-import type { Subscriber } from '../bus/invalidation-bus.js';
+import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
 import {
   ALL,
   digestOf,
@@ -62,6 +63,7 @@ export class KeyvEntries implements Subscriber {
   private readonly fills: TaggedTable<OpenFills>;
   private readonly changes: RecentChanges;
   private readonly client: BusClient;
+  private readonly counters = new Counters();
 
   constructor(
     private readonly node: GwyhNode,
@@ -79,10 +81,12 @@ export class KeyvEntries implements Subscriber {
     const found = this.findAfterInput(id);
     const entry = found instanceof Promise ? await found : found;
     if (entry !== undefined) {
+      this.counters.hits++;
       this.onFirstHit?.();
       this.onFirstHit = undefined;
       return entry.data as Value;
     }
+    this.counters.misses++;
     const fills = this.fills.get(id) ?? new OpenFills([this.tag], this.settings.maxLoadMs, momentOf(this.node.clock));
     // Otherwise all values of a busy key, whose fills are never all closed, would be hidden.
     const { freshness } = this.client;
@@ -99,6 +103,7 @@ export class KeyvEntries implements Subscriber {
     const entry = found instanceof Promise ? await found : found;
     // `get()` opens the fill.
     if (entry === undefined) return this.get(key);
+    this.counters.hits++;
     return { value: entry.data, expires: entry.expiresAt === Infinity ? undefined : entry.expiresAt };
   }
 
@@ -123,6 +128,7 @@ export class KeyvEntries implements Subscriber {
     this.dropUnless(id, digest, now);
     const isStored = mayStore && this.store(id, { key, data, digest, tags: [this.tag], since, expiresAt, recheckAt });
     if (!isStored) this.entries.delete(id);
+    if (fills !== undefined) this.countFill(isStored);
     // Any set may be a write, even one that was not stored.
     if (this.settings.invalidateOnSet) await this.client.invalidateOthers({ kind: 'key', id, digest });
     return isStored;
@@ -162,7 +168,9 @@ export class KeyvEntries implements Subscriber {
     if (kind === 'key') this.changes.recordChange(id, digest, from, now);
     else if (kind === 'all' || id === this.tag) this.changes.recordClear(now);
     this.overtakeFills(invalidation);
+    const { size } = this.entries;
     for (const each of this.entries.select(invalidation)) this.dropUnless(each, digest, now);
+    this.counters.invalidated += size - this.entries.size;
   }
 
   flush(reason: FlushReason, before?: number): void {
@@ -170,7 +178,29 @@ export class KeyvEntries implements Subscriber {
     this.overtakeFills(ALL);
     if (before === undefined) this.entries.clear();
     else this.entries.dropWhere(({ since }) => since.sequence < before);
-    this.client.flushes.record(reason, size - this.entries.size);
+    const dropped = size - this.entries.size;
+    this.counters.flushes++;
+    this.counters.invalidated += dropped;
+    this.client.recordFlush(reason, dropped);
+  }
+
+  stats(): GwyhCacheStats {
+    return statsOf(this.entries, this.counters, this.client.sendErrors, this.settings.maxBytes);
+  }
+
+  inspect(id: string): EntryFacts | undefined {
+    this.client.flushIfThawed();
+    const entry = this.entries.peek(id);
+    if (entry === undefined || !this.isUsable(entry)) return undefined;
+    return { since: entry.since, expiresInMs: entry.expiresAt - Date.now(), tags: [], keysRead: [] };
+  }
+
+  countWithTag(tag: string): number {
+    return this.entries.countWithTag(tag);
+  }
+
+  ids(kind: 'key' | 'tag'): Iterable<string> {
+    return this.entries.ids(kind);
   }
 
   /** Keyv passes on a TTL that is a string, as ConfigService returns it. */
@@ -216,6 +246,11 @@ export class KeyvEntries implements Subscriber {
 
   private get tag(): string {
     return namespaceTag(this.path);
+  }
+
+  private countFill(isStored: boolean): void {
+    this.counters.loads++;
+    if (!isStored) this.counters.discardedLoads++;
   }
 
   /** Returns false if the value is too large. */

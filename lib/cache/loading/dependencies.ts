@@ -23,6 +23,14 @@ export function isKeyTag(tag: string): boolean {
   return tag.startsWith(KEY_PREFIX);
 }
 
+/** Separates an entry's tags from the ids of the keys that its loader has read. */
+export function splitTags(all: readonly string[]): { tags: string[]; keysRead: string[] } {
+  return {
+    tags: all.filter(tag => !isKeyTag(tag)),
+    keysRead: all.filter(isKeyTag).map(tag => tag.slice(KEY_PREFIX.length)),
+  };
+}
+
 /** The tags that the invalidation of a key or tag covers. */
 export function tagsCoveredBy({ kind, id }: Invalidation): [own: string, any: string] {
   return kind === 'key' ? [keyTag(id), ANY_KEY] : [id, ANY_TAG];

@@ -4,7 +4,7 @@ import { estimateBytes } from '../base/estimate-bytes.js';
 import { releaseTime } from '../base/expiring-table.js';
 import { quoteKey } from '../base/invalidation.js';
 import type { BusClient } from '../bus/bus-client.js';
-import type { Counters } from './cache-stats.js';
+import type { Counters } from '../base/cache-stats.js';
 import { keyTag } from './dependencies.js';
 import { type Entry, EntryTable, slotOfId } from './entry-table.js';
 import type { Outcome } from './outcome.js';

@@ -53,6 +53,10 @@ export function slotOfId(id: string): string {
   return key !== undefined && isPlain(key) ? key : ESCAPE + id;
 }
 
+export function idOfSlot(slot: string): string {
+  return slot.startsWith(ESCAPE) ? slot.slice(ESCAPE.length) : idOf('', slot);
+}
+
 /** The id of a longer key is a hash. */
 function isPlain(key: string): boolean {
   return key.length < MAX_ID_LENGTH && key.charCodeAt(0) !== 0;

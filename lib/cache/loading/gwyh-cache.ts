@@ -2,7 +2,7 @@ import { GwyhArgumentError, type GwyhNode, parseOptions } from '../../runtime/in
 import { GwyhCacheNamespace } from './cache-namespace.js';
 import { CACHE_OPTIONS, type GwyhCacheOptions, withCacheDefaults } from '../base/cache-options.js';
 import { pathOf } from '../base/invalidation.js';
-import type { GwyhCacheStats } from './cache-stats.js';
+import type { GwyhCacheStats } from '../base/cache-stats.js';
 import { LoadingCache } from './loading-cache.js';
 
 /**

@@ -1,8 +1,9 @@
 import type { GwyhNode } from '../../runtime/index.js';
 import { type Moment, momentOf } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
-import type { Counters } from './cache-stats.js';
+import type { Counters } from '../base/cache-stats.js';
 import { ANY_TAG, Dependencies } from './dependencies.js';
+import { loadInterceptors } from './load-interceptors.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import type { Outcome } from './outcome.js';
 import type { Read } from './read.js';
@@ -60,9 +61,12 @@ export class Load {
   private async run(listener: LoadListener): Promise<Outcome> {
     const { read, scope, dependencies } = this;
     const { loader } = read;
+    const { node } = this.parts;
+    // An ORM's query may start only when it is resolved, which must happen within the scope.
+    const load = (): Promise<unknown> => runInScope(node, { ...scope, dependencies }, () => Promise.resolve(loader()));
+    const intercept = loadInterceptors.get(node);
     try {
-      // An ORM's query may start only when it is resolved, which must happen within the scope.
-      const value = await runInScope(this.parts.node, { ...scope, dependencies }, () => Promise.resolve(loader()));
+      const value = await (intercept === undefined ? load() : intercept(read.key, load));
       const outcome = this.conclude(isSingleUse(value) ? 'single-use' : 'value', value);
       listener.onValue?.(outcome);
       return outcome;

@@ -4,11 +4,11 @@ import { ALL, type Invalidation, quoteKey } from '../base/invalidation.js';
 import { nextSequence } from '../base/moment.js';
 import { BusClient } from '../bus/bus-client.js';
 import type { FlushReason } from '../bus/flush-log.js';
-import type { Subscriber } from '../bus/invalidation-bus.js';
-import { Counters, type GwyhCacheStats } from './cache-stats.js';
-import { keyTag } from './dependencies.js';
+import type { EntryFacts, Subscriber } from '../bus/subscriber.js';
+import { Counters, type GwyhCacheStats, statsOf } from '../base/cache-stats.js';
+import { keyTag, splitTags } from './dependencies.js';
 import { EntryStore } from './entry-store.js';
-import type { Entry } from './entry-table.js';
+import { type Entry, idOfSlot, slotOfId } from './entry-table.js';
 import { Load, type LoadParts } from './load.js';
 import { type Outcome, valueOf } from './outcome.js';
 import type { Read } from './read.js';
@@ -93,19 +93,26 @@ export class LoadingCache implements Subscriber, LoadParts {
     this.counters.flushes++;
     if (before === undefined) this.apply(ALL);
     else this.counters.invalidated += table.dropWhere(({ since }) => since.sequence < before);
-    this.client.flushes.record(reason, size - table.size);
+    this.client.recordFlush(reason, size - table.size);
   }
 
   stats(): GwyhCacheStats {
-    const { table } = this.entries;
-    const stats: GwyhCacheStats = {
-      entries: table.size,
-      ...this.counters,
-      evictions: table.evictions,
-      sendErrors: this.client.sendErrors,
-    };
-    if (this.settings.maxBytes !== undefined) stats.bytes = table.bytes;
-    return stats;
+    return statsOf(this.entries.table, this.counters, this.client.sendErrors, this.settings.maxBytes);
+  }
+
+  inspect(id: string): EntryFacts | undefined {
+    this.client.flushIfThawed();
+    const entry = this.entries.table.peek(slotOfId(id));
+    if (entry === undefined || !this.entries.isUsable(entry)) return undefined;
+    return { since: entry.since, expiresInMs: entry.staleUntil - performance.now(), ...splitTags(entry.tags) };
+  }
+
+  countWithTag(tag: string): number {
+    return this.entries.table.countWithTag(tag);
+  }
+
+  *ids(kind: 'key' | 'tag'): Iterable<string> {
+    for (const each of this.entries.table.ids(kind)) yield kind === 'key' ? idOfSlot(each) : each;
   }
 
   private waitIfHidden({ id, slot }: Read): Promise<number> | undefined {

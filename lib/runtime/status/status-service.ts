@@ -13,13 +13,13 @@ import type { LinkInfo } from '../members/link-info.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { NO_BYTES } from '../messaging/messages.js';
 import { GwyhNoHandlerError, GwyhTimeoutError, GwyhUnsupportedError } from '../requests/request-errors.js';
-import type { IncomingRequest, RequestHandler, RequestOptions, ServeOptions } from '../messaging/request-types.js';
+import type { RequestHandler, RequestOptions, ServeOptions } from '../messaging/request-types.js';
 import type { NodeStatistics } from '../statistics/statistics-types.js';
 import type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status-types.js';
 import { PROBE_CHANNEL, STATUS_NAMESPACE } from '../base/reserved-names.js';
+import { cacheStatusSources } from './cache-status.js';
+import { CHUNK_BYTES, replyJson } from './json-requests.js';
 
-/** Fits the smallest `maxMessageBytes`. */
-const CHUNK_BYTES = 1_024;
 const MAX_PROBES = 8;
 const MAX_PROBE_ID_BYTES = 64;
 const MAX_PATH_TIMEOUT_MS = 60_000;
@@ -65,9 +65,9 @@ export class StatusService {
     });
     const options = { namespace: STATUS_NAMESPACE, advertise: false };
     node.serveReserved('ping', () => NO_BYTES, options);
-    node.serveReserved('status', request => reply(request, this.status()), options);
-    node.serveReserved('probe', async request => reply(request, await this.sendProbe()), options);
-    node.serveReserved('path', async request => reply(request, await this.checkPath(request.payload)), options);
+    node.serveReserved('status', request => replyJson(request, this.status()), options);
+    node.serveReserved('probe', async request => replyJson(request, await this.sendProbe()), options);
+    node.serveReserved('path', async request => replyJson(request, await this.checkPath(request.payload)), options);
   }
 
   private status(): NodeStatus {
@@ -97,6 +97,7 @@ export class StatusService {
       statistics: node.statistics(),
       receiveBufferBytes: this.socket?.receiveBufferBytes,
       offload: this.socket?.offload,
+      caches: cacheStatusSources.get(node)?.(),
     };
   }
 
@@ -148,11 +149,4 @@ export class StatusService {
       await new Promise<void>(resolve => network.schedule(network.now() + POLL_MS, resolve));
     }
   }
-}
-
-function reply(request: IncomingRequest, value: unknown): void {
-  const json = Buffer.from(JSON.stringify(value));
-  for (let start = 0; start < json.length; start += CHUNK_BYTES)
-    request.write(json.subarray(start, start + CHUNK_BYTES));
-  request.end();
 }

@@ -3,6 +3,7 @@ import type { Tags } from '../config/tags.js';
 import type { LinkInfo } from '../members/link-info.js';
 import type { NodeStatistics } from '../statistics/statistics-types.js';
 import type { OffloadState } from '../network/datagram-network.js';
+import type { CacheStatus } from './cache-status.js';
 
 /**
  * Where and what a node runs.
@@ -58,6 +59,8 @@ export interface NodeStatus {
   readonly receiveBufferBytes?: number;
   /** Whether the socket uses segmentation offload, and if not, why. Absent on a virtual network and before 0.3.0. */
   readonly offload?: OffloadState;
+  /** One element for each type of cache that the node has. Absent if it never had a cache, and before 0.8.0. */
+  readonly caches?: readonly CacheStatus[];
 }
 
 /**

@@ -36,3 +36,14 @@ export class Counters {
   invalidated = 0;
   flushes = 0;
 }
+
+export function statsOf(
+  table: { readonly size: number; readonly bytes: number; readonly evictions: number },
+  counters: Counters,
+  sendErrors: number,
+  maxBytes: number | undefined,
+): GwyhCacheStats {
+  const stats: GwyhCacheStats = { entries: table.size, ...counters, evictions: table.evictions, sendErrors };
+  if (maxBytes !== undefined) stats.bytes = table.bytes;
+  return stats;
+}

@@ -1,0 +1,60 @@
+import type { GwyhCacheStats } from '../base/cache-stats.js';
+import { FlushLog } from './flush-log.js';
+import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
+import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+import type { Subscriber } from './subscriber.js';
+
+/** The figures of all caches of one type on a node. */
+export class Totals {
+  invalidationsSent = 0;
+  invalidationsReceived = 0;
+  readonly flushes: FlushLog;
+  /** The counters of closed caches. Without them a sum would fall, which Prometheus takes for a restart. */
+  private closed: GwyhCacheStats | undefined;
+
+  constructor(
+    private readonly node: GwyhNode,
+    readonly topic: Topic,
+    private readonly subscribers: ReadonlySet<Subscriber>,
+  ) {
+    this.flushes = new FlushLog(node, topic);
+  }
+
+  addClosed(cache: Subscriber): void {
+    this.closed = add(this.closed, cache.stats());
+  }
+
+  /** Undefined if no such cache is open. */
+  stats(except: readonly unknown[] = []): GwyhCacheStats | undefined {
+    const open = [...this.subscribers].filter(each => each.topic === this.topic && !except.includes(each));
+    return open.length === 0 ? undefined : open.reduce((sum, each) => add(sum, each.stats()), this.closed);
+  }
+
+  status(state: CacheStatus['state']): CacheStatus | undefined {
+    const stats = this.stats();
+    if (stats === undefined) return undefined;
+    const { counts, last } = this.flushes;
+    return {
+      type: CACHE_TYPES[this.topic],
+      state,
+      entries: stats.entries,
+      hits: stats.hits,
+      misses: stats.misses,
+      loads: stats.loads,
+      invalidationsSent: this.invalidationsSent,
+      invalidationsReceived: this.invalidationsReceived,
+      flushes: { ...counts },
+      lastFlush: last && {
+        reason: last.reason,
+        entries: last.entries,
+        agoMs: Math.round(this.node.clock.now() - last.at),
+      },
+    };
+  }
+}
+
+function add(earlier: GwyhCacheStats | undefined, stats: GwyhCacheStats): GwyhCacheStats {
+  const sum = { ...earlier, ...stats };
+  for (const name of Object.keys(stats) as (keyof GwyhCacheStats)[]) sum[name] = stats[name]! + (earlier?.[name] ?? 0);
+  return sum;
+}

@@ -1,0 +1,33 @@
+/**
+ * The caches of one type on one node, added up. Counters are cumulative. Contains neither keys nor values.
+ *
+ * @publicApi
+ */
+export interface CacheStatus {
+  /** The class of the caches. */
+  readonly type: 'GwyhCache' | 'GwyhKeyvStore';
+  /**
+   * - `partitioned`: members may be cut off, so their invalidations may not arrive. This wins over `behind`.
+   * - `behind`: a message has named invalidations that have not arrived, so older entries are hidden.
+   */
+  readonly state: 'current' | 'behind' | 'partitioned';
+  /** Stored values. */
+  readonly entries: number;
+  /** Reads that were served from a stored value. */
+  readonly hits: number;
+  /** All other reads. */
+  readonly misses: number;
+  /** Calls of a loader. For the Keyv store, calls of `set()` that followed a miss. */
+  readonly loads: number;
+  /** Invalidations that this node has sent. The Keyv store also sends one for each `set()`. */
+  readonly invalidationsSent: number;
+  /** Invalidations that other nodes have sent. */
+  readonly invalidationsReceived: number;
+  /** The flushes that have dropped entries, by reason. */
+  readonly flushes: Readonly<Record<string, number>>;
+  /** The latest of those: its reason, how many entries it dropped, and how many milliseconds ago. */
+  readonly lastFlush?: { readonly reason: string; readonly entries: number; readonly agoMs: number };
+}
+
+/** By node. Its first cache sets it. */
+export const cacheStatusSources = new WeakMap<object, () => CacheStatus[]>();
