@@ -1,6 +1,6 @@
 import type { ClusterView } from '../cluster/cluster.controller.js';
 import type { InvalidationReceived } from '../products/invalidation-log.js';
-import type { Product, ProductChange, ProductView } from '../products/product.js';
+import type { LabelView, Product, ProductChange, ProductView } from '../products/product.js';
 
 /** Far longer than an answer takes, even where six processes share two busy cores. */
 const ANSWER_MS = 5_000;
@@ -19,6 +19,10 @@ export class HomieHttp {
 
   product(id: string): Promise<ProductView> {
     return this.request('GET', `/products/${id}`);
+  }
+
+  label(id: string): Promise<LabelView> {
+    return this.request('GET', `/products/${id}/label`);
   }
 
   change(id: string, change: ProductChange): Promise<Product> {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { InvalidationReceived } from '../products/invalidation-log.js';
-import type { Product, ProductView } from '../products/product.js';
+import type { Label, Product } from '../products/product.js';
 import type { Homie } from './homie.js';
 import { waitUntil } from './wait-until.js';
 
@@ -13,14 +13,24 @@ export const LOST_MS = 5_000;
  */
 const QUIET_MS = 50;
 
+/** What a homie answers for one product. */
+export interface Served {
+  /** Kept current by `@GwyhInvalidates()`. */
+  readonly product: Product;
+  /** Kept current by the event's handler. */
+  readonly label: Label;
+  /** Whether both were cache hits. */
+  readonly fromCache: boolean;
+}
+
 /** What a change did at one of the homies that did not make it. */
 export interface Arrival {
   readonly homie: Homie;
   /** One entry for each time the event arrived: there should be exactly one. */
   readonly received: readonly InvalidationReceived[];
   /** What it served just before the change, and after the event had arrived or was given up. */
-  readonly before: ProductView;
-  readonly after: ProductView;
+  readonly before: Served;
+  readonly after: Served;
 }
 
 /** One product changed at one homie, and what became of it everywhere. */
@@ -29,7 +39,7 @@ export interface ChangeOutcome {
   readonly product: Product;
   readonly arrivals: readonly Arrival[];
   /** What the emitter itself served afterwards, and how often its own event came back to it: never, one hopes. */
-  readonly ownAfter: ProductView;
+  readonly ownAfter: Served;
   readonly echoes: number;
 }
 
@@ -57,10 +67,10 @@ export async function changeProduct(
         return received.length > 0 ? received : undefined;
       };
       const received = (await waitUntil(look, LOST_MS, signal)) ?? [];
-      return { homie, received, before: before.get(homie)!, after: await homie.http.product(productId) };
+      return { homie, received, before: before.get(homie)!, after: await read(homie, productId) };
     }),
   );
-  const outcome = { emitter, product, arrivals, ownAfter: await emitter.http.product(productId), echoes: 0 };
+  const outcome = { emitter, product, arrivals, ownAfter: await read(emitter, productId), echoes: 0 };
   return countAgain(outcome);
 }
 
@@ -75,8 +85,13 @@ export async function countAgain(outcome: ChangeOutcome): Promise<ChangeOutcome>
   };
 }
 
-/** What a homie serves once it has the product in its cache. */
-async function readCached(homie: Homie, productId: string): Promise<ProductView> {
-  const view = await homie.http.product(productId);
-  return view.fromCache ? view : homie.http.product(productId);
+/** What a homie serves once it has cached the product and its label. */
+async function readCached(homie: Homie, productId: string): Promise<Served> {
+  const view = await read(homie, productId);
+  return view.fromCache ? view : read(homie, productId);
+}
+
+async function read({ http }: Homie, productId: string): Promise<Served> {
+  const [ofProduct, ofLabel] = await Promise.all([http.product(productId), http.label(productId)]);
+  return { product: ofProduct.product, label: ofLabel.label, fromCache: ofProduct.fromCache && ofLabel.fromCache };
 }

@@ -1,15 +1,14 @@
-import { type Arrival, type ChangeOutcome, LOST_MS } from './product-change.js';
+import type { Product } from '../products/product.js';
+import { type Arrival, type ChangeOutcome, LOST_MS, type Served } from './product-change.js';
 
 /** Whether the event arrived as it should: once, and from the homie that emitted it. */
 export function arrivedOnce({ emitter }: ChangeOutcome, { received }: Arrival): boolean {
   return received.length === 1 && received[0]!.from === emitter.id;
 }
 
-/** Whether the homie served an older product from its cache before the event, and the new one after it. */
+/** Whether the homie served an older product and label from its caches before the event, and the new ones after it. */
 export function servesNewProduct({ product }: ChangeOutcome, { before, after }: Arrival): boolean {
-  return (
-    before.fromCache && before.product.revision !== product.revision && after.product.revision === product.revision
-  );
+  return before.fromCache && before.product.revision !== product.revision && staleParts(after, product).length === 0;
 }
 
 /** Everything that went wrong, a line each. */
@@ -20,7 +19,7 @@ export function problemsOf(outcome: ChangeOutcome): string[] {
     return [...arrivalProblems(outcome, arrival), ...cacheProblems(outcome, arrival)].map(line => `${way} ${line}`);
   });
   if (echoes > 0) problems.push(`${emitter.name}: its own event came back to it ${echoes} times`);
-  if (ownAfter.product.revision !== product.revision) {
+  if (staleParts(ownAfter, product).length > 0) {
     problems.push(`${emitter.name}: serves the old "${product.id}" after changing it`);
   }
   return problems;
@@ -41,6 +40,10 @@ export function summarise(outcomes: readonly ChangeOutcome[]): string[] {
   return [...lines, `From emit to handler: median ${median.toFixed(2)} ms, slowest ${times.at(-1)!.toFixed(2)} ms.`];
 }
 
+function staleParts(served: Served, { revision }: Product): string[] {
+  return (['product', 'label'] as const).filter(part => served[part].revision !== revision);
+}
+
 function arrivalProblems(outcome: ChangeOutcome, arrival: Arrival): string[] {
   if (arrivedOnce(outcome, arrival)) return [];
   const { received } = arrival;
@@ -51,6 +54,7 @@ function arrivalProblems(outcome: ChangeOutcome, arrival: Arrival): string[] {
 
 function cacheProblems(outcome: ChangeOutcome, arrival: Arrival): string[] {
   if (servesNewProduct(outcome, arrival)) return [];
-  if (arrival.after.product.revision !== outcome.product.revision) return ['left the old product in the cache'];
+  const stale = staleParts(arrival.after, outcome.product);
+  if (stale.length > 0) return stale.map(part => `left the old ${part} in the cache`);
   return ['proves nothing: the old product was not in the cache before'];
 }

@@ -2,7 +2,8 @@
 export const CACHE_INVALIDATE = 'cache.invalidate';
 
 export interface CacheInvalidation {
-  readonly productId: string;
+  /** A key of `PriceLabels`, such as `label:lamp`. */
+  readonly key: string;
   readonly revision: string;
 }
 

@@ -16,3 +16,15 @@ export interface ProductView {
   /** Whether the read was a cache hit. */
   readonly fromCache: boolean;
 }
+
+export interface Label {
+  readonly text: string;
+  /** The revision of the product that it shows. */
+  readonly revision: string;
+}
+
+/** The response of `GET /products/:id/label`. */
+export interface LabelView {
+  readonly label: Label;
+  readonly fromCache: boolean;
+}

@@ -3,9 +3,12 @@ import { GwyhClientProxy, GwyhRecordBuilder } from 'nestjs-gwyh';
 import { GwyhCache, GwyhCached, GwyhInvalidates } from 'nestjs-gwyh/cache';
 import { lastValueFrom } from 'rxjs';
 import { CACHE_INVALIDATE, type CacheInvalidation, EMITTED_AT } from './cache-invalidation.js';
+import { labelKey, PriceLabels } from './price-labels.js';
 import { ProductStore } from './product-store.js';
 import type { Product, ProductChange, ProductView } from './product.js';
 import { ProductsGateway } from './products.gateway.js';
+
+const productKey = (id: string): string => `product:${id}`;
 
 /** Reads products through the cache, and notifies the other instances of changes. */
 @Injectable()
@@ -13,12 +16,13 @@ export class ProductsService {
   constructor(
     private readonly store: ProductStore,
     private readonly cache: GwyhCache,
+    private readonly labels: PriceLabels,
     private readonly gossip: GwyhClientProxy,
     private readonly gateway: ProductsGateway,
   ) {}
 
   async find(id: string): Promise<ProductView> {
-    const fromCache = this.cache.has(id);
+    const fromCache = this.cache.has(productKey(id));
     const product = await this.read(id);
     if (product === undefined) throw new NotFoundException(`There is no product "${id}"`);
     return { product, fromCache };
@@ -27,18 +31,20 @@ export class ProductsService {
   /** If the emit fails, the request fails although the product is stored. Retrying is safe. */
   async change(id: string, change: ProductChange): Promise<Product> {
     const product = await this.write(id, change);
-    // The caches need no more than that. The event shows how to reach handlers of your own.
-    await this.emitChange({ productId: id, revision: product.revision });
+    // `GwyhCache` needs no more than that. The labels need an event, which reaches only the other instances.
+    const key = labelKey(id);
+    this.labels.drop(key);
+    await this.emitChange({ key, revision: product.revision });
     this.gateway.announce(product);
     return product;
   }
 
-  @GwyhCached({ key: (id: string) => id })
+  @GwyhCached({ key: productKey })
   private read(id: string): Promise<Product | undefined> {
     return this.store.find(id);
   }
 
-  @GwyhInvalidates({ keys: (id: string) => [id] })
+  @GwyhInvalidates({ keys: (id: string) => [productKey(id)] })
   private write(id: string, change: ProductChange): Promise<Product> {
     return this.store.replace(id, change);
   }

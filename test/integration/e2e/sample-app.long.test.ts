@@ -53,6 +53,7 @@ describe('the demo, one round', { timeout: TIMEOUT }, () => {
     });
     expect(run.output).toContain('PROBLEM  oak -> ash: cache.invalidate of "table" did not arrive within 5000 ms');
     expect(run.output).toContain('PROBLEM  oak -> ash: cache.invalidate of "table" left the old product in the cache');
+    expect(run.output).toContain('PROBLEM  oak -> ash: cache.invalidate of "table" left the old label in the cache');
     expect(run.output).toMatch(/\nFAILED\n$/);
     expect(run.remains).toEqual([]);
   });
