@@ -1,6 +1,6 @@
-import { median } from '../../support/processes/distribution.js';
+import { median, percentile } from '../../support/processes/distribution.js';
 
-export { median };
+export { median, percentile };
 
 /** The median of each figure over several runs. */
 export function medians<Figures extends object>(runs: readonly Figures[]): Figures {
@@ -12,12 +12,6 @@ export function medians<Figures extends object>(runs: readonly Figures[]): Figur
       return [name, typeof values[0] === 'number' ? median(values as number[]) : medians(values as object[])];
     }),
   ) as Figures;
-}
-
-/** The smallest sample that at least this share of all samples does not exceed; 0 of none. */
-export function percentile(samples: readonly number[], share: number): number {
-  const sorted = Float64Array.from(samples).sort();
-  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;
 }
 
 /** Rounded for people: four significant digits, or whole numbers. */

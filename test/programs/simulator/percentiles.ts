@@ -1,20 +1,11 @@
-/** Figures of a distribution, in the unit of its samples. */
-export interface Percentiles {
-  readonly p50: number;
-  readonly p99: number;
-  readonly max: number;
-}
+import { type Distribution, percentiles } from '../../support/processes/distribution.js';
 
-/** Sorts the samples. All figures are 0 when there are none. */
+export type Percentiles = Distribution;
+
+/** Not rounded. All figures are 0 when there are no samples. */
 export function percentilesOf(samples: Float64Array): Percentiles {
-  samples.sort();
-  return { p50: atShare(samples, 0.5), p99: atShare(samples, 0.99), max: atShare(samples, 1) };
-}
-
-/** The smallest sample that at least this share of the sorted samples does not exceed (nearest rank). */
-export function atShare(sorted: Float64Array, share: number): number {
-  if (sorted.length === 0) return 0;
-  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!;
+  const [p50, p99, max] = percentiles(samples, [0.5, 0.99, 1]);
+  return { p50: p50!, p99: p99!, max: max! };
 }
 
 /** Rounded for people: five significant digits. */

@@ -8,9 +8,18 @@ export interface Distribution {
 /** Undefined when there are no samples. */
 export function distributionOf(values: readonly number[]): Distribution | undefined {
   if (values.length === 0) return undefined;
-  const sorted = values.toSorted((a, b) => a - b);
-  const at = (share: number) => round(sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!);
-  return { p50: at(0.5), p99: at(0.99), max: at(1) };
+  const [p50, p99, max] = percentiles(values, [0.5, 0.99, 1]).map(round);
+  return { p50: p50!, p99: p99!, max: max! };
+}
+
+/** For each share, the smallest sample that this share of the samples does not exceed (nearest rank). 0 without samples. */
+export function percentiles(samples: ArrayLike<number>, shares: readonly number[]): number[] {
+  const sorted = new Float64Array(samples).sort();
+  return shares.map(share => sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0);
+}
+
+export function percentile(samples: ArrayLike<number>, share: number): number {
+  return percentiles(samples, [share])[0]!;
 }
 
 /** The middle value, or the mean of the two in the middle. NaN if there are no values. */

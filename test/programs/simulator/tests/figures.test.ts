@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { atShare, percentilesOf, rounded } from '../percentiles.js';
+import { percentile } from '../../../support/processes/distribution.js';
+import { percentilesOf, rounded } from '../percentiles.js';
 import { RunDigest } from '../run-digest.js';
 
 describe('percentiles', () => {
   it('are the nearest ranks', () => {
     const samples = Float64Array.from({ length: 200 }, (_, i) => 200 - i);
     expect(percentilesOf(samples)).toEqual({ p50: 100, p99: 198, max: 200 });
-    expect(atShare(samples, 0)).toBe(1);
+    expect(percentile(samples, 0)).toBe(1);
   });
 
   it('of one sample are that sample, and of none are 0', () => {
