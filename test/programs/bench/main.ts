@@ -4,21 +4,17 @@ import type { Bench } from './bench.js';
 import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
 import { bare, jumbo } from './bare/bare.js';
-import { engine } from './engine/engine.js';
 import { EVENT_ROWS, FAULT_SECONDS } from './faults/events/rows.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
 import { invalidation } from './invalidation/invalidation.js';
-import { operations } from './recovery/operations.js';
-import { recovery } from './recovery/recovery.js';
 import { confirm, requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
 import { keys, ordering, patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
-import { crossings } from './zones/crossings.js';
 import { zones } from './zones/zones.js';
 
 const BENCHES = {
@@ -31,14 +27,10 @@ const BENCHES = {
   bare,
   jumbo,
   zones,
-  crossings,
   requests,
   confirm,
   faults,
-  engine,
   websockets,
-  recovery,
-  operations,
   guard,
 } as unknown as Record<string, Bench>;
 
@@ -64,19 +56,16 @@ Options:
                         faults: requests, or some of ${ROWS.map(({ name }) => name).join(',')};
                           events, or some of ${EVENT_ROWS.map(({ name }) => name).join(',')} (default: all)
                         services: ${SERVICE_ROWS.map(({ name }) => name).join(',')} (default: all)
-                        operations: connected,builtIn,departed,failed,handover (default: all)
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
   --transports <name>   services: gwyh or nats (default: both)
   --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
                         invalidation: as for services, with one warm-up for all runs
-                        operations: give the median of this many runs (default: 5)
   --warm-up <seconds>   services, invalidation: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
   --seconds <seconds>   services, invalidation: the measurement (default: ${DEFAULTS.seconds})
                         faults: the length of a listener's fault (default: ${FAULT_SECONDS})
   --verbose             services, faults: print the applications' warnings
   --nodes <n,...>       zones: the nodes in each zone (default: 6,6,6)
   --clients <n>         websockets: clients per server (default: 1)
-                        operations: the number of clients (default: 1,000 and 10,000)
   --garbage             guard: check allocation only, for machines whose speed varies
   --update              guard: rewrite the baseline for this Node.js version and processor
   --slow <name=percent> guard: slow an operation down, to test the guard

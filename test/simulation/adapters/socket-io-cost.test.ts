@@ -1,4 +1,4 @@
-// Counts work and bytes. `npm run bench -- operations` measures the time.
+// Counts work and bytes.
 import { afterEach, expect, it, vi } from 'vitest';
 import { PacketIndex } from '../../../lib/adapters/socket.io/packet-index.js';
 import { SessionStore } from '../../../lib/adapters/socket.io/session-store.js';

@@ -1,4 +1,4 @@
-import type { Operation } from '../engine/operation.js';
+import type { Operation } from './operation.js';
 
 /** How often all operations take turns. */
 export interface Rounds {

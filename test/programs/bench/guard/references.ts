@@ -1,5 +1,5 @@
 import sodium from 'sodium-native';
-import type { Operation } from '../engine/operation.js';
+import type { Operation } from './operation.js';
 
 /** How often a reference does its work in a run: long enough for the clock, too short to be interrupted each time. */
 const JAVASCRIPT_COUNT = 400;
@@ -41,7 +41,7 @@ function javascript(): Operation {
   let sum = 0;
   return {
     name: 'JavaScript',
-    what: 'a small object made and linked, 16 bytes written and read',
+    // A small object made and linked, 16 bytes written and read.
     count: JAVASCRIPT_COUNT,
     run() {
       for (let i = 0; i < JAVASCRIPT_COUNT; i++) {
@@ -67,7 +67,6 @@ function libsodium(): Operation {
   const sealed = new Uint8Array(SEALED_BYTES + TAG_BYTES);
   return {
     name: 'libsodium',
-    what: `${SEALED_BYTES} bytes sealed`,
     count: LIBSODIUM_COUNT,
     run() {
       for (let i = 0; i < LIBSODIUM_COUNT; i++) {

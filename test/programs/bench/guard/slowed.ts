@@ -1,10 +1,9 @@
-import type { Operation } from '../engine/operation.js';
+import type { Operation } from './operation.js';
 
 /** The operation with extra work: a share of the time that each run took. For the proof that the guard alarms. */
 export function slowed(operation: Operation, share: number): Operation {
   return {
     name: operation.name,
-    what: operation.what,
     count: operation.count,
     prepare: () => operation.prepare?.(),
     run() {

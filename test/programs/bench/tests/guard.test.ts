@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Operation } from '../engine/operation.js';
+import type { Operation } from '../guard/operation.js';
 import { compare, type Figures, isAlarm, isBetter, leastOf } from '../guard/comparison.js';
 import { measure } from '../guard/measure.js';
 import { slowed } from '../guard/slowed.js';
@@ -75,7 +75,7 @@ describe('measuring', () => {
   /** An operation whose runs take so many ticks, by their number. */
   function taking(ticks: (run: number) => number): Operation {
     let runs = 0;
-    return { name: 'work', what: '', count: 100, run: () => void (clock += ticks(runs++)) };
+    return { name: 'work', count: 100, run: () => void (clock += ticks(runs++)) };
   }
 
   const steady = taking(() => 1_000);
@@ -127,7 +127,6 @@ describe('measuring', () => {
     const calls: string[] = [];
     const operation: Operation = {
       name: 'asked later',
-      what: '',
       count: 1,
       prepare: () => void calls.push('prepare'),
       async run() {

@@ -1,7 +1,6 @@
 /** Something that is done so often that nanoseconds and bytes count. */
 export interface Operation {
   readonly name: string;
-  readonly what: string;
   /** How many times `run` does it: a single time is shorter than what a clock can measure. */
   readonly count: number;
   /** Makes what one run consumes. Not measured. */

@@ -13,7 +13,6 @@ import { decodeEvent, writeEvent } from '../../../../lib/nest/codec/event-codec.
 import { CREATED_AT, sessionPair } from '../../../support/engine/session-pair.js';
 import { EngineLab, idOf } from '../../../support/engine/engine-lab.js';
 import { EventPath } from './event-path.js';
-import type { LoopNetwork } from './loop-network.js';
 import type { Operation } from './operation.js';
 
 const COUNT = 1_000;
@@ -28,8 +27,7 @@ const EVENT_BYTES = 60;
 const EVENT = { run: 1, version: 123_456, key: 'product:123456', sentAtUs: 0 };
 const ORIGIN = nodeIdToBytes(idOf(0x77));
 
-/** @param network that the event path is on; one on the real clock, if left out. */
-export async function createOperations(network?: LoopNetwork): Promise<Operation[]> {
+export async function createOperations(): Promise<Operation[]> {
   return [
     ...sealing('seal 1,176 bytes', 'open 1,176 bytes', MAX_FRAME_BYTES),
     ...sealing('seal 16 KiB', 'open 16 KiB', 16_384 - DATA_OVERHEAD),
@@ -37,7 +35,7 @@ export async function createOperations(network?: LoopNetwork): Promise<Operation
     forward(),
     ...structures(),
     ...events(),
-    ...(await eventPath(network)),
+    ...(await eventPath()),
   ];
 }
 
@@ -54,10 +52,9 @@ function sealing(sealName: string, openName: string, bytes: number): Operation[]
     }
   };
   return [
-    { name: sealName, what: 'a datagram in place, header masked', count: buffers.length, run: sealAll },
+    { name: sealName, count: buffers.length, run: sealAll },
     {
       name: openName,
-      what: 'a datagram in place, header unmasked',
       count: buffers.length,
       prepare: sealAll,
       run: openAll,
@@ -89,7 +86,6 @@ function frames(): Operation[] {
   return [
     {
       name: 'encode a segment',
-      what: `${EVENT_BYTES} bytes of payload`,
       count: COUNT,
       run() {
         for (let i = 0; i < COUNT; i++) {
@@ -101,7 +97,6 @@ function frames(): Operation[] {
     },
     {
       name: 'decode a segment',
-      what: `${EVENT_BYTES} bytes of payload`,
       count: COUNT,
       run() {
         reader.reset(plaintext);
@@ -126,7 +121,7 @@ function forward(): Operation {
   let now = 0;
   return {
     name: 'forward a segment',
-    what: 'from one link to three others, packed and sealed',
+    // From one link to three others, packed and sealed.
     count: COUNT,
     prepare() {
       plaintext = plaintextOf(sequence, COUNT) as Uint8Array<ArrayBuffer>;
@@ -160,7 +155,7 @@ function structures(): Operation[] {
   return [
     {
       name: 'dedupe',
-      what: 'the next segment of a stream, then its duplicate',
+      // The next segment of a stream, then its duplicate.
       count: COUNT,
       run() {
         for (let i = 0; i < COUNT; i++) {
@@ -171,7 +166,7 @@ function structures(): Operation[] {
     },
     {
       name: 'timer',
-      what: 'rescheduling one of 50 timers',
+      // Rescheduling one of 50 timers.
       count: COUNT,
       run() {
         for (let i = 0; i < COUNT; i++) timers.set(set[i % set.length]!, ++now + 1_000);
@@ -185,7 +180,7 @@ function events(): Operation[] {
   return [
     {
       name: 'encode an event',
-      what: 'pattern and four properties',
+      // Pattern and four properties.
       count: COUNT,
       run() {
         for (let i = 0; i < COUNT; i++) writeEvent('bench.load', EVENT);
@@ -193,7 +188,7 @@ function events(): Operation[] {
     },
     {
       name: 'decode an event',
-      what: 'pattern and four properties',
+      // Pattern and four properties.
       count: COUNT,
       run() {
         for (let i = 0; i < COUNT; i++) decodeEvent(payload);
@@ -202,16 +197,15 @@ function events(): Operation[] {
   ];
 }
 
-async function eventPath(network?: LoopNetwork): Promise<Operation[]> {
-  const path = await EventPath.create(network);
+async function eventPath(): Promise<Operation[]> {
+  const path = await EventPath.create();
   const settle = async () => {
     path.settle();
     await nextTurn();
   };
   const emitting = (count: number, run: () => void) => ({
     count,
-    async prepare() {
-      await path.choosePaths();
+    prepare() {
       path.prepare(count);
     },
     run,
@@ -222,8 +216,7 @@ async function eventPath(network?: LoopNetwork): Promise<Operation[]> {
   });
   const receiving = (count: number, emit: () => void) => ({
     count,
-    async prepare() {
-      await path.choosePaths();
+    prepare() {
       path.prepare(count);
       emit();
       path.beforeReceive();
@@ -239,13 +232,13 @@ async function eventPath(network?: LoopNetwork): Promise<Operation[]> {
   });
   const emitAll = () => path.emit();
   const emitEach = () => path.emitEach();
-  const emitWhat = 'client.emit() to the sealed datagrams of three links';
-  const receiveWhat = "a datagram to the call of Nest's handler, including promise settlement";
+  // An emit ends with the sealed datagrams of three links, and a receive when Nest's handler has settled.
+  // "one" puts each event in a datagram of its own.
   return [
-    { name: 'emit one', what: `${emitWhat}, one event per datagram`, ...emitting(SINGLE_COUNT, emitEach) },
-    { name: 'receive one', what: `${receiveWhat}, one event per datagram`, ...receiving(SINGLE_COUNT, emitEach) },
-    { name: 'emit path', what: emitWhat, ...emitting(PATH_COUNT, emitAll) },
-    { name: 'receive path', what: receiveWhat, ...receiving(PATH_COUNT, emitAll) },
+    { name: 'emit one', ...emitting(SINGLE_COUNT, emitEach) },
+    { name: 'receive one', ...receiving(SINGLE_COUNT, emitEach) },
+    { name: 'emit path', ...emitting(PATH_COUNT, emitAll) },
+    { name: 'receive path', ...receiving(PATH_COUNT, emitAll) },
   ];
 }
 

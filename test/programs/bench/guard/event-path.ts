@@ -6,16 +6,8 @@ import { LoopNetwork } from './loop-network.js';
 /** Homies that take what one emits. */
 const LISTENERS = 3;
 
-/**
- * How long the first listener has to be asked by nobody to pass events on, so that the stream's paths count as chosen, and the
- * longest that this and the forming of links takes, ms. What is passed on is measured by an operation of its own.
- */
-const CHOSEN_MS = 500;
-const CHOOSING_MS = 60_000;
+/** The longest that the nodes may take to form their links, ms. */
 const FORMING_MS = 60_000;
-
-/** After a pause of so long, ms, the stream may be quiet, and its paths have to be chosen again. */
-const PAUSE_MS = 5_000;
 
 const PATTERN = 'bench.load';
 const SILENT = { log() {}, warn() {}, error() {}, debug() {} };
@@ -28,11 +20,7 @@ export class EventPath {
   /** Events that the handler of the first listener got. */
   handled = 0;
   private handledBefore = 0;
-  private passedOnBefore = 0;
-  /** Somebody has chosen the first listener as a feed since the paths were chosen. */
-  private isPassingOn = false;
   private version = 0;
-  private emittedAt = -Infinity;
   private events: object[] = [];
 
   private constructor(
@@ -40,11 +28,10 @@ export class EventPath {
     private readonly emitter: GwyhNode,
     private readonly listener: GwyhNode,
     private readonly client: GwyhClientProxy,
-    private readonly server: GwyhServer,
-    private readonly others: readonly GwyhNode[],
   ) {}
 
-  static async create(network = new LoopNetwork()): Promise<EventPath> {
+  static async create(): Promise<EventPath> {
+    const network = new LoopNetwork();
     const nodes: GwyhNode[] = [];
     for (let i = 0; i <= LISTENERS; i++) {
       const peers = i === 0 ? [] : [`127.0.0.1:${nodes[0]!.address.port}`];
@@ -53,10 +40,10 @@ export class EventPath {
       await node.start();
       nodes.push(node);
     }
-    const [emitter, listener, ...others] = nodes as [GwyhNode, GwyhNode, ...GwyhNode[]];
+    const [emitter, listener] = nodes as [GwyhNode, GwyhNode, ...GwyhNode[]];
     const client = new GwyhClientProxy(emitter, { logger: SILENT });
     const server = new GwyhServer(listener, { logger: SILENT });
-    const path = new EventPath(network, emitter, listener, client, server, others);
+    const path = new EventPath(network, emitter, listener, client);
     // As Nest's own it returns a promise, but always the same: what is measured is ours.
     const done = Promise.resolve();
     const handler = () => {
@@ -75,25 +62,6 @@ export class EventPath {
     return path;
   }
 
-  /** Emits until the paths of the stream are chosen; returns at once when they are. To be called before each run. */
-  async choosePaths(): Promise<void> {
-    const isChosenStill = performance.now() - this.emittedAt < PAUSE_MS && !this.isPassingOn;
-    if (!this.network.hasDelays || isChosenStill) return;
-    let before = this.passedOn;
-    let chosenAt = performance.now();
-    const isChosen = () => {
-      this.prepare(20);
-      this.emit();
-      this.settle();
-      const now = this.passedOn;
-      if (now !== before) chosenAt = performance.now();
-      before = now;
-      return performance.now() - chosenAt >= CHOSEN_MS;
-    };
-    await until(isChosen, CHOOSING_MS, 'the paths of the stream of the bench to be chosen');
-    this.isPassingOn = false;
-  }
-
   /** Makes so many events, to be emitted later: the making is the application's. */
   prepare(events: number): void {
     this.events = Array.from({ length: events }, () => {
@@ -106,7 +74,6 @@ export class EventPath {
   /** Emits what was prepared in one turn; the datagrams wait in the network. */
   emit(): void {
     const { client, events } = this;
-    this.emittedAt = performance.now();
     for (let i = 0; i < events.length; i++) client.emit(PATTERN, events[i]);
     this.network.endTurn();
   }
@@ -114,7 +81,6 @@ export class EventPath {
   /** Emits what was prepared, each in a turn of its own: what happens when there is little to do. */
   emitEach(): void {
     const { client, events, network } = this;
-    this.emittedAt = performance.now();
     for (let i = 0; i < events.length; i++) {
       client.emit(PATTERN, events[i]);
       network.endTurn();
@@ -130,7 +96,6 @@ export class EventPath {
 
   /** Makes ready what `receive` hands over. */
   beforeReceive(): void {
-    this.passedOnBefore = this.passedOn;
     this.network.cut(this.listener.address.port);
   }
 
@@ -143,7 +108,6 @@ export class EventPath {
 
   /** Throws unless the handler got all that was prepared in the last `receive`, for the same reason. */
   checkReceived(): void {
-    this.isPassingOn ||= this.passedOn !== this.passedOnBefore;
     const handled = this.handled - this.handledBefore;
     if (handled === this.events.length) return;
     throw new Error(`the first listener handled ${handled} of ${this.events.length} events that were emitted`);
@@ -152,21 +116,5 @@ export class EventPath {
   /** Everything else that waits, to everybody. */
   settle(): void {
     this.network.settle();
-  }
-
-  private get passedOn(): number {
-    return this.listener.metrics()['segmentsSent']!;
-  }
-
-  get counters(): { emitter: Record<string, number>; listener: Record<string, number> } {
-    return { emitter: this.emitter.metrics(), listener: this.listener.metrics() };
-  }
-
-  async close(): Promise<void> {
-    await this.server.close();
-    const closing = Promise.all([this.emitter, this.listener, ...this.others].map(node => node.close()));
-    const timer = setInterval(() => this.network.settle(), 1);
-    await closing;
-    clearInterval(timer);
   }
 }

@@ -4,7 +4,7 @@ import type {
   DatagramNetwork,
   DatagramSocket,
 } from '../../../../lib/runtime/network/datagram-network.js';
-import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
+import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 
 /**
  * What a socket holds of what arrives, bytes: so much that a homie which other operations, or other programs, held up still
@@ -14,6 +14,15 @@ const RECEIVE_BUFFER_BYTES = 16 * 1024 * 1024;
 
 /** What datagrams are copied into, bytes, in turn: far more than waits at any time, as nobody looks whether it is free. */
 const SYSTEM_BYTES = 1024 * 1024;
+
+/** `settle()` moves the clock in steps of this many ms, until the reports and timers of a run are over. */
+const STEP_MS = 5;
+const STEPS = 10;
+
+interface Alarm {
+  readonly at: number;
+  readonly callback: () => void;
+}
 
 /** A datagram that waits. It is cut from the memory of the system when it is handed over. */
 interface Waiting {
@@ -25,12 +34,12 @@ interface Waiting {
 
 /**
  * A network without a system: datagrams are copied, as a system does, and wait in an array until they are handed over, and
- * turns end when the bench says so. What is left is the library's own code, on the real clock.
+ * turns end when the bench says so. Time is virtual and randomness is seeded, so every run measures the same work.
  */
 export class LoopNetwork implements DatagramNetwork {
-  readonly random = udpNetwork.random;
-  /** Whether of two copies one comes first, so that there are paths to choose. */
-  readonly hasDelays: boolean = true;
+  readonly random = new SeededRandom(1).fill;
+  private time = 1;
+  private readonly alarms = new Set<Alarm>();
   private readonly listeners = new Map<number, DatagramListener>();
   private readonly waiting = new Map<number, Waiting[]>();
   private readonly memory = new Uint8Array(SYSTEM_BYTES);
@@ -39,15 +48,17 @@ export class LoopNetwork implements DatagramNetwork {
   private ports = 0;
 
   now(): number {
-    return performance.now();
+    return this.time;
   }
 
   wallClock(): number {
-    return Date.now();
+    return 1_700_000_000_000 + this.time;
   }
 
   schedule(at: number, callback: () => void): () => void {
-    return udpNetwork.schedule(at, callback);
+    const alarm = { at, callback };
+    this.alarms.add(alarm);
+    return () => this.alarms.delete(alarm);
   }
 
   endOfTurn(callback: () => void): void {
@@ -99,8 +110,19 @@ export class LoopNetwork implements DatagramNetwork {
     return datagrams.length;
   }
 
-  /** Everything to everybody, until nobody has anything to say. */
   settle(): void {
+    for (let step = 0; step < STEPS; step++) {
+      this.deliverAll();
+      this.time += STEP_MS;
+      for (const alarm of [...this.alarms].filter(({ at }) => at <= this.time).sort((a, b) => a.at - b.at)) {
+        if (this.alarms.delete(alarm)) alarm.callback();
+      }
+    }
+    this.deliverAll();
+  }
+
+  /** Everything to everybody, until nobody has anything to say. */
+  private deliverAll(): void {
     for (let delivered = 1; delivered > 0;) {
       this.endTurn();
       delivered = 0;
