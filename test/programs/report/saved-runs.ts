@@ -48,11 +48,11 @@ export function mergeRows<Row extends RowOfRuns>(rows: readonly Row[]): Row[] {
   return groupBy(rows, row => row.name).map(same => ({ ...same[0]!, runs: same.flatMap(row => row.runs) }));
 }
 
-/** Names every commit and runtime that the runs were made on, and the processor unless time is virtual. */
+/** Names every release, commit and runtime that the runs were made on, and the processor unless time is virtual. */
 export function provenance(runs: readonly SavedRun[], { hasProcessor = true } = {}): string {
   const valuesOf = (field: keyof Environment) => distinct(runs.map(({ environment }) => String(environment[field])));
   const all = (field: keyof Environment) => new Intl.ListFormat('en-GB').format(valuesOf(field));
   const commits = `${valuesOf('commit').length > 1 ? 'commits' : 'commit'} ${all('commit')}`;
   const warning = runs.some(({ isQuick }) => isQuick) ? ' **These are quick runs, too noisy to cite.**' : '';
-  return `Measured on ${commits} with ${all('node')}${hasProcessor ? `, on ${all('processor')}` : ''}.${warning}`;
+  return `Measured on ${all('library')} (${commits}) with ${all('node')}${hasProcessor ? `, on ${all('processor')}` : ''}.${warning}`;
 }

@@ -1,5 +1,5 @@
 import type { Figures, InvalidationResult } from '../../bench/invalidation/result.js';
-import { type Contender, type HitCache, REPLICAS } from '../../bench/invalidation/workload.js';
+import { type Contender, type HitCache, type NestReader, REPLICAS } from '../../bench/invalidation/workload.js';
 import type { Rounds } from '../../bench/requests/rounds.js';
 import { medians } from '../../bench/statistics.js';
 import type { TransportsResult } from '../../bench/transports/transports.js';
@@ -13,7 +13,7 @@ type Rows = [question: string, gwyh: string, other: string][];
 
 /** The README's table: the same figures, whichever side they favour. */
 export function headline(saved: SavedRuns): string {
-  const rows = [invalidation, hit, events, request, largestCluster].flatMap(rowsOf => rowsOf(saved));
+  const rows = [nestHit, hit, invalidation, events, request, largestCluster].flatMap(rowsOf => rowsOf(saved));
   return paragraphs([markdownTable(['', 'gwyh', 'For comparison'], rows)]);
 }
 
@@ -26,16 +26,24 @@ function invalidation(saved: SavedRuns): Rows {
     return `${figure('p50Ms')} ms, for ${figure('cpuMs')} ms of CPU`;
   };
   const question = `An invalidation reaches all ${REPLICAS} replicas`;
-  return [[question, describe('gwyh'), `Nest's Redis transport: ${describe('redis')}`]];
+  const others = `bentocache: ${describe('bentocache')}; Nest's Redis transport: ${describe('redis')}`;
+  return [[question, describe('gwyh'), others]];
+}
+
+function nestHit(saved: SavedRuns): Rows {
+  const runs = saved.read<InvalidationResult>('invalidation').flatMap(({ nestHitsUs = [] }) => nestHitsUs);
+  if (runs.length === 0) return [];
+  const describe = (reader: NestReader): string => `${medianText(runs.map(run => run.small[reader]))} µs`;
+  const ours = `${describe('decorator')}, or ${describe('store')} through cache-manager`;
+  return [['A cache hit in a Nest application', ours, `cache-manager on a local Redis: ${describe('redis')}`]];
 }
 
 function hit(saved: SavedRuns): Rows {
   const runs = saved.read<InvalidationResult>('invalidation').flatMap(({ hitsUs }) => hitsUs);
   if (runs.length === 0) return [];
   const describe = (cache: HitCache): string => `${medianText(runs.map(run => run[cache]))} µs`;
-  return [
-    ['A cache hit', describe('gwyh'), `lru-cache: ${describe('lru-cache')}; bentocache: ${describe('bentocache')}`],
-  ];
+  const others = `lru-cache: ${describe('lru-cache')}; bentocache without serialization: ${describe('bentocache-plain')}`;
+  return [['The CPU time of a hit without Nest', describe('gwyh'), others]];
 }
 
 function events(saved: SavedRuns): Rows {

@@ -168,15 +168,12 @@ or replacement, beyond the idle traffic. The first event includes the emitter's 
     },
     totals: { Lost: ({ invalidation, firstEvent, event }) => invalidation.lost + firstEvent.lost + event.lost },
   }),
-  `The simulator's own CPU time limits the size. Most of it goes into forming the cluster, in which every node fetches the
-profile of every other.`,
   spreadTable(results, {
     labels: { Nodes: SIZE_AND_LOSS.Nodes },
     figures: {
       'First event p99, ms': ({ firstEvent }) => firstEvent.p99Ms,
       'Event p99, ms': ({ event }) => event.p99Ms,
       'Memory for each node, KiB': ({ idle }) => idle.memoryBytes / 1_024,
-      'CPU time of the run, s': result => result.cpuSeconds,
     },
   }),
 ];

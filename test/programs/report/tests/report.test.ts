@@ -32,8 +32,11 @@ function servicesLine(...cpuMs: number[]): string {
   return JSON.stringify({ environment: {}, rows: [{ name: 'plain', title: 'Plain', runs }] });
 }
 
-function bareRun(transports: object, { commit = 'abc1234', isQuick = false } = {}): string {
-  return JSON.stringify({ environment: { commit }, isQuick, path: 'veth', listeners: 3, transports });
+function bareRun(
+  transports: object,
+  { library = 'nestjs-gwyh 0.6.0', commit = 'abc1234', isQuick = false } = {},
+): string {
+  return JSON.stringify({ environment: { library, commit }, isQuick, path: 'veth', listeners: 3, transports });
 }
 
 describe('the performance pages', () => {
@@ -87,9 +90,12 @@ describe('the performance pages', () => {
     expect(page).not.toContain('## Requests with a faulty replica');
   });
 
-  it('name every commit, and warn of quick runs', () => {
-    const { page } = renderBare(bareRun({ gwyh: {} }), bareRun({ gwyh: {} }, { commit: 'def5678', isQuick: true }));
-    expect(page).toMatch(/commits abc1234 and def5678 .* too noisy to cite/);
+  it('name every release and commit, and warn of quick runs', () => {
+    const { page } = renderBare(
+      bareRun({ gwyh: {} }),
+      bareRun({ gwyh: {} }, { library: 'nestjs-gwyh 0.7.0', commit: 'def5678', isQuick: true }),
+    );
+    expect(page).toMatch(/0\.6\.0 and nestjs-gwyh 0\.7\.0 \(commits abc1234 and def5678\) .* too noisy to cite/);
   });
 
   it('reject a file with other output than runs', () => {
