@@ -449,7 +449,7 @@ export class GwyhNode {
   }
 
   /**
-   * How often the process was frozen for 2 s, or its event loop blocked for 5 s. The count rises as soon as the process
+   * How often the process stood still for 2 s, or computed for 5 s on end. The count rises as soon as the process
    * runs again, before `missed` can. Counting starts with the first read while the node is running.
    */
   get freezeCount(): number {

@@ -8,7 +8,7 @@ import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { fileNameOf, parsePages, ROOT } from '../../repository/docs/pages.js';
+import { asEsModule, fileNameOf, parsePages, ROOT } from '../../repository/docs/pages.js';
 import { freePorts } from '../../support/processes/free-ports.js';
 import { transpile } from '../../support/transpile.js';
 
@@ -60,7 +60,7 @@ async function installRecipe(folder) {
   copyFileSync(join(import.meta.dirname, 'fixtures/outbox-app.mjs'), join(folder, 'main.js'));
   const blocks = (await parsePages()).get('docs/guides/outbox.md');
   for (const { meta, value } of blocks.filter(block => fileNameOf(block.meta))) {
-    writeFileSync(join(folder, 'source.ts'), value.replace("'nestjs-gwyh'", "'../lib/index.js'"));
+    writeFileSync(join(folder, 'source.ts'), asEsModule(value).replace("'nestjs-gwyh'", "'../lib/index.js'"));
     transpile(join(folder, 'source.ts'), join(folder, `${fileNameOf(meta)}.js`));
   }
   return blocks.filter(({ lang }) => lang === 'sql').map(({ value }) => value);

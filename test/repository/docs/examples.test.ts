@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GENERATED_FILES } from './generated-files.js';
-import { fileNameOf, parsePages, quotedFileOf, ROOT } from './pages.js';
+import { asEsModule, fileNameOf, parsePages, quotedFileOf, ROOT } from './pages.js';
 
 // The API reference shows signatures, which are not modules.
 const pages = [...(await parsePages())].filter(([page]) => !page.startsWith(join('docs', 'reference', 'api')));
@@ -14,7 +14,7 @@ const examples = pages.flatMap(([page, nodes]) =>
       // A block with a title keeps its name, so that others can import it.
       name: fileNameOf(meta) ?? `${page.replace(/[\\/]/g, '-')}-${start.line}`,
       // Padded so that the compiler reports the page's line numbers.
-      source: '\n'.repeat(start.line) + value,
+      source: '\n'.repeat(start.line) + asEsModule(value),
       isRunnable: meta === 'run',
     })),
 );

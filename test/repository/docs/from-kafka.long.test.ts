@@ -133,6 +133,28 @@ describe("the Kafka guide's services", () => {
   });
 });
 
+describe('a dead-letter topic without a consumer', () => {
+  it.each([
+    ['drops its events', {}, []],
+    ['reports its events if a group is expected', { archive: ['order.changed.dlq'] }, ['noMember']],
+  ])('%s', async (_title, expectedGroups, expected) => {
+    const reasons = [];
+    class DeadLetters {
+      @OnGwyhUndelivered()
+      store({ reason }) {
+        reasons.push(reason);
+      }
+    }
+    const imports = [GwyhModule.forRoot({ queue: 'billing', expectedGroups })];
+    const { apps, network } = await startCluster(2, moduleOf({ imports, providers: [guide.TopicClient, DeadLetters] }));
+    await network.until(
+      lastValueFrom(apps[0].get(guide.TopicClient).emit('order.changed.dlq', { key: 'a', value: 'b' })),
+    );
+    await network.run(60_000);
+    expect(reasons).toEqual(expected);
+  });
+});
+
 describe("the Kafka guide's client", () => {
   class OrderPaid {
     toString() {

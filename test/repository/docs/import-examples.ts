@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transpile } from '../../support/transpile.js';
-import { fileNameOf, parseMarkdown, ROOT } from './pages.js';
+import { asEsModule, fileNameOf, parseMarkdown, ROOT } from './pages.js';
 
 /** Imports each code block of a page that has a file name, and returns all their exports. They use the library's source. */
 export async function importExamples(page: string, edit = (text: string) => text) {
@@ -11,7 +11,10 @@ export async function importExamples(page: string, edit = (text: string) => text
   const outputOf = ({ meta }) => join(folder, `${fileNameOf(meta)}.js`);
   try {
     for (const block of blocks) {
-      writeFileSync(join(folder, 'source.ts'), block.value.replace("'nestjs-gwyh'", "'../../lib/index.js'"));
+      writeFileSync(
+        join(folder, 'source.ts'),
+        asEsModule(block.value).replace("'nestjs-gwyh'", "'../../lib/index.js'"),
+      );
       transpile(join(folder, 'source.ts'), outputOf(block));
     }
     const exported = {};

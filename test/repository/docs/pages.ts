@@ -49,3 +49,8 @@ export function fileNameOf(meta: string | undefined) {
 export function quotedFileOf(meta: string | undefined) {
   return /^from="(.+)"$/.exec(meta ?? '')?.[1];
 }
+
+/** Follows an example's advice on imports, because the tests run it as an ES module. */
+export function asEsModule(source: string): string {
+  return source.replaceAll("'; // add .js in an ES module project", ".js';");
+}
