@@ -1,7 +1,8 @@
 /** Entry point `nestjs-gwyh/opentelemetry`, which needs `@opentelemetry/api`. */
 import { trace, type TracerProvider } from '@opentelemetry/api';
-import { type GwyhClientProxy, GwyhArgumentError, type GwyhServer } from '../index.js';
+import { type GwyhClientProxy, GwyhArgumentError, type GwyhNode, type GwyhServer } from '../index.js';
 import { traceClient } from './client-spans.js';
+import { traceLoads } from './load-spans.js';
 import { traceServer } from './server-spans.js';
 
 /**
@@ -18,7 +19,8 @@ const traced = new WeakSet<object>();
 
 /**
  * Creates spans for a client's events and requests and for a server's handlers, and propagates their context in
- * headers. Call it in a module's constructor: it throws once the server has handlers. Repeated calls have no effect.
+ * headers. Each load of a `GwyhCache` on their node gets a span too. Call it in a module's constructor: it
+ * throws once the server has handlers. Repeated calls have no effect.
  *
  * @publicApi
  */
@@ -38,4 +40,12 @@ export function traceGwyh<Events, Requests = unknown>(
     traceClient(client as GwyhClientProxy, tracer);
     traced.add(client);
   }
+  const node = nodeOf(server, client as GwyhClientProxy | undefined);
+  if (node !== undefined) traceLoads(node, tracer);
+}
+
+/** A test's mock may lack `unwrap()`. A client with a node of its own must not create it before its first use. */
+function nodeOf(server: GwyhServer | undefined, client: GwyhClientProxy | undefined): GwyhNode | undefined {
+  if (server !== undefined) return server.unwrap?.();
+  return client?.['ownGracePeriodMs'] === undefined ? client?.unwrap?.() : undefined;
 }

@@ -2,6 +2,7 @@ import { Counter, Gauge, type Metric, type Registry } from 'prom-client';
 import type { GwyhCache } from '../cache/index.js';
 import type { GwyhClientProxy, GwyhServer } from '../index.js';
 import { type GwyhNode, GwyhOptionsError, isVisitor } from '../runtime/index.js';
+import { readCaches } from './cache-readings.js';
 import { DROPS_NAME, FAMILIES, type Family, type Reading, type Series } from './prometheus-families.js';
 
 /**
@@ -10,13 +11,13 @@ import { DROPS_NAME, FAMILIES, type Family, type Reading, type Series } from './
  * @publicApi
  */
 export interface GwyhMetricSources {
-  /** The source of the node's metrics and the statistics per pattern. */
+  /** The source of the node's metrics, the statistics per pattern, and the metrics of all its caches. */
   node: GwyhNode;
   /** Adds the client's metrics. Default: none. */
   client?: Pick<GwyhClientProxy, 'metrics'>;
   /** Adds the server's metrics. Default: none. */
   server?: Pick<GwyhServer, 'metrics'>;
-  /** Adds the cache's counters. Default: none. */
+  /** Exports this cache apart from the node's others, in series without the `cache` label. Default: none. */
   cache?: Pick<GwyhCache, 'stats'>;
 }
 
@@ -102,6 +103,7 @@ export class Collector {
       this.snapshots = undefined;
     });
     this.removeClosed();
+    const caches = [...this.sources.values()].map(({ cache }) => cache);
     this.snapshots = [...this.sources].map(([name, { node, client, server, cache }]) => ({
       name,
       instance: node.instance,
@@ -113,7 +115,7 @@ export class Collector {
       },
       client: client?.metrics(),
       server: server?.metrics(),
-      cache: cache && { ...cache.stats() },
+      ...readCaches(node, cache, caches),
     }));
     return this.snapshots;
   }

@@ -1,4 +1,6 @@
+import type { GwyhCacheStats } from '../cache/index.js';
 import {
+  type CacheStatus,
   type DeliveryStatistics,
   type GwyhNode,
   LATENCY_BOUNDS_MS,
@@ -6,11 +8,12 @@ import {
   type PatternStatistics,
 } from '../runtime/index.js';
 import type { Definition } from '../runtime/statistics/node-metrics.js';
+import type { CacheReadings } from './cache-readings.js';
 import { CACHE, CLIENT, NODE, SERVER } from './prometheus-names.js';
 
-type Part = 'node' | 'client' | 'server' | 'cache';
+type Part = 'node' | 'client' | 'server';
 
-export interface Reading extends Record<Part, Record<string, number> | undefined> {
+export interface Reading extends Record<Part, Record<string, number> | undefined>, CacheReadings {
   readonly instance: GwyhNode['instance'];
   readonly statistics: NodeStatistics;
 }
@@ -60,6 +63,37 @@ function perKey(part: Part, table: Record<string, Definition>): Family[] {
       values?.[key] === undefined ? [] : [{ value: values[key] / divisor }],
     );
   });
+}
+
+function cacheFamilies(): Family[] {
+  const perType = (definition: Definition, valueOf: (status: CacheStatus) => number): Family =>
+    family(definition, ['cache'], ({ cacheStatuses }) =>
+      cacheStatuses.map(status => ({ value: valueOf(status), labels: { cache: status.type } })),
+    );
+  // All caches of a node have the same state.
+  const inState = (definition: Definition, state: CacheStatus['state']): Family =>
+    family(definition, [], ({ cacheStatuses: [status] }) =>
+      status ? [{ value: Number(status.state === state) }] : [],
+    );
+  const fromStats = (key: keyof GwyhCacheStats): Family =>
+    family(CACHE[key], ['cache'], ({ cacheStats }) =>
+      cacheStats.flatMap(({ labels, stats }) => (stats[key] === undefined ? [] : [{ value: stats[key], labels }])),
+    );
+  return [
+    ...(Object.keys(CACHE) as (keyof GwyhCacheStats)[]).map(fromStats),
+    perType(['gwyh_cache_invalidations_sent_total', 'Invalidations sent.'], each => each.invalidationsSent),
+    perType(
+      ['gwyh_cache_invalidations_received_total', 'Invalidations from other nodes.'],
+      each => each.invalidationsReceived,
+    ),
+    inState(['gwyh_cache_behind', '1 while invalidations are known to be missing.', 'max'], 'behind'),
+    inState(['gwyh_cache_partitioned', '1 while members may be cut off.', 'max'], 'partitioned'),
+    family(['gwyh_cache_flushes_by_reason_total', 'Flushes that dropped entries.'], ['cache', 'reason'], reading =>
+      reading.cacheStatuses.flatMap(({ type, flushes }) =>
+        Object.entries(flushes).map(([reason, value]) => ({ value, labels: { cache: type, reason } })),
+      ),
+    ),
+  ];
 }
 
 function perPattern(field: 'count' | 'errors' | 'open' | 'backlog', name: string, help: string): Family {
@@ -123,7 +157,7 @@ export const FAMILIES: readonly Family[] = [
   ...perKey('node', NODE),
   ...perKey('client', CLIENT),
   ...perKey('server', SERVER),
-  ...perKey('cache', CACHE),
+  ...cacheFamilies(),
   family([DROPS_NAME, 'Dropped datagrams, frames and messages.'], ['reason'], ({ node = {} }) =>
     Object.entries(node)
       .filter(([key]) => key.startsWith(DROP_PREFIX))

@@ -107,3 +107,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Callers avoid {{ $labels.member_service }} on {{ $labels.member_host }}.'
+      - alert: GwyhCacheFlushing
+        # A join flushes once in the life of an instance.
+        expr: increase(gwyh_cache_flushes_by_reason_total{reason!="join"}[15m]) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} keeps flushing its {{ $labels.cache }}: {{ $labels.reason }}.'
+      - alert: GwyhCachePartitioned
+        # Longer than the replacement of a crashed instance takes.
+        expr: max by (job, gwyh_cluster) (gwyh_cache_partitioned) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Instances have crashed or are cut off, so the caches of {{ $labels.job }} may serve old values.'

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Registry } from 'prom-client';
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
 import { announceNoInterest } from '../../support/nodes/gossip-only.js';
@@ -30,11 +31,12 @@ async function start(path: string) {
   const { network } = cluster;
   const [web, ...users] = ['web', 'users', 'users'].map(service => {
     const options = { service, keys: undefined, peers: ['10.0.0.1:6969'], maxMessageBytes: 65_536 };
-    const { host, node } = cluster.createInstance(options);
+    const simulated = cluster.createInstance(options);
+    const { host, node } = simulated;
     if (path === 'gossip') announceNoInterest(node);
     const client = new GwyhClientProxy(node, { logger, requests: true });
     const server = new GwyhServer(node, { logger, requests: true });
-    const instance = { host, node, client, registry: new Registry(), isBroken: false, isHung: false };
+    const instance = { host, node, client, simulated, registry: new Registry(), isBroken: false, isHung: false };
     const handle = async () => (instance.isBroken ? Promise.reject(new Error('broken')) : 'done');
     if (service === 'users') {
       server.addHandler('user.seen', handle, true);
@@ -235,6 +237,36 @@ const FAULTS = [
     cause({ users, send }) {
       users[0].isBroken = true;
       return send();
+    },
+  },
+  {
+    alert: 'GwyhCacheFlushing',
+    fault: 'three suspensions of the process',
+    only: 'direct',
+    metric: 'gwyh_cache_flushes_by_reason_total',
+    labels: { reason: 'freeze' },
+    to: 3,
+    async cause({ network, web }) {
+      const cache = new GwyhCache(web.node);
+      for (let i = 0; i < 3; i++) {
+        await cache.wrap('a', () => 1);
+        web.simulated.freeze(5_000);
+        await network.run(20_000);
+      }
+      await cache.wrap('a', () => 1);
+    },
+  },
+  {
+    alert: 'GwyhCachePartitioned',
+    fault: 'a partition',
+    only: 'direct',
+    metric: 'gwyh_cache_partitioned',
+    to: 1,
+    async cause({ network, web, users }) {
+      await new GwyhCache(web.node).wrap('a', () => 1);
+      expect(await read(web, 'gwyh_cache_partitioned')).toBe(0);
+      network.partition([users[0].host]);
+      await network.run(400_000);
     },
   },
 ];

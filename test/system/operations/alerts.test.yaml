@@ -136,3 +136,19 @@ tests:
           - { labels: '{alertname="GwyhEventsNotSent",instance="late"}', value: 1 }
           - { labels: '{alertname="GwyhEventsNotSent",instance="gap"}', value: 1 }
       - { expr: 'ALERTS{alertname=~"GwyhEvents.*"}', eval_time: 55m, exp_samples: [] }
+  # Caches: repeated flushes beside rare ones and restarts, and a partition beside a crash that is soon replaced.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_cache_flushes_by_reason_total{job="often",reason="freeze"}', values: '0x19 1 1 2 2 3x30' }
+      - { series: 'gwyh_cache_flushes_by_reason_total{job="twice",reason="freeze"}', values: '0x19 1 1 2x32' }
+      - { series: 'gwyh_cache_flushes_by_reason_total{job="restarts",reason="join"}', values: '0x19 1 0 1 0 1x30' }
+      - { series: 'gwyh_cache_partitioned{job="cut"}', values: '0x19 1x10 0x25' }
+      - { series: 'gwyh_cache_partitioned{job="replaced"}', values: '0x23 1x3 0x25' }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 19m, exp_samples: [] }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 26m
+        exp_samples:
+          - { labels: '{alertname="GwyhCacheFlushing",job="often"}', value: 1 }
+          - { labels: '{alertname="GwyhCachePartitioned",job="cut"}', value: 1 }
+      - { expr: ALERTS, eval_time: 45m, exp_samples: [] }

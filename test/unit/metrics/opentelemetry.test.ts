@@ -4,6 +4,7 @@ import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentele
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
 import { concat, defer, firstValueFrom, lastValueFrom, NEVER, of } from 'rxjs';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhClientProxy, GwyhModule, GwyhRecord, GwyhServer } from '../../../lib/index.js';
 import { traceGwyh } from '../../../lib/metrics/opentelemetry.js';
 import { createTestCluster } from '../../../lib/testing/index.js';
@@ -149,4 +150,25 @@ it('names the key of an event at both ends', async () => {
   client.emit('user.created', new GwyhRecord('a', undefined, undefined, 7));
   const spans = await spansOf('PRODUCER', 'CONSUMER');
   expect(spans.map(({ attributes }) => attributes['messaging.gwyh.key'])).toEqual(['7', '7']);
+});
+
+it("a load has a span between its reader's and its query's, and a hit has none", async () => {
+  const cache = new GwyhCache(client.unwrap());
+  // Like a query of an ORM, which starts only when it is awaited.
+  // oxlint-disable-next-line unicorn/no-thenable
+  const query = { then: resolve => resolve(idOf(trace.getActiveSpan())) };
+  const reader = trace.getTracer('test').startSpan('reader');
+  const read = () => context.with(trace.setSpan(context.active(), reader), () => cache.wrap('price:7', () => query));
+  const active = await read();
+  await read();
+  const [load] = await spansOf('INTERNAL');
+  expect([load.name, load.attributes]).toEqual(['cache load', { 'gwyh.cache.key': 'price:7' }]);
+  expect([load.parentSpanContext.spanId, idOf(load)]).toEqual([idOf(reader), active]);
+});
+
+it("the span of a failed load has the error's type, and not its message", async () => {
+  const failing = new GwyhCache(client.unwrap()).wrap('a', () => JSON.parse('secret'));
+  await expect(failing).rejects.toThrow(SyntaxError);
+  const [load] = await spansOf('INTERNAL');
+  expect([load.status, load.attributes['error.type']]).toEqual([{ code: SpanStatusCode.ERROR }, 'SyntaxError']);
 });

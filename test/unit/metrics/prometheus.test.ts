@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { AggregatorRegistry, Counter, Gauge, Registry } from 'prom-client';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { GwyhCache } from '../../../lib/cache/index.js';
+import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
 import { CLIENT, SERVER } from '../../../lib/metrics/prometheus-names.js';
@@ -133,4 +133,29 @@ it('works with a cleared registry and with OpenMetrics', async () => {
   node.serve('a', () => {});
   expect(await registry.metrics()).toMatch(/^gwyh_missed_total\{.*^gwyh_pattern_messages_total\{/ms);
   expect(() => registerGwyhMetrics(node)).toThrow('({ node })');
+});
+
+it.each([
+  ['nothing', () => undefined, [',cache="GwyhCache"} 3']],
+  ['the Keyv store', ({ store }) => store, [',cache="GwyhCache"} 3']],
+  ['one of two caches', ({ first }) => first, ['} 1', ',cache="GwyhCache"} 2']],
+  ['an object with stats()', ({ first }) => ({ stats: () => first.stats() }), ['} 1']],
+])('reports the caches of the node without their keys, if %s is passed', async (_title, choose, expected) => {
+  const [first, store] = [new GwyhCache(node), new GwyhKeyvStore(node)];
+  registerGwyhMetrics({ node, cache: choose({ first, store }) }, { registry });
+  const second = new GwyhCache(node);
+  await first.wrap('secret', () => 1);
+  for (const key of ['secret', 'b']) await second.wrap(key, () => 1);
+  await store.getMany(['secret', 'b', 'c', 'd']);
+  const text = await registry.metrics();
+  const series = text.match(/(?<=^gwyh_cache_misses_total\{gwyh_cluster="default").*/gm);
+  expect(series).toEqual([...expected, ',cache="GwyhKeyvStore"} 4']);
+  expect(text).not.toContain('secret');
+});
+
+it('every metric of the caches is documented', () => {
+  registerGwyhMetrics({ node }, { registry });
+  const page = readFileSync(new URL('../../../docs/reference/metrics.md', import.meta.url), 'utf8');
+  const names = registry.getMetricsAsArray().map(({ name }) => name);
+  expect(names.filter(name => name.startsWith('gwyh_cache_') && !page.includes(`\`${name}\``))).toEqual([]);
 });
