@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
-import { collect, collectPair, integerIn, parseDuration, parseJson, parsePattern } from './arguments.js';
+import { collect, collectPair, integerIn, onlyOnce, parseDuration, parseJson, parsePattern } from './arguments.js';
 import { loadEnvFiles } from './env-file.js';
 import { CommandError, Exit } from './exit.js';
 import { messageOf, print, printError, stderr, stdout, toJson } from './output.js';
@@ -37,8 +37,9 @@ function command(
   name: string,
   description: string,
   load: () => Promise<(...values: never[]) => number | Promise<number>>,
+  parent: Command = program,
 ): Command {
-  const added = program.command(name).description(description);
+  const added = parent.command(name).description(description);
   return added.action(async () => {
     const run = await load();
     const flags = {
@@ -56,6 +57,13 @@ function withMessage(added: Command): Command {
     .option('--zones <names>', 'only members in these zones, separated by commas')
     .option('--key <text>', 'the ordering key, such as the id of an entity')
     .option('--header <name=value>', 'a header (repeatable)', collectPair);
+}
+
+function withCacheName(added: Command): Command {
+  return added
+    .argument('[key]', 'the key, as the application writes it')
+    .option('--tag <tag>', 'a tag, in place of a key', onlyOnce)
+    .option('--namespace <name>', 'the namespace (repeat it for a nested one, the outermost first)', collect);
 }
 
 command('keygen', 'generate a key', async () => (await import('./commands/keygen.js')).keygen);
@@ -79,6 +87,30 @@ withMessage(command('send', 'send a request', async () => (await import('./comma
   .option('--service <name>', 'only members of this service')
   .option('--tag <name=value>', 'only members with this tag (repeatable)', collectPair)
   .option('--member <id>', 'only this member: its address, its host, or the start of its id');
+const cache = program.command('cache').description('inspect the caches, and drop keys');
+command(
+  'stats',
+  "list each instance's entries, hit ratio, loads, state and flushes",
+  async () => (await import('./cache/stats.js')).stats,
+  cache,
+);
+withCacheName(
+  command('find', 'list the instances that hold a key', async () => (await import('./cache/find.js')).find, cache),
+);
+withCacheName(
+  command(
+    'invalidate',
+    'drop a key or tag on all instances',
+    async () => (await import('./cache/invalidate.js')).invalidate,
+    cache,
+  ),
+);
+command(
+  'watch',
+  'print invalidations and their senders',
+  async () => (await import('./cache/watch.js')).watch,
+  cache,
+).option('--count <n>', 'exit after this many invalidations', integerIn(1, 1e9));
 command('keys', 'show which keys each member holds and uses', async () => (await import('./commands/keys.js')).keys);
 command('doctor', 'diagnose network and configuration', async () => (await import('./commands/doctor.js')).doctor);
 command(

@@ -67,3 +67,9 @@ export function messageOf(error: unknown): string {
 export function shortId(id: string): string {
   return id.slice(0, 8);
 }
+
+export function formatDuration(ms: number): string {
+  const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000 });
+  const [unit, size] = units.find(([, size]) => ms >= 2 * size) ?? ['s', 1_000];
+  return `${Math.floor(ms / size)}${unit}`;
+}

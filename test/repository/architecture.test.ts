@@ -20,7 +20,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   nest: { parts: ['runtime', 'engine'], packages: /^(@nestjs\/.*|rxjs(\/operators)?|node:util)$/ },
   overview: { parts: ['runtime'], packages: /^$/ },
   dashboard: { parts: ['runtime', 'overview'], packages: /^(node:.*|cytoscape)$/ },
-  cli: { parts: ['index.ts', 'runtime', 'overview', 'dashboard'], packages: /^(node:.*|commander|dotenv)$/ },
+  cli: { parts: ['index.ts', 'runtime', 'cache', 'overview', 'dashboard'], packages: /^(node:.*|commander|dotenv)$/ },
   'index.ts': { parts: ['nest', 'runtime'], packages: /^$/ },
 };
 
@@ -230,6 +230,7 @@ it('the command line and the dashboard import only entry points and a few helper
       'runtime/index.ts',
       'runtime/config/spelling.ts',
       'runtime/node-internals.ts',
+      'cache/tools.ts',
       'overview/index.ts',
       'overview/views.ts',
       'dashboard/index.ts',

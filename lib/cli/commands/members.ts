@@ -1,7 +1,7 @@
 import { handlersOf, hostOf, serviceOf } from '../../overview/index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { Exit } from '../exit.js';
-import { print, printTable, shortId, toJson } from '../output.js';
+import { formatDuration, print, printTable, shortId, toJson } from '../output.js';
 import { NO_STATUS, survey } from '../survey.js';
 import { ASKING, join, visit } from '../visit.js';
 
@@ -33,7 +33,7 @@ export async function members(flags: GlobalFlags): Promise<number> {
         address,
         zone,
         status ? state : `${state} (${NO_STATUS[answer]})`,
-        status ? formatUptime(status.uptimeMs) : '-',
+        status ? formatDuration(status.uptimeMs) : '-',
         String(status?.metrics.missed ?? '-'),
         service,
         host ?? '-',
@@ -46,10 +46,4 @@ export async function members(flags: GlobalFlags): Promise<number> {
     );
   }
   return Exit.ok;
-}
-
-function formatUptime(ms: number): string {
-  const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000 });
-  const [unit, size] = units.find(([, size]) => ms >= 2 * size) ?? ['s', 1_000];
-  return `${Math.floor(ms / size)}${unit}`;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { CURRENT } from '../installations.mjs';
+import { CURRENT, runCommand } from '../installations.mjs';
 
 /** The `kind` names an entry of app/cache.mjs. */
 export const INVALIDATIONS = [
@@ -50,5 +50,26 @@ export async function cache(cluster, releases) {
     for (const invalidation of INVALIDATIONS)
       await checkInvalidation(cluster, writer, cluster.others(writer), invalidation);
   }
+  await checkCommands(cluster, nodes);
   return `${nodes.length * INVALIDATIONS.length} invalidations`;
+}
+
+/** The command line drops a key in both caches of every release, and says which releases cannot report. */
+async function checkCommands(cluster, nodes) {
+  const variables = { GWYH_KEYS: cluster.options.keys.join(), GWYH_PEERS: nodes[0].address, GWYH_BIND: '127.0.0.1:0' };
+  const run = async (...parameters) =>
+    JSON.parse(await runCommand(CURRENT, ['cache', ...parameters, '--json'], variables));
+  const key = 'by hand'.padEnd(300, '.');
+  const entries = ['hashedKey', 'keyvDelete'].flatMap(kind => [key, 'bystander'].map(id => [kind, id]));
+  for (const node of nodes) for (const entry of entries) await node.call('fill', ...entry);
+  const [stats, found] = await Promise.all([run('stats'), run('find', key)]);
+  const expected = new Map(nodes.map(({ id, version }) => [id, version === CURRENT ? 'ok' : 'unsupported']));
+  for (const rows of [stats, found.instances])
+    assert.deepEqual(new Map(rows.map(row => [row.id, row.answer])), expected);
+  const { confirmed, held } = await run('invalidate', key);
+  assert.deepEqual([confirmed, held], [nodes.length, 1]);
+  for (const node of nodes) {
+    for (const [kind, id] of entries)
+      assert.equal(await node.call('has', kind, id), id !== key, `${node.name}, ${kind}`);
+  }
 }

@@ -29,6 +29,16 @@ if (process.env.WITH_NEST) {
   server.addHandler('fail', async () => throwError(() => ({ message: 'broken\u009b' })));
   await new Promise(resolve => server.listen(resolve));
 }
+if (process.env.CACHED_KEY) {
+  const key = process.env.CACHED_KEY;
+  const cache = new (await import('nestjs-gwyh/cache')).GwyhCache(node);
+  const stop = node.on('ready', async () => {
+    stop();
+    for (const view of [cache, cache, cache.namespace('eu')])
+      await view.wrap(key, () => 'secret', { tags: [`of ${key}`] });
+    say('cached');
+  });
+}
 await node.start();
 say(node);
 process.stdin.on('end', () => process.exit()).resume();

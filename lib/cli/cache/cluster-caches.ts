@@ -1,0 +1,98 @@
+/** Finds and drops a key or tag on all instances. It only sends requests, so an observer can do it. */
+import { CACHE_NAMESPACE, type CacheName, type FindReply, RemoteCaches } from '../../cache/tools.js';
+import {
+  GwyhNoHandlerError,
+  type GwyhNode,
+  GwyhUnsupportedError,
+  isVisitor,
+  type MemberInfo,
+  type NodeStatus,
+} from '../../runtime/index.js';
+import { askMember, instancesOf, mapConcurrently, type MemberReport, trackLeavers } from '../survey.js';
+
+/** Asking an instance whether it holds a key delays the invalidation there by this at most, ms. */
+const MAX_FIND_MS = 2_000;
+const BROADCAST_ATTEMPTS = 3;
+
+/** An instance that has a cache, or may have one. */
+export interface CacheReport {
+  readonly member: MemberInfo;
+  readonly answer: MemberReport['answer'];
+  /** Absent if the instance has not said what it holds. */
+  readonly found?: FindReply;
+}
+
+export function findEverywhere(node: GwyhNode, name: CacheName, timeoutMs: number): Promise<CacheReport[]> {
+  return askInstances(node, async member => {
+    try {
+      return { member, answer: 'ok', found: await new RemoteCaches(node, member.id, timeoutMs).find(name) };
+    } catch (error) {
+      if (!isUnserved(error)) return { member, answer: 'unreachable' };
+      const { answer, status } = await askMember(node, member, timeoutMs);
+      if (answer === 'unreachable') return { member, answer };
+      return mayHaveOlderCache(status) ? { member, answer: 'unsupported' } : undefined;
+    }
+  });
+}
+
+/** The answer `ok` is a confirmation. `isBroadcast` tells whether the others will get the invalidation later. */
+export async function dropEverywhere(
+  node: GwyhNode,
+  name: CacheName,
+  timeoutMs: number,
+): Promise<{ reports: CacheReport[]; isBroadcast: boolean }> {
+  const reports = await askInstances(node, async member => {
+    const finding = new RemoteCaches(node, member.id, Math.min(timeoutMs, MAX_FIND_MS)).find(name);
+    const found = await finding.catch(() => undefined);
+    try {
+      await new RemoteCaches(node, member.id, timeoutMs).drop(name);
+      return { member, answer: 'ok', found };
+    } catch (error) {
+      return isUnserved(error) ? undefined : { member, answer: 'unreachable', found };
+    }
+  });
+  return { reports, isBroadcast: await broadcastThroughInstance(node, reports, name, timeoutMs) };
+}
+
+/** Before release 0.8.0, only its channel reveals a cache, and before 0.3.0 nothing does. */
+export function mayHaveOlderCache(status: NodeStatus | undefined): boolean {
+  if (status === undefined || status.caches !== undefined) return false;
+  return status.statistics?.patterns.some(({ pattern }) => pattern === `channel:${CACHE_NAMESPACE}`) ?? true;
+}
+
+/** An instance outlives this command, so it can retransmit the invalidation to members that are cut off now. */
+async function broadcastThroughInstance(
+  node: GwyhNode,
+  reports: readonly CacheReport[],
+  name: CacheName,
+  timeoutMs: number,
+): Promise<boolean> {
+  const able = reports.filter(({ answer, found }) => answer === 'ok' && found !== undefined);
+  for (const { member } of able.slice(0, BROADCAST_ATTEMPTS)) {
+    try {
+      await new RemoteCaches(node, member.id, timeoutMs).broadcast(name);
+      return true;
+    } catch {
+      // The instance may have begun to close.
+    }
+  }
+  return false;
+}
+
+async function askInstances(
+  node: GwyhNode,
+  ask: (member: MemberInfo) => Promise<CacheReport | undefined>,
+): Promise<CacheReport[]> {
+  const left = trackLeavers(node);
+  const reports = await mapConcurrently(instancesOf(node), ask);
+  // Names and tags may have arrived in the meantime.
+  const latest = new Map(node.members().map(member => [member.id, member]));
+  return reports
+    .filter(report => report !== undefined)
+    .map(report => ({ ...report, member: latest.get(report.member.id) ?? report.member }))
+    .filter(({ member }) => !left.has(member.id) && !isVisitor(member));
+}
+
+function isUnserved(error: unknown): boolean {
+  return error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
+}

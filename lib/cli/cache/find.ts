@@ -1,0 +1,70 @@
+import type { CacheName, FoundEntry } from '../../cache/tools.js';
+import { CommandError, Exit } from '../exit.js';
+import { formatDuration, print, printError, printTable, toJson } from '../output.js';
+import { ASKING, join, visit } from '../visit.js';
+import { type CacheReport, findEverywhere } from './cluster-caches.js';
+import {
+  countInstances,
+  describeMember,
+  describeName,
+  describePartition,
+  holders,
+  type NameFlags,
+  NO_CACHE,
+  parseName,
+  toJsonRow,
+  warnOfOtherNamespaces,
+} from './names.js';
+
+const INSTANCE_HEAD = ['SERVICE', 'HOST', 'ADDRESS'];
+
+export async function find(key: string | undefined, flags: NameFlags): Promise<number> {
+  const name = parseName(key, flags);
+  const reports = await visit(flags, ASKING, async node => {
+    await join(node, flags);
+    return findEverywhere(node, name, flags.timeout);
+  });
+  if (reports.length === 0) throw new CommandError(NO_CACHE, Exit.failed);
+  const held = holders(reports);
+  if (flags.json) print(toJson({ ...name, held: held.length, instances: reports.map(toJsonRow) }));
+  else {
+    if (held.length > 0) printHolders(name, held);
+    print(`Found ${describeName(name)} on ${held.length} of ${countInstances(reports.length)}.`);
+  }
+  warnOfOtherNamespaces(name, reports);
+  for (const { member, answer } of reports.filter(({ found }) => found === undefined)) {
+    const cause = answer === 'unsupported' ? 'runs a release before 0.8.0' : 'did not answer';
+    printError(`warning: ${describeMember(member)} ${cause}, and may hold it too.`);
+  }
+  const partition = describePartition(reports.map(({ found }) => found?.state));
+  if (partition !== undefined) printError(`warning: ${partition}`);
+  return Exit.ok;
+}
+
+function printHolders({ kind }: CacheName, held: readonly CacheReport[]): void {
+  if (kind === 'tag') {
+    printTable(
+      [...INSTANCE_HEAD, 'ENTRIES'],
+      held.map(report => [...instanceCells(report), String(report.found!.count)]),
+    );
+    return;
+  }
+  const rows = held.flatMap(report =>
+    report.found!.entries.map(entry => [...instanceCells(report), ...entryCells(entry)]),
+  );
+  printTable([...INSTANCE_HEAD, 'CACHE', 'AGE', 'EXPIRES IN', 'TAGS', 'BUILT FROM'], rows);
+}
+
+function instanceCells({ member: { service = '-', host = '-', address } }: CacheReport): string[] {
+  return [service, host, address];
+}
+
+function entryCells({ type, ageMs, expiresInMs, tags, keysRead, omitted }: FoundEntry): string[] {
+  const expiry = expiresInMs === undefined ? 'never' : formatDuration(expiresInMs);
+  const more = omitted === 0 ? '' : ` (and ${omitted} more tags or keys)`;
+  return [type, formatDuration(ageMs), expiry, list(tags), list(keysRead) + more];
+}
+
+function list(names: readonly string[]): string {
+  return names.map(toJson).join(' ') || '-';
+}

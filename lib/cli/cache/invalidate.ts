@@ -1,0 +1,47 @@
+import { CommandError, Exit } from '../exit.js';
+import { print, printError, toJson } from '../output.js';
+import { ASKING, join, visit } from '../visit.js';
+import { dropEverywhere } from './cluster-caches.js';
+import {
+  countInstances,
+  describeMember,
+  describeName,
+  describePartition,
+  holders,
+  type NameFlags,
+  NO_CACHE,
+  parseName,
+  toJsonRow,
+  warnOfOtherNamespaces,
+} from './names.js';
+
+export async function invalidate(key: string | undefined, flags: NameFlags): Promise<number> {
+  const name = parseName(key, flags);
+  const { reports, isBroadcast } = await visit(flags, ASKING, async node => {
+    await join(node, flags);
+    return dropEverywhere(node, name, flags.timeout);
+  });
+  if (reports.length === 0) throw new CommandError(NO_CACHE, Exit.failed);
+  const confirmed = reports.filter(({ answer }) => answer === 'ok');
+  const held = holders(reports).length;
+  const problems = reports
+    .filter(({ answer }) => answer !== 'ok')
+    .map(({ member }) => `${describeMember(member)} did not confirm.`);
+  const partition = describePartition(reports.map(({ found }) => found?.state));
+  if (partition !== undefined) problems.push(partition);
+  const ok = problems.length === 0;
+  if (flags.json) print(toJson({ ...name, ok, confirmed: confirmed.length, held, instances: reports.map(toJsonRow) }));
+  else {
+    const unknown = confirmed.filter(({ found }) => found === undefined).length;
+    const rest = unknown === 0 ? '' : `, and ${unknown} did not say`;
+    print(
+      `${confirmed.length} of ${countInstances(reports.length)} confirmed the invalidation of ${describeName(name)}. ${held} held it${rest}.`,
+    );
+  }
+  warnOfOtherNamespaces(name, reports);
+  if (ok) return Exit.ok;
+  for (const problem of problems) printError(`error: ${problem}`);
+  const remedy = isBroadcast ? 'until it is reachable again' : 'so repeat the command when it is reachable';
+  printError(`An instance that was not reached may serve the old value, ${remedy}.`);
+  return Exit.failed;
+}

@@ -1,0 +1,65 @@
+import { hostOf, serviceOf } from '../../overview/index.js';
+import type { CacheStatus } from '../../runtime/index.js';
+import type { GlobalFlags } from '../arguments.js';
+import { CommandError, Exit } from '../exit.js';
+import { formatDuration, print, printError, printTable, toJson } from '../output.js';
+import { type MemberReport, NO_STATUS, survey } from '../survey.js';
+import { ASKING, join, visit } from '../visit.js';
+import { mayHaveOlderCache } from './cluster-caches.js';
+import { describePartition, NO_CACHE } from './names.js';
+
+const HEAD = ['SERVICE', 'HOST', 'ADDRESS', 'CACHE', 'STATE', 'ENTRIES', 'HIT RATIO', 'LOADS', 'FLUSHES', 'LAST FLUSH'];
+
+interface CacheRow extends CacheStatus {
+  /** Absent before the first read. */
+  readonly hitRatio?: number;
+}
+
+interface InstanceRow extends Pick<MemberReport, 'answer'> {
+  readonly id: string;
+  readonly service: string;
+  readonly host?: string;
+  readonly address: string;
+  readonly caches: readonly CacheRow[];
+}
+
+export async function stats(flags: GlobalFlags): Promise<number> {
+  const reports = await visit(flags, ASKING, node => join(node, flags).then(() => survey(node, flags.timeout)));
+  // A release without a status has no cache either.
+  const rows = reports
+    .filter(({ answer }) => answer !== 'unsupported')
+    .map(rowOf)
+    .filter(({ answer, caches }) => answer !== 'ok' || caches.length > 0);
+  if (rows.length === 0) throw new CommandError(NO_CACHE, Exit.failed);
+  if (flags.json) print(toJson(rows));
+  else printTable(HEAD, rows.flatMap(linesOf));
+  const partition = describePartition(rows.map(({ caches }) => caches[0]?.state));
+  if (partition !== undefined) printError(`warning: ${partition}`);
+  return Exit.ok;
+}
+
+function rowOf(report: MemberReport): InstanceRow {
+  const { member, status } = report;
+  const caches = (status?.caches ?? []).map(cache => {
+    const reads = cache.hits + cache.misses;
+    return { ...cache, hitRatio: reads === 0 ? undefined : cache.hits / reads };
+  });
+  const answer = mayHaveOlderCache(status) ? 'unsupported' : report.answer;
+  return { id: member.id, service: serviceOf(report), host: hostOf(report), address: member.address, answer, caches };
+}
+
+function linesOf({ service, host = '-', address, answer, caches }: InstanceRow): string[][] {
+  if (answer !== 'ok') return [[service, host, address, '-', NO_STATUS[answer], '-', '-', '-', '-', '-']];
+  return caches.map(({ type, state, entries, hitRatio, loads, flushes, lastFlush }) => [
+    service,
+    host,
+    address,
+    type,
+    state,
+    String(entries),
+    hitRatio === undefined ? '-' : `${(100 * hitRatio).toFixed(1)}%`,
+    String(loads),
+    String(Object.values(flushes).reduce((sum, count) => sum + count, 0)),
+    lastFlush === undefined ? '-' : `${lastFlush.reason}, ${formatDuration(lastFlush.agoMs)} ago`,
+  ]);
+}
