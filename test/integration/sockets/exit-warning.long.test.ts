@@ -28,12 +28,14 @@ async function run(script, offload = true) {
 
 const STARTED = 'const { node, cache } = await start(peers);';
 const JOINED = `${STARTED} await node.ready(); await sleep(1_000);`;
+/** On a slow CPU, calls in a row are so far apart that each sends at once, and nothing would be unsent. */
+const AT_ONE_INSTANT = 'const now = performance.now(); performance.now = () => now;';
 
 describe('a process that exits', { timeout: 60_000 }, () => {
   it.each([
     ['an invalidation from before the join', `${STARTED} await cache.invalidate('a')`],
     ['an event whose close() was not awaited', `${STARTED} await node.broadcast(Buffer.from('a')); node.close()`],
-    ['a burst after the join', `${JOINED} for (const key of 'abcde') cache.invalidate(key)`],
+    ['a burst after the join', `${JOINED} ${AT_ONE_INSTANT} for (const key of 'abcde') cache.invalidate(key)`],
     [
       'the invalidations of twelve nodes',
       `for (let i = 0; i < 12; i++) await (await start(peers, { cluster: 'other' })).cache.invalidate('a')`,
