@@ -1,4 +1,7 @@
 import {
+  type CacheTrend,
+  findHideable,
+  followCaches,
   hostOf,
   namesOf,
   type Observation,
@@ -8,8 +11,8 @@ import {
   summarize,
 } from '../overview/index.js';
 import { GwyhInspector, type GwyhNode, GwyhUnsupportedError, isVisitor, type NodeStatus } from '../runtime/index.js';
-import { ServiceHistory } from './service-history.js';
-import type { MemberView, Snapshot } from './snapshot.js';
+import { OverviewHistory } from './overview-history.js';
+import type { ChartedOverview, MemberView, Snapshot } from './snapshot.js';
 
 /** Time between status requests to one member: at least a second, and at most 50 a second in all. */
 const MIN_POLL_MS = 1_000;
@@ -34,10 +37,13 @@ export type DashboardActions = (
 
 type Member = Observation['member'];
 
+type Visibility = 'shown' | 'hidden';
+
 interface Entry {
   member: Member;
   /** The latest status. Unlike the samples, it is kept when the member fails. */
   status?: NodeStatus;
+  caches?: CacheTrend[];
   rates?: Rates[];
   readonly knownSince: number;
   askedAt: number;
@@ -56,7 +62,8 @@ interface Entry {
 export class ClusterMonitor {
   private readonly entries = new Map<string, Entry>();
   private readonly inFlight = new Set<Entry>();
-  private readonly history = new ServiceHistory();
+  /** With and without internal patterns, because each page can switch between them. */
+  private readonly histories = { shown: new OverviewHistory(), hidden: new OverviewHistory() };
   private cancelTick: (() => void) | undefined;
   private readonly inspector: GwyhInspector;
   private readonly removeListeners: (() => void)[];
@@ -78,7 +85,7 @@ export class ClusterMonitor {
   }
 
   /** Returns what is known, and requests the statuses that are due. */
-  snapshot(slowdown = 1): Snapshot {
+  snapshot(internal: Visibility = 'shown', slowdown = 1): Snapshot {
     const { node } = this;
     const self: Member = {
       id: node.id,
@@ -99,22 +106,22 @@ export class ClusterMonitor {
     const entries = [...this.entries.values()];
     const instances = entries.filter(({ member }) => !isVisitor(member));
     const names = namesOf(instances);
-    const { services, flows, deliveries } = summarize(instances.map(entry => this.observationOf(entry)));
+    const observations = instances.map(entry => this.observationOf(entry));
+    const hideable = findHideable(observations);
     return {
       cluster: node.cluster,
       isConnected: node.isReady,
       members: entries.map(entry => this.describe(entry, names.get(entry.member.id) ?? 'visitor')),
       probeOrigin: this.latestProbe?.probeOrigin,
-      services: this.history.record(services, this.now()),
-      flows,
-      deliveries,
+      internalPatterns: hideable.size,
+      ...this.recordOverview(observations, hideable, internal),
     };
   }
 
   recordInBackground(): void {
     if (this.node.isClosed) return;
     this.cancelTick = this.node.clock.schedule(this.now() + BACKGROUND_TICK_MS, () => {
-      this.snapshot(BACKGROUND_SLOWDOWN);
+      this.snapshot('shown', BACKGROUND_SLOWDOWN);
       this.recordInBackground();
     });
   }
@@ -132,6 +139,19 @@ export class ClusterMonitor {
 
   private now(): number {
     return this.node.clock.now();
+  }
+
+  private recordOverview(
+    members: readonly Observation[],
+    hideable: ReadonlySet<string>,
+    internal: Visibility,
+  ): ChartedOverview {
+    const now = this.now();
+    const record = (visibility: Visibility): ChartedOverview =>
+      this.histories[visibility].record(summarize(members, visibility === 'hidden' ? hideable : undefined), now);
+    const other = internal === 'shown' ? 'hidden' : 'shown';
+    if (this.histories[other].isDue(now)) record(other);
+    return record(internal);
   }
 
   private track(member: Member): Entry {
@@ -176,6 +196,7 @@ export class ClusterMonitor {
       entry.samples = [...entry.samples.filter(isRecent), status];
       entry.status = status;
       entry.rates = ratesBetween(entry.samples[0], status);
+      entry.caches = followCaches(status, entry.samples[0], entry.caches);
       entry.arrival ??= status.probes.find(({ id }) => id === this.latestProbe?.probeId);
       this.ownAddress ??= status.links.find(({ id }) => id === this.node.id)?.address;
       entry.problem = undefined;
@@ -189,10 +210,19 @@ export class ClusterMonitor {
     }
   }
 
-  private observationOf({ member, status, rates, problem, shownUntil }: Entry): Observation {
+  private observationOf({ member, status, answeredAt, rates, caches, problem, shownUntil }: Entry): Observation {
     const advertised = status?.statistics === undefined ? this.node.advertisedBy(member.id) : [];
     const isSilent = problem === 'no answer';
-    return { member, status, advertised, isSilent, rates: shownUntil === undefined ? rates : undefined };
+    const statusAgeMs = answeredAt === undefined ? undefined : this.now() - answeredAt;
+    return {
+      member,
+      status,
+      statusAgeMs,
+      caches,
+      advertised,
+      isSilent,
+      rates: shownUntil === undefined ? rates : undefined,
+    };
   }
 
   private describe(entry: Entry, name: string): MemberView {

@@ -91,8 +91,10 @@ async function answer(request: IncomingMessage, monitor: ClusterMonitor, actions
   const { pathname, searchParams } = new URL(`http://localhost${request.url}`);
   const member = searchParams.get('member') ?? '';
   switch (`${request.method} ${pathname}`) {
-    case 'GET /snapshot':
-      return [200, JSON.stringify(monitor.snapshot()), 'application/json'];
+    case 'GET /snapshot': {
+      const internal = searchParams.get('internal') === 'hidden' ? 'hidden' : 'shown';
+      return [200, JSON.stringify(monitor.snapshot(internal)), 'application/json'];
+    }
     case 'POST /probe':
       await monitor.probe(member);
       return [200, ''];

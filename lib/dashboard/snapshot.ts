@@ -1,26 +1,48 @@
-import type { DeliveryView, Figures, FlowView, ServiceView, Workload } from '../overview/views.js';
+import type { CacheFigures, CacheView, Figures, Overview, ServiceView, Workload } from '../overview/views.js';
 
-export type { DeliveryView, Figures, FlowView, PatternView, Problem, ReplicaView } from '../overview/views.js';
+export type {
+  CacheFigures,
+  CacheReplicaView,
+  DeliveryView,
+  Figures,
+  FlowView,
+  PatternView,
+  Problem,
+  ReplicaView,
+} from '../overview/views.js';
 
 /** What the server sends to the page. */
-export interface Snapshot {
+export interface Snapshot extends ChartedOverview {
   readonly cluster: string;
   readonly isConnected: boolean;
   readonly members: readonly MemberView[];
   readonly probeOrigin?: string;
+  /** How many internal patterns are hidden, or could be. */
+  readonly internalPatterns: number;
+}
+
+export interface ChartedOverview extends Overview {
   readonly services: readonly ChartedService[];
-  readonly flows: readonly FlowView[];
-  readonly deliveries: readonly DeliveryView[];
+  readonly caches: readonly ChartedCache[];
+}
+
+export interface ChartedCache extends CacheView {
+  /** Unique, and the same in each snapshot. */
+  readonly key: string;
+  /** The last five minutes, oldest first. */
+  readonly history: readonly (CacheFigures & ChartPoint)[];
 }
 
 export interface ChartedService extends ServiceView {
   /** Which of its figures stand for the service: what it handles or, if it only sends, that. */
   readonly side: 'handled' | 'sent';
   /** Those figures over the last five minutes, oldest first. */
-  readonly history: readonly HistoryPoint[];
+  readonly history: readonly (ServiceFigures & ChartPoint)[];
 }
 
-export interface HistoryPoint extends Pick<Figures, 'perSecond' | 'errorRatio' | 'meanMs'>, Workload {
+export type ServiceFigures = Pick<Figures, 'perSecond' | 'errorRatio' | 'meanMs'> & Workload;
+
+export interface ChartPoint {
   /** Place on the time axis, from 0 (at most five minutes ago) to 1 (now). */
   readonly x: number;
   readonly isAfterGap: boolean;

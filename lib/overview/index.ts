@@ -1,7 +1,18 @@
 /** Turns the members' statuses into services, for the command line and the dashboard. Not an entry point. */
+export { type CacheTrend, followCaches } from './cache-trends.js';
 export { groupBy } from './group-by.js';
+export { findHideable } from './internal-patterns.js';
 export { handles } from './recipients.js';
 export { handlersOf, hostOf, namesOf, type Observation, serviceOf } from './observation.js';
 export { type Rates, ratesBetween } from './rates.js';
 export { summarize } from './services.js';
-export type { DeliveryView, Figures, Overview, PatternView, ServiceView, Workload } from './views.js';
+export type {
+  CacheFigures,
+  CacheView,
+  DeliveryView,
+  Figures,
+  Overview,
+  PatternView,
+  ServiceView,
+  Workload,
+} from './views.js';

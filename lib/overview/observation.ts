@@ -1,4 +1,5 @@
 import { type MemberInfo, type NodeStatus, type PatternInfo, UNKNOWN_SERVICE } from '../runtime/index.js';
+import type { CacheTrend } from './cache-trends.js';
 import { groupBy } from './group-by.js';
 import type { Rates } from './rates.js';
 
@@ -7,9 +8,13 @@ export interface Observation {
   readonly member: Pick<MemberInfo, 'id' | 'address' | 'zone' | 'tags' | 'state' | 'service' | 'host'>;
   /** The latest one, however old. */
   readonly status?: NodeStatus;
+  /** How long ago that status arrived. Default: 0. */
+  readonly statusAgeMs?: number;
   /** Whether the latest question went unanswered. */
   readonly isSilent?: boolean;
   readonly rates?: readonly Rates[];
+  /** As of the latest status. */
+  readonly caches?: readonly CacheTrend[];
   /** What gossip tells of its handlers. */
   readonly advertised: readonly PatternInfo[];
 }

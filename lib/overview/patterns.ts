@@ -1,12 +1,9 @@
 import { groupBy } from './group-by.js';
+import { isInternal } from './internal-patterns.js';
 import { handlersOf, type Observation } from './observation.js';
+import { compare } from './order.js';
 import { figuresOf } from './rates.js';
 import type { ErrorView, PatternView } from './views.js';
-
-/** The requests and channels of the cache and the adapters. */
-const INTERNAL = /^(channel:)?gwyh[:.]/;
-
-const { compare } = new Intl.Collator('en', { numeric: true });
 
 const keyOf = ({ direction, pattern, kind, queue }: Omit<PatternView, 'lastError'>): string =>
   JSON.stringify([direction, pattern, kind, queue]);
@@ -27,7 +24,7 @@ export function describePatterns(replicas: readonly Observation[], names: Readon
         pattern,
         queue,
         figures: rows && figuresOf(rows),
-        ...(INTERNAL.test(pattern) && { isInternal: true }),
+        ...(isInternal(pattern) && { isInternal: true }),
         ...(errors.has(key) && { lastError: errors.get(key) }),
       };
     });

@@ -14,7 +14,7 @@ export const FAILING = 0.05;
 export const MIN_EVIDENCE = 3;
 
 /** Only the names whose count is above zero. */
-type Counts = Readonly<Record<string, number>>;
+export type Counts = Readonly<Record<string, number>>;
 
 /** A pattern's statistics, with each total replaced by its growth within `seconds`. */
 export interface Rates extends PatternStatistics {

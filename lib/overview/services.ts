@@ -1,9 +1,12 @@
-import type { AvoidedMember } from '../runtime/index.js';
+import { countCacheProblems, findCacheProblems } from './cache-problems.js';
+import { describeCaches } from './caches.js';
 import { describeDeliveries } from './deliveries.js';
 import { findEventProblems } from './event-problems.js';
 import { findFlows } from './flows.js';
 import { groupBy } from './group-by.js';
+import { withoutRatesOf } from './internal-patterns.js';
 import { namesOf, type Observation, serviceOf } from './observation.js';
+import { compare, rankOf } from './order.js';
 import { describePatterns } from './patterns.js';
 import { FAILING, figuresOf, type Rates } from './rates.js';
 import { findAvoided, findReplicaProblems } from './replica-problems.js';
@@ -13,52 +16,55 @@ import { measureWorkloads } from './workloads.js';
 /** Of a service, besides those of its replicas. */
 const MAX_PROBLEMS = 6;
 
-const { compare } = new Intl.Collator('en', { numeric: true });
-
-/** Groups members into services. Those that left gracefully are no longer replicas. */
-export function summarize(members: readonly Observation[]): Overview {
+/**
+ * Groups members into services. Those that left gracefully are no longer replicas.
+ *
+ * @param hidden patterns that are neither listed nor counted in any figure. Their problems are still found.
+ */
+export function summarize(members: readonly Observation[], hidden: ReadonlySet<string> = new Set()): Overview {
   const names = namesOf(members);
   const groups = groupBy(
     members.filter(({ member }) => member.state !== 'left'),
     serviceOf,
   );
+  const shown = new Map([...groups].map(([name, replicas]) => [name, withoutRatesOf(hidden, replicas)]));
   const avoided = findAvoided(members);
   const incoming = groupBy(
-    members.flatMap(({ rates }) => rates ?? []),
+    withoutRatesOf(hidden, members).flatMap(({ rates }) => rates ?? []),
     row => row.to ?? '',
   );
   const deliveries = describeDeliveries(groups);
-  const workloads = measureWorkloads(groups, deliveries);
+  const workloads = measureWorkloads(shown, deliveries);
   const running = [...groups].filter(([, replicas]) => replicas.some(({ member }) => member.state !== 'down'));
   const ratesByService = new Map(running.map(([name, replicas]) => [name, replicas.flatMap(each => each.rates ?? [])]));
-  const services = [...groups].map(([name, replicas]): ServiceView => {
-    const views = describeReplicas(replicas, names, avoided);
+  const services = [...shown].map(([name, replicas]): ServiceView => {
+    const views = describeReplicas(replicas, names, findReplicaProblems(groups.get(name)!, avoided));
     const rates = replicas.some(each => each.rates) ? replicas.flatMap(each => each.rates ?? []) : undefined;
     const ofTraffic = [
       ...findEventProblems(name, ratesByService, deliveries),
       ...trafficProblems(rates ?? [], incoming.get(name) ?? []),
     ];
-    const problems = [...pickWorst(ofTraffic), ...countProblems(views)];
+    const ofCaches = countCacheProblems(replicas.flatMap(findCacheProblems));
+    const problems = [...pickWorst(ofTraffic), ...countProblems(views), ...ofCaches];
     return {
       name,
       replicas: views,
       healthy: views.filter(({ problem }) => problem === undefined).length,
       ...totalsOf(rates),
       workload: rates && workloads.get(name),
-      patterns: describePatterns(replicas, names),
+      patterns: describePatterns(replicas, names).filter(({ pattern }) => !hidden.has(pattern)),
       problems: problems.sort((a, b) => rankOf(a) - rankOf(b)),
     };
   });
   services.sort((a, b) => rankOf(a.problems[0]) - rankOf(b.problems[0]) || compare(a.name, b.name));
-  return { services, flows: findFlows(groups), deliveries };
+  return { services, flows: findFlows(shown), deliveries, caches: describeCaches(groups, names) };
 }
 
 function describeReplicas(
   replicas: readonly Observation[],
   names: ReadonlyMap<string, string>,
-  avoided: ReadonlyMap<string, AvoidedMember['reason']>,
+  problems: readonly (Problem | undefined)[],
 ): ReplicaView[] {
-  const problems = findReplicaProblems(replicas, avoided);
   return replicas
     .map(({ member: { id, zone }, status, rates }, i) => ({
       id,
@@ -66,9 +72,15 @@ function describeReplicas(
       zone,
       version: status?.instance?.version,
       problem: problems[i],
+      cacheProblem: findCacheProblems(replicas[i]).at(0),
       ...totalsOf(rates),
     }))
-    .sort((a, b) => rankOf(a.problem) - rankOf(b.problem) || compare(a.name, b.name));
+    .sort(
+      (a, b) =>
+        rankOf(a.problem) - rankOf(b.problem) ||
+        rankOf(a.cacheProblem) - rankOf(b.cacheProblem) ||
+        compare(a.name, b.name),
+    );
 }
 
 function totalsOf(rates: readonly Rates[] | undefined): { handled?: Figures; sent?: Figures } {
@@ -96,8 +108,4 @@ function countProblems(replicas: readonly ReplicaView[]): Problem[] {
     level: alike[0].level,
     text: `${alike.length} ${text}`,
   }));
-}
-
-function rankOf(problem: Problem | undefined): number {
-  return ['fail', 'warn', undefined].indexOf(problem?.level);
 }

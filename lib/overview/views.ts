@@ -46,6 +46,8 @@ export interface ReplicaView {
   readonly zone: string;
   readonly version?: string;
   readonly problem?: Problem;
+  /** The first one. The replica still counts as healthy, because one crash makes every cache partitioned. */
+  readonly cacheProblem?: Problem;
   readonly handled?: Figures;
   readonly sent?: Figures;
 }
@@ -100,9 +102,51 @@ export interface DeliveryView {
   readonly unhandled: number;
 }
 
+/** The use of a cache over a few seconds. */
+export interface CacheFigures {
+  /** 0 to 1. Absent if nothing was read. */
+  readonly hitRatio?: number;
+  readonly readsPerSecond: number;
+  readonly loadsPerSecond: number;
+  /** Those that a replica sends or receives, also from other services. Each counts once. */
+  readonly invalidationsPerSecond: number;
+  /** The invalidations that these replicas send. */
+  readonly sentPerSecond: number;
+  /** Those that are known to have happened within the last minute. */
+  readonly flushesPerMinute: number;
+}
+
+/** The caches of one type in one service. */
+export interface CacheView {
+  readonly service: string;
+  /** Their class. Absent if no replica has reported it. */
+  readonly type?: string;
+  /** Those with a problem first. */
+  readonly replicas: readonly CacheReplicaView[];
+  /** Like the figures, of the replicas that answer. */
+  readonly entries?: number;
+  readonly figures?: CacheFigures;
+  /** By reason, since the start of the running replicas. */
+  readonly flushes: Readonly<Record<string, number>>;
+  readonly problems: readonly Problem[];
+}
+
+export interface CacheReplicaView {
+  readonly id: string;
+  readonly name: string;
+  /** The state of the cache, or why there is none to show. */
+  readonly state: 'current' | 'behind' | 'partitioned' | 'down' | 'silent' | 'older version' | 'unknown';
+  readonly problems: readonly Problem[];
+  readonly entries?: number;
+  readonly figures?: CacheFigures;
+  readonly flushes?: Readonly<Record<string, number>>;
+  readonly lastFlush?: { readonly reason: string; readonly entries: number; readonly agoMs: number };
+}
+
 export interface Overview {
   /** Those with problems first. */
   readonly services: readonly ServiceView[];
   readonly flows: readonly FlowView[];
   readonly deliveries: readonly DeliveryView[];
+  readonly caches: readonly CacheView[];
 }

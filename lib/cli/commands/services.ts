@@ -2,6 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import {
   type DeliveryView,
   type Figures,
+  findHideable,
+  followCaches,
   type Observation,
   type Overview,
   type PatternView,
@@ -24,14 +26,14 @@ interface ServicesFlags extends GlobalFlags {
 const VERBS = { handled: { event: 'handles', request: 'serves' }, sent: { event: 'emits', request: 'sends' } };
 
 export async function services(flags: ServicesFlags): Promise<number> {
-  const overview = await visit(flags, ASKING, async node => {
+  const members = await visit(flags, ASKING, async node => {
     await join(node, flags);
     const measuring = new Map<MemberReport, Promise<Observation>>();
     const reports = await survey(node, flags.timeout, report => measuring.set(report, measure(node, report, flags)));
-    return summarize(await Promise.all(reports.map(report => measuring.get(report)!)));
+    return Promise.all(reports.map(report => measuring.get(report)!));
   });
-  if (flags.json) print(toJson(overview));
-  else printOverview(flags.internal ? overview : withoutInternal(overview));
+  if (flags.json) print(toJson(summarize(members)));
+  else printOverview(summarize(members, flags.internal ? undefined : findHideable(members)));
   return Exit.ok;
 }
 
@@ -39,21 +41,18 @@ export async function services(flags: ServicesFlags): Promise<number> {
 async function measure(node: GwyhNode, first: MemberReport, flags: ServicesFlags): Promise<Observation> {
   if (first.status?.statistics === undefined) return { ...first, isSilent: first.answer === 'unreachable' };
   const left = trackLeavers(node);
+  const answeredAt = node.clock.now();
+  const caches = followCaches(first.status);
   await delay(flags.window, undefined, { ref: false });
   const last = await askMember(node, first.member, flags.timeout);
   if (left.has(first.member.id)) return { ...first, member: { ...first.member, state: 'left' } };
-  if (last.status === undefined) return { ...last, status: first.status, isSilent: true };
-  return { ...last, rates: ratesBetween(first.status, last.status) };
-}
-
-function isShown({ isInternal, figures }: PatternView): boolean {
-  return !isInternal || Boolean(figures?.errorRatio);
-}
-
-function withoutInternal(overview: Overview): Overview {
+  if (last.status === undefined) {
+    return { ...last, status: first.status, statusAgeMs: node.clock.now() - answeredAt, caches, isSilent: true };
+  }
   return {
-    ...overview,
-    services: overview.services.map(each => ({ ...each, patterns: each.patterns.filter(isShown) })),
+    ...last,
+    rates: ratesBetween(first.status, last.status),
+    caches: followCaches(last.status, first.status, caches),
   };
 }
 
@@ -72,8 +71,10 @@ function printOverview(overview: Overview): void {
   printSection(
     ['SERVICE', 'REPLICA', 'PROBLEM', 'IN/S', 'ERRORS', 'MEAN', 'P99'],
     overview.services.flatMap(({ name, replicas }) =>
-      replicas.flatMap(({ name: replica, problem, handled }) =>
-        problem ? [[name, replica, problem.text, formatRate(handled), ...formatOutcome(handled)]] : [],
+      replicas.flatMap(({ name: replica, problem, cacheProblem, handled }) =>
+        [problem, cacheProblem]
+          .filter(each => each !== undefined)
+          .map(({ text }) => [name, replica, text, formatRate(handled), ...formatOutcome(handled)]),
       ),
     ),
   );

@@ -1,4 +1,4 @@
-import type { Figures, MemberView } from '../snapshot.js';
+import type { ChartedCache, Figures, MemberView } from '../snapshot.js';
 
 const GRAPHEMES = new Intl.Segmenter();
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
@@ -32,6 +32,13 @@ export function formatBytes(bytes: number | undefined): string {
 export function formatTraffic({ perSecond, meanMs, errorRatio }: Figures): string[] {
   const latency = meanMs === undefined ? '' : ` · ${formatMs(meanMs)}`;
   return [`${formatNumber(perSecond)}/s${latency}`, errorRatio > 0 ? `${formatRatio(errorRatio)} errors` : ''];
+}
+
+/** Such as `cache: 93.5 % hits`. */
+export function formatCache({ type, figures }: ChartedCache): string {
+  const name = type === 'GwyhKeyvStore' ? 'Keyv' : 'cache';
+  if (figures === undefined) return `${name}: no figures`;
+  return figures.hitRatio === undefined ? `${name}: no reads` : `${name}: ${formatRatio(figures.hitRatio)} hits`;
 }
 
 /** Cuts the middle, because the names of pods and hosts differ at their end. */

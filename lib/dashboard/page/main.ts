@@ -1,4 +1,5 @@
 import type { Snapshot } from '../snapshot.js';
+import { CachesView } from './cache-view.js';
 import { byId, setText } from './elements.js';
 import { NetworkView } from './network-view.js';
 import { drawTotals } from './totals.js';
@@ -7,11 +8,20 @@ import { ServicesView } from './service-view.js';
 const REFRESH_MS = 500;
 const TIMEOUT_MS = 10_000;
 
-const views = { services: new ServicesView(draw), network: new NetworkView(draw) };
-let snapshot: Snapshot = { cluster: '', isConnected: false, members: [], services: [], flows: [], deliveries: [] };
+const views = { services: new ServicesView(draw), caches: new CachesView(draw), network: new NetworkView(draw) };
+let snapshot: Snapshot = {
+  cluster: '',
+  isConnected: false,
+  members: [],
+  services: [],
+  flows: [],
+  deliveries: [],
+  caches: [],
+  internalPatterns: 0,
+};
 
 function draw(): void {
-  const view = location.hash === '#network' ? 'network' : 'services';
+  const view = (['caches', 'network'] as const).find(name => location.hash === `#${name}`) ?? 'services';
   for (const element of document.querySelectorAll<HTMLElement>('[data-view]'))
     element.hidden = element.dataset.view !== view;
   for (const name of Object.keys(views)) byId(`to-${name}`).ariaCurrent = name === view ? 'page' : null;
@@ -21,8 +31,9 @@ function draw(): void {
 }
 
 async function refresh(): Promise<void> {
+  const internal = byId<HTMLInputElement>('internal').checked ? 'shown' : 'hidden';
   try {
-    const response = await fetch('snapshot', { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const response = await fetch(`snapshot?internal=${internal}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     snapshot = (await response.json()) as Snapshot;
   } catch {
     return setText(byId('alert'), 'The dashboard process does not answer. Showing the last known state.');

@@ -1,7 +1,7 @@
-import type { ChartedService, FlowView } from '../snapshot.js';
+import type { ChartedCache, ChartedService, FlowView } from '../snapshot.js';
 import { drawChart } from './chart.js';
 import { byId, fillFrom, setChildren, setText, syncChildren } from './elements.js';
-import { formatTraffic, plural, shorten } from './format.js';
+import { formatCache, formatTraffic, plural, shorten } from './format.js';
 import { BOX, type GraphLayout, LABEL, layOutGraph, type Size } from './graph-layout.js';
 import type { Point } from './layout.js';
 import { drawProblems } from './problems.js';
@@ -26,6 +26,7 @@ for (const kind of ['request', 'event', 'failing']) {
 export function drawGraph(
   sorted: readonly ChartedService[],
   allFlows: readonly FlowView[],
+  caches: readonly ChartedCache[],
   selected: string | undefined,
 ): void {
   // Not in the order of their problems, which would move the boxes.
@@ -37,7 +38,11 @@ export function drawGraph(
     .sort((a, b) => keyOf(a).localeCompare(keyOf(b)));
   const boxes = syncChildren(byId('boxes'), 'button', names);
   boxes.forEach((box, i) => {
-    drawBox(box, services[i]);
+    drawBox(
+      box,
+      services[i],
+      caches.filter(({ service }) => service === names[i]),
+    );
     box.setAttribute('aria-pressed', String(names[i] === selected));
     Object.assign(box.style, { width: `${BOX.width}px`, height: 'auto' });
   });
@@ -77,14 +82,15 @@ function fitLayout(names: readonly string[], sizes: readonly Size[], flows: read
   return layout;
 }
 
-function drawBox(box: HTMLElement, service: ChartedService): void {
+function drawBox(box: HTMLElement, service: ChartedService, caches: readonly ChartedCache[]): void {
   const { name, healthy, replicas, problems, side, history } = service;
   fillFrom('box', box);
-  const [title, health, traffic, problem, chart] = box.children;
+  const [title, health, traffic, cache, problem, chart] = box.children;
   const figures = service[side];
   setText(title, shorten(name, 17));
   setText(health, `${healthy} of ${replicas.length} healthy`);
   setText(traffic, figures ? `${side === 'sent' ? 'out' : 'in'} ${formatTraffic(figures)[0]}` : 'no figures');
+  setChildren(cache, 'span', caches.map(formatCache));
   drawProblems(problem, 'span', problems);
   drawChart(chart, history, 'perSecond');
   box.dataset.level = problems[0]?.level ?? 'ok';

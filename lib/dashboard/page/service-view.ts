@@ -1,23 +1,23 @@
-import type { ChartedService, DeliveryView, FlowView, PatternView, Problem, Snapshot } from '../snapshot.js';
-import { type ChartField, drawChart } from './chart.js';
+import type { ChartedCache, ChartedService, DeliveryView, PatternView, ServiceFigures, Snapshot } from '../snapshot.js';
+import { type Chart, drawCharts } from './chart.js';
 import { byId, fillFrom, onRowSelected, setChildren, setText, syncChildren } from './elements.js';
-import { formatAge, formatMs, formatNumber, formatRatio, plural, shorten } from './format.js';
+import { formatAge, formatCache, formatMs, formatNumber, formatRatio, plural } from './format.js';
 import { drawProblems } from './problems.js';
+import { drawRow, markSelected } from './rows.js';
 import { drawGraph } from './service-graph.js';
 
-interface Chart {
-  readonly field: ChartField;
-  readonly compared?: ChartField;
-  readonly title: string;
-  readonly format: (value: number | undefined) => string;
-}
-
-const CHARTS: readonly Chart[] = [
+const CHARTS: readonly Chart<keyof ServiceFigures>[] = [
   { field: 'perSecond', title: 'Per second', format: formatNumber },
   { field: 'errorRatio', title: 'Errors', format: formatRatio },
   { field: 'meanMs', title: 'Mean latency', format: formatMs },
   { field: 'backlog', title: 'Backlog', format: formatNumber },
-  { field: 'finishedPerSecond', compared: 'emittedPerSecond', title: 'Events per second', format: formatNumber },
+  {
+    field: 'finishedPerSecond',
+    label: 'finished',
+    compared: { field: 'emittedPerSecond', label: 'emitted' },
+    title: 'Events per second',
+    format: formatNumber,
+  },
 ];
 
 /** An older error is drawn muted. */
@@ -35,42 +35,37 @@ export class ServicesView {
       this.chosen = name;
       redraw();
     };
-    byId('internal').addEventListener('change', redraw);
     onRowSelected(byId('services'), select);
     byId('boxes').addEventListener('click', ({ target }) => select((target as Element).closest('button')?.dataset.key));
   }
 
-  draw({ services, flows, deliveries }: Snapshot): void {
+  draw({ services, flows, deliveries, caches, internalPatterns }: Snapshot): void {
     const selected = services.find(({ name }) => name === this.chosen) ?? services.at(0);
-    const internal = findInternal(services);
-    const hidden = byId<HTMLInputElement>('internal').checked ? new Set<string>() : internal;
-    const patterns = (selected?.patterns ?? []).filter(({ pattern }) => !hidden.has(pattern));
-    byId('internal-choice').hidden = internal.size === 0;
-    setText(byId('internal-count'), `Show ${plural(internal.size, 'internal pattern')}`);
-    drawGraph(services, withoutPatterns(flows, hidden), selected?.name);
+    const patterns = selected?.patterns ?? [];
+    byId('internal-choice').hidden = internalPatterns === 0;
+    setText(byId('internal-count'), `Show ${plural(internalPatterns, 'internal pattern')}`);
+    drawGraph(services, flows, caches, selected?.name);
     drawList(services, selected);
     setText(byId('service-name'), selected?.name ?? 'No services');
+    drawCacheLinks(caches.filter(({ service }) => service === selected?.name));
     drawProblems(byId('service-problems'), 'li', selected?.problems ?? []);
     drawErrors(patterns);
     drawDeliveries(deliveries, selected?.name ?? '');
-    drawCharts(selected);
+    drawCharts(byId('charts'), CHARTS, selected?.history ?? [], {
+      ...selected?.[selected.side],
+      ...selected?.workload,
+    });
     drawReplicas(selected);
     drawPatterns(patterns);
   }
 }
 
-/** The internal patterns that may be hidden, which are those that do not fail. */
-function findInternal(services: readonly ChartedService[]): Set<string> {
-  const rows = services.flatMap(({ patterns }) => patterns).filter(({ isInternal }) => isInternal);
-  const names = new Set(rows.map(({ pattern }) => pattern));
-  for (const { pattern, figures } of rows) if (figures?.errorRatio) names.delete(pattern);
-  return names;
-}
-
-function withoutPatterns(flows: readonly FlowView[], hidden: ReadonlySet<string>): FlowView[] {
-  return flows
-    .map(flow => ({ ...flow, patterns: flow.patterns.filter(pattern => !hidden.has(pattern)) }))
-    .filter(({ patterns }) => patterns.length > 0);
+function drawCacheLinks(caches: readonly ChartedCache[]): void {
+  const keys = caches.map(({ key }) => key);
+  syncChildren(byId('cache-links'), 'a', keys).forEach((link, i) => {
+    link.setAttribute('href', '#caches');
+    setText(link, formatCache(caches[i]));
+  });
 }
 
 function drawList(services: readonly ChartedService[], selected: ChartedService | undefined): void {
@@ -84,9 +79,8 @@ function drawList(services: readonly ChartedService[], selected: ChartedService 
       `${healthy} of ${replicas.length}`,
       ...rates,
     ];
-    drawRow(row, [...cells, formatRatio(services[i][side]?.errorRatio)], problems[0]);
-    row.tabIndex = services[i] === selected ? 0 : -1;
-    row.setAttribute('aria-current', String(services[i] === selected));
+    drawRow(row, [...cells, formatRatio(services[i][side]?.errorRatio)], problems[0]?.level);
+    markSelected(row, services[i] === selected);
   });
 }
 
@@ -130,29 +124,15 @@ function drawDeliveries(all: readonly DeliveryView[], name: string): void {
   });
 }
 
-function drawCharts(service: ChartedService | undefined): void {
-  const current = { ...service?.[service.side], ...service?.workload };
-  syncChildren(byId('charts'), 'figure', Object.keys(CHARTS)).forEach((figure, i) => {
-    const { field, compared, title, format } = CHARTS[i];
-    fillFrom('chart', figure);
-    figure.dataset.chart = field;
-    const [caption, svg] = figure.children;
-    const max = drawChart(svg, service?.history ?? [], field, compared);
-    const value = format(current[field]);
-    const values = compared ? [`${format(current[compared])} emitted`, `${value} finished`] : ['', value];
-    const texts = [title, ...values, max ? `max ${format(max)}` : ''];
-    texts.forEach((text, k) => setText(caption.children[k], text));
-  });
-}
-
 function drawReplicas(service: ChartedService | undefined): void {
   const { replicas = [], side = 'handled' } = service ?? {};
   const slowestMs = Math.max(...replicas.map(replica => replica[side]?.meanMs ?? 0));
   const ids = replicas.map(({ id }) => id);
   syncChildren(byId('replicas'), 'tr', ids).forEach((row, i) => {
-    const { id, name, zone, version, problem, [side]: figures } = replicas[i];
+    const { id, name, zone, version, [side]: figures } = replicas[i];
+    const problem = replicas[i].problem ?? replicas[i].cacheProblem;
     const numbers = [formatNumber(figures?.perSecond), formatRatio(figures?.errorRatio), formatNumber(figures?.open)];
-    const cells = drawRow(row, [name, problem?.text ?? 'ok', ...numbers, formatMs(figures?.meanMs)], problem);
+    const cells = drawRow(row, [name, problem?.text ?? 'ok', ...numbers, formatMs(figures?.meanMs)], problem?.level);
     cells[0].title = [name, zone, version ?? [], id].flat().join('\n');
     cells[5].style.setProperty('--bar', `${(100 * (figures?.meanMs ?? 0)) / (slowestMs || 1)}%`);
   });
@@ -169,13 +149,4 @@ function drawPatterns(patterns: readonly PatternView[]): void {
     const times = [figures?.meanMs, figures?.p99Ms].map(formatMs);
     setChildren(row, 'td', [VERBS[direction][kind], nameOf(patterns[i]), ...numbers, ...times]);
   });
-}
-
-/** The first two cells are a name and a state. */
-function drawRow(row: HTMLElement, [name, ...texts]: readonly string[], problem: Problem | undefined): HTMLElement[] {
-  const cells = setChildren(row, 'td', [shorten(name, 20), ...texts]);
-  cells[0].title = name;
-  cells[1].dataset.state = { ok: 'up', warn: 'suspect', fail: 'down' }[problem?.level ?? ('ok' as const)];
-  row.dataset.level = problem?.level ?? 'ok';
-  return cells;
 }

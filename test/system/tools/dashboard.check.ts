@@ -4,6 +4,7 @@ import { installVersions, packageDirectory } from '../compat/installations.mjs';
 import { DIST, errors, page, screenshots, site, text, unreadableLabels } from './browser.js';
 
 const open = async url => page.goto(`${await url}#network`);
+const entryOf = (release, name) => JSON.stringify(join(packageDirectory(release), `dist/lib/${name}/index.js`));
 const column = n => page.locator(`#members td:nth-child(${n})`).allTextContents();
 const press = name => page.getByRole('button', { name }).press('Enter');
 /** How many elements of the graph match. */
@@ -83,7 +84,7 @@ it('lets the demo change a product, and pause, kill and restart an instance', as
 it('marks a node of the released version, as the other commands do', async () => {
   await installVersions(['0.1.0']);
   await site.start({});
-  const entry = JSON.stringify(join(packageDirectory('0.1.0'), 'dist/lib/runtime/index.js'));
+  const entry = entryOf('0.1.0', 'runtime');
   const program = `import(${entry}).then(({ GwyhNode }) => new GwyhNode().ready()).then(() => console.log('joined'))`;
   await site.run([process.execPath, '-e', program]).prints(/^joined/m);
   for (const [command, code] of Object.entries({ members: 0, keys: 1, doctor: 0 })) {
@@ -99,7 +100,7 @@ it('lists a member of release 0.2.0 with the patterns that it advertises, and th
   await installVersions(['0.2.0']);
   await site.startFleet([[{ service: 'gateway', host: 'gateway-0', sends: { 'legacy.find': 20 } }]]);
   site.startTraffic();
-  const entry = JSON.stringify(join(packageDirectory('0.2.0'), 'dist/lib/runtime/index.js'));
+  const entry = entryOf('0.2.0', 'runtime');
   const program = `import(${entry}).then(async ({ GwyhNode }) => {
     const node = new GwyhNode();
     node.serve('legacy.find', request => request.end(), { namespace: 'nest' });
@@ -113,6 +114,33 @@ it('lists a member of release 0.2.0 with the patterns that it advertises, and th
   await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
   await expect.poll(text('#flows [title^="gateway → (unknown)"]')).toMatch(/^legacy.find(19|20)/);
   await expect.poll(() => page.textContent('#boxes [data-key="(unknown)"]')).toContain('1 of 1 healthyno figures');
+  await page.click('#to-caches');
+  await expect.poll(() => page.isVisible('#no-caches')).toBe(true);
+  expect(errors).toEqual([]);
+});
+
+it('says that the cache figures of release 0.7.0 are missing', { tags: ['release'] }, async () => {
+  await installVersions(['0.7.0']);
+  await site.startFleet([[{ service: 'catalog', host: 'catalog-0', cache: { reads: 100 } }]]);
+  site.startTraffic();
+  const program = `import { GwyhNode } from ${entryOf('0.7.0', 'runtime')};
+    import { GwyhCache } from ${entryOf('0.7.0', 'cache')};
+    for (const service of ['catalog', 'legacy']) {
+      const node = new GwyhNode({ service });
+      new GwyhCache(node);
+      await node.ready();
+    }
+    console.log('joined');`;
+  await site.run([process.execPath, '--input-type=module', '-e', program]).prints(/^joined/m);
+  await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
+  await expect
+    .poll(() => page.locator('#boxes .caches').allTextContents())
+    .toEqual(['cache: 90 % hits', 'cache: no figures']);
+  await page.click('#to-caches');
+  await expect
+    .poll(text('#cache-missing'))
+    .toBe('The figures of 1 of 2 replicas are missing. Releases before 0.8.0 do not report them.');
+  expect(await page.locator('#cache-replicas [data-state]').allTextContents()).toEqual(['current', 'older version']);
   expect(errors).toEqual([]);
 });
 

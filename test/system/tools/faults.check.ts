@@ -168,6 +168,6 @@ it('shows nothing for a healthy cluster', async () => {
   expect(table + (await page.textContent('#patterns'))).not.toContain('gwyh:');
   expect(JSON.stringify(services)).toContain('gwyh:socket.io:senders');
   await page.check('#internal');
-  expect(await page.textContent('#patterns')).toContain('gwyh:socket.io:senders');
+  await expect.poll(() => page.textContent('#patterns')).toContain('gwyh:socket.io:senders');
   expect(errors).toEqual([]);
 });

@@ -14,7 +14,7 @@ function replicas(service, count, traffic, zones = ['eu-west-1a']) {
   });
 }
 
-/** A gateway and three services of three replicas. The second replica of `orders` is slow. */
+/** A gateway and three services of three replicas. The second replica of `orders` is slow. The last two services have a cache. */
 export function smallShop(third, error) {
   const members = [
     ...replicas('gateway', 1, { sends: { 'users.find': 60, 'orders.create': 30 } }),
@@ -23,8 +23,12 @@ export function smallShop(third, error) {
       serves: { 'orders.create': { ms: 8 } },
       sends: { 'users.find': 5 },
       emits: { 'order.created': 10 },
+      cache: { reads: 100, invalidations: 4 },
     }),
-    ...replicas(third, 3, { handles: { 'order.created': { ms: 15, failEvery: 10, error, queue: 'billing' } } }),
+    ...replicas(third, 3, {
+      handles: { 'order.created': { ms: 15, failEvery: 10, error, queue: 'billing' } },
+      cache: { reads: 50 },
+    }),
   ];
   members[5].serves = { 'orders.create': { ms: 200 } };
   return members;

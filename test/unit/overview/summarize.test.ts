@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ratesBetween, summarize } from '../../../lib/overview/index.js';
+import { findHideable, ratesBetween, summarize } from '../../../lib/overview/index.js';
 
 /** A replica of `billing` that has counted these rows in ten seconds. */
 function replica(id, rows, avoided = []) {
@@ -63,4 +63,32 @@ it('an event that every other replica handles counts once in the workload', () =
   const rows = [{ count: 200 }, { direction: 'sent', count: 100, broadcasts: 100 }];
   const { workload } = serviceOf(...['a', 'b', 'c'].map(id => replica(id, rows)));
   expect(workload).toEqual({ backlog: 0, emittedPerSecond: 20, finishedPerSecond: 20 });
+});
+
+/** Two replicas that emit each pattern to each other. */
+function emitting(...rows) {
+  const sent = rows.map(({ pattern, count }) => ({ pattern, count, direction: 'sent', broadcasts: count }));
+  return ['a', 'b'].map(id => replica(id, [...rows, ...sent]));
+}
+
+it('a hidden pattern counts in no figure', () => {
+  const own = { pattern: 'cache.invalidate', count: 30, errors: 3, latency: { buckets: [30], sumMs: 3 } };
+  const members = emitting(own, { pattern: 'channel:gwyh.cache', count: 65 });
+  const { flows, services } = summarize(members, findHideable(members));
+  expect(flows).toMatchObject([{ patterns: ['cache.invalidate'], figures: { perSecond: 6 }, isFailing: true }]);
+  expect(summarize(emitting(own))).toEqual(expect.objectContaining({ flows, services }));
+  expect(summarize(members).flows[0].figures.perSecond).toBe(19);
+});
+
+it('an internal pattern that fails on one replica is not hidden', () => {
+  const members = [0, 1].map(errors =>
+    replica(`r${errors}`, [{ pattern: 'gwyh:a', errors }, { pattern: 'gwyh:b' }, {}]),
+  );
+  expect([...findHideable(members)]).toEqual(['gwyh:b']);
+});
+
+it('the problem of a hidden pattern is still shown', () => {
+  const members = [replica('a', [{ pattern: 'gwyh:a', stuck: 1 }])];
+  const [{ patterns, problems }] = summarize(members, findHideable(members)).services;
+  expect([patterns, problems]).toEqual([[], [{ level: 'fail', text: 'stuck handler for gwyh:a' }]]);
 });

@@ -2,16 +2,18 @@
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { stepClock } from './clock.mjs';
 import { GwyhClientProxy, GwyhNode, GwyhServer } from 'nestjs-gwyh';
+import { GwyhCache } from 'nestjs-gwyh/cache';
 import { throwError } from 'rxjs';
 
-/** Each has service, host and zone, and may have `serves`, `handles`, `sends` and `emits`. */
+/** Each has service, host and zone, and may have `serves`, `handles`, `sends`, `emits` and `cache`. */
 const members = JSON.parse(process.argv[2]);
 const logger = { log() {}, warn() {}, error() {} };
 const nodes = [];
 process.stdin.setMaxListeners(0);
 
-for (const { service, host, zone, serves = {}, handles = {}, sends = {}, emits = {} } of members) {
+for (const { service, host, zone, serves = {}, handles = {}, sends = {}, emits = {}, cache } of members) {
   os.hostname = () => host;
   syncBuiltinESMExports();
   const seeds = process.env.GWYH_PEERS === '[]' && nodes[0] ? { peers: nodes[0].toJSON().address } : {};
@@ -25,9 +27,32 @@ for (const { service, host, zone, serves = {}, handles = {}, sends = {}, emits =
   const send = pattern => client.send(pattern, 'private payload', { timeoutMs: 5_000 }).subscribe({ error() {} });
   for (const [pattern, rate] of Object.entries(sends)) repeat(rate, () => send(pattern));
   for (const [pattern, rate] of Object.entries(emits)) repeat(rate, () => client.emit(pattern, 'private payload'));
+  if (cache) useCache(node, cache);
 }
+// A cache that joins slowly during traffic can stay behind for 30 s.
+if (process.env.GWYH_PEERS !== '[]')
+  await Promise.all(nodes.filter((_, i) => members[i].cache).map(node => node.ready()));
 console.log(JSON.stringify(nodes));
 process.stdin.on('end', () => process.exit()).resume();
+
+/** Rates are per second. Each tenth read is of a new key. */
+function useCache(node, { reads, invalidations }) {
+  const cache = new GwyhCache(node);
+  let count = 0;
+  let steps = 0;
+  repeat(reads / 10, async () => {
+    const key = `private:${count++}`;
+    for (let i = 0; i < 10; i++) await cache.wrap(key, () => 'private value');
+  });
+  if (invalidations) repeat(invalidations, () => cache.invalidate('private:other'));
+  // A step of the system clock flushes the cache as a freeze does, but takes no time.
+  process.on('SIGUSR2', async () => {
+    await cache.wrap('private:flushed', () => 'private value');
+    stepClock(6_000);
+    while (cache.has('private:flushed')) await delay(10);
+    console.log(`stepped ${++steps}`);
+  });
+}
 
 /** Takes `ms`, and fails each `failEvery`th time with the message `error`. */
 function handlerOf({ ms, failEvery, error }) {

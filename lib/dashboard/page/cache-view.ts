@@ -1,0 +1,113 @@
+import type { CacheFigures, CacheReplicaView, ChartedCache, Snapshot } from '../snapshot.js';
+import { type Chart, drawCharts } from './chart.js';
+import { byId, onRowSelected, setText, syncChildren } from './elements.js';
+import { formatAge, formatNumber, formatRatio, plural, shorten } from './format.js';
+import { drawRow, type Level, markSelected } from './rows.js';
+
+const CHARTS: readonly Chart<keyof CacheFigures>[] = [
+  { field: 'hitRatio', title: 'Hit ratio', format: formatRatio },
+  { field: 'loadsPerSecond', title: 'Loads per second', format: formatNumber },
+  {
+    field: 'invalidationsPerSecond',
+    label: 'in all',
+    compared: { field: 'sentPerSecond', label: 'sent' },
+    title: 'Invalidations per second',
+    format: formatNumber,
+  },
+  { field: 'flushesPerMinute', title: 'Flushes in the last minute', format: formatNumber },
+];
+
+const LEVELS: Record<CacheReplicaView['state'], Level> = {
+  current: 'ok',
+  behind: 'ok',
+  partitioned: 'warn',
+  silent: 'warn',
+  down: 'fail',
+  'older version': 'unknown',
+  unknown: 'unknown',
+};
+
+/** The caches of all services, and the replicas of one. Until the user selects one, that is the one with the most problems. */
+export class CachesView {
+  private chosen: string | undefined;
+
+  constructor(redraw: () => void) {
+    const select = (key: string | undefined): void => {
+      if (key === undefined || key === this.chosen) return;
+      this.chosen = key;
+      redraw();
+    };
+    onRowSelected(byId('cache-list'), select);
+    byId('cache-links').addEventListener('click', ({ target }) => select((target as HTMLElement).dataset.key));
+  }
+
+  draw({ caches }: Snapshot): void {
+    const selected = caches.find(({ key }) => key === this.chosen) ?? caches.at(0);
+    byId('no-caches').hidden = selected !== undefined;
+    byId('cache-details').hidden = selected === undefined;
+    drawList(caches, selected);
+    if (selected === undefined) return;
+    setText(byId('cache-name'), `${shorten(selected.type ?? 'Cache', 20)} of ${shorten(selected.service, 40)}`);
+    setText(byId('cache-missing'), describeMissing(selected.replicas));
+    drawCharts(byId('cache-charts'), CHARTS, selected.history, selected.figures ?? {});
+    drawReplicas(selected.replicas);
+  }
+}
+
+function drawList(caches: readonly ChartedCache[], selected: ChartedCache | undefined): void {
+  const keys = caches.map(({ key }) => key);
+  syncChildren(byId('cache-list'), 'tr', keys).forEach((row, i) => {
+    const { service, type, replicas, problems, figures, flushes } = caches[i];
+    const state = problems.map(({ text }) => text).join('\n') || (figures ? 'ok' : 'no figures');
+    const reporting = `${replicas.filter(replica => replica.figures).length} of ${replicas.length}`;
+    const cells = [
+      service,
+      state,
+      type ?? '–',
+      reporting,
+      ...formatFigures(caches[i]),
+      type ? formatFlushes(flushes) : '–',
+    ];
+    drawRow(row, cells, problems[0]?.level ?? (figures ? 'ok' : 'unknown'));
+    markSelected(row, caches[i] === selected);
+  });
+}
+
+function drawReplicas(replicas: readonly CacheReplicaView[]): void {
+  const ids = replicas.map(({ id }) => id);
+  syncChildren(byId('cache-replicas'), 'tr', ids).forEach((row, i) => {
+    const { name, state, problems, figures, flushes, lastFlush } = replicas[i];
+    const cells = [
+      name,
+      problems.map(({ text }) => text).join('\n') || state,
+      ...formatFigures(replicas[i]),
+      formatNumber(figures?.invalidationsPerSecond),
+      flushes ? formatFlushes(flushes) : '–',
+      lastFlush
+        ? `${formatAge(lastFlush.agoMs)} ago: ${lastFlush.reason}, ${formatNumber(lastFlush.entries)} dropped`
+        : '–',
+    ];
+    drawRow(row, cells, problems[0]?.level ?? LEVELS[state]);
+  });
+}
+
+function describeMissing(replicas: readonly CacheReplicaView[]): string {
+  const missing = replicas.filter(({ figures }) => figures === undefined);
+  if (missing.length === 0) return '';
+  const text = `The figures of ${missing.length} of ${plural(replicas.length, 'replica')} are missing.`;
+  const hasOlder = missing.some(({ state }) => state === 'older version');
+  return hasOlder ? `${text} Releases before 0.8.0 do not report them.` : text;
+}
+
+function formatFigures({ entries, figures }: ChartedCache | CacheReplicaView): string[] {
+  return [
+    formatRatio(figures?.hitRatio),
+    ...[entries, figures?.readsPerSecond, figures?.loadsPerSecond].map(formatNumber),
+  ];
+}
+
+/** The most frequent reason first, as in `4 freeze, 1 join`. */
+function formatFlushes(flushes: ChartedCache['flushes']): string {
+  const reasons = Object.entries(flushes).sort(([, a], [, b]) => b - a);
+  return reasons.map(([reason, count]) => `${formatNumber(count)} ${reason}`).join(', ') || '0';
+}

@@ -1,0 +1,103 @@
+import type { CacheStatus, NodeStatus } from '../runtime/index.js';
+import { addCounts, type Counts, MIN_EVIDENCE } from './rates.js';
+
+/** Being behind for less than this many ms is a normal part of an import or of packet loss. */
+const LONG_BEHIND_MS = 5_000;
+
+/** Flushes count as repeated within this time, ms. */
+const REPEAT_WINDOW_MS = 900_000;
+
+/** A tool that has just started knows only totals, so they also count if their mean distance is at most this, ms. */
+const MEAN_REPEAT_MS = 3_600_000;
+
+/** After this many ms without a flush, a cache has recovered. */
+const RECOVERY_MS = 300_000;
+
+/** Enough for a minute, because a member is asked at most once a second. */
+const MAX_FLUSH_RECORDS = 64;
+
+export type CacheRates = Pick<CacheStatus, 'hits' | 'misses' | 'loads' | 'invalidationsSent' | 'invalidationsReceived'>;
+
+/** What successive statuses tell of a member's caches of one type. Times are the member's uptime, ms. */
+export interface CacheTrend {
+  /** The latest one, and its time. */
+  readonly status: CacheStatus;
+  readonly at: number;
+  /** Per second. Needs two statuses. */
+  readonly rates?: CacheRates;
+  /** Every status since then has been `behind`. */
+  readonly behindSince?: number;
+  /** The flushes between two statuses by reason, with the time of the last one. */
+  readonly flushes: readonly { readonly at: number; readonly counts: Counts }[];
+}
+
+/**
+ * Adds a member's latest status to its trends. Undefined if it reports no caches.
+ *
+ * @param first the status from which rates are measured.
+ */
+export function followCaches(
+  last: NodeStatus,
+  first = last,
+  trends: readonly CacheTrend[] = [],
+): CacheTrend[] | undefined {
+  const at = last.uptimeMs;
+  const seconds = (at - first.uptimeMs) / 1_000;
+  return last.caches?.map(status => {
+    const before = first.caches?.find(({ type }) => type === status.type);
+    const known = trends.find(trend => trend.status.type === status.type && at - trend.at <= REPEAT_WINDOW_MS);
+    return {
+      status,
+      at,
+      rates: before !== undefined && seconds > 0 ? ratesOf(before, status, seconds) : undefined,
+      behindSince: status.state === 'behind' ? (known?.behindSince ?? at) : undefined,
+      flushes: recordFlushes(known, status, at),
+    };
+  });
+}
+
+function ratesOf(before: CacheStatus, after: CacheStatus, seconds: number): CacheRates {
+  const rateOf = (name: keyof CacheRates): number => (after[name] - before[name]) / seconds;
+  return {
+    hits: rateOf('hits'),
+    misses: rateOf('misses'),
+    loads: rateOf('loads'),
+    invalidationsSent: rateOf('invalidationsSent'),
+    invalidationsReceived: rateOf('invalidationsReceived'),
+  };
+}
+
+function recordFlushes(
+  known: CacheTrend | undefined,
+  { flushes, lastFlush }: CacheStatus,
+  now: number,
+): CacheTrend['flushes'] {
+  if (lastFlush === undefined) return [];
+  const at = now - lastFlush.agoMs;
+  // The times of earlier flushes are unknown.
+  if (known === undefined) return [{ at, counts: { [lastFlush.reason]: 1 } }];
+  const earlier = new Map(Object.entries(known.status.flushes));
+  const counts = addCounts(
+    Object.entries(flushes).map(([reason, count]) => ({ [reason]: count - (earlier.get(reason) ?? 0) })),
+  );
+  if (Object.keys(counts).length === 0) return known.flushes;
+  return [...known.flushes, { at, counts }].slice(-MAX_FLUSH_RECORDS);
+}
+
+/** By reason. @param ageMs of the trend's latest status. */
+export function flushesWithin(windowMs: number, trend: CacheTrend, ageMs: number): Counts {
+  const since = trend.at + ageMs - windowMs;
+  return addCounts(trend.flushes.filter(({ at }) => at > since).map(({ counts }) => counts));
+}
+
+/** Judges each reason alone, because one incident can flush for several. A node joins only once. */
+export function keepsFlushing(trend: CacheTrend, ageMs: number): boolean {
+  const reasons = Object.keys(flushesWithin(RECOVERY_MS, trend, ageMs)).filter(reason => reason !== 'join');
+  const seen = flushesWithin(REPEAT_WINDOW_MS, trend, ageMs);
+  const minTotal = Math.max(MIN_EVIDENCE, trend.at / MEAN_REPEAT_MS);
+  return reasons.some(reason => seen[reason] >= MIN_EVIDENCE || trend.status.flushes[reason] >= minTotal);
+}
+
+export function staysBehind({ at, behindSince = at }: CacheTrend): boolean {
+  return at - behindSince >= LONG_BEHIND_MS;
+}
