@@ -23,10 +23,11 @@ timed() {
   shift
   time "$@"
 }
+recorded() { "${@:2}" > >(tee "$scratch/$1.output") 2>&1; }
 # `step <name> <command>` goes on after a failure, so that one run shows all of them.
 step() {
   is_selected "$1" || return 0
-  timed "$@" || echo "$1" >> "$scratch/failed"
+  timed "$1" recorded "$@" || echo "$1" >> "$scratch/failed"
 }
 # `background <name> <command>` runs a command as a job, and `finish <name>` prints its output and returns its status.
 background() {
@@ -47,6 +48,11 @@ finish() {
 conclude() {
   echo "== all steps: $SECONDS s"
   [[ -e "$scratch/failed" ]] || return 0
+  # The output of later steps has buried the failures.
+  while read -r name; do
+    echo "== the end of the failed step $name"
+    grep --text --invert-match '^skipped: ' "$scratch/$name.output" | tail --lines 70 || true
+  done < "$scratch/failed"
   echo "Some steps failed. To repeat them: .ci/$(basename "$0") $(xargs < "$scratch/failed")" >&2
   return 1
 }
