@@ -110,6 +110,7 @@ describe('an event that is given up', () => {
     [new BadRequestException(['a is short', 'b is long']), 'BadRequestException', 'a is short; b is long'],
     [new NotFoundException(), 'NotFoundException', 'Not Found'],
     [{ code: 7, query: 'INSERT' }, 'Error', "An object with the properties [ 'code', 'query' ]"],
+    [{ message: { token: 'secret' } }, 'Error', "An object with the properties [ 'message' ]"],
     [new RpcException({ code: 7 }), 'RpcException', '{ code: 7 }'],
     [new Error('x'.repeat(100_000)), 'Error', 'x'.repeat(1_024)],
     ['a string', 'Error', 'a string'],

@@ -32,7 +32,9 @@ export function summarizeError(error: unknown): HandlerError {
 /** A summary leaves the process, so it names an object's properties without their values. */
 function summarizeValue(value: unknown): string {
   if (typeof value !== 'object' || value === null) return describeDetail(value);
-  if ('message' in value) return describeDetail(value.message);
+  if ('message' in value && [value.message].flat().every(part => typeof part !== 'object')) {
+    return describeDetail(value.message);
+  }
   return describeDetail(`An object with the properties ${describeDetail(Object.keys(value))}`);
 }
 
