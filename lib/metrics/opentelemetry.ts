@@ -19,7 +19,7 @@ const traced = new WeakSet<object>();
 
 /**
  * Creates spans for a client's events and requests and for a server's handlers, and propagates their context in
- * headers. Each load of a `GwyhCache` on their node gets a span too. Call it in a module's constructor: it
+ * headers. Each load of a `GwyhCache` on the node that they were given gets a span too. Call it in a module's constructor: it
  * throws once the server has handlers. Repeated calls have no effect.
  *
  * @publicApi
@@ -41,7 +41,7 @@ export function traceGwyh<Events, Requests = unknown>(
     traced.add(client);
   }
   const node = nodeOf(server, client as GwyhClientProxy | undefined);
-  if (node !== undefined) traceLoads(node, tracer);
+  if (node) traceLoads(node, tracer);
 }
 
 /** A test's mock may lack `unwrap()`. A client with a node of its own must not create it before its first use. */

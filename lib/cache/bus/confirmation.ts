@@ -67,11 +67,11 @@ export class Confirmation {
       await this.node.ready({ timeoutMs: this.msUntil(deadline) });
     } catch (error) {
       if (!(error instanceof GwyhNotReadyError)) throw error;
-      // The node may have turned out to be a seed in the meantime.
-      const cause = explainFailedJoin(this.node);
-      if (cause !== undefined)
-        throw new GwyhUnconfirmedError([], `The invalidation has reached nobody: this node has never joined. ${cause}`);
     }
+    // The node may have turned out to be a seed in the meantime, or be ready only through a visitor.
+    const cause = explainFailedJoin(this.node);
+    if (cause !== undefined)
+      throw new GwyhUnconfirmedError([], `The invalidation has reached nobody: this node has never joined. ${cause}`);
   }
 
   private msUntil(deadline: number): number {

@@ -16,6 +16,9 @@ const CAUSES = {
 /** For each reason, ms. A line has the count, which shows the flushes in between. */
 const LOG_INTERVAL_MS = 1_000;
 
+/** Flushes of different caches for one reason count as one within this time, ms. Each notices a freeze at its next read. */
+const SAME_CAUSE_MS = 10_000;
+
 export type FlushReason = keyof typeof CAUSES;
 
 export interface Flush {
@@ -30,6 +33,7 @@ export interface Flush {
 export class FlushLog {
   readonly counts: Record<FlushReason, number> = { join: 0, missed: 0, gap: 0, freeze: 0, isolation: 0, unreadable: 0 };
   last: Flush | undefined;
+  private cachesOfLast = new WeakSet<object>();
   private readonly throttles = new WeakMap<object, LogThrottle>();
 
   constructor(
@@ -41,8 +45,7 @@ export class FlushLog {
   record(reason: FlushReason, entries: number, settings: { readonly logger: Pick<GwyhLogger, 'warn'> }): void {
     // The cache of a closed node serves nothing, so it loses nothing.
     if (entries === 0 || this.node.isClosed) return;
-    this.counts[reason]++;
-    this.last = { reason, entries, at: this.node.clock.now() };
+    this.count(reason, entries, settings);
     const throttle = this.throttles.get(settings) ?? new LogThrottle(this.node.clock, LOG_INTERVAL_MS);
     this.throttles.set(settings, throttle);
     if (!throttle.admit(reason)) return;
@@ -51,5 +54,18 @@ export class FlushLog {
     // A join is part of every deploy.
     if (reason === 'join') this.node.logger.log(message);
     else settings.logger.warn(message);
+  }
+
+  private count(reason: FlushReason, entries: number, cache: object): void {
+    const { last } = this;
+    const now = this.node.clock.now();
+    if (last?.reason === reason && now - last.at < SAME_CAUSE_MS && !this.cachesOfLast.has(cache)) {
+      this.last = { ...last, entries: last.entries + entries };
+      this.cachesOfLast.add(cache);
+      return;
+    }
+    this.counts[reason]++;
+    this.last = { reason, entries, at: now };
+    this.cachesOfLast = new WeakSet([cache]);
   }
 }

@@ -20,11 +20,13 @@ export class Isolation {
     node.on('up', member => {
       if (this.instance === undefined && !isVisitor(member)) this.update(this.isReady, member.id);
     });
-    const onGone = ({ id }: MemberInfo): void => {
+    const review = ({ id }: MemberInfo): void => {
       if (id === this.instance) this.update(this.isReady, this.findInstance());
     };
-    node.on('left', onGone);
-    node.on('down', onGone);
+    node.on('left', review);
+    node.on('down', review);
+    // A visitor in an ordinary zone is known only by its tag.
+    node.on('tags', review);
   }
 
   get isIsolated(): boolean {

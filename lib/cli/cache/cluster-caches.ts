@@ -10,8 +10,8 @@ import {
 } from '../../runtime/index.js';
 import { askMember, instancesOf, mapConcurrently, type MemberReport, trackLeavers } from '../survey.js';
 
-/** Asking an instance whether it holds a key delays the invalidation there by this at most, ms. */
-const MAX_FIND_MS = 2_000;
+/** For an instance that has just missed one timeout, ms. */
+const LAST_ATTEMPT_MS = 2_000;
 const BROADCAST_ATTEMPTS = 3;
 
 /** An instance that has a cache, or may have one. */
@@ -41,16 +41,7 @@ export async function dropEverywhere(
   name: CacheName,
   timeoutMs: number,
 ): Promise<{ reports: CacheReport[]; isBroadcast: boolean }> {
-  const reports = await askInstances(node, async member => {
-    const finding = new RemoteCaches(node, member.id, Math.min(timeoutMs, MAX_FIND_MS)).find(name);
-    const found = await finding.catch(() => undefined);
-    try {
-      await new RemoteCaches(node, member.id, timeoutMs).drop(name);
-      return { member, answer: 'ok', found };
-    } catch (error) {
-      return isUnserved(error) ? undefined : { member, answer: 'unreachable', found };
-    }
-  });
+  const reports = await askInstances(node, member => dropAt(node, member, name, timeoutMs));
   return { reports, isBroadcast: await broadcastThroughInstance(node, reports, name, timeoutMs) };
 }
 
@@ -58,6 +49,31 @@ export async function dropEverywhere(
 export function mayHaveOlderCache(status: NodeStatus | undefined): boolean {
   if (status === undefined || status.caches !== undefined) return false;
   return status.statistics?.patterns.some(({ pattern }) => pattern === `channel:${CACHE_NAMESPACE}`) ?? true;
+}
+
+async function dropAt(
+  node: GwyhNode,
+  member: MemberInfo,
+  name: CacheName,
+  timeoutMs: number,
+): Promise<CacheReport | undefined> {
+  const caches = new RemoteCaches(node, member.id, timeoutMs);
+  let found: FindReply | undefined;
+  try {
+    found = await caches.find(name);
+  } catch (error) {
+    if (!isUnserved(error)) {
+      // Even a success is no confirmation, because the instance has not said whether it is partitioned.
+      await new RemoteCaches(node, member.id, LAST_ATTEMPT_MS).drop(name).catch(() => undefined);
+      return { member, answer: 'unreachable' };
+    }
+  }
+  try {
+    await caches.drop(name);
+    return { member, answer: 'ok', found };
+  } catch (error) {
+    return isUnserved(error) ? undefined : { member, answer: 'unreachable', found };
+  }
 }
 
 /** An instance outlives this command, so it can retransmit the invalidation to members that are cut off now. */

@@ -15,6 +15,10 @@ import {
   warnOfOtherNamespaces,
 } from './names.js';
 
+const NOT_BROADCAST =
+  'warning: No instance of release 0.8.0 or later has sent the invalidation on. If some instances are cut off, repeat the ' +
+  'command when they have reconnected.';
+
 export async function invalidate(key: string | undefined, flags: NameFlags): Promise<number> {
   const name = parseName(key, flags);
   const { reports, isBroadcast } = await visit(flags, ASKING, async node => {
@@ -33,12 +37,13 @@ export async function invalidate(key: string | undefined, flags: NameFlags): Pro
   if (flags.json) print(toJson({ ...name, ok, confirmed: confirmed.length, held, instances: reports.map(toJsonRow) }));
   else {
     const unknown = confirmed.filter(({ found }) => found === undefined).length;
-    const rest = unknown === 0 ? '' : `, and ${unknown} did not say`;
+    const rest = unknown === 0 ? '' : `, and ${unknown} cannot tell before release 0.8.0`;
     print(
       `${confirmed.length} of ${countInstances(reports.length)} confirmed the invalidation of ${describeName(name)}. ${held} held it${rest}.`,
     );
   }
   warnOfOtherNamespaces(name, reports);
+  if (ok && !isBroadcast) printError(NOT_BROADCAST);
   if (ok) return Exit.ok;
   for (const problem of problems) printError(`error: ${problem}`);
   const remedy = isBroadcast ? 'until it is reachable again' : 'so repeat the command when it is reachable';

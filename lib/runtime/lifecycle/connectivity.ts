@@ -33,6 +33,7 @@ export class Connectivity {
   private caughtUpAt = -Infinity;
   /** When the node lost its links. Undefined while it is ready, and before its first join. */
   private unreadyAt: number | undefined;
+  private isReady = false;
   private hasJoined = false;
   private hasNewLoss = false;
   private cancelReview: (() => void) | undefined;
@@ -95,22 +96,21 @@ export class Connectivity {
 
   unready(): void {
     this.unreadyAt = this.now;
+    this.isReady = false;
     this.reviewSoon();
   }
 
   ready(): void {
     this.unreadyAt = undefined;
-    if (this.hasJoined) return;
-    this.hasJoined = true;
-    // Nothing from before the first join is caught up on. A cache is flushed instead.
-    this.caughtUpAt = -Infinity;
-    this.update(this.now);
+    this.isReady = true;
+    this.noteFirstJoin();
   }
 
   memberChanged(event: MemberEvent): void {
     if (this.isTool(event.member)) return;
     if (event.type === 'up') this.seeds.memberSeen(event.member.endpoint);
     this.lost.memberChanged(event, this.now);
+    if (event.type === 'up') this.noteFirstJoin();
     if (event.type === 'suspect') this.reviewSoon();
     if (event.type !== 'down') return;
     this.partitionedUntil = Infinity;
@@ -148,6 +148,15 @@ export class Connectivity {
 
   private isTool({ id, zone }: Member): boolean {
     return isObserverId(id) || isVisitor({ zone, tags: this.directory.profileOf(id).tags });
+  }
+
+  /** A visitor can make the node ready, but is not its cluster. */
+  private noteFirstJoin(): void {
+    if (this.hasJoined || !this.isReady || this.instances.length === 0) return;
+    this.hasJoined = true;
+    // Nothing from before the first join is caught up on. A cache is flushed instead.
+    this.caughtUpAt = -Infinity;
+    this.update(this.now);
   }
 
   private reviewSoon(): void {

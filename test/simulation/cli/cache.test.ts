@@ -16,7 +16,7 @@ async function start(size, { loss = 0, cacheOptions = {}, nodeOptions = {} } = {
   const nodes = await cluster.add(size, node => caches.push(new GwyhCache(node, cacheOptions)));
   await cluster.pass(6_000);
   async function visit(options = ASKING, setUp = _node => {}) {
-    const visitor = cluster.createInstance({ ...options, zone: GWYH_VISITOR, peers: cluster.instances[0].host });
+    const visitor = cluster.createInstance({ zone: GWYH_VISITOR, ...options, peers: cluster.instances[0].host });
     const { node } = visitor;
     setUp(node);
     await node.start();
@@ -133,6 +133,16 @@ describe('invalidate', () => {
     expect([caches[0].has('a'), caches[3].has('a')]).toEqual([false, false]);
   });
 
+  it.each([
+    [2_500, 'ok', true],
+    [5_100, 'unreachable', false],
+  ])('takes an instance that is frozen for %i ms as %s', async (ms, answer, isBroadcast) => {
+    const { cluster, visit } = await start(1);
+    const tool = await visit();
+    cluster.instances[0].freeze(ms);
+    expect(await tool.drop(key('a'))).toMatchObject({ isBroadcast, reports: [{ answer }] });
+  });
+
   it('reports a partition, and reaches the other side when that ends', async () => {
     const { cluster, nodes, caches, visit, fill } = await start(3);
     await fill('a');
@@ -221,11 +231,22 @@ describe('a visit', () => {
     expect(await statusOf(nodes[0])).toMatchObject([{ entries: 0, lastFlush: { reason: 'join', entries: 1 } }]);
   });
 
+  it('does not let a node that has reached no seed confirm an invalidation', async () => {
+    const { cluster, caches, visit } = await start(1, { nodeOptions: { peers: '10.0.9.9' } });
+    const confirm = () => cluster.outcome(caches[0].invalidate('a', { confirm: true }));
+    const tool = await visit(LASTING);
+    expect(await confirm()).toMatchObject({ name: 'GwyhUnconfirmedError' });
+    tool.close();
+    await cluster.pass(5_000);
+    expect(await confirm()).toMatchObject({ name: 'GwyhUnconfirmedError' });
+  });
+
   it('does not end the bypass of an isolated instance', async () => {
     const { cluster, nodes, caches, visit, fill } = await start(2, { cacheOptions: { bypassWhenIsolated: true } });
     await visit(LASTING);
     cluster.instances[1].close();
     await cluster.pass(10_000);
+    await visit({ ...LASTING, zone: 'eu', tags: { [GWYH_VISITOR]: 'watch' } });
     await fill('a');
     expect([nodes[0].isReady, caches[0].has('a')]).toEqual([true, false]);
     await cluster.add(1);
@@ -252,4 +273,16 @@ it('the status adds up the caches of each type, and counts a confirmed invalidat
   second.close();
   second.close();
   expect((await statusOf(nodes[0]))[0]).toMatchObject({ entries: 1, hits: 2, loads: 3 });
+});
+
+it('a freeze counts as one flush, however many caches it empties', async () => {
+  const { cluster, nodes, caches, fill, statusOf } = await start(1);
+  caches.push(new GwyhCache(nodes[0]), new GwyhCache(nodes[0]));
+  await fill('a');
+  for (const freeze of [1, 2]) {
+    cluster.instances[0].freeze(6_000);
+    await cluster.pass(7_000);
+    await fill('a');
+    expect(await statusOf(nodes[0])).toMatchObject([{ flushes: { freeze }, lastFlush: { entries: 3 } }]);
+  }
 });
