@@ -1,5 +1,5 @@
 /** Turns the members' statuses into services, for the command line and the dashboard. Not an entry point. */
-export { type CacheTrend, followCaches } from './cache-trends.js';
+export { type CacheTrend, followCaches, keepsFlushing } from './cache-trends.js';
 export { groupBy } from './group-by.js';
 export { findHideable } from './internal-patterns.js';
 export { handles } from './recipients.js';

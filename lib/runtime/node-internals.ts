@@ -113,7 +113,8 @@ export async function settleEvents(node: GwyhNode): Promise<void> {
 /** Undefined until the node has started. */
 export function connectivityOf(
   node: GwyhNode,
-): { readonly isPartitioned: boolean; readonly partitionedUntil: number } | undefined {
+):
+  { readonly isPartitioned: boolean; readonly partitionedUntil: number; readonly lostAddresses: string[] } | undefined {
   return node.meters instanceof Meters ? node['running']?.connectivity : undefined;
 }
 

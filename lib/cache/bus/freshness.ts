@@ -6,6 +6,8 @@ import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
 /** A gap that has outlasted its wait shows that newer ones will too, until it is this old, ms. */
 const SLOW_GAP_MS = 1_000;
 
+export type FreshnessReport = Pick<CacheStatus, 'state' | 'lostAddresses'>;
+
 /**
  * How current the caches of a node are: current, behind or partitioned. A value is hidden while a gap is open that is
  * newer than the value's load. See docs/internals/protocol/cache.md.
@@ -27,9 +29,10 @@ export class Freshness implements GapListener {
     return this.gaps.size > 0;
   }
 
-  get state(): CacheStatus['state'] {
-    if (connectivityOf(this.node)?.isPartitioned) return 'partitioned';
-    return this.isBehind ? 'behind' : 'current';
+  report(): FreshnessReport {
+    const connectivity = connectivityOf(this.node);
+    if (connectivity?.isPartitioned) return { state: 'partitioned', lostAddresses: connectivity.lostAddresses };
+    return { state: this.isBehind ? 'behind' : 'current', lostAddresses: [] };
   }
 
   /** Whether a value was older than `partitionTtlMs` during a partition. It does not count again afterwards. */

@@ -64,7 +64,7 @@ export class InvalidationBus {
     this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from, 'request'));
     serveKeys(node, tag => this.keysWithTag(tag));
     serveTools(node, {
-      find: name => ({ ...lookUp([...this.subscribers], name, node.clock.now()), state: this.freshness.state }),
+      find: name => ({ ...lookUp([...this.subscribers], name, node.clock.now()), ...this.freshness.report() }),
       broadcast: ({ topic, invalidation }) => {
         this.deliver(topic, invalidation, node.id);
         return this.broadcast(topic, invalidation);
@@ -83,7 +83,7 @@ export class InvalidationBus {
   }
 
   status(): CacheStatus[] {
-    return Object.values(this.totals).flatMap(each => each.status(this.freshness.state) ?? []);
+    return Object.values(this.totals).flatMap(each => each.status(this.freshness.report()) ?? []);
   }
 
   /** Applies an invalidation to the caches of this node. */

@@ -1,18 +1,17 @@
 /** Both sides of the requests with which a tool looks into the caches of an instance, and mends them. */
-import type { CacheStatus, GwyhNode, IncomingRequest } from '../../runtime/index.js';
+import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import { replyJson, requestJson } from '../../runtime/status/json-requests.js';
 import { type CacheName, type Target, targetsOf } from '../base/cache-name.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
 import { CONFIRM_REQUEST } from './confirmation.js';
+import type { FreshnessReport } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import type { Lookup } from './lookup.js';
 
 const FIND_REQUEST = 'find';
 const BROADCAST_REQUEST = 'broadcast';
 
-export interface FindReply extends Lookup {
-  readonly state: CacheStatus['state'];
-}
+export type FindReply = Lookup & FreshnessReport;
 
 interface ToolHandlers {
   find(name: CacheName): FindReply;

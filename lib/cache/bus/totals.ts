@@ -2,6 +2,7 @@ import type { GwyhCacheStats } from '../base/cache-stats.js';
 import { FlushLog } from './flush-log.js';
 import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
 import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+import type { FreshnessReport } from './freshness.js';
 import type { Subscriber } from './subscriber.js';
 
 /** The figures of all caches of one type on a node. */
@@ -30,13 +31,13 @@ export class Totals {
     return open.length === 0 ? undefined : open.reduce((sum, each) => add(sum, each.stats()), this.closed);
   }
 
-  status(state: CacheStatus['state']): CacheStatus | undefined {
+  status(freshness: FreshnessReport): CacheStatus | undefined {
     const stats = this.stats();
     if (stats === undefined) return undefined;
     const { counts, last } = this.flushes;
     return {
       type: CACHE_TYPES[this.topic],
-      state,
+      ...freshness,
       entries: stats.entries,
       hits: stats.hits,
       misses: stats.misses,

@@ -36,7 +36,7 @@ export async function find(key: string | undefined, flags: NameFlags): Promise<n
     const cause = answer === 'unsupported' ? 'runs a release before 0.8.0' : 'did not answer';
     printError(`warning: ${describeMember(member)} ${cause}, and may hold it too.`);
   }
-  const partition = describePartition(reports.map(({ found }) => found?.state));
+  const partition = describePartition(reports.map(({ found }) => found));
   if (partition !== undefined) printError(`warning: ${partition}`);
   return Exit.ok;
 }

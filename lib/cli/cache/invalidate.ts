@@ -31,7 +31,7 @@ export async function invalidate(key: string | undefined, flags: NameFlags): Pro
   const problems = reports
     .filter(({ answer }) => answer !== 'ok')
     .map(({ member }) => `${describeMember(member)} did not confirm.`);
-  const partition = describePartition(reports.map(({ found }) => found?.state));
+  const partition = describePartition(reports.map(({ found }) => found));
   if (partition !== undefined) problems.push(partition);
   const ok = problems.length === 0;
   if (flags.json) print(toJson({ ...name, ok, confirmed: confirmed.length, held, instances: reports.map(toJsonRow) }));

@@ -1,7 +1,8 @@
-/** What `cache find` and `cache invalidate` share: their arguments, and the words for their results. */
+/** What the `cache` commands share: their arguments, and the words for their results. */
 import type { CacheName } from '../../cache/tools.js';
-import type { MemberInfo } from '../../runtime/index.js';
+import type { CacheStatus, MemberInfo } from '../../runtime/index.js';
 import type { GlobalFlags } from '../arguments.js';
+import { list } from '../doctor/finding.js';
 import { CommandError, Exit } from '../exit.js';
 import { printError, toJson } from '../output.js';
 import type { CacheReport } from './cluster-caches.js';
@@ -43,13 +44,15 @@ export function toJsonRow({ member: { id, service, host, address }, answer, foun
 }
 
 /** Undefined if no instance is partitioned. */
-export function describePartition(states: readonly (string | undefined)[]): string | undefined {
-  const count = states.filter(state => state === 'partitioned').length;
-  if (count === 0) return undefined;
-  return (
-    `${countInstances(count)} ${count === 1 ? 'is' : 'are'} partitioned: other instances have crashed or are cut off, ` +
-    'and this command does not reach those. Compare "nestjs-gwyh members" with the instances that should run.'
-  );
+export function describePartition(
+  states: readonly (Pick<CacheStatus, 'state' | 'lostAddresses'> | undefined)[],
+): string | undefined {
+  if (!states.some(each => each?.state === 'partitioned')) return undefined;
+  const lost = [...new Set(states.flatMap(each => each?.lostAddresses ?? []))];
+  if (lost.length === 0) {
+    return 'Caches are partitioned: a member or seed does not answer, or has returned within the last 15 s. Try again shortly.';
+  }
+  return `Caches are partitioned. Crashed or cut off: ${list(lost)}. If an instance runs there, run "nestjs-gwyh doctor" in its shell.`;
 }
 
 export function warnOfOtherNamespaces(name: CacheName, reports: readonly CacheReport[]): void {

@@ -33,7 +33,7 @@ export async function stats(flags: GlobalFlags): Promise<number> {
   if (rows.length === 0) throw new CommandError(NO_CACHE, Exit.failed);
   if (flags.json) print(toJson(rows));
   else printTable(HEAD, rows.flatMap(linesOf));
-  const partition = describePartition(rows.map(({ caches }) => caches[0]?.state));
+  const partition = describePartition(rows.map(({ caches }) => caches[0]));
   if (partition !== undefined) printError(`warning: ${partition}`);
   return Exit.ok;
 }

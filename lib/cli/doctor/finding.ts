@@ -13,6 +13,7 @@ export interface Finding {
     | 'buffers'
     | 'sockets'
     | 'zones'
+    | 'caches'
     | 'versions'
     | 'local';
   readonly level: 'ok' | 'warn' | 'fail';

@@ -1,4 +1,4 @@
-import { type GwyhEngine, isObserverId, type Member, type MemberEvent } from '../../engine/index.js';
+import { formatEndpoint, type GwyhEngine, isObserverId, type Member, type MemberEvent } from '../../engine/index.js';
 import type { Directory } from '../directory/directory.js';
 import { JOIN_MS } from '../directory/join-progress.js';
 import { hostsOf } from '../discovery/default-host.js';
@@ -18,6 +18,8 @@ const REVIEW_MS = 2_500;
  * takes up to ten to declare anyone down.
  */
 const SILENT_DETECTIONS = 1.5;
+
+const MAX_LISTED = 8;
 
 /** Follows whether a node is cut off from a part of its cluster, and warns of that. Times are monotonic ms. */
 export class Connectivity {
@@ -72,6 +74,10 @@ export class Connectivity {
   /** Whether instances may be running whose events do not arrive, or have not been caught up on. */
   get isPartitioned(): boolean {
     return this.partitionedUntil === Infinity;
+  }
+
+  get lostAddresses(): string[] {
+    return this.lost.missing.slice(0, MAX_LISTED).map(formatEndpoint);
   }
 
   /** Whether the node was given seeds, is none of them, and has never joined. */

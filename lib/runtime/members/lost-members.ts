@@ -76,6 +76,12 @@ export class LostMembers {
     return this.all.some(({ caughtUpAt, replicas }) => caughtUpAt < Infinity || !replicas.areComplete);
   }
 
+  /** Where the members were that have neither returned nor been replaced, the latest first. */
+  get missing(): Endpoint[] {
+    const losses = this.all.filter(({ caughtUpAt, replicas }) => caughtUpAt === Infinity && !replicas.areComplete);
+    return losses.map(({ endpoint }) => endpoint).toReversed();
+  }
+
   /** The members that went down since that time, and have neither returned nor restarted. */
   since(time: number): NodeId[] {
     return this.all.filter(({ at, caughtUpAt }) => at >= time && caughtUpAt === Infinity).map(({ id }) => id);

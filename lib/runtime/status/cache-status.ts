@@ -11,6 +11,8 @@ export interface CacheStatus {
    * - `behind`: a message has named invalidations that have not arrived, so older entries are hidden.
    */
   readonly state: 'current' | 'behind' | 'partitioned';
+  /** Up to eight members that have crashed or are cut off, and so keep the node `partitioned`. */
+  readonly lostAddresses: readonly string[];
   /** Stored values. */
   readonly entries: number;
   /** Reads that were served from a stored value. */

@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { watchInvalidations } from '../../../lib/cache/tools.js';
 import { dropEverywhere, findEverywhere } from '../../../lib/cli/cache/cluster-caches.js';
+import { checkCaches } from '../../../lib/cli/doctor/cache-checks.js';
+import { survey } from '../../../lib/cli/survey.js';
 import { ASKING, BRIEF, LASTING } from '../../../lib/cli/visit.js';
 import { GWYH_VISITOR, GwyhInspector } from '../../../lib/runtime/index.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
@@ -149,7 +151,10 @@ describe('invalidate', () => {
     cluster.network.partition([cluster.instances[2].host]);
     expect(await cluster.until(() => nodes[0].members().length === 1)).toBe(true);
     const tool = await visit();
-    const report = { answer: 'ok', found: { state: 'partitioned' } };
+    const report = {
+      answer: 'ok',
+      found: { state: 'partitioned', lostAddresses: [`${cluster.instances[2].host}:6969`] },
+    };
     expect(await tool.drop(key('a'))).toMatchObject({ isBroadcast: true, reports: [report, report] });
     tool.close();
     await cluster.pass(5_000);
@@ -285,4 +290,23 @@ it('a freeze counts as one flush, however many caches it empties', async () => {
     await fill('a');
     expect(await statusOf(nodes[0])).toMatchObject([{ flushes: { freeze }, lastFlush: { entries: 3 } }]);
   }
+});
+
+it('doctor names an instance that is cut off and one that keeps flushing, until both have recovered', async () => {
+  const { cluster, fill, visit } = await start(3);
+  const [, frozen, cutOff] = cluster.instances;
+  const check = async () => checkCaches(await cluster.outcome(survey((await visit()).node, 5_000)));
+  cluster.network.partition([cutOff.host]);
+  for (let i = 0; i < 4; i++) {
+    await fill('a');
+    frozen.freeze(5_500);
+    await cluster.pass(30_000);
+  }
+  expect(await check()).toMatchObject([
+    { level: 'warn', message: expect.stringContaining(`cut off: ${cutOff.host}:6969.`) },
+    { level: 'warn', message: expect.stringContaining(`flushing on ${frozen.host}:6969 `) },
+  ]);
+  cluster.network.heal();
+  await cluster.pass(300_000);
+  expect(await check()).toMatchObject([{ level: 'ok' }]);
 });
