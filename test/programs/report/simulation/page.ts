@@ -16,7 +16,7 @@ import { RECEIVING_MICROSECONDS, SENDING_MICROSECONDS } from '../../simulator/wo
 import { provenance, RESULTS, type SavedRuns } from '../saved-runs.js';
 import { numberText, paragraphs, spreadTable } from '../text.js';
 import type { SavedSimulation } from './runner.js';
-import { BUSY_EVENTS, SCALE_ZONES } from './runs.js';
+import { BUSY_EVENTS, MAX_AT_ONCE, SCALE_ZONES, WAVE } from './runs.js';
 
 const INTRODUCTION = `# Simulation
 
@@ -46,7 +46,7 @@ npm run simulate -- system --scale --zones ${SCALE_ZONES} --nodes 200  # the cos
 npm run simulate -- --help                          # the scenarios for bare engines
 rm ${RESULTS}/simulation.jsonl
 npm run report -- simulate --max-nodes 100          # the small clusters, four to ten minutes
-npm run report -- simulate                          # also up to 1,000 whole nodes, and 5,000 engines: hours, and up to 12 GB
+npm run report -- simulate                          # also up to 2,000 whole nodes, and 5,000 engines: hours, and up to 20 GB
 \`\`\``;
 
 type Result = SimulationResult | SystemResult | ScaleResult;
@@ -155,6 +155,8 @@ const scale = (results: readonly ScaleResult[]) => [
   `One node in ${NODES_PER_REPLICA} is a replica of one large service. The others form ${SMALL_SERVICES} services, and all are spread over ${SCALE_ZONES} regions. One
 instance invalidates ${INVALIDATIONS} keys in every node's cache, and then sends the large service a first event and ${MESSAGES} more, 20 a second.
 A second after its last event, it is replaced by a new instance.`,
+  `Up to ${numberText(MAX_AT_ONCE)} nodes start at once. A larger cluster starts ${WAVE} nodes every two seconds. Measuring begins a minute after all
+have joined.`,
   `The figures are bytes for each node: what the whole cluster sends, divided by its size. All but **Idle** are for one message
 or replacement, beyond the idle traffic. The first event includes the emitter's handshakes with all replicas.`,
   spreadTable(results, {

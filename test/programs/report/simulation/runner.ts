@@ -13,7 +13,19 @@ export interface SavedSimulation extends SavedRun {
 
 const SYSTEM = fileURLToPath(new URL('../../simulator/system/main.js', import.meta.url));
 const ENGINES = fileURLToPath(new URL('../../simulator/main.js', import.meta.url));
-const NODE_FLAGS = ['--expose-gc', '--max-old-space-size=16000', '--max-semi-space-size=64'];
+
+/** Without these, the simulator's buffers make V8 mark a large heap all the time, which takes half of the CPU. */
+const NODE_24_FLAGS = [
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=4000',
+  '--heap-growing-percent=20',
+];
+const NODE_FLAGS = [
+  '--expose-gc',
+  '--max-old-space-size=17000',
+  '--max-semi-space-size=64',
+  ...(process.version.startsWith('v24.') ? NODE_24_FLAGS : []),
+];
 
 /** Does the runs that are not saved yet, each in a new process so that its memory can be measured. Returns how many failed. */
 export function runSimulations(saved: SavedRuns, maxNodes: number): number {

@@ -4,6 +4,10 @@ export const BUSY_EVENTS = 100;
 /** Regions in a run of `scale`. More would need more links, and so more time to form the cluster. */
 export const SCALE_ZONES = 3;
 
+/** Larger clusters of whole nodes start in waves, because starting at once takes hours. */
+export const MAX_AT_ONCE = 1_000;
+export const WAVE = 100;
+
 export interface Run {
   /** `system` and `scale` run whole nodes, and `growth` bare engines. */
   readonly scenario: 'system' | 'scale' | 'growth';
@@ -21,7 +25,7 @@ export const RUNS: readonly Run[] = [
   ...runsOf('system', 100, [0, 0.02, 0.1]),
   ...runsOf('system', 300, [0]),
   ...runsOf('system', 1_000, [0.02]),
-  ...[200, 400, 1_000].flatMap(nodes => runsOf('scale', nodes, [0])),
+  ...[200, 400, 1_000, 2_000].flatMap(nodes => runsOf('scale', nodes, [0])),
   ...runsOf('growth', 5_000, [0]),
 ];
 
@@ -29,6 +33,7 @@ export const RUNS: readonly Run[] = [
 export function argumentsOf({ scenario, nodes, loss, seed }: Run): string {
   const cluster = `--nodes ${nodes} --loss ${loss} --seed ${seed}`;
   if (scenario === 'system') return `system ${cluster}`;
-  if (scenario === 'scale') return `system --scale --zones ${SCALE_ZONES} ${cluster}`;
+  const wave = nodes > MAX_AT_ONCE ? ` --wave ${WAVE}` : '';
+  if (scenario === 'scale') return `system --scale --zones ${SCALE_ZONES} ${cluster}${wave}`;
   return `--scenario ${scenario} ${cluster} --warm-up ${BUSY_EVENTS} --messages ${BUSY_EVENTS}`;
 }

@@ -2,6 +2,7 @@
 import { pathToFileURL } from 'node:url';
 import { runProgram } from '../../../support/processes/program.js';
 import { buildOf } from '../compare/builds.js';
+import { releasePagesIfLarge } from '../held-bytes.js';
 import { loadLibrary } from '../nodes/library.js';
 import { print } from '../program.js';
 import { HELP, parseSystemCommandLine } from './command-line.js';
@@ -10,6 +11,7 @@ import { System } from './system.js';
 const onPhase = (phase: string): void => {
   const cpuSeconds = (process.cpuUsage().user / 1e6).toFixed(0);
   process.stderr.write(`${process.uptime().toFixed(0)} s, ${cpuSeconds} s of CPU: ${phase}\n`);
+  releasePagesIfLarge();
 };
 
 await runProgram(async () => {
