@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import { startCluster } from '../../support/engine/virtual-cluster.js';
 import type { SimulationOptions } from '../../programs/simulator/options.js';

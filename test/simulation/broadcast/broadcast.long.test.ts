@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect } from 'vitest';
 import { VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { eachCase } from '../../support/release-cases.js';

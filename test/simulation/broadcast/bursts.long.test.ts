@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import { Capability } from '../../../lib/engine/wire/hello-payload.js';
 import { startCluster, type VirtualCluster } from '../../support/engine/virtual-cluster.js';

@@ -1,3 +1,4 @@
+// @module-tag release
 import sodium from 'sodium-native';
 import { describe, expect, it } from 'vitest';
 import type { Missing } from '../../programs/simulator/ground-truth.js';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Bottleneck, Clock } from './bottleneck/bottleneck.js';

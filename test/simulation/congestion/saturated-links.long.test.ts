@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import { alwaysGossip } from '../../support/nodes/gossip-only.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';

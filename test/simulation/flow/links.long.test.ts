@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect } from 'vitest';
 import { seedsUpTo } from '../../support/seeds.js';
 import { eachCase } from '../../support/release-cases.js';

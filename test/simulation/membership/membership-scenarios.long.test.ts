@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import type { MembershipOptions } from '../../programs/simulator/membership/options.js';
 import { type MembershipHooks, runMembership } from '../../programs/simulator/membership/membership-simulation.js';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import { startCluster, VirtualCluster } from '../../support/engine/virtual-cluster.js';
 import { eachCase } from '../../support/release-cases.js';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, it } from 'vitest';
 import { startLab, tally } from '../../support/nodes/request-lab.js';
 

@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, it } from 'vitest';
 import { bytes, NodeCluster, text } from '../../support/nodes/node-cluster.js';
 

@@ -1,3 +1,4 @@
+// @module-tag release
 import { describe, expect, it } from 'vitest';
 import { faultsIn, inZone, sever, startZones, streamEvents, trafficInto, worstLatencyMs } from './zones.js';
 

@@ -125,7 +125,7 @@ it('send accepts a reply above the default size limit', async () => {
   expect([code, stdout.length]).toEqual([0, 2_000_003]);
 });
 
-it('commands that only ask do not make a lone instance ready', async () => {
+it('commands that only ask do not make a lone instance ready', { tags: ['release'] }, async () => {
   const own = new Site();
   onTestFinished(() => own.close());
   const [lone] = await own.start({ WITH_NEST: '1' });
@@ -137,7 +137,7 @@ it('commands that only ask do not make a lone instance ready', async () => {
   await lone.prints(/became ready/);
 });
 
-it('watch stays responsive while its terminal is paused', async () => {
+it('watch stays responsive while its terminal is paused', { tags: ['release'] }, async () => {
   const command = `exec ${join(inject('app'), 'nestjs-gwyh')} watch paused --count 2`;
   const terminal = site.run(['script', '-qec', command, '/dev/null']);
   await terminal.prints(/Watching/);

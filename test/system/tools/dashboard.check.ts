@@ -59,7 +59,7 @@ it('shows six processes, their events, a probe and a crash, and keeps remote tex
   await expect.poll(text('#alert')).toContain('does not answer');
 });
 
-it('lets the demo change a product, and pause, kill and restart an instance', async () => {
+it('lets the demo change a product, and pause, kill and restart an instance', { tags: ['release'] }, async () => {
   const demo = site.run([process.execPath, join(DIST, 'sample-app/demo/main.js')]);
   await open(demo.prints(/(?<=Live map: )\S+/));
   await page.locator('#members').getByText('ash').click();
@@ -81,7 +81,7 @@ it('lets the demo change a product, and pause, kill and restart an instance', as
   expect((await demo.ended).code).toBe(0);
 });
 
-it('marks a node of the released version, as the other commands do', async () => {
+it('marks a node of the released version, as the other commands do', { tags: ['release'] }, async () => {
   await installVersions(['0.1.0']);
   await site.start({});
   const entry = entryOf('0.1.0', 'runtime');
@@ -96,28 +96,32 @@ it('marks a node of the released version, as the other commands do', async () =>
   await expect.poll(text('#missed')).toBe('≥ 0');
 });
 
-it('lists a member of release 0.2.0 with the patterns that it advertises, and the requests to it', async () => {
-  await installVersions(['0.2.0']);
-  await site.startFleet([[{ service: 'gateway', host: 'gateway-0', sends: { 'legacy.find': 20 } }]]);
-  site.startTraffic();
-  const entry = entryOf('0.2.0', 'runtime');
-  const program = `import(${entry}).then(async ({ GwyhNode }) => {
+it(
+  'lists a member of release 0.2.0 with the patterns that it advertises, and the requests to it',
+  { tags: ['release'] },
+  async () => {
+    await installVersions(['0.2.0']);
+    await site.startFleet([[{ service: 'gateway', host: 'gateway-0', sends: { 'legacy.find': 20 } }]]);
+    site.startTraffic();
+    const entry = entryOf('0.2.0', 'runtime');
+    const program = `import(${entry}).then(async ({ GwyhNode }) => {
     const node = new GwyhNode();
     node.serve('legacy.find', request => request.end(), { namespace: 'nest' });
     await node.ready();
     console.log('joined');
   })`;
-  await site.run([process.execPath, '-e', program]).prints(/^joined/m);
-  expect((await site.cli(['services']).ended).stdout).toMatch(/^\(unknown\) +serves +legacy.find +- +-/m);
-  const emit = await site.cli(['emit', 'anything']).ended;
-  expect([emit.code, emit.stderr]).toEqual([0, expect.stringContaining('not every member lists')]);
-  await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
-  await expect.poll(text('#flows [title^="gateway → (unknown)"]')).toMatch(/^legacy.find(19|20)/);
-  await expect.poll(() => page.textContent('#boxes [data-key="(unknown)"]')).toContain('1 of 1 healthyno figures');
-  await page.click('#to-caches');
-  await expect.poll(() => page.isVisible('#no-caches')).toBe(true);
-  expect(errors).toEqual([]);
-});
+    await site.run([process.execPath, '-e', program]).prints(/^joined/m);
+    expect((await site.cli(['services']).ended).stdout).toMatch(/^\(unknown\) +serves +legacy.find +- +-/m);
+    const emit = await site.cli(['emit', 'anything']).ended;
+    expect([emit.code, emit.stderr]).toEqual([0, expect.stringContaining('not every member lists')]);
+    await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
+    await expect.poll(text('#flows [title^="gateway → (unknown)"]')).toMatch(/^legacy.find(19|20)/);
+    await expect.poll(() => page.textContent('#boxes [data-key="(unknown)"]')).toContain('1 of 1 healthyno figures');
+    await page.click('#to-caches');
+    await expect.poll(() => page.isVisible('#no-caches')).toBe(true);
+    expect(errors).toEqual([]);
+  },
+);
 
 it('says that the cache figures of release 0.7.0 are missing', { tags: ['release'] }, async () => {
   await installVersions(['0.7.0']);
