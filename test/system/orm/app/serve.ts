@@ -16,15 +16,14 @@ import { GwyhCache } from 'nestjs-gwyh/cache';
 @Injectable()
 export class Probe {
   private readonly paused: (() => void)[] = [];
-  private sent = 0;
 
   constructor(
     private readonly cache: GwyhCache,
     private readonly node: GwyhNode,
-  ) {
-    // No public counter has the invalidations that this instance sends.
-    const apply = (_invalidation: unknown, from?: string) => void (from === node.id && this.sent++);
-    cache['storage'].client.bus.subscribers.add({ topic: 'cache', apply, flush() {} });
+  ) {}
+
+  private get sent() {
+    return this.cache['storage'].client.bus.totals.cache.invalidationsSent;
   }
 
   pause() {
