@@ -80,6 +80,7 @@ const SCENARIOS = [
     run: mixedCluster,
     options: { subscriptions: 1 },
     isIsolated: true,
+    isSlow: true,
   },
   ...since('0.3.0').map(release => ({
     name: 'services with different patterns, groups, requests, caches and gateways',
@@ -94,7 +95,13 @@ const SCENARIOS = [
     run: requestsAcrossOldNodes,
     options: { subscriptions: 1 },
   },
-  { name: 'requests in both directions', releases: since('0.2.0'), run: requests, options: { requests: true } },
+  {
+    name: 'requests in both directions',
+    releases: since('0.2.0'),
+    run: requests,
+    options: { requests: true },
+    isSlow: true,
+  },
   {
     name: 'mixed cluster with a passphrase, on the plain socket',
     offload: false,
