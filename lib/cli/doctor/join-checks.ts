@@ -35,13 +35,23 @@ export function checkHandshake(
     const fix = ['Check for packet loss, an MTU below 1280, and a load balancer or NAT in front of the seeds.'];
     return fail(check, 'Datagrams arrived, but no handshake completed.', fix);
   }
-  return fail(check, 'No seed answered. Nodes ignore what they cannot authenticate, so these causes look alike:', [
+  const causes = [
     `Wrong key or cluster name: this command uses ${identity}. Compare it with the line "Listening on" in a seed's log, and set GWYH_KEYS and GWYH_CLUSTER.`,
     'Firewall: allow UDP in both directions, and between all instances.',
     `Clock skew above "timeLockMs": the time here is ${new Date(clock).toISOString()}. The seed then logs "The clock of". Synchronize the clocks.`,
     'Nothing listens there: check that a seed is running, and the port in GWYH_PEERS.',
     'To rule out firewall and clock, run this command on the host of a seed.',
-  ]);
+  ];
+  if (metrics.sendErrors > 0) {
+    const datagrams = `${metrics.sendErrors} ${metrics.sendErrors === 1 ? 'datagram' : 'datagrams'}`;
+    const fix = ["Check this host's firewall and routes first. The warning above has the system's error.", ...causes];
+    return fail(check, `No seed answered, and this host could not send ${datagrams}.`, fix);
+  }
+  return fail(
+    check,
+    'No seed answered. Nodes ignore what they cannot authenticate, so these causes look alike:',
+    causes,
+  );
 }
 
 /**

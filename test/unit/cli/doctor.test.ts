@@ -45,3 +45,15 @@ it('does not claim to have joined without a link', () => {
   const status = { isReady: false, metrics: { members: 2 }, keyFingerprints: [] };
   expect(checkHandshake(status, 'default')).toMatchObject({ level: 'fail', message: expect.stringContaining('link') });
 });
+
+it.each([
+  [0, /^No seed answered\. .*look alike/, /^Wrong key/],
+  [3, /could not send 3 datagrams/, /firewall/],
+])('names the likeliest cause of a failed handshake after %i send errors', (sendErrors, message, firstFix) => {
+  const metrics = { members: 0, datagramsReceived: 0, sendErrors };
+  const status = { isReady: false, metrics, keyFingerprints: ['0a1b2c3d'], clock: 0, seeds: ['10.0.0.1:6969'] };
+  const finding = checkHandshake(status, 'default');
+  expect(finding.message).toMatch(message);
+  expect(finding.fix[0]).toMatch(firstFix);
+  expect(finding.fix.join()).toContain('Wrong key');
+});
