@@ -12,6 +12,8 @@ export class Totals {
   readonly flushes: FlushLog;
   /** The counters of closed caches. Without them a sum would fall, which Prometheus takes for a restart. */
   private closed: GwyhCacheStats | undefined;
+  /** What each cache has added to that. */
+  private readonly closedByCache = new WeakMap<object, GwyhCacheStats>();
 
   constructor(
     private readonly node: GwyhNode,
@@ -22,13 +24,18 @@ export class Totals {
   }
 
   addClosed(cache: Subscriber): void {
-    this.closed = add(this.closed, cache.stats());
+    const stats = cache.stats();
+    this.closed = add(this.closed, stats);
+    this.closedByCache.set(cache, stats);
   }
 
   /** Undefined if no such cache is open. */
-  stats(except: readonly unknown[] = []): GwyhCacheStats | undefined {
+  stats(except: readonly object[] = []): GwyhCacheStats | undefined {
     const open = [...this.subscribers].filter(each => each.topic === this.topic && !except.includes(each));
-    return open.length === 0 ? undefined : open.reduce((sum, each) => add(sum, each.stats()), this.closed);
+    if (open.length === 0) return undefined;
+    const total = open.reduce((sum, each) => add(sum, each.stats()), this.closed);
+    const excepted = [...new Set(except)].flatMap(each => this.closedByCache.get(each) ?? []);
+    return excepted.reduce((sum, each) => add(sum, each, -1), total);
   }
 
   status(freshness: FreshnessReport): CacheStatus | undefined {
@@ -54,8 +61,10 @@ export class Totals {
   }
 }
 
-function add(earlier: GwyhCacheStats | undefined, stats: GwyhCacheStats): GwyhCacheStats {
+function add(earlier: GwyhCacheStats | undefined, stats: GwyhCacheStats, sign: 1 | -1 = 1): GwyhCacheStats {
   const sum = { ...earlier, ...stats };
-  for (const name of Object.keys(stats) as (keyof GwyhCacheStats)[]) sum[name] = stats[name]! + (earlier?.[name] ?? 0);
+  for (const name of Object.keys(stats) as (keyof GwyhCacheStats)[]) {
+    sum[name] = (earlier?.[name] ?? 0) + sign * stats[name]!;
+  }
   return sum;
 }

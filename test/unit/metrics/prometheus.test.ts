@@ -153,6 +153,15 @@ it.each([
   expect(text).not.toContain('secret');
 });
 
+it.each(['passed', 'other'])('counts each miss once after the %s cache has closed', async closed => {
+  const caches = { passed: new GwyhCache(node), other: new GwyhCache(node), open: new GwyhCache(node) };
+  registerGwyhMetrics({ node, cache: caches.passed }, { registry });
+  for (const cache of Object.values(caches)) await cache.wrap('a', () => 1);
+  caches[closed].close();
+  const series = (await registry.metrics()).match(/(?<=^gwyh_cache_misses_total\{gwyh_cluster="default").*/gm);
+  expect(series).toEqual(['} 1', ',cache="GwyhCache"} 2']);
+});
+
 it('every metric of the caches is documented', () => {
   registerGwyhMetrics({ node }, { registry });
   const page = readFileSync(new URL('../../../docs/reference/metrics.md', import.meta.url), 'utf8');
