@@ -1,5 +1,6 @@
 import { channelIdOf } from './events/channel.js';
-import type { GapListener, Gaps } from './events/gaps.js';
+import type { GapListener } from './events/gaps.js';
+import type { GapTracking } from './events/preambles.js';
 import type { BroadcastOptions } from './events/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import type { Patterns } from './directory/interest.js';
@@ -12,7 +13,7 @@ import { ACCEPTED } from './pump/broadcast-queue.js';
 import { Meters } from './statistics/meters.js';
 import type { MemberLabels } from './warnings/member-labels.js';
 
-export type { GapListener, Gaps };
+export type { GapListener, GapTracking };
 
 type InternalMethod = 'onBroadcastEvent' | 'announceInterest' | 'setHandlerLoad' | 'serveReserved' | 'emitEvent';
 
@@ -95,7 +96,7 @@ export function becomeHeir(node: GwyhNode): void {
 }
 
 /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
-export function trackGaps(node: GwyhNode, channel: string, listener: GapListener): Gaps | undefined {
+export function trackGaps(node: GwyhNode, channel: string, listener: GapListener): GapTracking | undefined {
   if (!(node.meters instanceof Meters)) return undefined;
   return node['parts'].preambles.trackGaps(channelIdOf(channel), listener);
 }

@@ -5,7 +5,7 @@ import {
   GwyhArgumentError,
   GwyhOptionsError,
 } from '../../runtime/index.js';
-import { type Gaps, trackGaps } from '../../runtime/node-internals.js';
+import { type GapTracking, trackGaps } from '../../runtime/node-internals.js';
 import { cacheStatusSources } from '../../runtime/status/cache-status.js';
 import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
@@ -32,8 +32,9 @@ export class InvalidationBus {
   readonly isolation: Isolation;
   readonly totals: Readonly<Record<Topic, Totals>>;
   private readonly channel: GwyhChannel;
-  private readonly gaps: Gaps | undefined;
+  private readonly gaps: GapTracking | undefined;
   private readonly sentWhileIsolated: Uint8Array[] = [];
+  private hasJoined = false;
 
   static of(node: GwyhNode): InvalidationBus {
     if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
@@ -72,12 +73,10 @@ export class InvalidationBus {
     });
     cacheStatusSources.set(node, () => this.status());
     this.isolation = new Isolation(node);
-    // Losses from before the node joined do not raise `missed`.
-    let hasJoined = !this.isolation.isIsolated;
+    if (!this.isolation.isIsolated) this.join();
     this.isolation.listeners.add(isIsolated => {
       if (isIsolated) return;
-      if (!hasJoined) this.flush('join');
-      hasJoined = true;
+      if (!this.hasJoined) this.join();
       this.repeat();
     });
   }
@@ -104,6 +103,13 @@ export class InvalidationBus {
   async collectKeys(tag: string, keys: Set<string>): Promise<Set<MemberId>> {
     for (const key of this.keysWithTag(tag)) keys.add(key);
     return (await collectKeys(this.node, tag, keys)).add(this.node.id);
+  }
+
+  /** Losses from before the node joined do not raise `missed`. */
+  private join(): void {
+    this.hasJoined = true;
+    this.gaps?.markJoined();
+    this.flush('join');
   }
 
   private keysWithTag(tag: string): string[] {

@@ -26,6 +26,8 @@ export class AheadChannel {
   readonly missed: ListenerList<MissedInfo>;
   /** If set, such messages are awaited instead. */
   gaps: Gaps | undefined;
+  /** Whether the listeners have yet to drop what they know from before the node's first join. */
+  isJoining = true;
   private readonly senders = new Map<NodeId, ReceivedMessages>();
   /** Earlier messages were never promised to the listeners, or have been reported as missed. */
   private owedSince = -Infinity;
@@ -43,6 +45,11 @@ export class AheadChannel {
   /** Call when the listeners know that they may lack any message so far. */
   stopExpectingEarlier(): void {
     this.owedSince = this.clock.now();
+  }
+
+  markJoined(): void {
+    this.isJoining = false;
+    this.stopExpectingEarlier();
   }
 
   receiveOriginal(event: BroadcastEvent): void {
@@ -83,9 +90,10 @@ export class AheadChannel {
   }
 
   /** A node that is still joining may get a gossiped event without the gossip before it. */
-  beforeEventWhileJoining(origin: BroadcastOrigin): void {
+  beforeEventWhileJoining(origin: BroadcastOrigin, isFromTool: boolean): void {
     if (this.gaps === undefined) this.missed.emit({ reason: 'delayed', origin });
-    else this.gaps.expectJoin();
+    // No join follows a tool's event, so its gap would never end.
+    else if (!isFromTool) this.gaps.expectJoin();
   }
 
   /** A preamble that names the last known message of another node, if it has sent any. */

@@ -11,6 +11,12 @@ import type { Repeat } from './sent-messages.js';
 
 const NONE: readonly Uint8Array[] = [];
 
+/** What the listener of a channel's gaps must report. */
+export interface GapTracking extends Pick<Gaps, 'settleAll'> {
+  /** It holds nothing from before the first join. Readiness does not imply that, because a visitor can cause it. */
+  markJoined(): void;
+}
+
 /**
  * Keeps the application's messages from overtaking the channels with the option `sendAhead`, which are known here by
  * their ids. See docs/internals/protocol/preambles.md.
@@ -19,7 +25,7 @@ export class Preambles {
   private readonly channels: AheadChannel[] = [];
   private readonly byId = new Map<string, AheadChannel>();
   private readonly overheard = new OverheardMessages();
-  private hasJoined = false;
+  private wasReady = false;
 
   constructor(
     private readonly settings: Pick<NodeSettings, 'network' | 'maxMessageBytes'>,
@@ -32,15 +38,16 @@ export class Preambles {
       for (const channel of this.channels) if (missed.affects(channel.channelId)) channel.stopExpectingEarlier();
     });
     listeners.readiness.add(isReady => {
-      if (!isReady || this.hasJoined) return;
-      this.hasJoined = true;
-      for (const channel of this.channels) channel.stopExpectingEarlier();
+      if (!isReady || this.wasReady) return;
+      this.wasReady = true;
+      for (const channel of this.channels) if (channel.gaps === undefined) channel.markJoined();
     });
   }
 
   open(channelId: string, onMissed: ((info: MissedInfo) => void) | undefined): void {
     if (!this.has(channelId)) {
       const channel = new AheadChannel(channelId, this.settings.network, this.listeners, this.missed);
+      channel.isJoining = !this.wasReady;
       this.channels.push(channel);
       this.byId.set(channelId, channel);
     }
@@ -48,12 +55,14 @@ export class Preambles {
   }
 
   /** Lets an open channel await late messages. Other nodes are assumed to do the same, so they get shorter preambles. */
-  trackGaps(channelId: string, listener: GapListener): Gaps | undefined {
+  trackGaps(channelId: string, listener: GapListener): GapTracking | undefined {
     const channel = this.channelOf(channelId);
     // A subclass's `channel()` may have dropped the option.
     if (channel === undefined) return undefined;
-    channel.gaps = new Gaps(this.settings.network, listener);
-    return channel.gaps;
+    const gaps = new Gaps(this.settings.network, listener);
+    channel.gaps = gaps;
+    channel.isJoining = true;
+    return { markJoined: () => channel.markJoined(), settleAll: () => gaps.settleAll() };
   }
 
   has(channelId: string): boolean {
@@ -117,9 +126,10 @@ export class Preambles {
     return received.concat(this.overheard.preamblesOf(emitter, this.settings.network.now()));
   }
 
-  beforeGossipedEvent(origin: BroadcastOrigin): void {
-    if (this.hasJoined) return;
-    for (const channel of this.channels) channel.beforeEventWhileJoining(origin);
+  beforeGossipedEvent(origin: BroadcastOrigin, members: { isTool(origin: BroadcastOrigin): boolean }): void {
+    for (const channel of this.channels) {
+      if (channel.isJoining) channel.beforeEventWhileJoining(origin, members.isTool(origin));
+    }
   }
 
   /** The member's stream was discarded. */

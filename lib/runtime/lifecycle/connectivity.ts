@@ -1,4 +1,11 @@
-import { formatEndpoint, type GwyhEngine, isObserverId, type Member, type MemberEvent } from '../../engine/index.js';
+import {
+  type BroadcastOrigin,
+  formatEndpoint,
+  type GwyhEngine,
+  isObserverId,
+  type Member,
+  type MemberEvent,
+} from '../../engine/index.js';
 import type { Directory } from '../directory/directory.js';
 import { JOIN_MS } from '../directory/join-progress.js';
 import { hostsOf } from '../discovery/default-host.js';
@@ -95,6 +102,10 @@ export class Connectivity {
     return !this.seeds.hasOthers;
   }
 
+  isTool({ id, zone = '' }: Member | BroadcastOrigin): boolean {
+    return isObserverId(id) || isVisitor({ zone, tags: this.directory.profileOf(id).tags });
+  }
+
   seedsResolved(): void {
     this.seeds.update(this.now);
     if (this.seeds.hasUnanswered) this.reviewSoon();
@@ -150,10 +161,6 @@ export class Connectivity {
       else if (changedAt < unreadyAt) since = Math.min(since, unreadyAt);
     }
     return since;
-  }
-
-  private isTool({ id, zone }: Member): boolean {
-    return isObserverId(id) || isVisitor({ zone, tags: this.directory.profileOf(id).tags });
   }
 
   /** A visitor can make the node ready, but is not its cluster. */

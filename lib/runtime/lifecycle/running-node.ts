@@ -233,7 +233,7 @@ export class RunningNode {
     const { parts } = this;
     switch (event.type) {
       case 'broadcast':
-        parts.preambles.beforeGossipedEvent(event.origin);
+        parts.preambles.beforeGossipedEvent(event.origin, this.connectivity);
         return this.messaging.events.receiveGossiped(APPLICATION_LANE, event);
       case 'unicast':
         return this.messaging.messenger.receive(event);
