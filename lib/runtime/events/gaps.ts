@@ -32,8 +32,9 @@ interface Gap {
 export class Gaps {
   /** Oldest first. No list is empty. */
   private readonly bySender = new Map<ReceivedMessages, Gap[]>();
-  /** Stands for the gossip that a joining node may lack. Only `settleAll()` ends it. */
+  /** Stands for the gossip that a joining node may lack. No message closes it. */
   private readonly beforeJoin = {};
+  private cancelJoinTimer: (() => void) | undefined;
   private cancelTimer: (() => void) | undefined;
 
   constructor(
@@ -55,6 +56,11 @@ export class Gaps {
   }
 
   expectJoin(): void {
+    // No join follows if the event's emitter has left, or is a visitor that the node does not know yet.
+    this.cancelJoinTimer ??= this.clock.schedule(this.clock.now() + MAX_OPEN_MS, () => {
+      this.cancelJoinTimer = undefined;
+      this.listener.expired([this.beforeJoin]);
+    });
     this.listener.opened(this.beforeJoin);
   }
 
@@ -70,10 +76,13 @@ export class Gaps {
   /** The listener no longer needs the messages of any open gap. */
   settleAll(): void {
     this.settleOpenedBy(Infinity);
+    this.cancelJoinTimer?.();
+    this.cancelJoinTimer = undefined;
   }
 
   stop(): void {
     this.cancelTimer?.();
+    this.cancelJoinTimer?.();
   }
 
   private expire(): void {
