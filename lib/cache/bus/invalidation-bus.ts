@@ -72,7 +72,7 @@ export class InvalidationBus {
       },
     });
     cacheStatusSources.set(node, () => this.status());
-    this.isolation = new Isolation(node);
+    this.isolation = new Isolation(node, () => this.setJoined(false));
     if (!this.isolation.isIsolated) this.join();
     this.isolation.listeners.add(isIsolated => {
       if (isIsolated) return;
@@ -107,9 +107,13 @@ export class InvalidationBus {
 
   /** Losses from before the node joined do not raise `missed`. */
   private join(): void {
-    this.hasJoined = true;
-    this.gaps?.markJoined();
+    this.setJoined(true);
     this.flush('join');
+  }
+
+  private setJoined(hasJoined: boolean): void {
+    this.hasJoined = hasJoined;
+    this.gaps?.setJoined(hasJoined);
   }
 
   private keysWithTag(tag: string): string[] {

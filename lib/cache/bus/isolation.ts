@@ -11,7 +11,11 @@ export class Isolation {
   private isReady: boolean;
   private wasIsolated: boolean;
 
-  constructor(private readonly node: GwyhNode) {
+  /** @param onMistaken called when the only instance has turned out to be a visitor. */
+  constructor(
+    private readonly node: GwyhNode,
+    onMistaken: () => void,
+  ) {
     this.isReady = node.isReady;
     this.instance = this.findInstance();
     this.wasIsolated = this.isIsolated;
@@ -26,7 +30,11 @@ export class Isolation {
     node.on('left', review);
     node.on('down', review);
     // A visitor in an ordinary zone is known only by its tag.
-    node.on('tags', review);
+    node.on('tags', member => {
+      if (member.id !== this.instance) return;
+      review(member);
+      if (this.instance === undefined) onMistaken();
+    });
   }
 
   get isIsolated(): boolean {

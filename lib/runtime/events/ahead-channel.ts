@@ -47,9 +47,9 @@ export class AheadChannel {
     this.owedSince = this.clock.now();
   }
 
-  markJoined(): void {
-    this.isJoining = false;
-    this.stopExpectingEarlier();
+  setJoined(hasJoined: boolean): void {
+    this.isJoining = !hasJoined;
+    if (hasJoined) this.stopExpectingEarlier();
   }
 
   receiveOriginal(event: BroadcastEvent): void {
@@ -92,7 +92,7 @@ export class AheadChannel {
   /** A node that is still joining may get a gossiped event without the gossip before it. */
   beforeEventWhileJoining(origin: BroadcastOrigin, isFromTool: boolean): void {
     if (this.gaps === undefined) this.missed.emit({ reason: 'delayed', origin });
-    // No join follows a tool's event, so its gap would never end.
+    // No join follows a tool's event, so its gap would end in a flush.
     else if (!isFromTool) this.gaps.expectJoin();
   }
 

@@ -13,8 +13,8 @@ const NONE: readonly Uint8Array[] = [];
 
 /** What the listener of a channel's gaps must report. */
 export interface GapTracking extends Pick<Gaps, 'settleAll'> {
-  /** It holds nothing from before the first join. Readiness does not imply that, because a visitor can cause it. */
-  markJoined(): void;
+  /** Whether it has dropped what it held before the first join. A visitor can make the node ready before that. */
+  setJoined(hasJoined: boolean): void;
 }
 
 /**
@@ -40,7 +40,7 @@ export class Preambles {
     listeners.readiness.add(isReady => {
       if (!isReady || this.wasReady) return;
       this.wasReady = true;
-      for (const channel of this.channels) if (channel.gaps === undefined) channel.markJoined();
+      for (const channel of this.channels) if (channel.gaps === undefined) channel.setJoined(true);
     });
   }
 
@@ -62,7 +62,7 @@ export class Preambles {
     const gaps = new Gaps(this.settings.network, listener);
     channel.gaps = gaps;
     channel.isJoining = true;
-    return { markJoined: () => channel.markJoined(), settleAll: () => gaps.settleAll() };
+    return { setJoined: hasJoined => channel.setJoined(hasJoined), settleAll: () => gaps.settleAll() };
   }
 
   has(channelId: string): boolean {

@@ -5,6 +5,7 @@ import {
   isObserverId,
   type Member,
   type MemberEvent,
+  type NodeId,
 } from '../../engine/index.js';
 import type { Directory } from '../directory/directory.js';
 import { JOIN_MS } from '../directory/join-progress.js';
@@ -43,7 +44,8 @@ export class Connectivity {
   /** When the node lost its links. Undefined while it is ready, and before its first join. */
   private unreadyAt: number | undefined;
   private isReady = false;
-  private hasJoined = false;
+  /** An instance that the node knew at its first join. */
+  private joinedWith: Member | undefined;
   private hasNewLoss = false;
   private cancelReview: (() => void) | undefined;
   private isStopped = false;
@@ -135,6 +137,11 @@ export class Connectivity {
     this.reviewSoon();
   }
 
+  /** A visitor in an ordinary zone passes for an instance until its tag arrives. */
+  tagsChanged(id: NodeId): void {
+    if (id === this.joinedWith?.id && this.isTool(this.joinedWith)) [this.joinedWith] = this.instances;
+  }
+
   stop(): void {
     this.isStopped = true;
     this.cancelReview?.();
@@ -142,6 +149,10 @@ export class Connectivity {
 
   private get now(): number {
     return this.parts.settings.network.now();
+  }
+
+  private get hasJoined(): boolean {
+    return this.joinedWith !== undefined;
   }
 
   private get instances(): Member[] {
@@ -166,7 +177,7 @@ export class Connectivity {
   /** A visitor can make the node ready, but is not its cluster. */
   private noteFirstJoin(): void {
     if (this.hasJoined || !this.isReady || this.instances.length === 0) return;
-    this.hasJoined = true;
+    [this.joinedWith] = this.instances;
     // Nothing from before the first join is caught up on. A cache is flushed instead.
     this.caughtUpAt = -Infinity;
     this.update(this.now);

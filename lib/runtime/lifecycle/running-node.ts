@@ -71,7 +71,10 @@ export class RunningNode {
       ...parts,
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       onLoss: loss => parts.onLoss?.(loss),
-      tagsChanged: member => listeners.member('tags').emit(this.describe(engine.member(member)!)),
+      tagsChanged: member => {
+        this.connectivity.tagsChanged(member);
+        listeners.member('tags').emit(this.describe(engine.member(member)!));
+      },
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
       onListenerError: error => listeners.failed(error),
       interest: parts.handlers.interest,

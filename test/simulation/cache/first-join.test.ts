@@ -87,3 +87,19 @@ it.each([{ zone: GWYH_VISITOR }, { tags: { [GWYH_VISITOR]: 'emit' } }])(
     expect(await statusOf(cluster, node)).toMatchObject({ state: 'current' });
   },
 );
+
+it('still awaits the first join after a member has turned out to be a visitor', async () => {
+  const { cluster, reader, cache } = await startOutside(1, 'a running visit');
+  // The node is ready already, so it meets this one before its tag.
+  const tagged = cluster.createInstance({ tags: { [GWYH_VISITOR]: 'watch' }, peers: reader.address.address });
+  cluster.network.partition(cluster.instances.slice(2).map(({ host }) => host));
+  await tagged.node.start();
+  await cluster.pass(3_000);
+  const confirmed = await cluster.outcome(cache.invalidate('b', { confirm: true }));
+  expect.soft(confirmed).toMatchObject({ name: 'GwyhUnconfirmedError' });
+  await cache.wrap('a', () => 'old');
+  cluster.network.heal();
+  expect(await cluster.until(() => cluster.isWhole)).toBe(true);
+  expect(cache.has('a')).toBe(false);
+  expect(await cluster.outcome(cache.invalidate('b', { confirm: true }))).toBeUndefined();
+});
