@@ -28,6 +28,8 @@ const MAX_LATENESS_MS = 250;
 export class Overload {
   /** How often the window was cut. */
   cuts = 0;
+  /** When a timer last found the node starved. */
+  starvedAt = -Infinity;
   private ratio = 1;
   private overloadedAt = -Infinity;
   private cutAt = -Infinity;
@@ -56,6 +58,7 @@ export class Overload {
   woke(lateMs: number, now: number): void {
     const countedMs = Math.min(MAX_LATENESS_MS, Math.max(0, lateMs));
     this.meanLatenessMs += LATENESS_GAIN * (countedMs - this.meanLatenessMs);
+    if (this.isStarved) this.starvedAt = now;
     if (lateMs < OVERLOAD_MS) return;
     // The longer the stall, the more input has piled up.
     const recoveryMs = Math.min(Math.max(MIN_RECOVERY_MS, 2 * lateMs), MAX_RECOVERY_MS);

@@ -595,8 +595,8 @@ export class Connection {
   /** Asks others whether only this path is cut. A starved node cannot tell that by the clock, and reports itself instead. */
   private explainSilence(now: number): void {
     const { id, path, context } = this;
+    path.excuse(context.overload.starvedAt);
     if (context.overload.isStarved) {
-      path.excuse(now);
       if (now - path.progressAt >= CUT_MS) context.events.push({ type: 'starved' });
     } else if (path.takeIndirectProbe(now)) this.host.probeIndirectly(id, path.retries);
   }

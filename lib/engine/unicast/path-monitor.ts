@@ -81,9 +81,9 @@ export class PathMonitor {
     this.change('silent');
   }
 
-  /** This node is starved, so the silence is no sign of a cut path. */
-  excuse(now: number): void {
-    this.excusedUntil = now + EXCUSED_MS;
+  /** A silence during which this node was starved is no sign of a cut path. */
+  excuse(starvedAt: number): void {
+    if (starvedAt >= this.progressAt) this.excusedUntil = starvedAt + EXCUSED_MS;
   }
 
   /** Whether to ask other members to probe this one now. */

@@ -55,6 +55,28 @@ describe('a silent member', () => {
 
 describe('a cut path', () => {
   it.each([
+    ['is reported by a node that was starved before the silence', -1, 1],
+    ['is not assumed by a node that was starved between two timeouts', 1, 0],
+  ])('%s', async (_title, starvedAfterMs, reports) => {
+    disableRelays();
+    const { network, caller, servers, send, cut } = await startLab(4);
+    const { overload } = caller.node.running.engine.context;
+    network.schedule(network.now() + 10 + starvedAfterMs, () => {
+      while (!overload.isStarved) overload.woke(100, network.now());
+      while (overload.isStarved) overload.woke(0, network.now());
+    });
+    network.advance(10);
+    cut(servers[0]);
+    send({ member: servers[0].node.id });
+    network.advance(12_000);
+    expect(cutLogs([caller])).toHaveLength(reports);
+    network.advance(30_000);
+    send({ member: servers[0].node.id });
+    network.advance(15_000);
+    expect(cutLogs([caller])).toHaveLength(1);
+  });
+
+  it.each([
     ['with a session', 4, 5_000],
     ['without a session', 12, 12_000],
   ])('is logged once, and requestAll() names the member if there is no relay (%s)', async (title, size, limitMs) => {
