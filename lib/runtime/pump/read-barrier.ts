@@ -1,5 +1,6 @@
 import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
 import { READS_PER_TURN } from './input-wait.js';
+import { WorkTimer } from './work-timer.js';
 
 /**
  * A busy event loop serves its sockets in any order. So after this much work, ms, the socket may hold a datagram that is
@@ -7,7 +8,7 @@ import { READS_PER_TURN } from './input-wait.js';
  */
 export const UNCHECKED_WORK_MS = 1;
 
-/** A reader waits for further turns of the event loop for at most this long, ms, so that a flood cannot starve it. */
+/** A reader waits for further turns of the event loop for at most this much work, ms, so that a flood cannot starve it. */
 export const MAX_CATCH_UP_MS = 10;
 
 /** Opening the barrier costs about as much as so many checks, and spares a loop of reads all further ones. */
@@ -33,9 +34,11 @@ export class ReadBarrier {
   private checkedAtWorkMs = -Infinity;
   /** No look at the socket can be due before this time. */
   private nextCheckAt = -Infinity;
+  /** Times the turns after the first. A throttled process has not handled any input while it waited for the CPU. */
+  private readonly furtherTurns = new WorkTimer(() => this.network.cpuTime?.());
 
   constructor(
-    private readonly network: Pick<DatagramNetwork, 'now' | 'idleTime' | 'endOfTurn'>,
+    private readonly network: Pick<DatagramNetwork, 'now' | 'cpuTime' | 'idleTime' | 'endOfTurn'>,
     private readonly socket: Pick<DatagramSocket, 'input'>,
     private readonly host: ReadBarrierHost,
   ) {}
@@ -76,17 +79,19 @@ export class ReadBarrier {
   }
 
   private readonly startCatchUp = (resolve: () => void): void => {
-    this.network.endOfTurn(() => this.catchUp(this.network.now() + MAX_CATCH_UP_MS, resolve));
+    this.network.endOfTurn(() => this.catchUp(resolve));
   };
 
-  private catchUp(until: number, resolve: () => void): void {
-    const { network, host } = this;
+  private catchUp(resolve: () => void): void {
+    const { network, host, furtherTurns } = this;
     this.socket.input?.read();
     if (host.hasUnhandled()) host.handle();
     const hasMore = this.arrivals >= READS_PER_TURN || host.hasUnhandled();
     this.arrivals = 0;
     const now = network.now();
-    if (hasMore && now < until) return network.endOfTurn(() => this.catchUp(until, resolve));
+    if (hasMore && !furtherTurns.isRunning) furtherTurns.start(now, true);
+    if (hasMore && furtherTurns.workMs(now) < MAX_CATCH_UP_MS) return this.startCatchUp(resolve);
+    furtherTurns.stop();
     this.caughtUp = undefined;
     this.recordCheck(now);
     resolve();

@@ -2,10 +2,15 @@ import { expect, it, vi } from 'vitest';
 import { MAX_CATCH_UP_MS, ReadBarrier, UNCHECKED_WORK_MS } from '../../../../lib/runtime/pump/read-barrier.js';
 
 function setUp() {
-  const loop = { now: 0, idle: 0, isFlooded: false, turns: [], reactions: [] };
+  const loop = { now: 0, idle: 0, throttled: 0, isFlooded: false, turns: [], reactions: [] };
   const input = { isReadDue: false, peek: vi.fn<() => boolean>(() => false), read() {} };
   const barrier = new ReadBarrier(
-    { now: () => loop.now, idleTime: () => loop.idle, endOfTurn: turn => loop.turns.push(turn) },
+    {
+      now: () => loop.now,
+      cpuTime: () => loop.now - loop.throttled,
+      idleTime: () => loop.idle,
+      endOfTurn: turn => loop.turns.push(turn),
+    },
     { input },
     { hasUnhandled: () => loop.isFlooded, handle() {}, afterReactions: each => loop.reactions.push(each) },
   );
@@ -37,4 +42,27 @@ it('a flood delays a reader for a limited time, and only once', async () => {
   for (; loop.turns.length > 0 && loop.now < 100; loop.now++) loop.turns.shift()();
   await wait;
   expect([loop.now, barrier.wait()]).toEqual([MAX_CATCH_UP_MS + 1, undefined]);
+});
+
+it.each([
+  [60, true],
+  [100, false],
+])('after %i ms without the CPU, a reader still waits for the remaining input: %s', (ms, isWaiting) => {
+  const { loop, barrier } = setUp();
+  loop.isFlooded = true;
+  void barrier.wait();
+  loop.turns.shift()();
+  loop.now += ms;
+  loop.throttled += ms;
+  loop.turns.shift()();
+  expect(barrier.isOpen).toBe(!isWaiting);
+});
+
+it('a pause in the first turn does not end the wait for the remaining input', () => {
+  const { loop, input, barrier } = setUp();
+  loop.isFlooded = true;
+  input.read = () => (loop.now += 200);
+  void barrier.wait();
+  loop.turns.shift()();
+  expect(barrier.isOpen).toBe(false);
 });
