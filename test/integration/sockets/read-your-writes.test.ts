@@ -9,6 +9,9 @@ import { LoopbackCluster, pause, SOCKETS, until } from '../../support/nodes/loop
 
 const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
+/** There a single call takes longer than `QUIET_MS`, so the node sees no burst that it could batch. */
+const isEmulated = process.env.PLATFORM === 'arm64';
+
 describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
   const cluster = new LoopbackCluster(offloads);
   let writer, reader, writerSocket;
@@ -69,7 +72,12 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
     expect(await sentSuffices(isEmpty)).toBe(true);
   });
 
-  it('concurrent invalidations have left when they resolve, and share datagrams', async () => {
+  it('concurrent invalidations have left when they resolve', async () => {
+    await Promise.all((await fill(50)).map(key => writer.cache.invalidate(key)));
+    expect(await sentSuffices(isEmpty)).toBe(true);
+  });
+
+  it.skipIf(isEmulated)('concurrent invalidations share datagrams', async () => {
     const keys = await fill(50);
     const { datagramsSent } = writer.node.metrics();
     await Promise.all(keys.map(key => writer.cache.invalidate(key)));
@@ -158,7 +166,7 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
     expect(loads).toBe(1);
   });
 
-  it('a long loop of invalidations is batched', async () => {
+  it.skipIf(isEmulated)('a long loop of invalidations is batched', async () => {
     const keys = await fill(1_000);
     const { datagramsSent } = writer.node.metrics();
     for (const key of keys) await writer.cache.invalidate(key);
