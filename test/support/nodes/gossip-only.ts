@@ -3,9 +3,14 @@ export function announceNoInterest(node) {
   Object.defineProperty(node.parts.handlers.interest, 'current', { value: undefined });
 }
 
-/** Makes a running node gossip its events, however few the listeners are. */
+/** Makes a running node gossip its events, however few the listeners are. Returns a function that ends that. */
 export function alwaysGossip(node) {
   const { audiences } = node.running.messaging.events.sender;
-  audiences.unknown.add({});
+  const member = {};
+  audiences.unknown.add(member);
   audiences.invalidate();
+  return () => {
+    audiences.unknown.delete(member);
+    audiences.invalidate();
+  };
 }

@@ -148,6 +148,8 @@ export class Inbox {
       this.isMissedDue = true;
     }
     if (message.last > this.received && !(message.flags & (Flag.farewell | Flag.tooLarge))) this.kept.add(batch);
+    // If the emitter fails, the summary may be due while this batch is still held.
+    if (message.count > 0) this.kept.recordArrival(message.topic, message.last, batch.emittedAt);
     this.received = Math.max(this.received, message.last);
     if (this.heldBytes === 0 && this.isDue(message)) return this.deliverBatch(batch);
     this.heldBatches.push({ ...batch, message: { ...message, payloads: new Uint8Array(payloads) } });
@@ -233,7 +235,7 @@ export class Inbox {
     if (this.parts.isOrdered(this.lane)) this.parts.missed.raise();
   }
 
-  private deliverBatch({ message, arrival, emittedAt }: HeldBatch): void {
+  private deliverBatch({ message, arrival }: HeldBatch): void {
     const { parts, lane } = this;
     const { flags, topic, last, after, passes = after, count, payloads } = message;
     const { counters } = parts.engine.context;
@@ -245,7 +247,6 @@ export class Inbox {
     this.isMissedDue ||= after > Math.max(this.gossipDelivered, this.gossipOvertaken);
     if (isOrdered) this.gossipOvertaken = Math.max(this.gossipOvertaken, after);
     if (count === 0) return;
-    this.kept.recordDelivered(topic, last, emittedAt);
     if (flags & Flag.tooLarge || (count === 1 && isTooLong(topic, payloads, parts.settings.maxMessageBytes))) {
       counters.drop('message_refused');
       return this.reportMissed('too_large', count);

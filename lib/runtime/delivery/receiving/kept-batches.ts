@@ -15,7 +15,7 @@ export interface KeptBatch {
 
 /** What a listener keeps of one emitter's lane, to help the other listeners if the emitter fails. */
 export class KeptBatches {
-  /** Of all delivered events. */
+  /** Of all events that have arrived. */
   positions = new Positions();
   /** Whether any of them had no pattern, and so was for every listener. */
   hasBroadcasts = false;
@@ -25,7 +25,7 @@ export class KeptBatches {
   /** The positions that each interest matches. Replicas share their interest, so thousands of members need few entries. */
   private matches: WeakMap<LaneInterest, Position[]> | undefined;
 
-  recordDelivered(topic: Topic, sequence: number, emittedAt: number): void {
+  recordArrival(topic: Topic, sequence: number, emittedAt: number): void {
     this.positions.record(topic, sequence, emittedAt);
     this.hasBroadcasts ||= topic.pattern === undefined;
     this.matches = undefined;
