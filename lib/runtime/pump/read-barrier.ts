@@ -8,7 +8,7 @@ import { WorkTimer } from './work-timer.js';
  */
 export const UNCHECKED_WORK_MS = 1;
 
-/** A reader waits for further turns of the event loop for at most this much work, ms, so that a flood cannot starve it. */
+/** A reader stops waiting once further turns have done this much work, ms, so that a flood cannot starve it. */
 export const MAX_CATCH_UP_MS = 10;
 
 /** Opening the barrier costs about as much as so many checks, and spares a loop of reads all further ones. */
