@@ -57,6 +57,9 @@ const SLOWER_RATIO = 0.7;
 const FLOODED_SAMPLE = 100;
 const FLOODED_RATIO = 0.5;
 
+/** Min datagrams in a round for a full buffer to lower an unused rate. A lighter sender did not fill it. */
+export const OVERFLOW_SAMPLE = 30;
+
 /**
  * A round with loss but no queue, which delivers less than this fraction of the rate, is an outage. Start-up then repeats
  * from this fraction (compare RFC 9002, section 7.6), because steady growth from the arrival rate would take many seconds.
@@ -131,6 +134,8 @@ export interface Round {
   /** Queueing delay, and the delay variation without a queue, ms. */
   readonly queueMs: number;
   readonly noiseMs: number;
+  /** The part of `queueMs` that no wait for a host can explain. */
+  readonly netQueueMs: number;
   /** Bytes per ms. */
   readonly arrivalRate: number;
   readonly sent: number;
@@ -214,6 +219,8 @@ export class CongestionController {
     const isExcess = this.losses.areExcessive(round, isEmpty(round), now);
     if (isExcess || this.hasLost(round)) this.startUpEnd = undefined;
     if (this.hasEndedTooEarly(round, now)) this.resumeStartUp();
+    // Start-up has a cut of its own for such a round.
+    if (this.mode !== 'start' && !round.isLimited && this.hasOverflowed(round)) this.halveUnusedRate(round);
     switch (this.mode) {
       case 'start':
         this.startUp(round, isExcess, now);
@@ -280,6 +287,21 @@ export class CongestionController {
     this.beforeSilence = undefined;
     if (this.rate > this.initialRate) this.rate = Math.max(this.initialRate, this.rate / 2 ** halvings);
     this.restart(this.rate);
+  }
+
+  /** Whether a buffer was full. Waits do not count, or a stalling peer on a lossy path would look like one. */
+  private hasOverflowed(round: Round): boolean {
+    const hasQueue = isLonger(QUEUE_MS, round.netQueueMs, round.noiseMs);
+    return round.sent >= OVERFLOW_SAMPLE && hasQueue && this.hasLost(round);
+  }
+
+  /**
+   * The modes adjust only a rate that limits the sender. One far above the path's capacity never does, because a window
+   * fills first, so it would flood the path for good (compare RFC 7661, section 4.4.1).
+   */
+  private halveUnusedRate(round: Round): void {
+    const usedRate = round.arrivalRate / (1 - this.pathLoss);
+    if (this.rate > usedRate) this.rate = Math.max(this.rate / 2, usedRate);
   }
 
   /** Repeats start-up, because the capacity estimate is stale. */

@@ -284,6 +284,7 @@ export class Flow {
         roundTripMs: Math.max(1, path.netRoundTrip.smoothedMs!),
         queueMs: hasLost ? path.queueMs + path.uncertainMs : path.queueMs,
         noiseMs: path.noiseMs,
+        netQueueMs: path.queueMs,
         arrivalRate: path.arrivalRate,
         isLimited: this.limitedAt >= since,
         isRateSample:
