@@ -36,7 +36,7 @@ If a transport is more than a second behind at the end, its CPU and traffic coun
           .flatMap(serviceCells)
           .map(published),
       ),
-      `At five times the rate, the two transports together use most of two cores, so their p99 includes waiting for a core.`,
+      `At five times the rate, the two transports together use more than one of the two cores, so their p99 includes waiting for a core.`,
     ];
   },
 };
