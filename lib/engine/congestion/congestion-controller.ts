@@ -219,7 +219,7 @@ export class CongestionController {
     const isExcess = this.losses.areExcessive(round, isEmpty(round), now);
     if (isExcess || this.hasLost(round)) this.startUpEnd = undefined;
     if (this.hasEndedTooEarly(round, now)) this.resumeStartUp();
-    // Start-up has a cut of its own for such a round.
+    // During start-up, `cut()` already lowers the rate after an overflow.
     if (this.mode !== 'start' && !round.isLimited && this.hasOverflowed(round)) this.halveUnusedRate(round);
     switch (this.mode) {
       case 'start':
