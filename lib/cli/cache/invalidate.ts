@@ -21,6 +21,12 @@ const NOT_BROADCAST =
 
 export async function invalidate(key: string | undefined, flags: NameFlags): Promise<number> {
   const name = parseName(key, flags);
+  if (name.name === '') {
+    throw new CommandError(
+      `The ${name.kind} is empty. If it comes from a shell variable, check that the variable is set.`,
+      Exit.usage,
+    );
+  }
   const { reports, isBroadcast } = await visit(flags, ASKING, async node => {
     await join(node, flags);
     return dropEverywhere(node, name, flags.timeout);
