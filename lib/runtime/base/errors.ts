@@ -57,7 +57,7 @@ export class GwyhBindError extends GwyhError {
     readonly code: string,
     cause: unknown,
   ) {
-    super(`Cannot bind "${bind}": ${BIND_FIXES[code] ?? code}`, { cause });
+    super(`Cannot bind "${bind}": ${explainBindFailure(code, cause)}`, { cause });
   }
 }
 
@@ -110,6 +110,14 @@ export class GwyhQueueFullError extends GwyhError {
  */
 export class GwyhClosedError extends GwyhError {
   override readonly name = 'GwyhClosedError';
+}
+
+function explainBindFailure(code: string, cause: unknown): string {
+  if (!(cause as { isOwnPort?: boolean } | undefined)?.isOwnPort) return BIND_FIXES[code] ?? code;
+  return (
+    'another application or node of this process has this port, such as an application context that is still open. ' +
+    'Close that one first, or choose another port.'
+  );
 }
 
 const BIND_FIXES: Record<string, string> = {

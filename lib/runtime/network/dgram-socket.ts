@@ -11,6 +11,7 @@ import { canonicalAddress } from './host-port.js';
 import { ownContext } from './own-context.js';
 import { isPortClosed } from './port-check.js';
 import { nextTick } from './system-timers.js';
+import { ownEndpoints } from './own-ports.js';
 
 /** Binds a socket of `node:dgram`. @param obstacle why offload is not used, if it was asked for. */
 export function bindDgram(local: Endpoint, onDatagram: DatagramListener, obstacle?: string): Promise<DatagramSocket> {
@@ -55,6 +56,7 @@ class DgramSocket implements DatagramSocket {
   ) {
     const { address, port } = socket.address();
     this.address = { address: canonicalAddress(address), port, family: isIpv6 ? 'IPv6' : 'IPv4' };
+    ownEndpoints.add(this.address);
     for (const grow of [socket.setRecvBufferSize, socket.setSendBufferSize]) {
       try {
         grow.call(socket, SOCKET_BUFFER_BYTES);
@@ -113,6 +115,7 @@ class DgramSocket implements DatagramSocket {
   close(): Promise<void> {
     if (this.isClosed) return Promise.resolve();
     this.isClosed = true;
+    ownEndpoints.delete(this.address);
     for (const check of this.portChecks) check.abort();
     return new Promise(resolve => this.socket.close(() => resolve()));
   }

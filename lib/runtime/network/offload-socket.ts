@@ -18,6 +18,7 @@ import * as c from './libc.js';
 import { ownContext } from './own-context.js';
 import { SocketAddresses } from './socket-addresses.js';
 import { nextTick, setImmediate } from './system-timers.js';
+import { ownEndpoints } from './own-ports.js';
 
 /**
  * Received datagrams share allocations, and each keeps its whole slab alive. So only small reads share one, and a run is
@@ -86,6 +87,7 @@ export class OffloadSocket implements DatagramSocket {
       libc.getsockopt(this.fd, ...c.SO_RCVBUF, size, Int32Array.of(4));
       this.receiveBufferBytes = size[0]!;
       this.poll = libc.poll(this.fd, READABLE, this.onPoll);
+      ownEndpoints.add(this.address);
     } catch (error) {
       libc.close(this.fd);
       throw error;
@@ -109,6 +111,7 @@ export class OffloadSocket implements DatagramSocket {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
+    ownEndpoints.delete(this.address);
     this.queue.clear();
     this.queuedBytes = 0;
     this.poll.close();

@@ -10,6 +10,7 @@ import { canonicalAddress } from './host-port.js';
 import { OffloadSocket } from './offload-socket.js';
 import { offloadSupport } from './offload-support.js';
 import { ownContext } from './own-context.js';
+import { isOwnPort } from './own-ports.js';
 import { systemRandom } from './system-random.js';
 import { clearTimeout, nextTick, queueMicrotask, setImmediate, setTimeout, wallClock } from './system-timers.js';
 import { withSlack } from './timer-slack.js';
@@ -67,7 +68,8 @@ async function bind(
     try {
       return await (offload ? bindOffloaded : bindDgram)(local, onDatagram);
     } catch (error) {
-      if ((error as { code?: string }).code !== 'EADDRINUSE' || performance.now() >= until) throw error;
+      if ((error as { code?: string }).code !== 'EADDRINUSE') throw error;
+      if (performance.now() >= until) throw Object.assign(error as Error, { isOwnPort: isOwnPort(local) });
     }
     await new Promise(resolve => setTimeout(resolve, BIND_RETRY_MS));
   }
