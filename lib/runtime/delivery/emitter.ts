@@ -64,7 +64,10 @@ export class Emitter {
       this.gossip.prepare(audience.lane, now);
       const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
       wait = this.gossip.send(addressing, payload, zones, now);
-      if (!parts.engine.hasHadLink) this.lone.add(groupPattern, zones, this.hasOwnListener(routedAs, zones));
+      if (!parts.engine.hasHadLink) {
+        this.lone.add(groupPattern, zones, this.hasOwnListener(routedAs, zones));
+        parts.undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
+      }
       if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern);
       this.deliverToSelf(payload, zones, sequence);
     } else {
@@ -147,11 +150,14 @@ export class Emitter {
 
   private countUnwanted(pattern?: string, routedAs?: string, zones?: readonly string[]): void {
     if (pattern !== undefined && this.groups.hasGroups(pattern, zones?.slice())) return;
-    const { engine, interest, join, unhandled, directory } = this.parts;
+    const { engine, interest, join, unhandled, undelivered, directory } = this.parts;
     if (this.direct.isAlone) {
+      undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
       const isNoLoss = join.isOnlyInstance(engine.now) && this.hasOwnListener(routedAs, zones);
       if (isNoLoss) engine.context.counters.broadcastsUndelivered++;
       else this.direct.countUndelivered(1);
+    } else if (pattern !== undefined && this.skipsOwnHandler(routedAs, zones)) {
+      unhandled.logSkippedOwnHandler(pattern);
     }
     if (pattern !== undefined && !interest.of(APPLICATION_LANE)?.matches(routedAs))
       unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
@@ -159,6 +165,14 @@ export class Emitter {
 
   private hasOwnListener(routedAs: string | undefined, zones: Zones): boolean {
     return this.reachesSelf(zones) && this.parts.interest.of(APPLICATION_LANE)?.matches(routedAs) === true;
+  }
+
+  /** Whether `deliverToSelf` is off, and would bring the event to a handler of its pattern. */
+  private skipsOwnHandler(routedAs: string | undefined, zones: Zones): boolean {
+    const { settings, interest } = this.parts;
+    if (settings.deliverToSelf || routedAs === undefined || zones?.includes(settings.zone) === false) return false;
+    const own = interest.of(APPLICATION_LANE);
+    return own?.patterns !== undefined && own.matches(routedAs);
   }
 
   private reachesSelf(zones: Zones): boolean {

@@ -5,6 +5,8 @@ import type { GwyhLogger } from '../logging/logger.js';
  * isolation gets one line at its first loss and one, with the remaining count, at its end.
  */
 export class UndeliveredWarnings {
+  /** Whether an event since the last line has a handler on this node, which did not get it. */
+  hasSkippedOwnHandler = false;
   private isQuiet = false;
   private count = 0;
 
@@ -20,12 +22,16 @@ export class UndeliveredWarnings {
   /** Logs what was held back plus `more`, and lets the next loss be logged at once. */
   reportPending(more = 0): void {
     const count = this.count + more;
+    const hint = this.hasSkippedOwnHandler
+      ? ' To run the handlers of this instance too, set "deliverToSelf" to true.'
+      : '';
+    this.hasSkippedOwnHandler = false;
     this.count = 0;
     this.isQuiet = false;
     if (count === 0) return;
     this.logger.warn(
       `${count === 1 ? '1 event was' : `${count} events were`} not delivered to other instances: none confirmed receipt. ` +
-        'If other instances are running, check "peers", "keys" and the network.',
+        `If other instances are running, check "peers", "keys" and the network.${hint}`,
     );
   }
 }

@@ -117,3 +117,33 @@ it('an emitter with deliverToSelf logs only the patterns that no instance handle
     expect.stringContaining('No member handles the event "order.craeted"'),
   ]);
 });
+
+describe.each([
+  ['has always been alone', 'warn'],
+  ['has been left alone', 'warn'],
+  ['runs beside another service', 'log'],
+])('an emitter that %s', (situation, level) => {
+  async function hintsAfter(pattern: string, options = {}) {
+    const cluster = createCluster();
+    const lines = [];
+    const logger = { log() {}, warn() {}, error() {}, [level]: line => void lines.push(line) };
+    const emitter = await startApp(cluster, 'shop', [on('mail', {}, () => {})], { logger, ...options });
+    const other = situation === 'has always been alone' ? undefined : await startApp(cluster, 'audit');
+    await cluster.pass(3_000);
+    if (situation === 'has been left alone') await settle(cluster, other.app.close());
+    await cluster.pass(3_000);
+    emitter.client.emit(pattern, 1);
+    await cluster.pass(500);
+    await settle(cluster, emitter.app.close());
+    return lines.filter(line => line.includes('"deliverToSelf"'));
+  }
+
+  it('names deliverToSelf if it has the only handler of its event', async () => {
+    expect(await hintsAfter('mail')).toHaveLength(1);
+  });
+
+  it('does not name deliverToSelf if the option is set, or would not help', async () => {
+    expect(await hintsAfter('mail', { deliverToSelf: true })).toEqual([]);
+    expect(await hintsAfter('other')).toEqual([]);
+  });
+});
