@@ -1,8 +1,9 @@
 import { MetadataScanner, ModuleRef, type ModulesContainer, type NestContainer } from '@nestjs/core';
 import { STATIC_CONTEXT } from '@nestjs/core/injector/constants.js';
 import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
-import { PATTERN_EXTRAS_METADATA, PATTERN_METADATA, TRANSPORT_METADATA } from '@nestjs/microservices/constants.js';
+import { PATTERN_METADATA } from '@nestjs/microservices/constants.js';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
+import { patternMethods } from './pattern-methods.js';
 
 /** Reads a protected member, because Nest 11 and 12 have no public access to the container. */
 export function containerOf(moduleRef: ModuleRef): NestContainer {
@@ -56,15 +57,10 @@ export function boundHandlers(modules: ModulesContainer): (extras: object) => bo
 }
 
 function* extrasOfBoundHandlers(modules: ModulesContainer): Iterable<object> {
-  const scanner = new MetadataScanner();
-  for (const { instance } of [...modules.values()].flatMap(module => [...module.controllers.values()])) {
-    const prototype = Object.getPrototypeOf(instance) as Record<string, object>;
-    for (const method of scanner.getAllMethodNames(prototype).map(name => prototype[name]!)) {
-      if (Reflect.getMetadata(TRANSPORT_METADATA, method) === undefined) continue;
-      const extras: unknown = Reflect.getMetadata(PATTERN_EXTRAS_METADATA, method);
-      expectOfNest(extras !== undefined, 'the metadata of @EventPattern() and @MessagePattern()');
-      yield extras as object;
-    }
+  for (const { transport, extras } of patternMethods(modules, 'controllers')) {
+    if (transport === undefined) continue;
+    expectOfNest(extras !== undefined, 'the metadata of @EventPattern() and @MessagePattern()');
+    yield extras;
   }
 }
 

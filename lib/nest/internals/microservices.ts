@@ -6,7 +6,7 @@ import { expectMethods, expectOfNest } from './expect-of-nest.js';
 /** A Nest microservice around one of our servers. */
 export interface Bootstrap {
   /** Identifies the application. */
-  readonly container: object;
+  readonly container: NestContainer;
   /** Holds the global enhancers that the handlers get. */
   readonly config: ApplicationConfig;
   /** Calls the server's `addHandler()` for every handler of the application. */
@@ -17,7 +17,7 @@ export interface Bootstrap {
 type MicroserviceObserver = (server: unknown, bootstrap: () => Bootstrap) => (() => void) | undefined;
 
 interface PrivateMicroservice {
-  readonly container: object | undefined;
+  readonly container: NestContainer | undefined;
   readonly applicationConfig: ApplicationConfig | undefined;
   readonly serverInstance: unknown;
   createServer(options: object): void;

@@ -4,6 +4,7 @@ import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import type { GwyhServer } from '../server/gwyh.server.js';
 import { containerOf, hasPatternHandlers, instancesWithStartupHooks } from '../internals/container.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { HandlerPlacement } from './handler-placement.js';
 import { expectInit } from './init-warning.js';
 import { UndeliveredHooks } from './undelivered-hooks.js';
 import type { LastShutdownHook } from './gwyh-shutdown.module.js';
@@ -21,6 +22,7 @@ const INIT_WITHIN_MS = 5_000;
 /** Registers and starts the handlers unless the application does, and says what would otherwise go unnoticed. */
 export class ModuleBootstrap {
   readonly undelivered: UndeliveredHooks;
+  private readonly placement: HandlerPlacement;
   private readonly cancelInitWarning: (() => void) | undefined;
   private listenTimer: NodeJS.Timeout | undefined;
   private initTimer: NodeJS.Timeout | undefined;
@@ -34,6 +36,7 @@ export class ModuleBootstrap {
   ) {
     const modules = containerOf(moduleRef).getModules();
     this.undelivered = new UndeliveredHooks(node, modules, settings);
+    this.placement = new HandlerPlacement(modules, node, server, settings, message => this.logOnce('warn', message));
     if (settings.handlers !== 'none' && hasPatternHandlers(modules))
       this.cancelInitWarning = expectInit(settings.logger);
   }
@@ -77,12 +80,18 @@ export class ModuleBootstrap {
     if (startsServer) registration.registerByModule(() => this.createBootstrap());
     this.checkGlobalEnhancers();
     registration.onExplicit = () => this.checkGlobalEnhancers();
-    if (!startsServer && !registration.isDeferred) return this.warnIfNotListening();
-    await this.listen();
-    if (!hasHttpServer && !registration.hasExplicitBootstrap) this.logPatterns();
+    this.placement.checkProviders();
+    if (startsServer || registration.isDeferred) {
+      await this.listen();
+      if (!hasHttpServer && !registration.hasExplicitBootstrap) this.logPatterns();
+    } else {
+      this.warnIfNotListening();
+    }
+    this.placement.checkOtherApplications();
   }
 
   stop(): void {
+    this.placement.close();
     this.cancelInitWarning?.();
     clearTimeout(this.listenTimer);
     clearTimeout(this.initTimer);

@@ -141,6 +141,8 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
   ): void {
     if (this.isSealed || this.accepts?.(extras) === false) return;
     const wanted = this.normalizePattern(pattern as string);
+    if (isEventHandler || this.servesRequests)
+      this[WARNINGS].checkDefined(wanted, () => this.registration.nameOf(extras));
     const isWildcard = typeof pattern === 'string' && hasWildcards(pattern);
     this[WARNINGS].checkPattern(pattern, !this.wildcards && (isEventHandler || this.servesRequests));
     if (!isEventHandler) {

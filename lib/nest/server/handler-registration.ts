@@ -1,5 +1,6 @@
 import { type EnhancerKind, globalEnhancers } from '../internals/global-enhancers.js';
 import { type Bootstrap, observeMicroservices } from '../internals/microservices.js';
+import { patternMethods } from '../internals/pattern-methods.js';
 
 /**
  * Gives a server one set of handlers per application, however often Nest and `GwyhModule` register them. The first explicit
@@ -17,6 +18,7 @@ export class HandlerRegistration {
   /** Whether the server has been asked to listen, and waits for the module. */
   isDeferred = false;
   private explicit: Bootstrap | undefined;
+  private container: Bootstrap['container'] | undefined;
   private readonly applications = new WeakSet<object>();
 
   /** @param replaceHandlers Removes the server's handlers and calls `addHandlers`. */
@@ -47,7 +49,14 @@ export class HandlerRegistration {
     };
   }
 
-  private register({ config, addHandlers }: Bootstrap): void {
+  /** Finds a handler's class and method, which Nest does not tell a server. */
+  nameOf(extras: object): string | undefined {
+    if (this.container === undefined) return undefined;
+    return patternMethods(this.container.getModules(), 'controllers').find(each => each.extras === extras)?.name;
+  }
+
+  private register({ container, config, addHandlers }: Bootstrap): void {
+    this.container = container;
     this.enhancers = globalEnhancers(config);
     if (this.isByModule) this.replaceHandlers(addHandlers);
     else addHandlers();

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { describeValue } from '../../runtime/base/errors.js';
+import { describeValue, GwyhArgumentError } from '../../runtime/base/errors.js';
 import { isTypoOf } from '../../runtime/config/spelling.js';
 import { hasWildcards } from '../../runtime/messaging/wildcards.js';
 import { RETRY_EXTRAS, type Retries } from './events/retries.js';
@@ -7,7 +7,10 @@ import { listPatterns } from './list-patterns.js';
 
 const EVENT_EXTRAS = ['queue', 'concurrency', ...RETRY_EXTRAS];
 
-/** Collects the probable mistakes in one set of handlers. None is an error, because the application may mean it. */
+const UNDEFINED_FIX =
+  'A decorator reads its pattern when the file is imported. Check for a circular import, or an environment variable that is loaded later.';
+
+/** Collects the probable mistakes in one set of handlers. What the application may mean is no error. */
 export class HandlerWarnings {
   /** Patterns that look like wildcards while the option is off. */
   private readonly literalPatterns = new Set<string>();
@@ -16,7 +19,21 @@ export class HandlerWarnings {
   /** Patterns of the event handlers that are in no group, and do not say so with `queue: false`. */
   private readonly plainPatterns = new Set<string>();
   private readonly typoWarnings = new Set<string>();
+  /** Patterns such as `undefined.created` or `{"cmd":undefined}`. */
+  private readonly incompletePatterns = new Set<string>();
   private hasGroupHandler = false;
+
+  /** Throws if the normalized pattern is missing altogether. */
+  checkDefined(pattern: string | null | undefined, nameHandler: () => string | undefined): void {
+    if (pattern === undefined || pattern === null) {
+      throw new GwyhArgumentError(
+        'pattern',
+        pattern,
+        `${nameHandler() ?? 'a handler'} has no pattern. ${UNDEFINED_FIX}`,
+      );
+    }
+    if (/(?<![a-z])undefined(?![a-z])/.test(pattern)) this.incompletePatterns.add(pattern);
+  }
 
   /** @param isLiteral whether the handler is served, and without wildcards. */
   checkPattern(pattern: unknown, isLiteral: boolean): void {
@@ -50,6 +67,9 @@ export class HandlerWarnings {
         'List the patterns in an array, or set "wildcards" to true and use a pattern such as "order.>". If Kafka ' +
         'serves a handler, name that transport: @EventPattern(pattern, Transport.KAFKA).'
       );
+    }
+    if (this.incompletePatterns.size > 0) {
+      yield `A part of these patterns is undefined: ${listPatterns([...this.incompletePatterns])}. ${UNDEFINED_FIX}`;
     }
     yield* this.typoWarnings;
     const hasRetries = defaults.attempts > 1 || defaults.backoff !== undefined;

@@ -1,0 +1,67 @@
+import type { ModulesContainer } from '@nestjs/core';
+import type { GwyhNode } from '../../runtime/gwyh-node.js';
+import { udpNetwork } from '../../runtime/network/udp-network.js';
+import { type PatternMethod, patternMethods } from '../internals/pattern-methods.js';
+import type { ModuleSettings } from '../options/gwyh.module-options.js';
+import type { GwyhServer } from '../server/gwyh.server.js';
+import { listPatterns } from '../server/list-patterns.js';
+
+/** One for each open `GwyhModule` of this process that has handlers and a real socket. */
+const open = new Set<HandlerPlacement>();
+
+/** Warns of handlers that never run because a provider has them, or run twice because two applications do. */
+export class HandlerPlacement {
+  constructor(
+    private readonly modules: ModulesContainer,
+    private readonly node: GwyhNode,
+    private readonly server: GwyhServer,
+    private readonly settings: ModuleSettings,
+    private readonly warn: (message: string) => void,
+  ) {}
+
+  checkProviders(): void {
+    // A controller may be a provider too, or extend one.
+    const registered = new Set(this.handlersOf('controllers').map(({ extras }) => extras));
+    const ignored = this.handlersOf('providers').filter(({ extras }) => !registered.has(extras));
+    if (ignored.length === 0) return;
+    this.warn(
+      `These handlers never run, because Nest ignores @EventPattern() and @MessagePattern() on providers: ${listNames(ignored)}. ` +
+        'Move them to a @Controller() class that is listed in "controllers".',
+    );
+  }
+
+  /** Later applications are compared with this one until `close()`. */
+  checkOtherApplications(): void {
+    // The applications of a test cluster share a process on purpose.
+    if (this.node.clock !== udpNetwork || this.server.patterns.length === 0) return;
+    open.add(this);
+    const others = [...open].filter(
+      ({ modules, node, server }) =>
+        modules !== this.modules && node.cluster === this.node.cluster && server.isListening,
+    );
+    const taken = new Set(others.flatMap(other => other.handlersOf('controllers')).map(({ prototype }) => prototype));
+    const shared = this.handlersOf('controllers').filter(({ prototype }) => taken.has(prototype));
+    if (shared.length === 0) return;
+    this.warn(
+      `Another application of this process already runs ${listNames(shared)}. Each application is an instance of its own, so ` +
+        'an event can run in both. If one only reads the configuration, close it first, or create it from a module without GwyhModule.',
+    );
+  }
+
+  close(): void {
+    open.delete(this);
+  }
+
+  /** Leaves out those that are not meant for this server. */
+  private handlersOf(kind: 'controllers' | 'providers'): PatternMethod[] {
+    const { handlers } = this.settings;
+    if (handlers === 'none') return [];
+    return patternMethods(this.modules, kind).filter(({ transport }) =>
+      transport === undefined ? handlers !== 'explicit' : transport === this.server.transportId,
+    );
+  }
+}
+
+function listNames(methods: readonly PatternMethod[]): string {
+  return listPatterns([...new Set(methods.map(({ name }) => name))]);
+}

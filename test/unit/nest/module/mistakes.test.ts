@@ -1,0 +1,120 @@
+import { Scope } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { EventPattern, MessagePattern, Transport } from '@nestjs/microservices';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { gwyh, GWYH_TRANSPORT, GwyhModule, GwyhServer } from '../../../../lib/index.js';
+import { VirtualNetwork } from '../../../../lib/testing/index.js';
+import { handler, moduleOf, startCluster } from '../applications.js';
+import { MemoryLogger } from '../memory-logger.js';
+
+const QUIET = { logger: false, abortOnError: false };
+const classWith = decorator => handler(decorator, () => {});
+const Paid = classWith(EventPattern('paid'));
+const instanceDecorator = value => (value?.constructor?.name.match(/^(Gwyh|Handler)/) ? new Proxy(value, {}) : value);
+
+describe.each([
+  ['plain providers', QUIET],
+  ['providers behind a Proxy', { ...QUIET, instrument: { instanceDecorator } }],
+])('with %s', (_, appOptions) => {
+  const context = module => NestFactory.createApplicationContext(module, appOptions);
+
+  async function microservice(module) {
+    const app = await NestFactory.createMicroservice(module, { ...gwyh, ...appOptions });
+    await app.listen();
+    return app;
+  }
+
+  async function warningsOf(metadata, options = {}, size = 1) {
+    const logger = new MemoryLogger();
+    await startCluster(size, () =>
+      context(moduleOf({ imports: [GwyhModule.forRoot({ logger, ...options })], ...metadata })),
+    );
+    return logger.of('warn');
+  }
+
+  describe('an undefined pattern', () => {
+    it.each([
+      ['an event', EventPattern(undefined)],
+      ['a list', EventPattern(['paid', null])],
+      ['a request', MessagePattern(undefined)],
+    ])('of %s fails the start, and names the method', async (_kind, decorator) => {
+      class Prices extends classWith(decorator) {}
+      await expect(warningsOf({ controllers: [Paid, Prices] }, { requests: true })).rejects.toThrow(
+        'Prices.handle() has no pattern',
+      );
+    });
+
+    it('is named by a standalone server', async () => {
+      const strategy = new GwyhServer({ network: new VirtualNetwork() });
+      const module = moduleOf({ controllers: [classWith(EventPattern(undefined))] });
+      const app = await NestFactory.createMicroservice(module, { strategy, ...appOptions });
+      onTestFinished(() => app.close());
+      await expect(app.listen()).rejects.toThrow('Handler.handle() has no pattern');
+    });
+
+    it('does not fail the start if the handler is not served', async () => {
+      const warnings = await warningsOf({ controllers: [classWith(MessagePattern(undefined))] });
+      expect(warnings).toEqual([expect.stringContaining('does not serve')]);
+    });
+
+    it.each(['undefined.paid', { cmd: undefined }])('draws a warning as a part of %o', async pattern => {
+      const warnings = await warningsOf({ controllers: [classWith(EventPattern(pattern))] });
+      expect(warnings).toEqual([expect.stringContaining('A part of these patterns is undefined')]);
+    });
+  });
+
+  describe('a handler on a provider', () => {
+    it.each([
+      ['a class with an alias', [Paid, { provide: 'alias', useExisting: Paid }]],
+      ['a factory', [{ provide: 'paid', useFactory: () => new Paid() }]],
+      ['a request-scoped class', [{ provide: 'paid', useClass: Paid, scope: Scope.REQUEST }]],
+      ['a bound request', [classWith(MessagePattern('sum', GWYH_TRANSPORT))]],
+    ])('draws one warning for %s', async (_kind, providers) => {
+      expect(await warningsOf({ providers })).toEqual([
+        expect.stringContaining('on providers: Handler.handle(). Move'),
+      ]);
+    });
+
+    it.each([
+      ['a controller inherits it', { providers: [Paid], controllers: [class extends Paid {}] }, {}],
+      ['it names another transport', { providers: [classWith(EventPattern('paid', Transport.TCP))] }, {}],
+      ['only bound handlers are served', { providers: [Paid] }, { handlers: 'explicit' }],
+      ['no handlers are served', { providers: [Paid] }, { handlers: 'none' }],
+    ])('draws no warning if %s', async (_reason, metadata, options) => {
+      expect(await warningsOf(metadata, options)).toEqual([]);
+    });
+  });
+
+  describe('a second application of the process', () => {
+    async function start(options = {}, controller = Paid, create = context) {
+      const logger = new MemoryLogger();
+      const imports = [GwyhModule.forRoot({ bind: '127.0.0.1:0', peers: [], logger, ...options })];
+      const app = await create(moduleOf({ imports, controllers: [controller] }));
+      onTestFinished(() => app.close());
+      return { app, warnings: logger.of('warn') };
+    }
+
+    it.each([
+      ['context', context],
+      ['microservice', microservice],
+    ])('warns once of shared handlers as a %s', async (_kind, create) => {
+      await start();
+      const { warnings } = await start({}, Paid, create);
+      expect(warnings).toEqual([expect.stringContaining('of this process already runs Handler.handle()')]);
+    });
+
+    it.each([
+      ['has closed', async () => (await start()).app.close()],
+      ['serves no handlers', () => start({ handlers: 'none' })],
+      ['is in another cluster', () => start({ cluster: 'other' })],
+      ['has other controllers', () => start({}, class extends Paid {})],
+    ])('does not warn if the first %s', async (_reason, startFirst) => {
+      await startFirst();
+      expect((await start()).warnings).toEqual([]);
+    });
+
+    it('does not warn in a test cluster', async () => {
+      expect(await warningsOf({ controllers: [Paid] }, {}, 2)).toEqual([]);
+    });
+  });
+});
