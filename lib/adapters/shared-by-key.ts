@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { GwyhArgumentError, type GwyhNode, GwyhOptionsError } from '../index.js';
+import { identityOf } from '../runtime/base/identity.js';
 
 /** Keeps one user of a channel per node and key, for as long as the node exists. */
 export class SharedByKey<T> {
-  private readonly byNode = new WeakMap<GwyhNode, Map<string, T>>();
+  private readonly byNode = new WeakMap<object, Map<string, T>>();
 
   /** @param create gets a channel name for the key, which may itself be too long for one. */
   constructor(
@@ -16,10 +17,10 @@ export class SharedByKey<T> {
     if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
     if (node.isObserver)
       throw new GwyhOptionsError('observer', true, 'an observer gets no broadcasts. Remove the option.');
-    const byKey = this.byNode.get(node) ?? new Map<string, T>();
+    const byKey = this.byNode.get(identityOf(node)) ?? new Map<string, T>();
     if (!byKey.has(key)) {
       const digest = createHash('sha256').update(key).digest('base64url').slice(0, 12);
-      this.byNode.set(node, byKey.set(key, this.create(node, this.prefix + digest, key)));
+      this.byNode.set(identityOf(node), byKey.set(key, this.create(node, this.prefix + digest, key)));
     }
     return byKey.get(key)!;
   }

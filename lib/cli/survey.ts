@@ -7,6 +7,7 @@ import {
   type MemberInfo,
   type NodeStatus,
 } from '../runtime/index.js';
+import { internalsOf } from '../runtime/node-internals.js';
 
 /** Each request may need a handshake, and a node limits how many it has pending. */
 const MAX_IN_FLIGHT = 64;
@@ -64,12 +65,18 @@ export async function askMember(node: GwyhNode, known: MemberInfo, timeoutMs: nu
   try {
     const status = await new GwyhInspector(node, { timeoutMs }).status(id);
     const skewMs = { min: status.clock - Date.now(), max: status.clock - askedAt };
-    return { member: { ...known, tags: status.tags }, advertised: node.advertisedBy(id), answer: 'ok', status, skewMs };
+    return {
+      member: { ...known, tags: status.tags },
+      advertised: internalsOf(node).advertisedBy(id),
+      answer: 'ok',
+      status,
+      skewMs,
+    };
   } catch (error) {
     const answer = error instanceof GwyhUnsupportedError ? 'unsupported' : 'unreachable';
     // Gossip may have brought its name or its state in the meantime.
     const member = node.members().find(each => each.id === id) ?? known;
-    return { member, advertised: node.advertisedBy(id), answer };
+    return { member, advertised: internalsOf(node).advertisedBy(id), answer };
   }
 }
 

@@ -1,15 +1,15 @@
 import { type Span, SpanStatusCode, type Tracer } from '@opentelemetry/api';
-import { loadInterceptors } from '../cache/loading/load-interceptors.js';
+import type { GwyhNode } from '../runtime/index.js';
+import { internalsOf } from '../runtime/node-internals.js';
 
 const MAX_KEY_LENGTH = 256;
 
 /** Covers every `GwyhCache` of the node, also those that are created later. */
-export function traceLoads(node: object, tracer: Tracer): void {
-  if (loadInterceptors.has(node)) return;
-  loadInterceptors.set(node, (key, load) => {
+export function traceLoads(node: GwyhNode, tracer: Tracer): void {
+  internalsOf(node).interceptLoad ??= (key, load) => {
     const attributes = { 'gwyh.cache.key': key.slice(0, MAX_KEY_LENGTH) };
     return tracer.startActiveSpan('cache load', { attributes }, span => runInSpan(span, load));
-  });
+  };
 }
 
 async function runInSpan(span: Span, load: () => Promise<unknown>): Promise<unknown> {

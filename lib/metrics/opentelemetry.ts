@@ -4,6 +4,7 @@ import { type GwyhClientProxy, GwyhArgumentError, type GwyhNode, type GwyhServer
 import { traceClient } from './client-spans.js';
 import { traceLoads } from './load-spans.js';
 import { traceServer } from './server-spans.js';
+import { identityOf } from '../runtime/base/identity.js';
 
 /**
  * Options of `traceGwyh()`.
@@ -32,13 +33,13 @@ export function traceGwyh<Events, Requests = unknown>(
     throw new GwyhArgumentError('client', client, 'pass a client, a server or both: traceGwyh({ client, server }).');
   }
   const tracer = tracerProvider.getTracer('nestjs-gwyh');
-  if (server !== undefined && !traced.has(server)) {
+  if (server !== undefined && !traced.has(identityOf(server))) {
     traceServer(server, tracer);
-    traced.add(server);
+    traced.add(identityOf(server));
   }
-  if (client !== undefined && !traced.has(client)) {
+  if (client !== undefined && !traced.has(identityOf(client))) {
     traceClient(client as GwyhClientProxy, tracer);
-    traced.add(client);
+    traced.add(identityOf(client));
   }
   const node = nodeOf(server, client as GwyhClientProxy | undefined);
   if (node) traceLoads(node, tracer);

@@ -2,6 +2,7 @@
 import { register } from 'prom-client';
 import { GwyhArgumentError } from '../runtime/index.js';
 import { Collector, type GwyhMetricSources, type MetricRegistry } from './prometheus-collector.js';
+import { identityOf } from '../runtime/base/identity.js';
 
 export type { GwyhMetricSources, MetricRegistry } from './prometheus-collector.js';
 
@@ -17,7 +18,7 @@ export interface GwyhPrometheusOptions {
   name?: string;
 }
 
-const collectors = new WeakMap<MetricRegistry, Collector>();
+const collectors = new WeakMap<object, Collector>();
 
 /**
  * Adds metrics to a prom-client registry. They are read at each scrape, until the node closes or the returned function
@@ -32,10 +33,10 @@ export function registerGwyhMetrics(
   if (typeof sources?.node?.members !== 'function') {
     throw new GwyhArgumentError('node', sources?.node, 'pass a GwyhNode: registerGwyhMetrics({ node }).');
   }
-  let collector = collectors.get(registry);
+  let collector = collectors.get(identityOf(registry));
   if (!collector?.isRegistered) {
     collector = new Collector(registry);
-    collectors.set(registry, collector);
+    collectors.set(identityOf(registry), collector);
   }
   return collector.add(name ?? sources.node.cluster, sources);
 }

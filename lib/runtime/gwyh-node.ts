@@ -1,13 +1,5 @@
 import { inspect } from 'node:util';
-import {
-  type BroadcastEvent,
-  formatEndpoint,
-  type GwyhEngine,
-  type HandlerLoad,
-  type LostMessage,
-  type MissedInfo,
-  type NodeId,
-} from '../engine/index.js';
+import { formatEndpoint, type GwyhEngine, type LostMessage, type MissedInfo, type NodeId } from '../engine/index.js';
 import { bindSocket, describeSocket } from './network/bind-socket.js';
 import type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
@@ -31,15 +23,12 @@ import { parseZones } from './config/zones.js';
 import { afterBoth } from './delivery/pacing/pacer.js';
 import { needsIpv6 } from './discovery/default-host.js';
 import { describeLink, type LinkInfo } from './members/link-info.js';
-import type { MemberLabels } from './warnings/member-labels.js';
 import { warnOfOtherProjects } from './status/project-warning.js';
 import type { GwyhLogger } from './logging/logger.js';
 import type { MemberInfo } from './members/member-info.js';
 import type { BroadcastListener, BroadcastOptions, MemberEventName } from './events/node-listeners.js';
 import { type GwyhMetrics, ZERO_METRICS } from './statistics/node-metrics.js';
 import { deferCall } from './requests/deferred-call.js';
-import type { GroupListener, GroupPattern } from './directory/own-groups.js';
-import { APPLICATION_LANE, type Patterns } from './directory/interest.js';
 import { isBytes, NO_BYTES } from './messaging/messages.js';
 import type { CallMode } from './requests/call.js';
 import type {
@@ -53,15 +42,15 @@ import type {
   ServeOptions,
 } from './messaging/request-types.js';
 import type { Messaging } from './lifecycle/messaging.js';
-import type { Meters } from './statistics/meters.js';
-import { patternOfKey } from './statistics/pattern-of-key.js';
-import type { NodeStatistics, PatternInfo } from './statistics/statistics-types.js';
+import type { NodeStatistics } from './statistics/statistics-types.js';
 import { StatusService } from './status/status-service.js';
 import type { InstanceInfo } from './status/status-types.js';
 import { formatSeed } from './discovery/seed-provider.js';
 import { isReservedNamespace } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';
+import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
+import { OwnInternals } from './lifecycle/own-internals.js';
 
 /**
  * A node is `new` until `start()` has bound its socket, and `closed` from the call of `close()`.
@@ -87,9 +76,7 @@ export class GwyhNode {
   /** The service, host, process and versions that this node reports. */
   readonly instance: InstanceInfo;
   /** @internal */
-  readonly meters: Meters;
-  /** @internal */
-  readonly labels: MemberLabels;
+  readonly [INTERNALS]: NodeInternals;
 
   private readonly settings: NodeSettings;
   private readonly parts: NodeParts;
@@ -124,10 +111,14 @@ export class GwyhNode {
     this.zone = this.settings.zone;
     this.cluster = this.settings.cluster;
     this.instance = this.parts.instance;
-    this.meters = this.parts.meters;
-    this.labels = this.parts.labels;
-    this.statusService = new StatusService(this, this.settings, () => this.engine);
-    warnOfOtherProjects(this, this.settings);
+    this[INTERNALS] = new OwnInternals(this.parts, {
+      started: () => this.running,
+      running: () => (this.state === 'running' ? this.running : undefined),
+      throwIfUnsendable: payload => this.throwIfUnsendable(payload, this.isRunning),
+      emitEvent: this.emitEvent.bind(this),
+    });
+    this.statusService = new StatusService(this, this[INTERNALS], this.settings, () => this.engine);
+    warnOfOtherProjects(this, this[INTERNALS], this.settings);
   }
 
   /**
@@ -201,33 +192,13 @@ export class GwyhNode {
   /** Adds a broadcast listener. Returns a function that removes it. */
   onBroadcast(listener: BroadcastListener): () => void {
     const remove = this.parts.listeners.broadcast.add(listener);
-    this.meters.catchAlls.add(remove);
-    const withdraw = this.announceInterest(listener);
+    this.parts.meters.catchAlls.add(remove);
+    const withdraw = this[INTERNALS].announceInterest(listener);
     return () => {
       withdraw();
-      this.meters.catchAlls.delete(remove);
+      this.parts.meters.catchAlls.delete(remove);
       remove();
     };
-  }
-
-  /**
-   * Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns.
-   *
-   * @internal
-   */
-  onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
-    return this.parts.listeners.broadcastEvent.add(listener);
-  }
-
-  /**
-   * Has other members send the events that a listener wants. Replaces what was announced for it before. Returns a
-   * function that withdraws it.
-   *
-   * @param patterns Default: all events.
-   * @internal
-   */
-  announceInterest(listener: object, patterns?: Patterns): () => void {
-    return this.parts.handlers.interest.set(APPLICATION_LANE, listener, patterns);
   }
 
   /**
@@ -265,50 +236,6 @@ export class GwyhNode {
     return this.takeOwnBroadcast(payload, options, undefined, this.parts.overriddenEvent?.routedAs);
   }
 
-  /**
-   * Broadcasts an event and, unless that fails at once, sends it to one member of each queue group that handles the
-   * pattern. The promise also waits for groups that are behind.
-   *
-   * @param encodedPattern The pattern in the payload, if a serializer has changed it.
-   * @internal
-   */
-  emitEvent(
-    pattern: string,
-    payload: Uint8Array,
-    options: BroadcastOptions | undefined,
-    isRouted = true,
-    encodedPattern = pattern,
-  ): Promise<void> {
-    const refusal = isRouted ? undefined : this.running?.messaging.events.groups.refuseUnrouted(pattern, payload);
-    if (refusal !== undefined) return Promise.reject(refusal);
-    const routedAs = isRouted ? encodedPattern : undefined;
-    if (this.broadcast === OWN_BROADCAST) return this.takeOwnBroadcast(payload, options, pattern, routedAs);
-    const outer = this.parts.overriddenEvent;
-    try {
-      const event = { routedAs, isTaken: false };
-      this.parts.overriddenEvent = event;
-      const sending = this.broadcast(payload, options);
-      if (event.isTaken) this.meters.emitted(pattern).countBroadcast();
-      if (!event.isTaken || routedAs === undefined) return sending;
-      const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
-      return afterBoth(
-        sending,
-        this.running!.messaging.events.emitter.emitToGroups(payload, zones, pattern, routedAs),
-      )!;
-    } finally {
-      this.parts.overriddenEvent = outer;
-    }
-  }
-
-  /**
-   * Makes this node a member of queue groups. Returns a function that leaves them. Throws a GwyhOptionsError.
-   *
-   * @internal
-   */
-  joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void {
-    return this.parts.handlers.groups.join(patterns, listener);
-  }
-
   /** A broadcast channel for a library. Throws a GwyhArgumentError unless the name has 1 to 58 bytes. */
   channel(name: string, options: GwyhChannelOptions = {}): GwyhChannel {
     return this.parts.channels.open(name, options);
@@ -321,12 +248,7 @@ export class GwyhNode {
   serve(name: string, handler: RequestHandler, options: ServeOptions = {}): () => void {
     if (isReservedNamespace(options.namespace))
       throw new GwyhOptionsError('namespace', options.namespace, RESERVED_FIX);
-    return this.serveReserved(name, handler, options);
-  }
-
-  /** @internal */
-  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
-    return this.parts.handlers.add(name, handler, options);
+    return this[INTERNALS].serveReserved(name, handler, options);
   }
 
   /**
@@ -419,36 +341,6 @@ export class GwyhNode {
   }
 
   /**
-   * Raises `missed` for events that the node received, but that a layer above it dropped.
-   *
-   * @internal
-   */
-  reportMissed(info: MissedInfo): void {
-    if (this.state === 'running') this.parts.missed.add(info, null);
-  }
-
-  /**
-   * Lets the node follow the backlog of a layer above it.
-   *
-   * @internal
-   */
-  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void {
-    this.parts.handlerLoad = read;
-  }
-
-  /**
-   * Tells an origin to slow down, because its events wait in that backlog.
-   *
-   * @internal
-   */
-  handlersBehind(origin: NodeId): void {
-    if (this.state !== 'running' || origin === this.id) return;
-    this.engine!.handlersBehind(this.clock.now(), origin);
-    this.running!.messaging.events.receiver.handlersBehind(origin);
-    this.running!.pump.drainAfterReactions();
-  }
-
-  /**
    * How often the process stood still for 2 s, or computed for 5 s on end. The count rises as soon as the process
    * runs again, before `missed` can. Counting starts with the first read while the node is running.
    */
@@ -504,21 +396,11 @@ export class GwyhNode {
   /** Figures per pattern, and the members that this node's requests avoid. See docs/reference/metrics.md. */
   statistics(): NodeStatistics {
     const avoided = this.running?.messaging.client.parts.router.avoided(this.clock.now()) ?? [];
-    const { meters } = this;
+    const { meters } = this.parts;
     const waiting = this.running?.messaging.events.listWaiting(this.clock.now()) ?? [];
     const deliveries = meters.deliveries.read(waiting);
     const takesAnyEvent = meters.catchAlls.size > 0;
     return { patterns: meters.read(waiting), ...(deliveries.length > 0 && { deliveries }), takesAnyEvent, avoided };
-  }
-
-  /**
-   * The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0.
-   *
-   * @internal
-   */
-  advertisedBy(id: NodeId): PatternInfo[] {
-    const keys = this.running?.messaging.directory.profileOf(id).catalog.keysIn('') ?? [];
-    return keys.flatMap(({ key, isPattern }) => patternOfKey(key, isPattern) ?? []);
   }
 
   /**
@@ -637,6 +519,35 @@ export class GwyhNode {
     await this.socket?.close();
     this.parts.listeners.readiness.emit(false);
     this.parts.listeners.clear();
+  }
+
+  /** @internal */
+  private emitEvent(
+    pattern: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+    isRouted = true,
+    encodedPattern = pattern,
+  ): Promise<void> {
+    const refusal = isRouted ? undefined : this.running?.messaging.events.groups.refuseUnrouted(pattern, payload);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const routedAs = isRouted ? encodedPattern : undefined;
+    if (this.broadcast === OWN_BROADCAST) return this.takeOwnBroadcast(payload, options, pattern, routedAs);
+    const outer = this.parts.overriddenEvent;
+    try {
+      const event = { routedAs, isTaken: false };
+      this.parts.overriddenEvent = event;
+      const sending = this.broadcast(payload, options);
+      if (event.isTaken) this.parts.meters.emitted(pattern).countBroadcast();
+      if (!event.isTaken || routedAs === undefined) return sending;
+      const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
+      return afterBoth(
+        sending,
+        this.running!.messaging.events.emitter.emitToGroups(payload, zones, pattern, routedAs),
+      )!;
+    } finally {
+      this.parts.overriddenEvent = outer;
+    }
   }
 
   private takeOwnBroadcast(

@@ -8,7 +8,7 @@ const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   runtime: { parts: ['engine'], packages: /^(node:|koffi$)/ },
   cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(async_hooks|crypto|events))$/ },
   adapters: {
-    parts: ['index.ts'],
+    parts: ['index.ts', 'runtime'],
     packages:
       /^(@nestjs\/(common|core|platform-socket\.io)|socket\.io-adapter|graphql-subscriptions|node:(crypto|stream|timers\/promises|util))$/,
   },
@@ -238,6 +238,18 @@ it('the command line and the dashboard import only entry points and a few helper
   );
 });
 
+it('the adapters import only the entry point and one helper', () => {
+  const targets = importsOf(library)
+    .filter(({ file, target, isPackage }) => partOf(file) === 'adapters' && !isPackage && partOf(target) !== 'adapters')
+    .map(({ target }) => target);
+  expect(new Set(targets)).toEqual(new Set(['index.ts', 'runtime/base/identity.ts']));
+});
+
+it('no file reads a private field of a node, or has a node as the key of a map', () => {
+  const pattern = /\bnode[!?.]*\['|(Map|Set)<GwyhNode\b/;
+  expect(Object.keys(library).filter(file => pattern.test(library[file]))).toEqual([]);
+});
+
 it('the cache imports only the entry point and a few helpers', () => {
   const targets = importsOf(library)
     .filter(({ file, target, isPackage }) => partOf(file) === 'cache' && !isPackage && partOf(target) === 'runtime')
@@ -247,12 +259,11 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/index.ts',
       'runtime/node-internals.ts',
       'runtime/logging/log-throttle.ts',
-      'runtime/base/application-providers.ts',
+      'runtime/base/identity.ts',
       'runtime/base/is-promise.ts',
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
       'runtime/network/wait-limit.ts',
-      'runtime/status/cache-status.ts',
       'runtime/status/json-requests.ts',
     ]),
   );

@@ -1,5 +1,5 @@
 import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
-import { connectivityOf, type GapListener } from '../../runtime/node-internals.js';
+import { internalsOf, type GapListener } from '../../runtime/node-internals.js';
 import { type Moment, nextSequence } from '../base/moment.js';
 import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
 
@@ -30,7 +30,7 @@ export class Freshness implements GapListener {
   }
 
   report(): FreshnessReport {
-    const connectivity = connectivityOf(this.node);
+    const connectivity = internalsOf(this.node).connectivity;
     if (connectivity?.isPartitioned) return { state: 'partitioned', lostAddresses: connectivity.lostAddresses };
     return { state: this.isBehind ? 'behind' : 'current', lostAddresses: [] };
   }
@@ -39,7 +39,7 @@ export class Freshness implements GapListener {
   hasOutlived(since: Moment, partitionTtlMs: number): boolean {
     if (partitionTtlMs === Infinity) return false;
     const expiresAt = since.at + partitionTtlMs;
-    const partitionedUntil = connectivityOf(this.node)?.partitionedUntil ?? -Infinity;
+    const partitionedUntil = internalsOf(this.node).connectivity?.partitionedUntil ?? -Infinity;
     return expiresAt <= partitionedUntil && expiresAt <= this.node.clock.now();
   }
 

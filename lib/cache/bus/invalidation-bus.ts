@@ -5,8 +5,7 @@ import {
   GwyhArgumentError,
   GwyhOptionsError,
 } from '../../runtime/index.js';
-import { type GapTracking, trackGaps } from '../../runtime/node-internals.js';
-import { cacheStatusSources } from '../../runtime/status/cache-status.js';
+import { internalsOf, type GapTracking, type NodeInternals } from '../../runtime/node-internals.js';
 import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';
@@ -22,7 +21,7 @@ import { Totals } from './totals.js';
 /** Further invalidations of an isolated node are left to retransmission and `missed`. */
 const MAX_REPEATS = 1_000;
 
-const buses = new WeakMap<GwyhNode, InvalidationBus>();
+const buses = new WeakMap<NodeInternals, InvalidationBus>();
 
 /** Carries invalidations for all caches of a node. They share it, because a request name has one handler. */
 export class InvalidationBus {
@@ -41,14 +40,14 @@ export class InvalidationBus {
     if (node.isObserver) {
       throw new GwyhOptionsError('observer', true, 'a cache on an observer gets no invalidations. Remove the option.');
     }
-    const bus = buses.get(node) ?? new InvalidationBus(node);
-    buses.set(node, bus);
+    const bus = buses.get(internalsOf(node)) ?? new InvalidationBus(node);
+    buses.set(internalsOf(node), bus);
     return bus;
   }
 
   /** Undefined if the node never had a cache. */
   static find(node: GwyhNode): InvalidationBus | undefined {
-    return buses.get(node);
+    return buses.get(internalsOf(node));
   }
 
   private constructor(private readonly node: GwyhNode) {
@@ -60,7 +59,7 @@ export class InvalidationBus {
     this.freshness = new Freshness(node, before => {
       for (const each of this.subscribers) each.flush('gap', before);
     });
-    this.gaps = trackGaps(node, CACHE_NAMESPACE, this.freshness);
+    this.gaps = internalsOf(node).trackGaps(CACHE_NAMESPACE, this.freshness);
     this.channel.onBroadcast((payload, meta) => this.receive(payload, meta.origin.id, 'broadcast'));
     this.confirmation = new Confirmation(node, (payload, from) => this.receive(payload, from, 'request'));
     serveKeys(node, tag => this.keysWithTag(tag));
@@ -71,7 +70,7 @@ export class InvalidationBus {
         return this.broadcast(topic, invalidation);
       },
     });
-    cacheStatusSources.set(node, () => this.status());
+    internalsOf(node).readCacheStatus = () => this.status();
     this.isolation = new Isolation(node, () => this.setJoined(false));
     if (!this.isolation.isIsolated) this.join();
     this.isolation.listeners.add(isIsolated => {

@@ -1,6 +1,7 @@
 import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 
 const REQUEST = 'keys';
 
@@ -16,7 +17,7 @@ export function serveKeys(node: GwyhNode, keysWithTag: (tag: string) => string[]
     const tag = decode(request.payload)?.invalidation.id;
     return writeKeys(request, tag === undefined ? [] : keysWithTag(tag));
   };
-  node.serveReserved(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
+  internalsOf(node).serveReserved(REQUEST, handler, { namespace: CACHE_NAMESPACE, advertise: false });
 }
 
 /** Adds the keys that other members hold to `keys`. Resolves with the members that listed all of theirs. */

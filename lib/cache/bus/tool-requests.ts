@@ -7,6 +7,7 @@ import { CONFIRM_REQUEST } from './confirmation.js';
 import type { FreshnessReport } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import type { Lookup } from './lookup.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 
 const FIND_REQUEST = 'find';
 const BROADCAST_REQUEST = 'broadcast';
@@ -30,8 +31,8 @@ export function serveTools(node: GwyhNode, handlers: ToolHandlers): void {
     request.end();
   };
   const options = { namespace: CACHE_NAMESPACE, advertise: false };
-  node.serveReserved(FIND_REQUEST, find, options);
-  node.serveReserved(BROADCAST_REQUEST, broadcast, options);
+  internalsOf(node).serveReserved(FIND_REQUEST, find, options);
+  internalsOf(node).serveReserved(BROADCAST_REQUEST, broadcast, options);
 }
 
 /** The caches of one member. Methods reject like `GwyhNode.request()`, with a GwyhNoHandlerError if it has none. */

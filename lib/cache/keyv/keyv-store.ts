@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { Keyv } from 'keyv';
-import { applicationProviders } from '../../runtime/base/application-providers.js';
 import { type GwyhNode, parseOptions } from '../../runtime/index.js';
 import { type GwyhKeyvStoreOptions, KEYV_OPTIONS, type StoreSettings, withDefaults } from '../base/cache-options.js';
 import { KeyvEntries } from './keyv-entries.js';
 import { useQuickDeserializer } from './quick-deserializer.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 
 /** Keyv 5 iterates only over the dialects on its list, and makes no other use of the name. */
 const ITERABLE_DIALECT = 'etcd';
@@ -188,7 +188,7 @@ export class GwyhKeyvStore extends EventEmitter {
     if (this.caller === undefined && !hasOneParameter(this.get)) {
       this.caller = 'cacheModule';
       this.keyv.ttl = this.entries.parseTtl(findModuleTtl(node, this));
-      this.owesTtlWarning = !applicationProviders.has(node);
+      this.owesTtlWarning = internalsOf(node).listProviders === undefined;
       this.entries.serializeAll(envelope => this.keyv.serialize!(envelope) as string);
     }
     return this.isInCacheModule;
@@ -211,7 +211,7 @@ export class GwyhKeyvStore extends EventEmitter {
 
 /** CacheModule gives its `ttl` only to a Keyv that it creates, so this looks for the options that list the store. */
 function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | undefined {
-  for (const provider of applicationProviders.get(node)?.() ?? []) {
+  for (const provider of internalsOf(node).listProviders?.() ?? []) {
     if (!storesOf(provider).some(each => isProxyOf(each, store))) continue;
     const { ttl } = provider as { ttl?: unknown };
     if (typeof ttl === 'number' || typeof ttl === 'string') return ttl;
@@ -221,7 +221,7 @@ function findModuleTtl(node: GwyhNode, store: GwyhKeyvStore): number | string | 
 
 /** The Keyvs around the store in the application's cache managers. `@nestjs/cache-manager` 3 always creates one. */
 function findWrappers(node: GwyhNode, store: GwyhKeyvStore): Keyv[] {
-  const listed = (applicationProviders.get(node)?.() ?? []).flatMap(storesOf);
+  const listed = (internalsOf(node).listProviders?.() ?? []).flatMap(storesOf);
   return listed.filter((each): each is Keyv => isProxyOf(ownValue(ownValue(each, 'opts'), 'store'), store));
 }
 

@@ -1,7 +1,7 @@
-import { applicationProviders } from '../../runtime/base/application-providers.js';
 import { quoteKey } from '../base/invalidation.js';
 import { storageOf } from '../loading/cache-namespace.js';
 import { type Call, hasDecorator } from './method-decoration.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 
 /** As other libraries fill them in: `{0}`, `${id}`, `#id`, `$1`, `%s` and `/:id`. */
 const PLACEHOLDER = /\{[\w.[\] ]*\}|#[a-z]|\$\d|%[sd]|\/:[a-z]/;
@@ -21,7 +21,7 @@ export function warnOfKeyvStore({ cache, label, instance }: Call): void {
   const storage = storageOf(cache);
   if (storage === undefined || storage.counters.misses > 0) return;
   if (![...storage.client.bus.subscribers].some(({ topic }) => topic === 'keyv')) return;
-  const providers = [instance, ...(applicationProviders.get(storage.node)?.() ?? [])];
+  const providers = [instance, ...(internalsOf(storage.node).listProviders?.() ?? [])];
   if (providers.some(provider => hasDecorator(provider, '@GwyhCached()'))) return;
   storage.settings.logger.warn(
     `${label} drops entries of GwyhCache, but so far this application caches only in a GwyhKeyvStore, which it does ` +

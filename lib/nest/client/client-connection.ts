@@ -3,7 +3,7 @@ import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { followStatus, type GwyhStatus } from '../monitoring/gwyh.events.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
 import type { Expectation } from '../../runtime/config/expected-groups.js';
-import { expectGroups, internalsOf, type NodeInternals } from '../../runtime/node-internals.js';
+import { internalsOf, type NodeInternals } from '../../runtime/node-internals.js';
 
 interface Attachment {
   readonly node: GwyhNode;
@@ -45,7 +45,7 @@ export class ClientConnection {
 
   attach(): Attachment {
     const node = this.getNode();
-    expectGroups(node, this.expected);
+    internalsOf(node).expectGroups(this.expected);
     this.current = { node, internals: internalsOf(node) };
     return this.current;
   }

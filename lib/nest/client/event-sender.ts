@@ -5,7 +5,6 @@ import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
 import type { BroadcastOptions } from '../../runtime/index.js';
 import { GwyhDeliveryError } from '../../runtime/delivery/groups/base/delivery-error.js';
 import type { ServiceTarget } from '../../runtime/delivery/services/service-emitter.js';
-import { emitToService } from '../../runtime/node-internals.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import { describeValue } from '../../runtime/base/errors.js';
 import type { GwyhLogger } from '../../runtime/logging/logger.js';
@@ -140,7 +139,7 @@ export class EventSender {
     encodedRoute: string,
   ): Promise<void> {
     if (options?.target !== undefined)
-      return emitToService(this.connection.node, options.target, route, payload, options);
+      return this.connection.internals.emitToService(options.target, route, payload, options);
     return this.connection.internals.emitEvent(route, payload, options, isRouted(payload, 0), encodedRoute);
   }
 

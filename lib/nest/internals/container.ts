@@ -4,6 +4,7 @@ import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 import { PATTERN_METADATA } from '@nestjs/microservices/constants.js';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
 import { patternMethods } from './pattern-methods.js';
+import { identityOf } from '../../runtime/base/identity.js';
 
 /** Reads a protected member, because Nest 11 and 12 have no public access to the container. */
 export function containerOf(moduleRef: ModuleRef): NestContainer {
@@ -79,19 +80,21 @@ export function requestScoped(modules: ModulesContainer): Function[] {
   return wrappersOf(modules).flatMap(wrapper => (wrapper.isDependencyTreeStatic() ? [] : (wrapper.metatype ?? [])));
 }
 
-/** A set, because `useExisting` lists an instance twice. */
-export function singletons<T>(modules: ModulesContainer, matches: (value: unknown) => value is T): Set<T> {
-  const instances = new Set<T>();
+/** Each once, although `useExisting` lists an instance twice. */
+export function singletons<T extends object>(modules: ModulesContainer, matches: (value: unknown) => value is T): T[] {
+  const instances = new Map<object, T>();
   for (const wrapper of wrappersOf(modules)) {
     const hosts = wrapper.isTransient
       ? wrapper.getStaticTransientInstances()
       : [wrapper.getInstanceByContextId(STATIC_CONTEXT)];
     for (const host of hosts) {
       // Nest caches the scope, so it must not be asked while the provider's dependencies are being resolved.
-      if (host?.isResolved && matches(host.instance) && wrapper.isDependencyTreeStatic()) instances.add(host.instance);
+      if (host?.isResolved && matches(host.instance) && wrapper.isDependencyTreeStatic()) {
+        instances.set(identityOf(host.instance), host.instance);
+      }
     }
   }
-  return instances;
+  return [...instances.values()];
 }
 
 /** The providers and controllers of all modules that are loaded by now. */

@@ -31,6 +31,7 @@ import {
   type GwyhClassClientRegistration,
   type GwyhClientRegistration,
 } from './service-clients.js';
+import { identityOf } from '../../runtime/base/identity.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
@@ -189,13 +190,13 @@ export class GwyhModule
     if (name !== undefined)
       throw new GwyhOptionsError('name', name, 'another GwyhModule has this name. Import it once.');
     const sameCluster = sameName.filter(module => module.cluster === this.cluster);
-    if (sameCluster.length > 1 && sameCluster[0] === this) {
+    if (sameCluster.length > 1 && identityOf(sameCluster[0]!) === identityOf(this)) {
       logger.warn(
         `GwyhModule is imported ${sameCluster.length} times for one cluster. Each import creates a node, so handlers ` +
           'run once per import, even for events from this process. Import it once: it is global.',
       );
     }
-    if (sameCluster.length < sameName.length && sameName[0] === this) {
+    if (sameCluster.length < sameName.length && identityOf(sameName[0]!) === identityOf(this)) {
       logger.warn(
         `GwyhModule is imported for several clusters, ` +
           'and each runs the handlers of all modules. To separate them, give each import a "name" and bind its ' +

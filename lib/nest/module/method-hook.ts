@@ -39,7 +39,7 @@ export class MethodHook {
       typeof value === 'object' &&
       value !== null &&
       this.methodsOf(Object.getPrototypeOf(value)?.constructor).length > 0;
-    return [...singletons(modules, hasHooks)].flatMap(instance =>
+    return singletons(modules, hasHooks).flatMap(instance =>
       this.methodsOf(instance.constructor).map(method => async (value: unknown) => {
         try {
           await runInCleanContext(() => instance[method]!(value));

@@ -3,7 +3,7 @@ import type { Loss } from '../../runtime/delivery/groups/base/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';
-import { becomeHeir, setLossListener, settleEvents } from '../../runtime/node-internals.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
 import { withoutKey } from '../codec/key-header.js';
@@ -26,8 +26,7 @@ export class UndeliveredHooks {
     private readonly modules: ModulesContainer,
     private readonly settings: ModuleSettings,
   ) {
-    setLossListener(
-      node,
+    internalsOf(node).setLossListener(
       loss => this.add(loss),
       () => this.hasMethods(),
     );
@@ -42,14 +41,14 @@ export class UndeliveredHooks {
   start(): void {
     ON_UNDELIVERED.checkScopes(this.modules);
     this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
-    if (this.methods.length > 0) becomeHeir(this.node);
+    if (this.methods.length > 0) internalsOf(this.node).becomeHeir();
   }
 
   /** The node closes after all shutdown hooks, when a method would find its database closed. This reports earlier. */
   async settleEvents(): Promise<void> {
     this.methods = ON_UNDELIVERED.find(this.modules, this.settings.logger);
     if (this.methods.length === 0) return;
-    await settleEvents(this.node);
+    await internalsOf(this.node).settleEvents();
     await this.finish();
   }
 

@@ -30,6 +30,3 @@ export interface CacheStatus {
   /** The latest of those: its reason, how many entries it dropped, and how many milliseconds ago. */
   readonly lastFlush?: { readonly reason: string; readonly entries: number; readonly agoMs: number };
 }
-
-/** By node. Its first cache sets it. */
-export const cacheStatusSources = new WeakMap<object, () => CacheStatus[]>();

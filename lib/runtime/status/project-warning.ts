@@ -4,7 +4,7 @@ import { DEFAULT_PORT } from '../config/addresses.js';
 import { foldersAbove, manifestOf } from '../config/application.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { udpNetwork } from '../network/udp-network.js';
-import type { StatusHost } from './status-service.js';
+import type { StatusHost, StatusInternals } from './status-service.js';
 import { isVisitor } from '../members/visitor.js';
 import { STATUS_NAMESPACE } from '../base/reserved-names.js';
 
@@ -19,7 +19,7 @@ const MAX_WARNINGS = 10;
  * Without a key or a cluster name, all projects on one machine form one cluster. Warns when that happens. A node that uses
  * the default seed exchanges project names with the first member it meets, so that both sides learn of it.
  */
-export function warnOfOtherProjects(node: StatusHost, settings: NodeSettings): void {
+export function warnOfOtherProjects(node: StatusHost, internals: StatusInternals, settings: NodeSettings): void {
   const { keys, cluster, network, peers, logger } = settings;
   if (keys !== undefined || cluster !== 'default' || network !== udpNetwork) return;
   let own: Buffer | undefined;
@@ -38,7 +38,7 @@ export function warnOfOtherProjects(node: StatusHost, settings: NodeSettings): v
         'them, or to one name if they belong together.',
     );
   };
-  node.serveReserved('project', ({ payload }) => (compare(payload), ownProject()), {
+  internals.serveReserved('project', ({ payload }) => (compare(payload), ownProject()), {
     namespace: STATUS_NAMESPACE,
     advertise: false,
   });

@@ -17,7 +17,6 @@ import type { RequestHandler, RequestOptions, ServeOptions } from '../messaging/
 import type { NodeStatistics } from '../statistics/statistics-types.js';
 import type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status-types.js';
 import { PROBE_CHANNEL, STATUS_NAMESPACE } from '../base/reserved-names.js';
-import { cacheStatusSources } from './cache-status.js';
 import { CHUNK_BYTES, replyJson } from './json-requests.js';
 
 const MAX_PROBES = 8;
@@ -38,8 +37,13 @@ export interface StatusHost {
   metrics(): NodeStatus['metrics'];
   on(event: 'up', listener: (member: MemberInfo) => void): () => void;
   channel(name: string): GwyhChannel;
-  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
   request(name: string, payload: Uint8Array, options: RequestOptions): Promise<{ payload: Uint8Array }>;
+}
+
+/** The part of the node's internals that they use. */
+export interface StatusInternals {
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): unknown;
+  readCacheStatus?(): NodeStatus['caches'];
 }
 
 /** Answers a `GwyhInspector`. It is not advertised, and sends nothing until it is asked. */
@@ -54,6 +58,7 @@ export class StatusService {
 
   constructor(
     private readonly node: StatusHost,
+    private readonly internals: StatusInternals,
     private readonly settings: NodeSettings,
     private readonly engine: () => GwyhEngine | undefined,
   ) {
@@ -64,10 +69,14 @@ export class StatusService {
       if (this.probes.push({ id, receivedFrom, hops }) > MAX_PROBES) this.probes.shift();
     });
     const options = { namespace: STATUS_NAMESPACE, advertise: false };
-    node.serveReserved('ping', () => NO_BYTES, options);
-    node.serveReserved('status', request => replyJson(request, this.status()), options);
-    node.serveReserved('probe', async request => replyJson(request, await this.sendProbe()), options);
-    node.serveReserved('path', async request => replyJson(request, await this.checkPath(request.payload)), options);
+    internals.serveReserved('ping', () => NO_BYTES, options);
+    internals.serveReserved('status', request => replyJson(request, this.status()), options);
+    internals.serveReserved('probe', async request => replyJson(request, await this.sendProbe()), options);
+    internals.serveReserved(
+      'path',
+      async request => replyJson(request, await this.checkPath(request.payload)),
+      options,
+    );
   }
 
   private status(): NodeStatus {
@@ -97,7 +106,7 @@ export class StatusService {
       statistics: node.statistics(),
       receiveBufferBytes: this.socket?.receiveBufferBytes,
       offload: this.socket?.offload,
-      caches: cacheStatusSources.get(node)?.(),
+      caches: this.internals.readCacheStatus?.(),
     };
   }
 

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClosedError } from '../../../lib/runtime/index.js';
-import { connectivityOf } from '../../../lib/runtime/node-internals.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 
 const MINUTE = 60_000;
 const HOSTS = ['10.9.0.1', '10.9.0.2'];
 const WRONG_KEYS = [`hex:${'b1234567'.repeat(8)}`];
 
-const isPartitioned = ({ node }) => connectivityOf(node)?.isPartitioned ?? false;
+const isPartitioned = ({ node }) => internalsOf(node).connectivity?.isPartitioned ?? false;
 const isStale = ({ cache }) => cache.has('a') || cache.has('b');
 const confirm = ({ cache }) => cache.invalidate('a', { confirm: true });
 const lossWarnings = ({ warnings }) => warnings.filter(line => line.startsWith('Lost contact'));

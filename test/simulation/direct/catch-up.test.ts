@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { disableRelays } from '../../support/nodes/no-relays.js';
 import { createDeployment, emitEvents, listenTo } from '../../support/nodes/deployment.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 
 /** An emitter, and instances with these options. By default they handle nothing. */
 async function start(others: object[], options = {}) {
@@ -61,7 +62,7 @@ it('a listener raises missed within 15 s if the emitter crashes while it changes
 
 it('an emitter that closes after thousands of patterns raises missed nowhere', async () => {
   const { deployment, origin, emit } = await start([{ patterns: undefined }, { ...P1, maxMessageBytes: 1_024 }]);
-  for (let i = 0; i < 1_100; i++) void origin.node.emitEvent(`order.${i}`, Buffer.alloc(40));
+  for (let i = 0; i < 1_100; i++) void internalsOf(origin.node).emitEvent(`order.${i}`, Buffer.alloc(40));
   await deployment.pass(10_000);
   emit('p2', 50, 100);
   origin.close();

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createDeployment, emitEvents, listenTo, startInstances } from '../../support/nodes/deployment.js';
 import { addHost, createSwitch, joinAll, upTo } from './switch.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 
 const segmentsOf = hosts => hosts.instances.reduce((sum, { node }) => sum + node.metrics().segmentsReceived, 0);
 const delivered = ({ node }) => node.metrics().broadcastsDelivered;
@@ -38,7 +39,7 @@ describe('an event', () => {
     const hosts = createSwitch();
     const emitter = await addHost(hosts, { own: null }, { service: 'shop' });
     const other = await addHost(hosts, { 'order.paid': null }, { service: 'orders' });
-    other.node.serveReserved('cart.get', () => undefined, { namespace: 'nest' });
+    internalsOf(other.node).serveReserved('cart.get', () => undefined, { namespace: 'nest' });
     await joinAll(hosts);
     for (const pattern of ['order.paid', 'own', 'order.payed', 'cart.get', 'cart.get']) await emitter.emit(pattern);
     expect(emitter.node.metrics().eventsUnhandled).toBe(3);

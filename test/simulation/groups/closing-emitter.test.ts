@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { GwyhServer } from '../../../lib/index.js';
-import { settleEvents } from '../../../lib/runtime/node-internals.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
 import { numbers, startServer } from './servers.js';
 
@@ -40,7 +40,7 @@ async function addPlainReplica(_emitter, cluster) {
 
 describe.each([
   ['a node', emitter => emitter.stop()],
-  ['an application', emitter => settleEvents(emitter.node).then(emitter.stop)],
+  ['an application', emitter => internalsOf(emitter.node).settleEvents().then(emitter.stop)],
 ])('%s that closes while the profile of a new group is on its way', (_, close) => {
   it('delivers its last events to the group, without a warning', async () => {
     const { cluster, emitter, ran } = await startGroup();
@@ -91,7 +91,7 @@ describe.each([
 
 it('waits for a profile that is announced between the two steps of an application’s shutdown', async () => {
   const { cluster, emitter, source, ran } = await startGroup({
-    before: ({ emit, node }) => emit('other').then(() => settleEvents(node)),
+    before: ({ emit, node }) => emit('other').then(() => internalsOf(node).settleEvents()),
   });
   cluster.isolate(source.node);
   void emitter.emit('job', 1);
@@ -132,7 +132,7 @@ it.each([
     await cluster.pass(1_000, 100);
     const stop = async (server, i) => {
       await cluster.sleep((((i * 7 + seed * 3) % 10) / 10) * spreadMs);
-      if (seed % 2 === 1) await settleEvents(server.node);
+      if (seed % 2 === 1) await internalsOf(server.node).settleEvents();
       await server.stop();
     };
     await cluster.outcome(Promise.all(servers.map(stop)));

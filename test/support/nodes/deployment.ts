@@ -3,6 +3,7 @@ import { GwyhNode } from '../../../lib/runtime/index.js';
 import { announceNoInterest } from './gossip-only.js';
 import type { Instance } from './instance.js';
 import { DNS_NAME, NodeCluster } from './node-cluster.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 
 /**
  * A cluster whose instances find each other by one DNS name, and record what they handle.
@@ -46,7 +47,7 @@ function createRecordingNode({ Node = GwyhNode, patterns = undefined, isGossipOn
   }
   if (patterns === undefined) node.onBroadcast(handle);
   else {
-    node.onBroadcastEvent(event => handle(event.payload, event));
+    internalsOf(node).onBroadcastEvent(event => handle(event.payload, event));
     listenTo(instance, patterns);
   }
   node.on('ready', () => void (instance.joinedAt = Math.min(instance.joinedAt, network.now())));
@@ -70,7 +71,7 @@ export async function waitUntilWhole(deployment: NodeCluster) {
 /** Replaces the patterns of an instance, which are `p1`, `p2` and so on. `patterns` says since when it handles each. */
 export function listenTo(instance, names: string[]) {
   instance.patterns = new Map(names.map(name => [name, instance.patterns?.get(name) ?? instance.network.now()]));
-  instance.node.announceInterest(instance, { names, wildcards: [] });
+  internalsOf(instance.node).announceInterest(instance, { names, wildcards: [] });
 }
 
 /** Whether an instance has handled the pattern from before that time until now. */
@@ -94,7 +95,10 @@ export function emitEvents(
     const payload = Buffer.alloc(bytes);
     payload.writeUInt32BE(number);
     payload[4] = Number(pattern?.slice(1) ?? 0);
-    (pattern === undefined ? node.broadcast(payload, { zones }) : node.emitEvent(pattern, payload, { zones })).then(
+    (pattern === undefined
+      ? node.broadcast(payload, { zones })
+      : internalsOf(node).emitEvent(pattern, payload, { zones })
+    ).then(
       () => deployment.events.push({ number, origin, zones, pattern, at: network.now(), emittedAt }),
       () => {},
     );

@@ -4,6 +4,7 @@ import { GwyhClosedError, GwyhQueueFullError } from '../../../lib/runtime/base/e
 import { GwyhNode } from '../../../lib/runtime/gwyh-node.js';
 import type { GwyhNodeOptions } from '../../../lib/runtime/config/gwyh-node-options.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
+import { internalsOf } from '../../../lib/runtime/node-internals.js';
 
 const KEY = `hex:${'0f'.repeat(32)}`;
 const OTHER_KEY = `hex:${'f0'.repeat(32)}`;
@@ -370,6 +371,6 @@ it('leaves a "pattern" field of a subclass alone', async () => {
     logger: { log() {}, warn() {}, error() {} },
   });
   await node.start();
-  await node.emitEvent('order.paid', new Uint8Array(1), undefined);
+  await internalsOf(node).emitEvent('order.paid', new Uint8Array(1), undefined);
   expect(node.pattern).toBe('own');
 });

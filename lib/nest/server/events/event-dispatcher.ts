@@ -30,7 +30,7 @@ import { KEY_HEADER, readKey } from '../../../runtime/messaging/event-key.js';
 import { withKey } from '../../codec/key-header.js';
 import type { Retries } from './retries.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
-import { internalsOf, listenAsService, type NodeInternals } from '../../../runtime/node-internals.js';
+import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
 
 /** Releases an event's key. Undefined for an event without one. */
 type Unlock = (() => void) | undefined;
@@ -160,7 +160,7 @@ export class EventDispatcher implements EventRouteHost {
   /** Runs the events that waited for the application to start, and then those that arrive. */
   start(): void {
     // The node kept running while the server was closed.
-    if (this.ignoreEvents === undefined && this.node.isRunning) this.node.reportMissed({ reason: 'lost' });
+    if (this.ignoreEvents === undefined && this.node.isRunning) this.internals.reportMissed({ reason: 'lost' });
     this.ignoreEvents ??= this.internals.onBroadcastEvent(event => this.receive(event));
     this.announceHandlers();
     this.startupQueue.release();
@@ -171,12 +171,12 @@ export class EventDispatcher implements EventRouteHost {
     if (this.ignoreEvents === undefined) return;
     const patterns = this.host.deserializer === undefined ? this.plainRouter.interest : undefined;
     this.withdrawInterest = this.internals.announceInterest(this, patterns);
-    listenAsService(this.node, this.receiveForService, this.plainRouter.interest);
+    this.internals.listenAsService(this.receiveForService, this.plainRouter.interest);
   }
 
   stopIntake(): void {
     this.withdrawInterest();
-    listenAsService(this.node, this.receiveForService);
+    this.internals.listenAsService(this.receiveForService);
     this.ignoreEvents?.();
     this.ignoreEvents = undefined;
   }
@@ -390,7 +390,7 @@ export class EventDispatcher implements EventRouteHost {
   private dropUndecodable(error: unknown, meta: BroadcastMeta, unlock?: () => void): void {
     unlock?.();
     this.counters.eventsUndecodable++;
-    this.node.reportMissed({ reason: 'undecodable', origin: meta.origin, count: 1 });
+    this.internals.reportMissed({ reason: 'undecodable', origin: meta.origin, count: 1 });
     const reason = cutForLog(String(isError(error) ? error.message : error));
     const origin = this.internals.labels.labelOf(meta.origin.id);
     this.undecodable.warn(

@@ -18,6 +18,7 @@ import type { HandlerHost } from '../../context/handler-host.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { decodeEvent, type GossipEvent } from '../../codec/event-codec.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
+import { internalsOf } from '../../../runtime/node-internals.js';
 
 /** What running an event needs from the server. */
 interface GroupEventHost extends HandlerHost {
@@ -101,7 +102,9 @@ export class GroupHandlers {
     if (this.draining !== undefined) {
       return this.host.logger.warn('This server was closed, so its node has left its queue groups. Create a new node.');
     }
-    this.leave ??= node.joinGroups([...this.patterns.values()], (message, event) => this.receive(message, event));
+    this.leave ??= internalsOf(node).joinGroups([...this.patterns.values()], (message, event) =>
+      this.receive(message, event),
+    );
   }
 
   /** Directs emitters to other members, and waits up to `timeoutMs` for the events that this node has taken. */

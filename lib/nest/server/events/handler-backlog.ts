@@ -7,6 +7,7 @@ import { HandlerQueue, type WaitingEvent } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { BacklogShares, STOP_SLOWING_MS } from './backlog-shares.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
+import { internalsOf } from '../../../runtime/node-internals.js';
 
 /** Memory of a waiting event besides its payload: the entry, its closure, the metadata and the byte array. */
 export const ENTRY_BYTES = 512;
@@ -78,7 +79,7 @@ export class HandlerBacklog {
     const now = this.node.clock.now();
     const event = { origin, bytes: payloadBytes + ENTRY_BYTES, since: this.startingSince ?? now, run, onDrop };
     this.push(queue, event, now);
-    if (this.shares.add(queue, event, this.bytes, now)) this.node.handlersBehind(origin.id);
+    if (this.shares.add(queue, event, this.bytes, now)) internalsOf(this.node).handlersBehind(origin.id);
     while (this.bytes > this.maxBytes && this.waiting.size > 1) this.evict();
   }
 
@@ -149,7 +150,7 @@ export class HandlerBacklog {
       if (queue.length === 0) this.active.delete(queue);
       if (!queue.takeOverdue(now)) continue;
       this.overdue.warn(`Events are overdue: ${queue.length} waiting for ${queue.name}.`);
-      this.node.reportMissed({ reason: 'delayed', count: queue.length });
+      internalsOf(this.node).reportMissed({ reason: 'delayed', count: queue.length });
     }
     this.shares.check(now);
     this.cancelCheck =
@@ -171,6 +172,6 @@ export class HandlerBacklog {
     this.dropped++;
     event.onDrop?.();
     if (event.group !== undefined) event.group.drop();
-    else this.node.reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
+    else internalsOf(this.node).reportMissed({ reason: 'overload', origin: event.origin, count: 1 });
   }
 }

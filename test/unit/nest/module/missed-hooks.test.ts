@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { GwyhModule, GwyhNode, OnGwyhMissed } from '../../../../lib/index.js';
 import { moduleOf, startCluster } from '../applications.js';
 import { MemoryLogger } from '../memory-logger.js';
+import { internalsOf } from '../../../../lib/runtime/node-internals.js';
 
 @Injectable()
 class Cache {
@@ -20,7 +21,7 @@ async function start(providers = []) {
   const cluster = await startCluster(1, moduleOf({ imports: [GwyhModule.forRoot({ logger })], providers }));
   const [app] = cluster.apps;
   const miss = async () => {
-    app.get(GwyhNode).reportMissed({ reason: 'lost' });
+    internalsOf(app.get(GwyhNode)).reportMissed({ reason: 'lost' });
     await cluster.settle();
   };
   return { app, miss, logger };

@@ -1,0 +1,97 @@
+import type { BroadcastEvent, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
+import type { Expectation } from '../config/expected-groups.js';
+import type { Loss } from '../delivery/groups/base/lost-events.js';
+import type { ServiceTarget } from '../delivery/services/service-emitter.js';
+import type { Patterns } from '../directory/interest.js';
+import type { GroupListener, GroupPattern } from '../directory/own-groups.js';
+import type { GapListener } from '../events/gaps.js';
+import type { BroadcastOptions } from '../events/node-listeners.js';
+import type { GapTracking } from '../events/preambles.js';
+import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
+import type { Meters } from '../statistics/meters.js';
+import type { PatternInfo } from '../statistics/statistics-types.js';
+import type { CacheStatus } from '../status/cache-status.js';
+import type { MemberLabels } from '../warnings/member-labels.js';
+import type { Connectivity } from './connectivity.js';
+
+/** The node's property. A subclass cannot have taken a symbol, and the ESM and CommonJS builds share a registered one. */
+export const INTERNALS = Symbol.for('nestjs-gwyh.internals');
+
+/**
+ * All that this library uses of a node beyond its published API. Get it with `internalsOf()`. A Proxy around the node
+ * passes this object on as it is, so a map can have it as a key, and must not have the node.
+ */
+export interface NodeInternals {
+  readonly kind: 'node' | 'stand-in';
+  readonly meters: Meters;
+  readonly labels: Pick<MemberLabels, 'labelOf'>;
+  /** Undefined until the node has started. */
+  readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'lostAddresses'> | undefined;
+  /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
+  readonly wasListConfirmed: boolean;
+
+  /** Lists the application's provider instances: all, or the singletons that have a token. `GwyhModule` sets it. */
+  listProviders?: (token?: unknown) => unknown[];
+  /** The node's first cache sets it. */
+  readCacheStatus?: () => CacheStatus[];
+  /** Wraps each call of a cache's loader, and must call `load` once before it returns. Tracing sets it. */
+  interceptLoad?: (key: string, load: () => Promise<unknown>) => Promise<unknown>;
+
+  /**
+   * Broadcasts an event and, unless that fails at once, sends it to one member of each queue group that handles the
+   * pattern. The promise also waits for groups that are behind.
+   *
+   * @param encodedPattern The pattern in the payload, if a serializer has changed it.
+   */
+  emitEvent(
+    pattern: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+    isRouted?: boolean,
+    encodedPattern?: string,
+  ): Promise<void>;
+  /** Like `emitEvent()`, for one service. Throws if the event is refused. */
+  emitToService(
+    target: ServiceTarget,
+    pattern: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+  ): Promise<void>;
+  /** See `GroupEmitter.expect()`. The node need not be running yet. */
+  expectGroups(expectations: readonly Expectation[]): void;
+  /** @param isListening whether the listener passes the losses on to the application. */
+  setLossListener(listener: (loss: Loss) => void, isListening: () => boolean): void;
+  /** See `OwnGroups.isHeir`. */
+  becomeHeir(): void;
+  /** See `Messaging.settleEvents()`. */
+  settleEvents(): Promise<void>;
+
+  /** Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns. */
+  onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;
+  /**
+   * Has other members send the events that a listener wants, by default all. Replaces what was announced for it before.
+   * Returns a function that withdraws it.
+   */
+  announceInterest(listener: object, patterns?: Patterns): () => void;
+  /** Makes the node a member of queue groups. Returns a function that leaves them. Throws a GwyhOptionsError. */
+  joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void;
+  /** See `OwnGroups.listen()`. */
+  listenAsService(listener: GroupListener, patterns?: Patterns): void;
+  /** Like `serve()`, but also in this library's own namespaces. */
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void;
+  /** Lets the node follow the backlog of a layer above it. */
+  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void;
+  /** Tells an origin to slow down, because its events wait in that backlog. */
+  handlersBehind(origin: NodeId): void;
+  /** Raises `missed` for events that the node received, but that a layer above it dropped. */
+  reportMissed(info: MissedInfo): void;
+  /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
+  trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
+  /** See `EnginePump.whenInputHandled()`. */
+  whenInputHandled(): Promise<void> | undefined;
+
+  /** The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0. */
+  advertisedBy(id: NodeId): PatternInfo[];
+  /** See `RunningNode.explainFailedJoin()`. */
+  explainFailedJoin(): string | undefined;
+}

@@ -1,0 +1,146 @@
+import type { BroadcastEvent, HandlerLoad, MissedInfo, NodeId } from '../../engine/index.js';
+import type { Expectation } from '../config/expected-groups.js';
+import { parseZones } from '../config/zones.js';
+import type { Loss } from '../delivery/groups/base/lost-events.js';
+import type { ServiceTarget } from '../delivery/services/service-emitter.js';
+import { APPLICATION_LANE, type Patterns } from '../directory/interest.js';
+import type { GroupListener, GroupPattern } from '../directory/own-groups.js';
+import { channelIdOf } from '../events/channel.js';
+import type { GapListener } from '../events/gaps.js';
+import type { BroadcastOptions } from '../events/node-listeners.js';
+import type { GapTracking } from '../events/preambles.js';
+import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
+import { ACCEPTED } from '../pump/broadcast-queue.js';
+import type { Meters } from '../statistics/meters.js';
+import { patternOfKey } from '../statistics/pattern-of-key.js';
+import type { PatternInfo } from '../statistics/statistics-types.js';
+import type { MemberLabels } from '../warnings/member-labels.js';
+import type { NodeInternals } from './internals.js';
+import type { NodeParts } from './node-parts.js';
+import type { RunningNode } from './running-node.js';
+
+/** What a node shares with its internals. */
+interface InternalsHost extends Pick<NodeInternals, 'emitEvent'> {
+  /** Undefined before the start. */
+  started(): RunningNode | undefined;
+  /** Undefined before the start, and from the call of `close()`. */
+  running(): RunningNode | undefined;
+  throwIfUnsendable(payload: Uint8Array): void;
+}
+
+/** The internals of a real node. */
+export class OwnInternals implements NodeInternals {
+  readonly kind = 'node';
+  readonly meters: Meters;
+  readonly labels: MemberLabels;
+  readonly emitEvent: NodeInternals['emitEvent'];
+  // Hidden from loggers, which may be given a client or a cache that holds this object.
+  readonly #parts: NodeParts;
+  readonly #host: InternalsHost;
+
+  constructor(parts: NodeParts, host: InternalsHost) {
+    this.#parts = parts;
+    this.#host = host;
+    this.meters = parts.meters;
+    this.labels = parts.labels;
+    this.emitEvent = host.emitEvent;
+  }
+
+  get connectivity(): NodeInternals['connectivity'] {
+    return this.#host.started()?.connectivity;
+  }
+
+  get wasListConfirmed(): boolean {
+    return this.#host.running()?.messaging.wasListConfirmed ?? true;
+  }
+
+  emitToService(
+    target: ServiceTarget,
+    pattern: string,
+    payload: Uint8Array,
+    options: BroadcastOptions | undefined,
+  ): Promise<void> {
+    this.#host.throwIfUnsendable(payload);
+    const zones = options?.zones === undefined ? undefined : parseZones(options.zones);
+    const { messaging, pump } = this.#host.started()!;
+    const wait = messaging.events.services.emit(target, pattern, zones, payload);
+    if (wait === undefined) return pump.whenSent('event', this.#parts.queue.accepted(payload.length));
+    return target.confirm ? wait : pump.whenSent('event', ACCEPTED, wait);
+  }
+
+  expectGroups(expectations: readonly Expectation[]): void {
+    if (expectations.length === 0) return;
+    const started = this.#host.started();
+    if (started === undefined) this.#parts.expectations.push(...expectations);
+    else started.messaging.events.groups.expect(expectations);
+  }
+
+  setLossListener(listener: (loss: Loss) => void, isListening: () => boolean): void {
+    this.#parts.onLoss = listener;
+    this.#parts.handlers.groups.takesDeadLetters = isListening;
+  }
+
+  becomeHeir(): void {
+    const { handlers, settings } = this.#parts;
+    if (settings.observer || handlers.groups.isHeir) return;
+    handlers.groups.isHeir = true;
+    handlers.changed();
+  }
+
+  async settleEvents(): Promise<void> {
+    await this.#host.running()?.messaging.settleEvents();
+  }
+
+  onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {
+    return this.#parts.listeners.broadcastEvent.add(listener);
+  }
+
+  announceInterest(listener: object, patterns?: Patterns): () => void {
+    return this.#parts.handlers.interest.set(APPLICATION_LANE, listener, patterns);
+  }
+
+  joinGroups(patterns: readonly GroupPattern[], listener: GroupListener): () => void {
+    return this.#parts.handlers.groups.join(patterns, listener);
+  }
+
+  listenAsService(listener: GroupListener, patterns?: Patterns): void {
+    if (!this.#parts.settings.observer) this.#parts.handlers.groups.listen(listener, patterns);
+  }
+
+  serveReserved(name: string, handler: RequestHandler, options: ServeOptions): () => void {
+    return this.#parts.handlers.add(name, handler, options);
+  }
+
+  setHandlerLoad(read: (origin: NodeId) => HandlerLoad): void {
+    this.#parts.handlerLoad = read;
+  }
+
+  handlersBehind(origin: NodeId): void {
+    const running = this.#host.running();
+    if (running === undefined || origin === this.#parts.id) return;
+    running.engine.handlersBehind(this.#parts.settings.network.now(), origin);
+    running.messaging.events.receiver.handlersBehind(origin);
+    running.pump.drainAfterReactions();
+  }
+
+  reportMissed(info: MissedInfo): void {
+    if (this.#host.running() !== undefined) this.#parts.missed.add(info, null);
+  }
+
+  trackGaps(channel: string, listener: GapListener): GapTracking | undefined {
+    return this.#parts.preambles.trackGaps(channelIdOf(channel), listener);
+  }
+
+  whenInputHandled(): Promise<void> | undefined {
+    return this.#host.started()?.pump.whenInputHandled();
+  }
+
+  advertisedBy(id: NodeId): PatternInfo[] {
+    const keys = this.#host.started()?.messaging.directory.profileOf(id).catalog.keysIn('') ?? [];
+    return keys.flatMap(({ key, isPattern }) => patternOfKey(key, isPattern) ?? []);
+  }
+
+  explainFailedJoin(): string | undefined {
+    return this.#host.started()?.explainFailedJoin();
+  }
+}
