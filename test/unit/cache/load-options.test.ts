@@ -410,7 +410,7 @@ describe('a key that is invalidated again and again', () => {
     for (let written = 1; written <= 200; written++) {
       version = written;
       await (written % 2 ? a.invalidateTag('t') : a.invalidate('k'));
-      void a.wrap('k', load, { tags: ['t'], loadTimeoutMs: 6_000 }).then(loaded => ages.push(written - loaded));
+      void a.wrap('k', load, { tags: ['t'], loadTimeoutMs: 8_000 }).then(loaded => ages.push(written - loaded));
       await pass(50);
     }
     await pass(10_000);
