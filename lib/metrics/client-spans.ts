@@ -2,6 +2,7 @@ import { context, propagation, SpanKind, type Tracer } from '@opentelemetry/api'
 import { defer, type Observable } from 'rxjs';
 import { tap } from 'rxjs/operators';
 import { type GwyhClientProxy, GwyhRecord, type GwyhSendAllOptions, type GwyhSendOptions } from '../index.js';
+import { maskKey } from '../runtime/base/mask-key.js';
 import { MessagingSpan } from './messaging-span.js';
 
 export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
@@ -9,7 +10,7 @@ export function traceClient(client: GwyhClientProxy, tracer: Tracer): void {
     new MessagingSpan(tracer, kind, String(client['normalizePattern'](pattern as string)), context.active(), {
       ...(service !== undefined && { 'messaging.gwyh.service': service }),
       ...(data instanceof GwyhRecord &&
-        data.orderingKey !== undefined && { 'messaging.gwyh.key': String(data.orderingKey) }),
+        data.orderingKey !== undefined && { 'messaging.gwyh.key': maskKey(String(data.orderingKey)) }),
     });
 
   client.interceptEmit((pattern, data, next, service) => {

@@ -1,13 +1,12 @@
 import { type Span, SpanStatusCode, type Tracer } from '@opentelemetry/api';
 import type { GwyhNode } from '../runtime/index.js';
+import { maskKey } from '../runtime/base/mask-key.js';
 import { internalsOf } from '../runtime/node-internals.js';
-
-const MAX_KEY_LENGTH = 256;
 
 /** Covers every `GwyhCache` of the node, also those that are created later. */
 export function traceLoads(node: GwyhNode, tracer: Tracer): void {
   internalsOf(node).interceptLoad ??= (key, load) => {
-    const attributes = { 'gwyh.cache.key': key.slice(0, MAX_KEY_LENGTH) };
+    const attributes = { 'gwyh.cache.key': maskKey(key) };
     return tracer.startActiveSpan('cache load', { attributes }, span => runInSpan(span, load));
   };
 }

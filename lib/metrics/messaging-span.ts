@@ -10,6 +10,7 @@ import {
 } from '@opentelemetry/api';
 import { Observable } from 'rxjs';
 import { finalize, takeWhile, tap } from 'rxjs/operators';
+import { hideSecrets } from '../runtime/base/hide-secrets.js';
 
 /** A span that follows OpenTelemetry's messaging conventions. */
 export class MessagingSpan {
@@ -44,7 +45,10 @@ export class MessagingSpan {
     if (!this.span.isRecording()) return;
     const { name, message = error } = Object(error) as { name?: unknown; message?: unknown };
     this.span.setAttribute('error.type', typeof name === 'string' ? name : '_OTHER');
-    this.span.setStatus({ code: SpanStatusCode.ERROR, ...(typeof message === 'string' && { message }) });
+    this.span.setStatus({
+      code: SpanStatusCode.ERROR,
+      ...(typeof message === 'string' && { message: hideSecrets(message) }),
+    });
   }
 
   /** Subscribes with the span active, and ends the span with the subscription. */

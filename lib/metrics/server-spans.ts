@@ -2,6 +2,7 @@ import type { MessageHandler } from '@nestjs/microservices';
 import { context, propagation, ROOT_CONTEXT, SpanKind, type Tracer } from '@opentelemetry/api';
 import { isObservable } from 'rxjs';
 import { GwyhContext, GwyhRequestContext, type GwyhServer } from '../index.js';
+import { maskKey } from '../runtime/base/mask-key.js';
 import { MessagingSpan } from './messaging-span.js';
 
 /** Wraps the handlers, because Nest's processing hooks see no errors and can have only one owner. */
@@ -39,6 +40,7 @@ function withSpan(handler: MessageHandler, pattern: string, tracer: Tracer): Mes
 
 function startSpan(tracer: Tracer, pattern: string, received: GwyhContext): MessagingSpan {
   const isRequest = received instanceof GwyhRequestContext;
+  const key = received.getKey();
   const origin = received.getOrigin().id;
   // The active context may be that of an earlier event, which this one was queued behind.
   const parent = propagation.extract(ROOT_CONTEXT, received.getHeaders());
@@ -47,7 +49,7 @@ function startSpan(tracer: Tracer, pattern: string, received: GwyhContext): Mess
     ...(pattern !== received.getPattern() && { 'messaging.destination.template': pattern }),
     ...(!isRequest && { 'messaging.message.id': received.getEventId() }),
     ...(received.getAttempt() > 1 && { 'messaging.gwyh.attempt': received.getAttempt() }),
-    ...(received.getKey() !== undefined && { 'messaging.gwyh.key': received.getKey() }),
+    ...(key !== undefined && { 'messaging.gwyh.key': maskKey(key) }),
     'messaging.gwyh.origin': origin,
     'messaging.gwyh.hops': received.getHops(),
   });

@@ -261,6 +261,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/logging/log-throttle.ts',
       'runtime/base/identity.ts',
       'runtime/base/is-promise.ts',
+      'runtime/base/mask-key.ts',
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
       'runtime/network/wait-limit.ts',

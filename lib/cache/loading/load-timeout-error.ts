@@ -2,7 +2,7 @@ import { GwyhError } from '../../runtime/index.js';
 import { quoteKey } from '../base/invalidation.js';
 
 /**
- * A load did not end within `loadTimeoutMs`. The loader keeps running, and the next read starts another load.
+ * A read got no value within `loadTimeoutMs`. The loader keeps running.
  *
  * @publicApi
  */
@@ -10,7 +10,7 @@ export class GwyhLoadTimeoutError extends GwyhError {
   override readonly name = 'GwyhLoadTimeoutError';
 
   constructor(
-    /** The key that was being loaded, without its namespace. */
+    /** The key that was being loaded, without its namespace. Not enumerable, since it may hold a secret. */
     readonly key: string,
     /** The limit, in milliseconds. */
     readonly timeoutMs: number,
@@ -19,5 +19,7 @@ export class GwyhLoadTimeoutError extends GwyhError {
       `The load of the cache key ${quoteKey(key)} did not end within ${timeoutMs} ms. ` +
         'Check its source, or raise "loadTimeoutMs".',
     );
+    // Loggers print an error's enumerable properties.
+    Object.defineProperty(this, 'key', { enumerable: false });
   }
 }

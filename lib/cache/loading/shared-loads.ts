@@ -1,8 +1,10 @@
 import { cutForLog } from '../../runtime/base/text-size.js';
+import { maskTokens } from '../../runtime/base/mask-key.js';
 import { maxLoads } from '../base/cache-options.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { type Moment, momentOf } from '../base/moment.js';
 import { TaggedTable } from '../base/tagged-table.js';
+import { isAbortError } from './abort-error.js';
 import type { EntryStore } from './entry-store.js';
 import type { Entry } from './entry-table.js';
 import { HangWarning } from './hang-warning.js';
@@ -11,6 +13,7 @@ import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { Load, type LoadParts } from './load.js';
 import type { Outcome } from './outcome.js';
 import type { Read } from './read.js';
+import type { Reader } from './reader.js';
 import { RefreshPauses } from './refresh-pauses.js';
 import { isChanging, type Scope } from './scope.js';
 
@@ -45,12 +48,13 @@ export class SharedLoads {
   }
 
   /** Joins the key's load, or starts one. For `readSequence`, see `Freshness.hides()`. */
-  load(read: Read, scope: Scope, readSequence: number | undefined): Promise<Outcome> {
+  load(reader: Reader, readSequence: number | undefined): Promise<Outcome> {
+    const { read } = reader;
     const since = this.sinceOf(read.id);
     // A missing invalidation may have overtaken that load.
     if (since !== undefined && this.parts.client.freshness.hides(since, readSequence)) this.rows.delete(read.id);
     const running = this.findRunning(read.id);
-    return running === undefined ? this.startInTurn(read, scope) : this.join(running, read, scope);
+    return running === undefined ? this.startInTurn(reader) : this.join(running, reader);
   }
 
   /** Loads in the background, unless a load is running or has just failed. */
@@ -71,40 +75,49 @@ export class SharedLoads {
    * Only the end of a load shows all its tags, and so whether its value or error was already invalid when this reader
    * came. The reader then takes the next load.
    */
-  private async join(load: Load, read: Read, scope: Scope): Promise<Outcome> {
+  private async join(load: Load, reader: Reader): Promise<Outcome> {
     const joinedAt = this.parts.node.clock.now();
     const input = this.parts.client.whenInputHandled();
     if (input !== undefined) {
       const joined = momentOf(this.parts.node.clock);
       await input;
-      const mayBeDropped = this.parts.recent.hasAnySince(joined) && this.findRunning(read.id) !== load;
-      if (mayBeDropped) return this.loadNext(read, scope);
+      const mayBeDropped = this.parts.recent.hasAnySince(joined) && this.findRunning(reader.read.id) !== load;
+      if (mayBeDropped) return this.loadNext(reader);
     }
     const followsInvalidation = this.parts.recent.hasAnySince(load.since);
     const outcome = await load.outcome!;
     if (load.hasTimedOut) return outcome;
     const wasInvalid = (followsInvalidation && load.hasInvalidatedTag) || joinedAt >= outcome.recheckAt;
-    return wasInvalid ? this.loadNext(read, scope) : this.share(outcome, read, scope);
+    return wasInvalid ? this.loadNext(reader) : this.share(outcome, reader);
   }
 
   /** For a reader that has waited. A load that runs now began after that reader came. */
-  private async loadNext(read: Read, scope: Scope): Promise<Outcome> {
-    const running = this.findRunning(read.id);
-    return running === undefined ? this.startInTurn(read, scope) : this.share(await running.outcome!, read, scope);
+  private async loadNext(reader: Reader): Promise<Outcome> {
+    if (reader.timeout !== undefined) return reader.timeout;
+    const running = this.findRunning(reader.read.id);
+    return running === undefined ? this.startInTurn(reader) : this.share(await running.outcome!, reader);
   }
 
   /** If the key has too many invalidated loads running, its readers wait, and then share one load. */
-  private startInTurn(read: Read, scope: Scope): Promise<Outcome> {
+  private startInTurn(reader: Reader): Promise<Outcome> {
+    const { read, scope } = reader;
     const waiting = this.limit.wait(read.id);
     if (waiting === undefined) return this.start(read, scope);
-    return waiting.then(() => (this.findRunning(read.id) ? this.loadNext(read, scope) : this.start(read, scope)));
+    return waiting.then(() => {
+      if (reader.timeout !== undefined) return reader.timeout;
+      return this.findRunning(read.id) ? this.loadNext(reader) : this.start(read, scope);
+    });
   }
 
-  /** Gives a reader the outcome of another reader's load, unless one of them needs a value of its own. */
-  private share(outcome: Outcome, read: Read, scope: Scope): Outcome | Promise<Outcome> {
+  /** Gives a reader the outcome of another reader's load, unless it was aborted or one of them needs its own value. */
+  private share(outcome: Outcome, reader: Reader): Outcome | Promise<Outcome> {
+    if (reader.timeout !== undefined) return reader.timeout;
+    const { read, scope } = reader;
     const isWriter = isChanging(scope, read.id, outcome.tags);
     if (isWriter || outcome.kind === 'single-use') return new Load(this.parts, read, scope, isWriter).start();
-    return outcome.isPrivate ? this.loadNext(read, scope) : outcome;
+    if (outcome.isPrivate) return this.loadNext(reader);
+    const isAborted = outcome.kind === 'error' && isAbortError(outcome.value);
+    return isAborted && reader.admitRetry() ? this.loadNext(reader) : outcome;
   }
 
   /** The load that a reader may join. */
@@ -170,7 +183,7 @@ export class SharedLoads {
     this.parts.client.warn(
       'refresh',
       `The load of the cache key ${quoteKey(key)} failed, so its old value is served until "staleMs" ends. ` +
-        `Cause: ${JSON.stringify(cutForLog(cause))}`,
+        `Cause: ${JSON.stringify(maskTokens(cutForLog(cause)))}`,
     );
   }
 }

@@ -1,4 +1,5 @@
 import { GwyhOptionsError } from '../base/errors.js';
+import { maskKey } from '../base/mask-key.js';
 import { fitsBytes, fitsDigits } from '../base/text-size.js';
 
 /** A key travels as an event's last header, so that earlier releases deliver it and every carrier keeps it. */
@@ -27,7 +28,7 @@ export function parseKey(value: unknown): string {
   const text = typeof value === 'bigint' && fitsDigits(value, MAX_KEY_BYTES) ? String(value) : value;
   if (typeof text === 'string' && text !== '' && fitsBytes(text, MAX_KEY_BYTES) && !/\p{Cs}/u.test(text)) return text;
   const fix = `use a number, or a string of 1 to ${MAX_KEY_BYTES} bytes. ${remedyFor(value)}`;
-  throw new GwyhOptionsError('key', value, fix);
+  throw new GwyhOptionsError('key', typeof value === 'string' ? maskKey(value) : value, fix);
 }
 
 function remedyFor(key: unknown): string {

@@ -1,4 +1,5 @@
 import { put } from '../../engine/index.js';
+import { maskKey } from '../base/mask-key.js';
 import type { DeliveryStatistics } from './statistics-types.js';
 
 /** How long an event has waited, and for what. */
@@ -34,7 +35,7 @@ export class DeliveryBacklog {
   /** By the total wait, so that neither a fresh burst nor a single old event hides a long line. Requires a blocked event. */
   findBusiestKey(): DeliveryStatistics['busiestKey'] {
     const { key, waiting, oldestMs } = [...this.keys.values()].reduce((a, b) => (b.totalMs > a.totalMs ? b : a));
-    return { key, waiting, oldestMs };
+    return { key: maskKey(key), waiting, oldestMs };
   }
 
   private addBlocked(key: string, waitedMs: number): void {

@@ -152,6 +152,15 @@ it('names the key of an event at both ends', async () => {
   expect(spans.map(({ attributes }) => attributes['messaging.gwyh.key'])).toEqual(['7', '7']);
 });
 
+it('masks a token in the key of an event or a load', async () => {
+  const key = `session:${'7e1d'.repeat(8)}`;
+  client.emit('user.created', new GwyhRecord('a', undefined, undefined, key));
+  await new GwyhCache(client.unwrap()).wrap(key, () => 1);
+  const spans = await spansOf('INTERNAL', 'PRODUCER', 'CONSUMER');
+  const keys = spans.map(({ attributes }) => attributes['messaging.gwyh.key'] ?? attributes['gwyh.cache.key']);
+  expect(keys).toEqual(Array(3).fill(expect.stringMatching(/^session:7e1d…\w{6}$/)));
+});
+
 it("a load has a span between its reader's and its query's, and a hit has none", async () => {
   const cache = new GwyhCache(client.unwrap());
   // Like a query of an ORM, which starts only when it is awaited.

@@ -1,5 +1,6 @@
 import type { HandlerLoad, NodeId } from '../../../engine/index.js';
 import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import { maskKey } from '../../../runtime/base/mask-key.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { hasRoom } from '../../../runtime/base/memory-share.js';
 import type { BroadcastMeta, GwyhLogger, GwyhNode } from '../../../runtime/index.js';
@@ -52,7 +53,7 @@ export class HandlerBacklog {
   /** For the events of one key. It is no part of the utilization, since it says nothing about other keys. */
   createKeyQueue(key: string, maxWaitMs: number | undefined): HandlerQueue {
     const queue: HandlerQueue = new HandlerQueue(
-      `an earlier event of the key ${describeValue(key)}`,
+      `an earlier event of the key ${describeValue(maskKey(key))}`,
       event => this.start(queue, event),
       1,
       maxWaitMs,

@@ -73,6 +73,15 @@ it.each(['http://api:8080/users/ada@example.com', 'http://[::1]:80/@ada', 'ssh:/
   message => expect(keptMessageOf(message)).toBe(message),
 );
 
+it.each(['https://TOKEN@host/repo', 'nats://TOKEN@host:4222 is down', 'https://TOKEN:@host', 'https://TOKEN:x@host'])(
+  'hides the token in the error %s',
+  template => {
+    for (const token of ['s3cr3t'.repeat(4), 's3cr3t'.repeat(200)]) {
+      expect(keptMessageOf(template.replace('TOKEN', token))).toMatch(/^\w+:\/\/<redacted>[@:…]/);
+    }
+  },
+);
+
 it("hides a password that is longer than an error's excerpt", () => {
   expect(keptMessageOf(`mysql://app:${'token'.repeat(300)}@db`)).toBe('mysql://app:<redacted>…');
 });
@@ -97,6 +106,11 @@ it('names the key whose events have waited longest in total, and counts none of 
   expect(new Meters(performance).deliveries.read([...events, ...blocked(2, undefined, 5)])).toMatchObject([
     { waiting: 2, waitingForKey: 141, oldestMs: 60_000, busiestKey: { key: 'busy', waiting: 50, oldestMs: 9_000 } },
   ]);
+});
+
+it('masks a token in the busiest key', () => {
+  const [{ busiestKey }] = new Meters(performance).deliveries.read(blocked(1, `cart:${'7e1d'.repeat(8)}`, 1));
+  expect(busiestKey.key).toMatch(/^cart:7e1d…\w{6}$/);
 });
 
 it('names a key for the 32 deliveries with the most blocked events', () => {

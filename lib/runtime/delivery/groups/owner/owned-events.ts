@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../engine/index.js';
 import { describeValue } from '../../../base/errors.js';
+import { maskKey } from '../../../base/mask-key.js';
 import type { MessagingParts } from '../../../load-balancing/messaging-parts.js';
 import { encodeGroupMessage, type GroupMessage } from '../../../messaging/group-messages.js';
 import { MemoryBudget } from '../../../messaging/memory-budget.js';
@@ -243,7 +244,7 @@ export class OwnedEvents {
 function explainFull(line: KeyLine | undefined): string | undefined {
   if (line === undefined || line.blockedBytes === 0) return undefined;
   return (
-    `too many are unfinished, of which ${countBlocked(line) + 1} have the key ${describeValue(line.current.key)}. ` +
+    `too many are unfinished, of which ${countBlocked(line) + 1} have the key ${describeValue(maskKey(line.current.key!))}. ` +
     'Check the handlers of that key, await emit(), or raise "maxSendQueueBytes".'
   );
 }

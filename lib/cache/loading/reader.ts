@@ -1,0 +1,58 @@
+import { momentOf } from '../base/moment.js';
+import { ANY_TAG } from './dependencies.js';
+import { GwyhLoadTimeoutError } from './load-timeout-error.js';
+import type { LoadParts } from './load.js';
+import { type Outcome, withTimeout } from './outcome.js';
+import type { Read } from './read.js';
+import type { Scope } from './scope.js';
+
+/** A loader may abort itself when its source hangs. Without a limit, the nth reader would then wait for n loads. */
+const MAX_RETRIES = 2;
+
+/** Callers that have hung up together fail quickly, one after the other. So more retries are allowed for a short time. */
+const MAX_QUICK_RETRIES = 32;
+const QUICK_RETRIES_MS = 1_000;
+
+/** A read that has missed. It may wait for several loads in turn, and this limits the whole wait. */
+export class Reader {
+  /** Set once the caller has stopped waiting. Its loader must not be called after that. */
+  timeout: Outcome | undefined;
+  private aborts = 0;
+  private firstAbortAt: number | undefined;
+
+  constructor(
+    private readonly parts: LoadParts,
+    readonly read: Read,
+    readonly scope: Scope,
+  ) {}
+
+  /** Waits for what is left of `loadTimeoutMs` after `waitedMs`. */
+  waitFor(outcome: Promise<Outcome>, waitedMs: number): Promise<Outcome> {
+    const leftMs = Math.max(0, this.read.settings.loadTimeoutMs - waitedMs);
+    return withTimeout(outcome, leftMs, () => this.timeOut());
+  }
+
+  /** Counts a load that another reader has aborted. Returns whether this reader may take a new one. */
+  admitRetry(): boolean {
+    const now = performance.now();
+    this.firstAbortAt ??= now;
+    this.aborts++;
+    return this.aborts <= (now - this.firstAbortAt < QUICK_RETRIES_MS ? MAX_QUICK_RETRIES : MAX_RETRIES);
+  }
+
+  private timeOut(): Outcome {
+    const { key, settings, tags, computeTags } = this.read;
+    const error = new GwyhLoadTimeoutError(key, settings.loadTimeoutMs);
+    this.parts.client.warn('timeout', error.message);
+    this.timeout = {
+      kind: 'error',
+      value: error,
+      tags: computeTags === undefined ? tags : [...tags, ANY_TAG],
+      since: momentOf(this.parts.node.clock),
+      recheckAt: Infinity,
+      isPrivate: false,
+      copy: undefined,
+    };
+    return this.timeout;
+  }
+}
