@@ -113,6 +113,20 @@ it.each([
   expect(warnings()).toHaveLength(count);
 });
 
+/** Collects the members that leave while the closing node still waits for their profile. */
+function recordLeavesOfAwaitedMembers(node) {
+  const { profilesAtClose } = node['running'].messaging.events.groups;
+  const { engine, directory } = profilesAtClose.parts;
+  const memberChanged = profilesAtClose.memberChanged.bind(profilesAtClose);
+  const ids = [];
+  profilesAtClose.memberChanged = id => {
+    const isAwaited = profilesAtClose.authors.has(id) && directory.isOutdated(id);
+    if (isAwaited && engine.member(id)?.state === 'left') ids.push(id);
+    memberChanged(id);
+  };
+  return ids;
+}
+
 it.each([
   { seed: 2, latencyMs: 80, spreadMs: 400 },
   { seed: 21, latencyMs: 5, spreadMs: 200 },
@@ -135,7 +149,9 @@ it.each([
       if (seed % 2 === 1) await internalsOf(server.node).settleEvents();
       await server.stop();
     };
+    const races = servers.map(({ node }) => recordLeavesOfAwaitedMembers(node));
     await cluster.outcome(Promise.all(servers.map(stop)));
+    expect(races.flat(), 'members that left while their profile was awaited').not.toEqual([]);
     expect(cluster.nodes.filter(node => node.isClosed)).toHaveLength(10);
     expect(cluster.warnings.filter(line => line.startsWith('Closing without'))).toEqual([]);
   },
