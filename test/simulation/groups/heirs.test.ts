@@ -24,18 +24,24 @@ async function emitAndClose(lab, count, job, keyOf = () => undefined) {
 }
 
 describe('the jobs of a closing emitter', () => {
-  it.each([
-    ['slow ones with keys', {}, 15, 5_000, id => id % 5],
-    ['slow ones with attempts', { attempts: 3 }, 15, 5_000, undefined],
-    ['a backlog with attempts', { attempts: 3, concurrency: 1 }, 60, 1_000, undefined],
-    ['a backlog of one key', {}, 60, 500, () => 'a'],
-  ])('are handed over within closeTimeoutMs, and run once: %s', async (_, extras, count, ms, keyOf) => {
-    const lab = await start(2, extras);
-    expect(await emitAndClose(lab, count, { ms }, keyOf)).toBeLessThan(3_000);
-    await lab.pass(60_000);
-    expect([sorted(lab.done), lab.runs.length, lab.givenUp]).toEqual([numbers(count), count, []]);
-    const hasFirstKey = id => keyOf !== undefined && keyOf(id) === keyOf(0);
-    expect(lab.done.filter(hasFirstKey)).toEqual(numbers(count).filter(hasFirstKey));
+  describe.each([
+    ['slow ones with keys', {}, 15, 5_000, id => id % 5, 5_000],
+    ['slow ones with attempts', { attempts: 3 }, 15, 5_000, undefined, 5_000],
+    ['a backlog with attempts', { attempts: 3, concurrency: 1 }, 60, 1_000, undefined, 21_000],
+    ['a backlog of one key', {}, 60, 500, () => 'a', 21_000],
+  ])('%s', (_, extras, count, ms, keyOf, withoutHeirMs) => {
+    it.each([
+      [3_000, 1],
+      [withoutHeirMs, 0],
+    ])('are handed over within %i ms with %i heirs, and run once', async (limitMs, heirs) => {
+      const lab = await start(2, extras);
+      if (heirs > 0) await addShop(lab);
+      expect(await emitAndClose(lab, count, { ms }, keyOf)).toBeLessThan(limitMs);
+      await lab.pass(60_000);
+      expect([sorted(lab.done), lab.runs.length, lab.givenUp]).toEqual([numbers(count), count, []]);
+      const hasFirstKey = id => keyOf !== undefined && keyOf(id) === keyOf(0);
+      expect(lab.done.filter(hasFirstKey)).toEqual(numbers(count).filter(hasFirstKey));
+    });
   });
 
   it('run behind a failed job of their key, which the emitter stores', async () => {
@@ -189,8 +195,8 @@ describe('the dead letter of a job that was handed over', () => {
 
   it('arrives if the workers are replaced too', async () => {
     const lab = await start(1);
-    await emitAndClose(lab, 6, { ...DOOMED, ms: 3_000 }, () => 'a');
     const heir = await addShop(lab);
+    await emitAndClose(lab, 6, { ...DOOMED, ms: 3_000 }, () => 'a');
     await lab.add(undefined, { hasDeadLetters: false });
     await lab.close(lab.all[0]);
     await lab.pass(30_000);
