@@ -44,7 +44,7 @@ export class OwnGroups {
   onPlainChange: (() => void) | undefined;
   /** Whether the application takes the events that this node gives up, be they its own or adopted ones. */
   takesDeadLetters = (): boolean => false;
-  /** Set once such an application has started, so that other nodes may send it the dead letters of its service. */
+  /** Set while such an application runs, so that other nodes may send it the dead letters of its service. */
   isHeir = false;
   attempts: readonly AttemptRule[] = [];
   private readonly listeners = new Map<string, GroupListener>();

@@ -18,6 +18,11 @@ export class Heir {
   /** Refuses further dead letters, since the application is about to close its database. */
   close(): void {
     this.isClosed = true;
+    const { handlers } = this.parts;
+    if (!handlers.groups.isHeir) return;
+    // Instances that close together must not count on each other.
+    handlers.groups.isHeir = false;
+    handlers.changed();
   }
 
   /** Returns the kind of the answer. */

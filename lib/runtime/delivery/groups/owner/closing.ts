@@ -45,7 +45,7 @@ export class Closing implements HandOverHost {
     private readonly sender: Sender,
     private readonly rebalancer: Rebalancer,
   ) {
-    this.hold = new DeadLetterHold(parts, events.keys);
+    this.hold = new DeadLetterHold(parts, events);
     this.introductions = new HeirIntroductions(parts, this.hold);
     this.handOvers = new HandOvers(parts, this.hold, this);
   }
@@ -54,6 +54,15 @@ export class Closing implements HandOverHost {
     this.returnsUntil = now + this.parts.settings.closeTimeoutMs / 2;
     this.hold.closingSince = now;
     this.review(now);
+  }
+
+  /** Hands over the events that have stayed only for lack of an heir. Returns whether there were any. */
+  stopAwaitingProgress(now: number): boolean {
+    const held = this.listUnoffered().filter(event => this.isHeld(event, now));
+    this.hold.awaitsProgress = false;
+    const isFreed = held.some(event => !this.hold.holds(event, now));
+    if (isFreed) this.review(now);
+    return isFreed;
   }
 
   /** Call when the node can wait no longer. Returns whether members may still take events or dead letters. */
@@ -82,6 +91,7 @@ export class Closing implements HandOverHost {
   review(now: number): void {
     const { handOvers, sender } = this;
     const { pauses, dispatcher } = this.events;
+    this.hold.updateHeirs();
     for (const handOver of handOvers.all()) {
       if (this.isStuck(handOver.member, handOver.sentAt, now)) handOvers.withdraw(handOver);
     }
@@ -103,14 +113,14 @@ export class Closing implements HandOverHost {
     if (this.released.has(attempt) || event.tracker?.confirm) return;
     const isOwn = member.id === this.parts.messenger.self.id;
     const mayMove = event.route.query.member === undefined;
+    // If this node is killed while it waits, the member adopts the event without a hand-over.
+    if (!isOwn) this.introductions.sendTo(member.id);
     if (mayMove && (isOwn ? event.state !== 'sent' : this.awaitsReturn(attempt, now))) {
       if (event.state === 'waiting') this.rebalancer.recall(event, undefined, now);
     } else if (mayMove && !isOwn && this.handOvers.canReplaceOwner(member.id, event, now)) {
       if (this.offer(event, now)) this.released.add(attempt);
-    } else if (this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event)) {
-      // A member that cannot adopt the event still runs it. That is enough if there is no further attempt to make.
+    } else if (this.needsNoOwner(attempt, now)) {
       this.released.add(attempt);
-      this.introductions.sendTo(member.id);
       this.sender.sendAbout(attempt, Kind.groupRelease);
     }
   }
@@ -186,6 +196,13 @@ export class Closing implements HandOverHost {
   declined({ events: [first] }: HandOver): void {
     if (first.state === 'offered') this.events.pauses.add(first, first.pausedUntil);
     else if (first.attempt !== undefined) this.released.delete(first.attempt);
+  }
+
+  /** A member that cannot adopt the event still runs it, unless it closes while the event is in its backlog. */
+  private needsNoOwner({ call: event, member }: Attempt<OutgoingEvent>, now: number): boolean {
+    const isInBacklog = event.state !== 'sent';
+    if (isInBacklog && this.hold.appliesTo(member.id) && this.hold.holds(event, now)) return false;
+    return this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event);
   }
 
   /** Later emitters send a key to the key's member, so only that one can run the adopted events before theirs. */

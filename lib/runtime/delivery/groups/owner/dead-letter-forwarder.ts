@@ -133,7 +133,8 @@ export class DeadLetterForwarder {
     if (this.size > 0) this.parts.scheduler.after(this.timer, RETRY_MS);
   }
 
-  private findHeirs(service: string, zones?: readonly string[]): NodeId[] {
+  /** The responsive heirs of a service. */
+  findHeirs(service: string, zones?: readonly string[]): NodeId[] {
     const { engine, directory, reachability } = this.parts;
     return engine.members
       .filter(({ id, zone }) => directory.nameOf(id)?.service === service && zones?.includes(zone) !== false)

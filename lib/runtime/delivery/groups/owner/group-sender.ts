@@ -244,6 +244,11 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     this.closing.begin(this.parts.scheduler.now());
   }
 
+  /** See `Closing.stopAwaitingProgress()`. */
+  stopAwaitingProgress(): boolean {
+    return this.closing.stopAwaitingProgress(this.parts.scheduler.now());
+  }
+
   /** See `Closing.beginLastRound()`. */
   beginLastRound(): boolean {
     return this.closing.beginLastRound(this.parts.scheduler.now());

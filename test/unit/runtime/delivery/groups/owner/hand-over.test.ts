@@ -19,7 +19,7 @@ describe('an owner whose application takes dead letters', () => {
 
   it.each([
     ['hands an event over to a member that takes them too', STORING, ['groupHandOver']],
-    ['at first keeps an event with attempts from a member that does not say so', RETRYING, []],
+    ['at first keeps an event with attempts from a member that does not say so', RETRYING, ['deadLettersTo']],
     ['releases an event without attempts to such a member', ONCE, ['deadLettersTo', 'groupRelease']],
     ['does not name its service to a member of release 0.7.0', { ...ONCE, revision: 3 }, ['groupRelease']],
   ])('%s', (_, profile, kinds) => {
@@ -40,6 +40,7 @@ describe('an owner whose application takes dead letters', () => {
     times(2, () => lab.emitToGroup());
     close();
     lab.pass(2_500);
+    lab.delivery.groupSender.stopAwaitingProgress();
     lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
     expect(lab.delivery.pending).toBe(0);
     expect(lab.logs).toEqual(times(count, () => expect.stringContaining('no dead letter')));
