@@ -88,6 +88,7 @@ export function createEmptyResource(): AsyncResource {
 
 /** The symbol keys of a resource besides its two ids: one per AsyncLocalStorage in use, or one for all from Node.js 24 on. */
 function storesOf(resource: AsyncResource): symbol[] {
-  const ids: unknown[] = [resource.asyncId(), resource.triggerAsyncId()];
+  // Deno lacks `triggerAsyncId()`.
+  const ids: unknown[] = [resource.asyncId(), resource.triggerAsyncId?.()];
   return Object.getOwnPropertySymbols(resource).filter(key => !ids.includes(Reflect.get(resource, key)));
 }

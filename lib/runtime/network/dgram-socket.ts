@@ -1,5 +1,5 @@
 import { createSocket, type Socket, type SocketOptions } from 'node:dgram';
-import type { Endpoint } from '../../engine/index.js';
+import { type Endpoint, NETWORK_DATAGRAM_BYTES } from '../../engine/index.js';
 import {
   type DatagramListener,
   type DatagramSocket,
@@ -77,8 +77,11 @@ class DgramSocket implements DatagramSocket {
   }
 
   get queuedBytes(): number {
+    const pending = this.sends - this.completedSends;
     // Spares a quiet node a native call before each send and each dispatch.
-    return this.isClosed || this.completedSends === this.sends ? 0 : this.socket.getSendQueueSize();
+    if (this.isClosed || pending === 0) return 0;
+    // Deno does not report its queue. With 0, the caller would overwrite datagrams that have not left.
+    return this.socket.getSendQueueSize?.() ?? pending * NETWORK_DATAGRAM_BYTES;
   }
 
   /** Node.js passes a datagram to the kernel or the send queue as soon as its lookup has completed. */

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Socket } from 'node:dgram';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
 
 const LOCAL = { address: '127.0.0.1', port: 0 };
@@ -63,6 +63,17 @@ it('a dgram socket reports its send queue while a send is pending', async () => 
   queueSize.mockRestore();
   await socket.close();
   expect([pending, completed]).toEqual([3, 0]);
+});
+
+it('a dgram socket counts pending sends as queued if the runtime does not report its queue', async () => {
+  const { getSendQueueSize } = Socket.prototype;
+  onTestFinished(() => void Object.assign(Socket.prototype, { getSendQueueSize }));
+  delete Socket.prototype.getSendQueueSize;
+  const socket = await udpNetwork.bind(LOCAL, () => {});
+  onTestFinished(() => socket.close());
+  socket.send(socket.address, new Uint8Array(3));
+  expect(socket.queuedBytes).toBeGreaterThan(0);
+  await vi.waitUntil(() => socket.queuedBytes === 0);
 });
 
 it('a dgram socket that cannot be bound is closed', async () => {
