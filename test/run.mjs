@@ -21,6 +21,8 @@ const SCRIPTS = {
     callbacks: [npm('build'), node('test/system/callbacks/main.mjs')],
     conformance: [node('test/system/conformance/main.mjs')],
     nest: [node('test/system/nest/main.mjs')],
+    'nest-new': [npm('build'), node('test/system/nest-new/main.mjs')],
+    runtimes: [npm('build'), node('test/system/runtimes/main.mjs')],
     orm: [npm('build'), node('test/system/orm/main.mjs')],
     tools: [
       npm('build'),

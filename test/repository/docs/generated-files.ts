@@ -1,4 +1,4 @@
-/** The files of `nest new` that the tutorial imports, but does not show. By name, as `fileNameOf()` gives it. */
+/** The files of `nest new --no-observe` that the tutorial builds on. By name, as `fileNameOf()` gives it. */
 export const GENERATED_FILES = {
   'app.service': `
     import { Injectable } from '@nestjs/common';
@@ -22,4 +22,24 @@ export const GENERATED_FILES = {
         return this.appService.getHello();
       }
     }`,
+  'app.module': `
+    import { Module } from '@nestjs/common';
+    import { AppController } from './app.controller.js';
+    import { AppService } from './app.service.js';
+
+    @Module({
+      imports: [],
+      controllers: [AppController],
+      providers: [AppService],
+    })
+    export class AppModule {}`,
+  main: `
+    import { NestFactory } from '@nestjs/core';
+    import { AppModule } from './app.module.js';
+
+    async function bootstrap() {
+      const app = await NestFactory.create(AppModule);
+      await app.listen(process.env.PORT ?? 3000);
+    }
+    await bootstrap();`,
 };

@@ -1,25 +1,17 @@
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { transpile } from '../../support/transpile.js';
+import { checkTutorialRequests, writeTutorialFiles } from '../../support/tutorial.mjs';
 import { GENERATED_FILES } from './generated-files.js';
-import { fileNameOf, parseMarkdown, ROOT } from './pages.js';
+import { ROOT } from './pages.js';
 
-/** A reader needs longer than this to enter the next command, and an invalidation far less to arrive. */
-const TYPING_MS = 500;
 const PATIENTLY = { timeout: 60_000 };
-
-const nodes = await parseMarkdown(readFileSync(join(ROOT, 'docs/getting-started.md'), 'utf8'));
-const commands = nodes
-  .filter(({ lang }) => lang === 'console')
-  .flatMap(({ value }) => [...value!.matchAll(/^\$ (.+)\n(.+)$/gm)])
-  .map(([, command, output]) => ({ command, output }));
 
 // A key of its own, so that no other node on this machine takes part.
 const env = {
@@ -34,11 +26,7 @@ it('the tutorial gives the output that it shows', async () => {
   const second = await startInstance(directory, first.address);
   await vi.waitFor(async () => expect(await listMembers(first.address)).toHaveLength(2), PATIENTLY);
 
-  expect(commands.length).toBeGreaterThan(0);
-  for (const { command, output } of commands) {
-    await delay(TYPING_MS);
-    expect(await curl(command, { 3000: first.port, 3001: second.port }), `The output of: ${command}`).toBe(output);
-  }
+  await checkTutorialRequests({ 3000: first.port, 3001: second.port });
 
   second.child.kill('SIGINT');
   await once(second.child, 'exit');
@@ -65,12 +53,10 @@ function writeApplication() {
   // Inside the package, "nestjs-gwyh" resolves to the build through "exports", as it does for users.
   const directory = mkdtempSync(join(ROOT, 'dist/getting-started-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const shown = nodes.map(({ meta, value }) => [fileNameOf(meta), value]);
-  for (const [name, value] of [...Object.entries(GENERATED_FILES), ...shown]) {
-    if (name === undefined) continue;
-    writeFileSync(join(directory, `${name}.ts`), value!);
-    transpile(join(directory, `${name}.ts`), join(directory, `${name}.js`));
-  }
+  for (const [name, source] of Object.entries(GENERATED_FILES)) writeFileSync(join(directory, `${name}.ts`), source);
+  writeTutorialFiles(directory);
+  for (const file of readdirSync(directory))
+    transpile(join(directory, file), join(directory, file.replace(/ts$/, 'js')));
   return directory;
 }
 
@@ -96,14 +82,4 @@ async function freeTcpPort() {
 async function listMembers(seed: string) {
   const args = [join(ROOT, 'dist/lib/cli/main.js'), 'members', '--json', '--peers', seed];
   return JSON.parse((await promisify(execFile)(process.execPath, args, { env })).stdout);
-}
-
-/** Does what the command does, so that the test needs no curl. */
-async function curl(command: string, ports: Record<string, number>) {
-  const [, method, port, path, form] = /^curl (?:-X (\w+) )?localhost:(\d+)(\S+)(?: -d (\S+))?$/.exec(command)!;
-  const response = await fetch(`http://127.0.0.1:${ports[port]}${path}`, {
-    method,
-    body: form && new URLSearchParams(form),
-  });
-  return response.text();
 }

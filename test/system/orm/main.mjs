@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { killAll, run } from '../package/commands.mjs';
+import { killAll, pack } from '../package/commands.mjs';
 import { installProject } from './installation.mjs';
 import { startInstances } from './instances.mjs';
 import { startPostgres } from './postgres.mjs';
@@ -31,7 +31,10 @@ process.once('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
 
 let failures = 0;
-const [tarball, postgres] = await Promise.all([values.tarball ? resolve(values.tarball) : pack(), startPostgres()]);
+const [tarball, postgres] = await Promise.all([
+  values.tarball ? resolve(values.tarball) : pack(temporary),
+  startPostgres(),
+]);
 for (const name of names) {
   console.log(name);
   await checkProject(resolve(values.keep ?? temporary, name), PROJECTS[name]).catch(error => fail(name, error));
@@ -39,11 +42,6 @@ for (const name of names) {
 await postgres.stop();
 console.log(failures === 0 ? '\nOK' : `\nFAILED: ${failures}`);
 process.exit(failures === 0 ? 0 : 1);
-
-async function pack() {
-  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', temporary];
-  return join(temporary, (await run('npm', args, { cwd: join(import.meta.dirname, '../../..') })).trim());
-}
 
 function fail(title, error) {
   failures++;

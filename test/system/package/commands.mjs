@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 
 /** Far more than a slow registry or a busy machine needs. */
 const COMMAND_MS = 10 * 60_000;
@@ -34,6 +35,12 @@ export async function run(command, parameters, { cwd, env }) {
   clearTimeout(timer);
   if (ended === 0) return written.stdout;
   throw new Error(`${command} ${parameters.join(' ')} ended with ${ended}:\n${written.stdout}${written.stderr}`);
+}
+
+/** Packs the current build into a directory, and returns the tarball's path. */
+export async function pack(directory) {
+  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', directory];
+  return join(directory, (await run('npm', args, { cwd: join(import.meta.dirname, '../../..') })).trim());
 }
 
 const RETRIES = ['--fetch-retries=2', '--fetch-retry-mintimeout=1000'];
