@@ -1,10 +1,14 @@
 import type { Load } from './load.js';
+import type { Read } from './read.js';
 
 /** With one, a read that follows a write would wait for the invalid load before it. */
 const MAX_RUNNING = 3;
 
 /** The running loads may hang, so another starts after this many ms. It doubles with each further load. */
 const FIRST_WAIT_MS = 1_000;
+
+/** The rest of a reader's `loadTimeoutMs` is left to its load. So at most eight further loads start before one times out. */
+const MAX_SHARE_OF_TIMEOUT = 1 / 8;
 
 /** The loads of one key. */
 interface Running {
@@ -35,15 +39,15 @@ export class LoadLimit {
     void outcome.then(() => this.remove(load, running));
   }
 
-  allows(id: string): boolean {
-    return this.waitMs(id) <= 0;
+  allows(read: Read): boolean {
+    return this.waitMs(read) <= 0;
   }
 
   /** Resolves when the next load may start. Returns undefined if it may now. */
-  wait(id: string): Promise<void> | undefined {
-    const waitMs = this.waitMs(id);
+  wait(read: Read): Promise<void> | undefined {
+    const waitMs = this.waitMs(read);
     if (waitMs <= 0) return undefined;
-    const running = this.byId.get(id)!;
+    const running = this.byId.get(read.id)!;
     if (running.waiting !== undefined) return running.waiting.promise;
     let resolve: () => void;
     const promise = new Promise<void>(each => {
@@ -59,10 +63,11 @@ export class LoadLimit {
     return promise;
   }
 
-  private waitMs(id: string): number {
+  private waitMs({ id, settings }: Read): number {
     const loads = this.byId.get(id)?.loads ?? [];
     if (loads.length < MAX_RUNNING) return 0;
-    const pauseMs = Math.min(FIRST_WAIT_MS * 2 ** (loads.length - MAX_RUNNING), this.maxLoadMs);
+    const maxPauseMs = Math.min(this.maxLoadMs, settings.loadTimeoutMs * MAX_SHARE_OF_TIMEOUT);
+    const pauseMs = Math.min(FIRST_WAIT_MS * 2 ** (loads.length - MAX_RUNNING), maxPauseMs);
     return loads.at(-1)!.startedAt + pauseMs - performance.now();
   }
 

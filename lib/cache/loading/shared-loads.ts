@@ -59,7 +59,7 @@ export class SharedLoads {
 
   /** Loads in the background, unless a load is running or has just failed. */
   refresh(stale: Entry, read: Read, scope: Scope): void {
-    if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read.id)) return;
+    if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read)) return;
     void this.start(read, scope).then(({ kind, value }) => {
       if (kind !== 'error') return;
       this.pauses.recordFailure(stale);
@@ -101,7 +101,7 @@ export class SharedLoads {
   /** If the key has too many invalidated loads running, its readers wait, and then share one load. */
   private startInTurn(reader: Reader): Promise<Outcome> {
     const { read, scope } = reader;
-    const waiting = this.limit.wait(read.id);
+    const waiting = this.limit.wait(read);
     if (waiting === undefined) return this.start(read, scope);
     return waiting.then(() => {
       if (reader.timeout !== undefined) return reader.timeout;

@@ -392,31 +392,35 @@ it('a failed refresh is followed by a growing pause, which a success ends', asyn
 
 describe('a key that is invalidated again and again', () => {
   it.each([
-    ['500 ms', 3, () => 500],
-    ['5 s', 5, () => 5_000],
-    ['varying length', 4, version => 100 + ((version * 370) % 900)],
-  ])('has, with loads of %s, at most %i at once, and no reader gets an old value', async (_name, limit, msOf) => {
-    const { a } = await start();
-    const loads = { running: 0, peak: 0 };
-    const ages = [];
-    let version = 0;
-    async function load() {
-      const loaded = version;
-      loads.peak = Math.max(loads.peak, ++loads.running);
-      await new Promise(resolve => setTimeout(resolve, msOf(loaded)));
-      loads.running--;
-      return loaded;
-    }
-    for (let written = 1; written <= 200; written++) {
-      version = written;
-      await (written % 2 ? a.invalidateTag('t') : a.invalidate('k'));
-      void a.wrap('k', load, { tags: ['t'], loadTimeoutMs: 8_000 }).then(loaded => ages.push(written - loaded));
-      await pass(50);
-    }
-    await pass(10_000);
-    expect(loads.peak).toBeLessThanOrEqual(limit);
-    expect([ages.length, Math.max(...ages), await read(a, 'unused'), vi.getTimerCount()]).toEqual([200, 0, 200, 0]);
-  });
+    ['500 ms', 3, () => 500, 6_000],
+    ['5 s', 5, () => 5_000, Infinity],
+    ['5 s and a timeout of 6 s', 9, () => 5_000, 6_000],
+    ['varying length', 4, version => 100 + ((version * 370) % 900), 6_000],
+  ])(
+    'has, with loads of %s, at most %i at once, and no reader gets an old value',
+    async (_name, limit, msOf, loadTimeoutMs) => {
+      const { a } = await start();
+      const loads = { running: 0, peak: 0 };
+      const ages = [];
+      let version = 0;
+      async function load() {
+        const loaded = version;
+        loads.peak = Math.max(loads.peak, ++loads.running);
+        await new Promise(resolve => setTimeout(resolve, msOf(loaded)));
+        loads.running--;
+        return loaded;
+      }
+      for (let written = 1; written <= 200; written++) {
+        version = written;
+        await (written % 2 ? a.invalidateTag('t') : a.invalidate('k'));
+        void a.wrap('k', load, { tags: ['t'], loadTimeoutMs }).then(loaded => ages.push(written - loaded));
+        await pass(50);
+      }
+      await pass(10_000);
+      expect(loads.peak).toBeLessThanOrEqual(limit);
+      expect([ages.length, Math.max(...ages), await read(a, 'unused'), vi.getTimerCount()]).toEqual([200, 0, 200, 0]);
+    },
+  );
 
   it('is delayed once by loads that hang, and other keys not at all', async () => {
     const { a } = await start();
