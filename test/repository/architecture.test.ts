@@ -260,6 +260,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/node-internals.ts',
       'runtime/logging/log-throttle.ts',
       'runtime/base/identity.ts',
+      'runtime/base/handler-enclosure.ts',
       'runtime/base/is-promise.ts',
       'runtime/base/mask-key.ts',
       'runtime/base/text-size.ts',

@@ -6,10 +6,6 @@ export class ChangeSet {
   private readonly tags = new Set<string>();
   private coversAll = false;
 
-  get isEmpty(): boolean {
-    return !this.coversAll && this.tags.size === 0;
-  }
-
   add(invalidation: Invalidation): void {
     if (invalidation.kind === 'all') this.coversAll = true;
     else for (const tag of tagsCoveredBy(invalidation)) this.tags.add(tag);
@@ -22,5 +18,15 @@ export class ChangeSet {
   clear(): void {
     this.coversAll = false;
     this.tags.clear();
+  }
+}
+
+/** Those of one call of a method. It can be running without any, if only its result will name them. */
+export class WriteChanges extends ChangeSet {
+  isRunning = true;
+
+  end(): void {
+    this.isRunning = false;
+    this.clear();
   }
 }

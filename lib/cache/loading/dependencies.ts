@@ -42,6 +42,8 @@ export class Dependencies {
   readonly tags = new Map<string, number>();
   /** The earliest time at which one of the values must be loaded again because of `sourceLagMs`. */
   recheckAt = Infinity;
+  /** The same for `commitLagMs`. */
+  commitRecheckAt = Infinity;
   /** When the load of the oldest value began, on the node's clock. */
   oldestAt = Infinity;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
@@ -57,9 +59,10 @@ export class Dependencies {
     this.state = 'overflowed';
   }
 
-  addOutcome({ tags, recheckAt, since }: Outcome, sequence: number): void {
+  addOutcome({ tags, recheckAt, commitRecheckAt, since }: Outcome, sequence: number): void {
     this.add(tags, sequence);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
+    this.commitRecheckAt = Math.min(this.commitRecheckAt, commitRecheckAt);
     this.oldestAt = Math.min(this.oldestAt, since.at);
   }
 

@@ -20,12 +20,12 @@ export class GwyhCache extends GwyhCacheNamespace {
 
   /**
    * Runs `work`, which must begin and end a database transaction, and returns its result. Its invalidations are sent
-   * again when it ends. Its loads are not shared, and are stored only if it succeeds. Rejects with the error of `work`,
+   * again when it ends. Its loads are its own, and are stored only if it succeeds. Rejects with the error of `work`,
    * or after the commit with a GwyhUnconfirmedError, if an invalidation with `confirm` was not confirmed.
    */
   async transaction<T>(work: () => T | PromiseLike<T>): Promise<T> {
     if (typeof work !== 'function') throw new GwyhArgumentError('work', work, 'use a function.');
-    return this.storage.writer.transaction(async () => work(), { reportsRollback: false }) as Promise<T>;
+    return this.storage.writer.transaction(async () => work(), { isOrmMethod: false }) as Promise<T>;
   }
 
   /** A snapshot of this instance's counters, for all namespaces together. */

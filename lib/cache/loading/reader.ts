@@ -50,6 +50,7 @@ export class Reader {
       tags: computeTags === undefined ? tags : [...tags, ANY_TAG],
       since: momentOf(this.parts.node.clock),
       recheckAt: Infinity,
+      commitRecheckAt: Infinity,
       isPrivate: false,
       copy: undefined,
     };

@@ -26,8 +26,8 @@ export interface GwyhCachedOptions<Args extends unknown[] = any[]> extends Omit<
 }
 
 /**
- * Options of `@GwyhInvalidates()`, which needs `keys`, `tags` or both. Its functions are called before the method, with
- * the provider as `this`.
+ * Options of `@GwyhInvalidates()`, which needs at least one of `keys`, `tags`, `keysOf` and `tagsOf`. The first two are
+ * called before the method. All get the provider as `this`.
  *
  * @publicApi
  */
@@ -36,6 +36,13 @@ export interface GwyhInvalidatesOptions<Args extends unknown[] = any[]> extends 
   keys?: readonly string[] | ((this: any, ...args: Args) => readonly string[]);
   /** The tags to invalidate, or a function of the method's arguments that returns them. */
   tags?: readonly string[] | ((this: any, ...args: any[]) => readonly string[]);
+  /**
+   * Returns further keys from the method's result and arguments. Not called if the method throws, or returns `null` or
+   * `undefined`. If it throws, so does the method, after `keys` and `tags` have been invalidated.
+   */
+  keysOf?: (this: any, result: any, ...args: any[]) => readonly string[];
+  /** Like `keysOf`, for tags. */
+  tagsOf?: (this: any, result: any, ...args: any[]) => readonly string[];
 }
 
 /**
@@ -72,7 +79,13 @@ interface CachedMethod {
 type Marked = Record<symbol, CachedMethod | undefined>;
 
 const CACHED_OPTIONS = { key: parseKey, ...WRAP_OPTIONS };
-const INVALIDATES_OPTIONS = { keys: parseStringsOrFunction, tags: parseStringsOrFunction, ...INVALIDATE_OPTIONS };
+const INVALIDATES_OPTIONS = {
+  keys: parseStringsOrFunction,
+  tags: parseStringsOrFunction,
+  keysOf: parseResultFunction,
+  tagsOf: parseResultFunction,
+  ...INVALIDATE_OPTIONS,
+};
 
 /**
  * Caches the results of a method, as `wrap()` of the injectable `GwyhCache` does. Invalid options, a method that cannot
@@ -134,23 +147,32 @@ export function GwyhCached<Args extends unknown[] = any[]>(
 export function GwyhInvalidates<Args extends unknown[] = any[]>(
   options: GwyhInvalidatesOptions<Args>,
 ): AsyncMethodDecorator<Args> {
-  const { keys, tags, ...settings } = parseOptions(options, INVALIDATES_OPTIONS);
-  if (keys === undefined && tags === undefined) {
-    throw new GwyhOptionsError('keys', keys, 'give @GwyhInvalidates() "keys", "tags" or both.');
+  const { keys, tags, keysOf, tagsOf, ...settings } = parseOptions(options, INVALIDATES_OPTIONS);
+  if ((keys ?? tags ?? keysOf ?? tagsOf) === undefined) {
+    throw new GwyhOptionsError(
+      'keys',
+      keys,
+      'give @GwyhInvalidates() "keys", "tags" or both, or their forms "keysOf" and "tagsOf".',
+    );
   }
 
   async function invalidateAfter(call: Call): Promise<unknown> {
     // These come first, so that nothing is written that could not be invalidated.
-    const callKeys = namesOf(keys, 'keys()', call);
-    const callTags = namesOf(tags, 'tags()', call);
+    let callKeys = namesOf(keys, 'keys()', call);
+    let callTags = namesOf(tags, 'tags()', call);
     const invalidate = (): Promise<unknown> =>
       Promise.all([
-        ...callKeys.map(key => call.cache.invalidate(key, settings)),
-        ...callTags.map(tag => call.cache.invalidateTag(tag, settings)),
+        ...[...new Set(callKeys)].map(key => call.cache.invalidate(key, settings)),
+        ...[...new Set(callTags)].map(tag => call.cache.invalidateTag(tag, settings)),
       ]);
     let result: unknown;
     try {
       result = await runWrite(call.cache, callKeys, callTags, call.proceed);
+      if (result !== undefined && result !== null) {
+        const withResult = { ...call, args: [result, ...call.args] };
+        callKeys = callKeys.concat(namesOf(keysOf, 'keysOf()', withResult));
+        callTags = callTags.concat(namesOf(tagsOf, 'tagsOf()', withResult));
+      }
     } catch (error) {
       // The caller needs the method's error. The cache logs an invalidation that it could not send.
       await invalidate().catch(() => undefined);
@@ -171,6 +193,11 @@ function namesOf(source: readonly string[] | Method | undefined, option: string,
   if (typeof source !== 'function') return source ?? [];
   // A copy, since the array may be an argument that the method changes.
   return [...parseStrings(source.apply(call.instance, call.args), option)];
+}
+
+function parseResultFunction(value: unknown, name: string): Method {
+  if (typeof value === 'function') return value as Method;
+  throw new GwyhOptionsError(name, value, "use a function of the method's result that returns an array of strings.");
 }
 
 function parseKey(value: unknown, name: string): string | Method {

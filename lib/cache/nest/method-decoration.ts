@@ -1,6 +1,7 @@
 import { GwyhError } from '../../runtime/index.js';
 import { GwyhCache } from '../loading/gwyh-cache.js';
 import { isWithoutCache } from './without-cache.js';
+import { isObservable } from '../base/is-observable.js';
 
 /** Where `@Inject()` lists the properties of a class. Spelled out, because this entry point does not load Nest. */
 const PROPERTY_DEPS_METADATA = 'self:properties_metadata';
@@ -160,9 +161,4 @@ function checkMethod(
     throw new GwyhError(`${label} needs a method that returns a promise. Make it async, and return one value.`);
   }
   return label;
-}
-
-function isObservable(value: unknown): boolean {
-  const { subscribe, pipe } = (value ?? {}) as Record<string, unknown>;
-  return typeof subscribe === 'function' && typeof pipe === 'function';
 }

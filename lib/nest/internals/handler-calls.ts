@@ -1,8 +1,7 @@
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { expectMethods, expectOfNest } from './expect-of-nest.js';
-
-/** Runs the pipes and the controller's method. */
-export type CallHandler = () => Promise<unknown>;
+import { type CallHandler, EnclosedCall } from './enclosed-call.js';
+import type { BeginEnclosure } from '../../runtime/base/handler-enclosure.js';
 
 export interface HandlerObserver {
   /** Called after the guards. `intercept` wraps a call in the interceptors, and its result must be returned. */
@@ -13,8 +12,20 @@ export interface HandlerObserver {
   ): Promise<unknown>;
 }
 
+type Intercept = InterceptorsConsumer['intercept'];
+
 const observers = new WeakMap<object, HandlerObserver>();
+let beginEnclosure: BeginEnclosure | undefined;
 let isInstalled = false;
+
+/**
+ * Encloses the handlers of every kind, outside their interceptors. A global interceptor would miss gateways and most
+ * microservices, and would turn each reply into an Observable.
+ */
+export function encloseHandlers(begin: BeginEnclosure): void {
+  installHandlerObservers();
+  beginEnclosure = begin;
+}
 
 /** Lets the observer stand between the interceptors and the handler that get this `@Ctx()`. */
 export function observeHandler(context: object, observer: HandlerObserver): void {
@@ -23,15 +34,15 @@ export function observeHandler(context: object, observer: HandlerObserver): void
 
 /**
  * Enables {@link observeHandler}. With interceptors, Nest gives a server one Observable, in which a pending promise
- * looks like an idle stream. Calls of other transports and of HTTP pass unchanged.
+ * looks like an idle stream.
  */
 export function installHandlerObservers(): void {
   const { prototype } = InterceptorsConsumer;
   expectMethods(prototype, 'InterceptorsConsumer', ['intercept']);
   if (!isInstalled) {
     isInstalled = true;
-    const original = prototype.intercept as (...args: unknown[]) => Promise<unknown>;
-    prototype.intercept = function (this: unknown, ...all: Parameters<typeof prototype.intercept>) {
+    const original = withEnclosure(prototype.intercept);
+    prototype.intercept = function (this: unknown, ...all: Parameters<Intercept>) {
       const [interceptors, args, , , call] = all;
       const observer = observers.get(args?.[1] as object);
       if (observer === undefined) return original.apply(this, all);
@@ -47,4 +58,15 @@ export function installHandlerObservers(): void {
   };
   new InterceptorsConsumer().intercept([], [], {}, () => undefined, probe).catch(() => undefined);
   expectOfNest(isCalled, 'InterceptorsConsumer.intercept()');
+}
+
+function withEnclosure(intercept: Intercept): Intercept {
+  return function (this: unknown, ...all: Parameters<Intercept>) {
+    const enclosure = beginEnclosure?.();
+    if (enclosure === undefined) return intercept.apply(this, all);
+    const [interceptors, , , , method] = all;
+    const call = new EnclosedCall(enclosure);
+    if (interceptors?.length > 0) all[4] = call.watch(method);
+    return call.run(() => intercept.apply(this, all));
+  };
 }

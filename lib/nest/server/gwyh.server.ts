@@ -23,6 +23,8 @@ import { type GwyhTransportOptions, isNode, resolveStandalone } from '../options
 import type { GwyhServerOptions } from '../options/gwyh.server-options.js';
 import { EventDispatcher } from './events/event-dispatcher.js';
 import { parseRetries, type Retries } from './events/retries.js';
+import { encloseHandlers } from '../internals/handler-calls.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 
 // A subclass may have taken any name, and a #private field would fail in a server that is wrapped in a Proxy.
 const WARNINGS = Symbol('warnings');
@@ -72,6 +74,7 @@ export class GwyhServer extends Server<GwyhEvents, GwyhStatus> implements Custom
     observeExceptionFilters(context => context instanceof GwyhContext);
     const [node, options] = isNode(source, given) ? [source, given ?? {}] : createOwnNode(source);
     this.node = node;
+    internalsOf(node).encloseHandlers = encloseHandlers;
     this.ownsNode = node !== source;
     if (this.ownsNode && 'handlers' in options && options.handlers === 'none') this.accepts = () => false;
     this.logger = options.logger ?? new Logger(GWYH_LOG_CONTEXT);

@@ -13,6 +13,7 @@ import type { PatternInfo } from '../statistics/statistics-types.js';
 import type { CacheStatus } from '../status/cache-status.js';
 import type { MemberLabels } from '../warnings/member-labels.js';
 import type { Connectivity } from './connectivity.js';
+import type { BeginEnclosure } from '../base/handler-enclosure.js';
 
 /** The node's property. A subclass cannot have taken a symbol, and the ESM and CommonJS builds share a registered one. */
 export const INTERNALS = Symbol.for('nestjs-gwyh.internals');
@@ -32,6 +33,8 @@ export interface NodeInternals {
 
   /** Lists the application's provider instances: all, or the singletons that have a token. `GwyhModule` sets it. */
   listProviders?: (token?: unknown) => unknown[];
+  /** Has each handler call of this process run in an enclosure from now on. The Nest layer sets it. */
+  encloseHandlers?: (begin: BeginEnclosure) => void;
   /** The node's first cache sets it. */
   readCacheStatus?: () => CacheStatus[];
   /** Wraps each call of a cache's loader, and must call `load` once before it returns. Tracing sets it. */

@@ -287,3 +287,39 @@ it('a request with a key and a cached handler load once in the whole cluster', a
   await cluster.settle();
   expect(await readAll(apps.slice(0, 3))).toEqual({ prices: [2], loads: entries });
 });
+
+describe('keysOf and tagsOf', () => {
+  class Users {
+    @GwyhInvalidates({ keys: ['list'], keysOf: user => [`user:${user.id.toFixed()}`], tagsOf: (_, __, team) => [team] })
+    async create(user, _team) {
+      return user;
+    }
+
+    @GwyhInvalidates({ keysOf: () => [] })
+    write(work) {
+      return work();
+    }
+  }
+
+  it.each([
+    [{ id: 7 }, 'fulfilled', []],
+    [null, 'fulfilled', ['user:7', 'team']],
+    [undefined, 'fulfilled', ['user:7', 'team']],
+    [{}, 'rejected', ['user:7', 'team']],
+  ])('with the result %j, the call is %s and leaves %j', async (user, status, left) => {
+    const { cluster, apps } = await start({ providers: [Users] }, 2);
+    const cache = apps[1].get(GwyhCache);
+    const keys = ['list', 'user:7', 'team'];
+    for (const each of keys) await cache.wrap(each, () => null, { tags: [each] });
+    expect(await Promise.allSettled([apps[0].get(Users).create(user, 'team')])).toMatchObject([{ status }]);
+    await cluster.settle();
+    expect(keys.filter(each => cache.has(each))).toEqual(left);
+  });
+
+  it('cache.transaction() stores nothing within a method that has only keysOf', async () => {
+    const { app } = await start({ providers: [Users] });
+    const cache = app.get(GwyhCache);
+    await app.get(Users).write(() => cache.transaction(() => cache.wrap('new row', () => 1)));
+    expect(cache.has('new row')).toBe(false);
+  });
+});

@@ -11,12 +11,14 @@ const message = fc.record({
   invalidation: fc.record({
     kind: fc.constantFrom('key', 'tag', 'all'),
     id: name.map(text => idOf('', text)),
+    isFollowed: fc.constantFrom(true, undefined),
     digest: fc.option(name.map(digestOf), { nil: undefined }),
   }),
 });
 
 it.each([
   ['cache', { kind: 'key', id: '/k' }, '0000 2f6b ff ff'],
+  ['cache', { kind: 'key', id: '/k', isFollowed: true }, '0000 2f6b ff ff 01'],
   ['cache', { kind: 'all', id: '' }, '0002 ff ff'],
   ['keyv', { kind: 'tag', id: 'éÿ€', digest: 'd' }, '0101 e9 fe00ff fe20ac ff 64 ff'],
 ])('writes the documented bytes for %s %j', (topic, invalidation, hex) => {
@@ -26,6 +28,8 @@ it.each([
 it('reads what it wrote, whatever follows', () => {
   fc.assert(
     fc.property(message, fc.uint8Array(), (sent, trailing) => {
+      // The first further byte holds the flags, of which only this one has a meaning.
+      if (!sent.invalidation.isFollowed) trailing[0] &= ~1;
       expect(decode(Buffer.concat([encode(sent.topic, sent.invalidation), trailing]))).toEqual(sent);
     }),
   );

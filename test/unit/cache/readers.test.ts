@@ -59,7 +59,7 @@ describe("a reader's loadTimeoutMs", () => {
       read(answer(100));
       await cache.invalidate('k');
     }
-    if (count === 0) read(fail(100, ABORT));
+    read(fail(100, ABORT));
     const loader = vi.fn<() => void>();
     read(loader, { loadTimeoutMs: 50 });
     await finish();

@@ -1,14 +1,15 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { Test } from '@nestjs/testing';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhCache, GwyhCacheModule } from '../../../lib/cache/index.js';
 import { GwyhModule } from '../../../lib/index.js';
 import { createTestCluster } from '../../../lib/testing/index.js';
 
 // These objects have the shapes of the ORMs that only the release check installs.
 
-async function connect(database) {
+async function connect(database, more = {}) {
   const warnings = [];
-  const options = { transactions: [database], logger: { warn: line => warnings.push(line) } };
+  const options = { ...more, transactions: [database], logger: { warn: line => warnings.push(line) } };
   const cluster = await createTestCluster(1, () =>
     Test.createTestingModule({ imports: [GwyhModule.forRoot(), GwyhCacheModule.forRoot(options)] }).compile(),
   );
@@ -36,3 +37,75 @@ it("MikroORM's begin() draws a warning outside cache.transaction()", async () =>
   em.fork().begin();
   expect(warnings).toEqual([expect.stringContaining('begin() was called without a callback')]);
 });
+
+it.each([
+  [undefined, 1],
+  [0, 1],
+  ['16s', 0],
+])("with commitLagMs %j, Kysely's transaction() draws %i warnings", async (commitLagMs, count) => {
+  const database = { transaction: () => ({ execute: work => work() }) };
+  const { warnings } = await connect(database, { commitLagMs });
+  database.transaction().execute(() => {});
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining('"commitLagMs"')));
+});
+
+it.each([
+  ['SERIALIZABLE', 'loaded'],
+  [{ isolationLevel: 'RepeatableRead' }, 'loaded'],
+  [{ isolationLevel: 'repeatable read' }, 'loaded'],
+  ['READ COMMITTED', 'cached'],
+  [null, 'cached'],
+])('a savepoint in a transaction with %j gets the %s value', async (level, expected) => {
+  const database = { transaction: (_level, work) => work() };
+  const { cache } = await connect(database);
+  await cache.wrap('stock', () => 'cached');
+  const read = async () => [cache.has('stock'), await cache.wrap('stock', () => 'loaded')];
+  const result = await database.transaction(level, () => database.transaction(undefined, read));
+  expect(result).toEqual([expected === 'cached', expected]);
+});
+
+it('a callback that runs again does not get what the failed attempt has loaded', async () => {
+  const database = { transaction: work => work('rolled back').then(() => work('committed')) };
+  const { cache } = await connect(database);
+  expect(await database.transaction(row => cache.wrap('row', () => row))).toBe('committed');
+  expect(await cache.wrap('row', () => 'committed')).toBe('committed');
+});
+
+it('a transaction that resolves after rollback() stores nothing', async () => {
+  const database = { transaction: work => work({ rollback() {} }) };
+  const { cache } = await connect(database);
+  await database.transaction(handle => cache.wrap('row', () => 1).then(() => handle.rollback()));
+  expect(cache.has('row')).toBe(false);
+});
+
+it("the ORM's own code is in the transaction until its end, and the callback's work for good", async () => {
+  let inOrm;
+  const database = {
+    async transaction(work) {
+      inOrm = AsyncLocalStorage.snapshot();
+      await cache.wrap('hook', () => 1);
+      expect(cache.stats().entries).toBe(0);
+      return work();
+    },
+  };
+  const { cache } = await connect(database);
+  const inCallback = await database.transaction(() => AsyncLocalStorage.snapshot());
+  await inOrm(() => cache.wrap('streamed', () => 1));
+  await inCallback(() => cache.wrap('left over', () => 1));
+  expect(['hook', 'streamed', 'left over'].map(key => cache.has(key))).toEqual([true, true, false]);
+});
+
+it.each([true, false])(
+  'a transaction is followed by late rechecks if it is a savepoint: %s',
+  async isTransactionActive => {
+    const database = { queryRunner: { isTransactionActive }, transaction: work => work() };
+    const { cache } = await connect(database);
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => vi.useRealTimers());
+    await database.transaction(() => cache.invalidate('row'));
+    vi.advanceTimersByTime(2_000);
+    await cache.wrap('row', () => 1);
+    vi.advanceTimersByTime(2_000);
+    expect(cache.has('row')).toBe(!isTransactionActive);
+  },
+);

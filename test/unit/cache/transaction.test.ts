@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { EMPTY } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GwyhCache, GwyhUnconfirmedError } from '../../../lib/cache/index.js';
 import { gate, startLoad, startPair } from '../../support/nodes/cache-cluster.js';
@@ -138,7 +139,7 @@ describe('a load in a transaction', () => {
     const transaction = begin(a);
     const finishInside = await transaction.run(() => startLoad(a, 'k'));
     const finishOutside = await startLoad(a, 'k');
-    expect(await transaction.run(() => read(a, 'own'))).toBe('own');
+    expect(await a.transaction(() => read(a, 'own'))).toBe('own');
     expect([await finishInside('inside'), await finishOutside('outside')]).toEqual(['inside', 'outside']);
     await transaction.commit();
     expect(await read(a, 'unused')).toBe('outside');
@@ -169,6 +170,56 @@ describe('a load in a transaction', () => {
   });
 });
 
+async function readDuringLoad(between, value = 'first') {
+  const { a, b, settle } = await startPair();
+  const transaction = begin(a);
+  const finish = await transaction.run(() => startLoad(a, 'k', { tags: () => ['t'] }));
+  await between({ a, b, transaction });
+  await settle();
+  const second = transaction.run(() => read(a, 'second'));
+  await finish(value);
+  return second;
+}
+
+const failSavepoint = ({ a, transaction }) => transaction.run(() => a.transaction(decline)).catch(() => {});
+
+describe('parallel reads in a transaction', () => {
+  it('share a load, also after an unrelated invalidation', async () => {
+    expect(await readDuringLoad(({ b }) => b.invalidate('other'))).toBe('first');
+  });
+
+  it.each(INVALIDATIONS)('do not share a load that %s() has overtaken', async (method, ...args) => {
+    expect(await readDuringLoad(({ b }) => b[method](...args))).toBe('second');
+  });
+
+  it('do not share a load from before a failed savepoint', async () => {
+    expect(await readDuringLoad(failSavepoint)).toBe('second');
+  });
+
+  it('do not share a stream', async () => {
+    expect(await readDuringLoad(() => {}, new ReadableStream())).toBe('second');
+  });
+});
+
+it.each([
+  ['invalidate', 'k', 1],
+  ['invalidateTag', 't', 1],
+  ['invalidate', 'other', 0],
+])('transactions that get a hit and then call %s(%j) draw %i warnings', async (method, name, count) => {
+  const { a, warnings } = await startPair();
+  for (let i = 0; i < 3; i++) {
+    await read(a, 1, { tags: ['t'] });
+    await a.transaction(() => read(a, 1).then(() => a[method](name)));
+  }
+  expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/"k" from the cache.*@GwyhInvalidates/)));
+});
+
+it('transaction() returns an Observable, and warns that it does not cover it', async () => {
+  const { a, warnings } = await startPair();
+  expect(await a.transaction(() => EMPTY)).toBe(EMPTY);
+  expect(warnings).toEqual([expect.stringMatching(/Observable.*lastValueFrom/)]);
+});
+
 describe('a nested transaction', () => {
   it.each([
     ['commit', 'commit', true],
@@ -183,6 +234,12 @@ describe('a nested transaction', () => {
     expect(a.has('k')).toBe(false);
     await outer[outerEnd]();
     expect(a.has('k')).toBe(isStored);
+  });
+
+  it('that fails discards what the outer one has loaded', async () => {
+    const { a } = await startPair();
+    await a.transaction(() => read(a, 1).then(() => a.transaction(decline).catch(() => {})));
+    expect(a.has('k')).toBe(false);
   });
 
   it("repeats its invalidations at its own end and at the outer one's", async () => {

@@ -2,7 +2,8 @@ import { RpcException } from '@nestjs/microservices';
 import { EMPTY, isObservable, Observable, type Observer, Subject, type Subscriber, throwError } from 'rxjs';
 import { catchError, finalize, takeUntil, tap } from 'rxjs/operators';
 import type { GwyhNode } from '../../../runtime/index.js';
-import type { CallHandler, HandlerObserver } from '../../internals/handler-calls.js';
+import type { HandlerObserver } from '../../internals/handler-calls.js';
+import type { CallHandler } from '../../internals/enclosed-call.js';
 
 /** Until its first value, an Observable may stand for one operation, such as `from(promise)`. It gets this long, ms. */
 const FIRST_VALUE_MS = 10_000;

@@ -1,0 +1,102 @@
+import { maxLoads } from '../base/cache-options.js';
+import { type Moment, momentOf } from '../base/moment.js';
+import { isAbortError } from './abort-error.js';
+import { keyTag } from './dependencies.js';
+import type { EntryStore } from './entry-store.js';
+import { Load, type LoadParts } from './load.js';
+import type { Outcome } from './outcome.js';
+import type { Read } from './read.js';
+import type { Reader } from './reader.js';
+import { isChanging } from './scope.js';
+import type { Transaction } from './transaction.js';
+import { quoteKey } from '../base/invalidation.js';
+
+interface Running {
+  readonly load: Load;
+  /** The load's own start. Its `since` is the transaction's. */
+  readonly start: Moment;
+}
+
+/**
+ * The loads in transactions. Only readers of the same transaction share one: it may see rows that are not committed, and
+ * a load from outside may be waiting for this transaction's connection.
+ */
+export class TransactionLoads {
+  private readonly byAttempt = new WeakMap<object, Map<string, Running>>();
+
+  constructor(
+    private readonly parts: LoadParts,
+    private readonly entries: EntryStore,
+  ) {}
+
+  load(reader: Reader, transaction: Transaction): Promise<Outcome> {
+    const running = this.findRunning(reader.read, transaction);
+    return running === undefined ? this.start(reader, transaction) : this.join(running, reader, transaction);
+  }
+
+  private findRunning({ id }: Read, transaction: Transaction): Running | undefined {
+    const running = this.loadsOf(transaction)?.get(id);
+    if (running?.load.outcome === undefined || running.load.hasTimedOut) return undefined;
+    return this.isOvertaken(running, running.load.read.tags) ? undefined : running;
+  }
+
+  private async join(running: Running, reader: Reader, transaction: Transaction): Promise<Outcome> {
+    const { read, scope } = reader;
+    const { client, recent } = this.parts;
+    await client.whenInputHandled();
+    const followsInvalidation = recent.hasAnySince(running.start);
+    const outcome = await running.load.outcome!;
+    if (reader.timeout !== undefined) return reader.timeout;
+    const needsOwnValue =
+      outcome.kind === 'single-use' || outcome.isPrivate || isChanging(scope, read.id, outcome.tags);
+    const isAborted = outcome.kind === 'error' && isAbortError(outcome.value);
+    // Only the end of a load shows all its tags.
+    const wasInvalid = followsInvalidation && this.isOvertaken(running, outcome.tags);
+    return needsOwnValue || isAborted || wasInvalid ? this.start(reader, transaction) : outcome;
+  }
+
+  private isOvertaken({ load, start }: Running, tags: readonly string[]): boolean {
+    const { client, recent } = this.parts;
+    return client.freshness.hides(start) || recent.hasTagSince(start.sequence, [keyTag(load.read.id), ...tags]);
+  }
+
+  private start({ read, scope }: Reader, transaction: Transaction): Promise<Outcome> {
+    const loads = this.loadsOf(transaction);
+    const running = { load: new Load(this.parts, read, scope), start: momentOf(this.parts.node.clock) };
+    if (loads !== undefined && loads.size < maxLoads(this.entries.settings)) loads.set(read.id, running);
+    return running.load.start({
+      onValue: outcome => this.storeAtCommit(transaction, read, outcome),
+      onEnd: () => {
+        if (loads?.get(read.id) === running) loads.delete(read.id);
+      },
+    });
+  }
+
+  private loadsOf({ attempt }: Transaction): Map<string, Running> | undefined {
+    if (attempt === undefined) return undefined;
+    if (!this.byAttempt.has(attempt)) this.byAttempt.set(attempt, new Map());
+    return this.byAttempt.get(attempt);
+  }
+
+  private storeAtCommit(transaction: Transaction, read: Read, outcome: Outcome): void {
+    if (outcome.value === undefined) return;
+    if (
+      transaction.running === undefined &&
+      this.parts.node.clock.now() - transaction.start.at > this.entries.settings.maxLoadMs
+    ) {
+      this.warnOfEndedTransaction(read.key);
+    }
+    const pending = transaction.pendingFor(this.entries);
+    const entry = pending && this.entries.createEntry(read, outcome);
+    if (entry === undefined) this.parts.counters.discardedLoads++;
+    else pending!.add(read.id, entry);
+  }
+
+  private warnOfEndedTransaction(key: string): void {
+    this.parts.client.warn(
+      'transaction',
+      `The value of the cache key ${quoteKey(key)} is not cached, because its caller was started in a transaction that ` +
+        'has ended. Start timers and workers outside transactions.',
+    );
+  }
+}
