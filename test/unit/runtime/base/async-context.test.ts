@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { GwyhClientProxy, GwyhModule, GwyhNode, OnGwyhMissed } from '../../../../lib/index.js';
 import { runInCleanContext } from '../../../../lib/runtime/base/async-context.js';
 import { handler, moduleOf, startCluster } from '../../nest/applications.js';
+import { internalsOf } from '../../../../lib/runtime/node-internals.js';
 
 const storage = new AsyncLocalStorage<string>();
 let found: unknown[];
@@ -79,7 +80,7 @@ it('starts each @OnGwyhMissed() method clean', async () => {
     }
   }
   const { cluster, nodes } = await start({ providers: [Caches] });
-  nodes[1].reportMissed({ reason: 'lost' });
+  internalsOf(nodes[1]).reportMissed({ reason: 'lost' });
   await storage.run('test', () => cluster.network.run(1_000));
   expect(found).toEqual(clean(2));
 });
