@@ -14,6 +14,9 @@ import { Writer } from '../../../lib/cache/loading/writer.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 import { runTransactionsWorkload } from './transactions-workload.js';
+import { runUnfollowedWorkload } from './unfollowed-workload.js';
+import { HandlerChanges } from '../../../lib/cache/loading/handler-changes.js';
+import { CommitRechecks } from '../../../lib/cache/loading/rechecks.js';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -65,4 +68,14 @@ it.each([
 ])('an application gets wrong rows without %s', async (_name, owner, method, replacement) => {
   vi.spyOn(owner.prototype, method).mockImplementation(replacement);
   expect((await runTransactionsWorkload(1)).faults).not.toEqual([]);
+});
+
+it.each([
+  ["the repeat at a handler's end", HandlerChanges, 'repeatAfterWait', undefined],
+  ['the repeat of a slow handler', HandlerChanges, 'becomeSlow', undefined],
+  ["a handler's own loads", HandlerChanges, 'covers', false],
+  ['rechecks', CommitRechecks, 'recheckAt', Infinity],
+])('unfollowed transactions leave wrong rows without %s', async (_name, owner, method, result) => {
+  vi.spyOn(owner.prototype, method).mockReturnValue(result);
+  expect((await runUnfollowedWorkload(1)).faults).not.toEqual([]);
 });

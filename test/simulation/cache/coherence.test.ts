@@ -3,6 +3,7 @@ import { seedsUpTo } from '../../support/seeds.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 import { runTransactionsWorkload } from './transactions-workload.js';
+import { runUnfollowedWorkload } from './unfollowed-workload.js';
 
 describe.each(Object.keys(CACHES))('%s', name => {
   it.each(seedsUpTo(1))('has no stale entry on waking, or 15 s after the network heals, seed %i', async seed => {
@@ -29,4 +30,11 @@ it.each(seedsUpTo(1))('writes, transactions and nested loads get the right rows,
   expect(Math.min(commits, stats.hits, stats.discardedLoads)).toBeGreaterThan(20);
   expect(stats.loads).toBeLessThanOrEqual(stats.misses + stats.staleHits);
   expect(stats.flushes).toBe(0);
+});
+
+it.each(seedsUpTo(1))('unfollowed transactions leave no wrong row for long, seed %i', async seed => {
+  const { faults, commits, stats } = await runUnfollowedWorkload(seed);
+  expect(faults).toEqual([]);
+  expect(commits).toBeGreaterThan(40);
+  expect(stats.hits).toBeGreaterThan(3 * stats.loads);
 });

@@ -1,0 +1,156 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { setImmediate as turn } from 'node:timers/promises';
+import { Controller, Get, Module, UseInterceptors } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
+import { catchError, concatMap, concatWith, defer, ignoreElements, lastValueFrom, of, timeout, toArray } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { GwyhCache, GwyhCacheModule } from '../../../lib/cache/index.js';
+import { GwyhClientProxy, GwyhModule, GwyhNode } from '../../../lib/index.js';
+import { GwyhInspector } from '../../../lib/runtime/index.js';
+import { createTestCluster } from '../../../lib/testing/index.js';
+import { gate } from '../../support/nodes/cache-cluster.js';
+
+const outside = AsyncLocalStorage.snapshot();
+
+/** The first of two applications runs `handle` for a call of that kind, within `intercept` if there is one. */
+async function start(kind, { handle, intercept, commitLagMs = '16s' }) {
+  @Controller()
+  @UseInterceptors(...(intercept ? [{ intercept: (_, next) => next.handle().pipe(intercept(shop)) }] : []))
+  class Shop {
+    @Get()
+    route() {
+      return handle(shop);
+    }
+    @MessagePattern('request')
+    request() {
+      return handle(shop);
+    }
+    @EventPattern('event')
+    event() {
+      return handle(shop);
+    }
+  }
+  const warnings = [];
+  const options = { commitLagMs, logger: { warn: line => warnings.push(line) } };
+  const cluster = await createTestCluster(2, index => {
+    const imports = [GwyhModule.forRoot({ requests: true }), GwyhCacheModule.forRoot(options)];
+    @Module({ imports, controllers: index === 0 ? [Shop] : [] })
+    class AppModule {}
+    return NestFactory.create(AppModule, { logger: false, forceCloseConnections: true });
+  });
+  onTestFinished(() => cluster.close());
+  // No recheck comes, however slow the machine is.
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => vi.useRealTimers());
+  const [app, other] = cluster.apps;
+  await app.listen(0, '127.0.0.1');
+  const [node, client] = [app.get(GwyhNode), other.get(GwyhClientProxy)];
+  let row = 'old';
+  const shop = {
+    cluster,
+    warnings,
+    cache: app.get(GwyhCache),
+    call: {
+      route: async () => (await fetch(await app.getUrl())).text(),
+      request: () => lastValueFrom(client.send('request', 0).pipe(toArray())).catch(error => error),
+      event: () => lastValueFrom(client.emit('event', 0)).then(() => cluster.settle()),
+    }[kind],
+    invalidate: settings => shop.cache.invalidate('row', settings).then(() => 'done'),
+    async readAll() {
+      await cluster.network.run(20);
+      return Promise.all(cluster.apps.map(each => each.get(GwyhCache).wrap('row', () => row)));
+    },
+    async commit() {
+      await turn();
+      expect(await outside(shop.readAll)).toEqual(['old', 'old']);
+      row = 'new';
+    },
+    countSent: async () => (await new GwyhInspector(node).status(node.id)).caches[0].invalidationsSent,
+  };
+  return shop;
+}
+
+const invalidate = shop => shop.invalidate();
+const byHand = shop => shop.invalidate().then(shop.commit);
+const passOn = () => replies => replies;
+
+describe.each(['route', 'request', 'event'])('the handler of a %s', kind => {
+  it.each([
+    ['commits itself', { handle: byHand }],
+    ['does not await its invalidation', { handle: shop => (void shop.invalidate(), shop.commit()) }],
+    ['fails after its commit', { handle: shop => byHand(shop).then(() => Promise.reject(new RpcException('late'))) }],
+    ['commits in its Observable', { handle: shop => defer(() => byHand(shop)) }],
+    ['has an interceptor that commits', { handle: invalidate, intercept: shop => concatMap(shop.commit) }],
+    [
+      'has an interceptor that commits after the value',
+      { handle: invalidate, intercept: shop => concatWith(defer(shop.commit).pipe(ignoreElements())) },
+    ],
+  ])('leaves no old value if it %s', async (_name, form) => {
+    const shop = await start(kind, form);
+    await shop.call();
+    expect(await shop.readAll()).toEqual(['new', 'new']);
+  });
+
+  it.each([
+    ['awaits it', { handle: invalidate }],
+    ['has an interceptor', { handle: invalidate, intercept: passOn }],
+    ['does not await it', { handle: shop => void shop.invalidate() }],
+    ['confirms it', { handle: shop => shop.invalidate({ confirm: true }) }],
+  ])('sends a final invalidation once if it %s', async (_name, form) => {
+    const shop = await start(kind, form);
+    await shop.call();
+    expect(await shop.countSent()).toBe(1);
+  });
+});
+
+it('without commitLagMs, a handler repeats nothing and can warm the cache', async () => {
+  const handle = shop => byHand(shop).then(() => shop.cache.wrap('row', () => 'unused'));
+  const shop = await start('route', { handle, commitLagMs: 0 });
+  expect([await shop.call(), await shop.countSent()]).toEqual(['old', 1]);
+});
+
+it('a handler stores what it loads, except for what it has invalidated', async () => {
+  const { call, cache } = await start('route', {
+    async handle(shop) {
+      await shop.invalidate();
+      for (const key of ['row', 'other']) await cache.wrap(key, () => 'uncommitted');
+      return outside(() => [cache.has('row'), cache.has('other')]);
+    },
+  });
+  expect(await call()).toBe('[false,true]');
+});
+
+it('replies that wait for a repeat keep their order', async () => {
+  const { call } = await start('request', { handle: shop => byHand(shop).then(() => of(1, 2, 3)) });
+  expect(await call()).toEqual([1, 2, 3]);
+});
+
+it('a method that outlasts its timeout repeats its invalidations at its own end', async () => {
+  const replied = gate();
+  let method;
+  const shop = await start('route', {
+    handle: () => (method = shop.invalidate().then(() => replied.promise.then(shop.commit))),
+    intercept: () => replies =>
+      replies.pipe(
+        timeout(5),
+        catchError(() => of('too slow')),
+      ),
+  });
+  expect(await shop.call()).toBe('too slow');
+  replied.open();
+  await method.then(() => turn());
+  expect(await shop.readAll()).toEqual(['new', 'new']);
+});
+
+it('a reply waits for the confirmation of its repeat, whose failure draws a warning', async () => {
+  const { call, cluster, warnings } = await start('route', {
+    async handle(shop) {
+      await shop.invalidate({ confirm: true, timeoutMs: 100 });
+      cluster.partition([cluster.apps[0]]);
+      return turn('saved');
+    },
+  });
+  expect(await call()).toBe('saved');
+  expect(warnings).toEqual([expect.stringContaining('not confirmed')]);
+});
