@@ -73,6 +73,7 @@ async function start(kind, { handle, intercept, commitLagMs = '16s' }) {
 
 const invalidate = shop => shop.invalidate();
 const byHand = shop => shop.invalidate().then(shop.commit);
+const warm = shop => byHand(shop).then(() => shop.cache.wrap('row', () => 'unused'));
 const passOn = () => replies => replies;
 
 describe.each(['route', 'request', 'event'])('the handler of a %s', kind => {
@@ -105,8 +106,7 @@ describe.each(['route', 'request', 'event'])('the handler of a %s', kind => {
 });
 
 it('without commitLagMs, a handler repeats nothing and can warm the cache', async () => {
-  const handle = shop => byHand(shop).then(() => shop.cache.wrap('row', () => 'unused'));
-  const shop = await start('route', { handle, commitLagMs: 0 });
+  const shop = await start('route', { handle: warm, commitLagMs: 0 });
   expect([await shop.call(), await shop.countSent()]).toEqual(['old', 1]);
 });
 
