@@ -102,9 +102,9 @@ export class Coordinator {
     this.transmits = new Transmits(context, peers, handshakes);
     this.reports = new ReceiverReports(context, peers);
     this.seeds = new Seeds(context, peers, members, handshakes);
-    this.seedWatch = new SeedWatch(context, peers, members, this.seeds, handshakes);
     const readiness = new Readiness(context, peers, this.seeds, now => this.readinessChanged(now));
     this.readiness = readiness;
+    this.seedWatch = new SeedWatch(context, peers, members, this.seeds, handshakes, readiness);
 
     this.heartbeats = new Heartbeats(context, peers, {
       membership,
@@ -197,7 +197,7 @@ export class Coordinator {
     if (!this.readiness.isReady) return;
     this.dissemination.joined(now);
     this.reconciliation.joined(now);
-    this.seedWatch.joined(now);
+    this.seedWatch.check(now);
     // Links that are not ready may be waiting for this node.
     for (const link of this.peers.links) if (!link.roles.isReady) this.heartbeats.ping(link, now);
   }

@@ -351,9 +351,15 @@ export class GwyhEngine {
     return this.coordinator.peers.waitingBytes;
   }
 
+  /** Whether the node has a link, other than to an observer. */
+  get hasLink(): boolean {
+    for (const link of this.links) if (!link.isObserver) return true;
+    return false;
+  }
+
   /** Whether the node has ever had a link to a cluster. Until then, its own messages are held. */
   get hasHadLink(): boolean {
-    return this.coordinator.dissemination.hasJoined;
+    return this.coordinator.dissemination.hasHadLink;
   }
 
   /** How many own messages no peer has confirmed yet. */
@@ -378,7 +384,7 @@ export class GwyhEngine {
     const { peers, dissemination, seeds } = this.coordinator;
     for (const peer of peers.all()) if (!peer.isObserver) return true;
     if (this.members.some(member => !member.history.isObserver)) return true;
-    return !dissemination.hasJoined && seeds.hasCandidates(now);
+    return !dissemination.hasHadLink && seeds.hasCandidates(now);
   }
 
   /** Counters and gauges, plain numbers. */

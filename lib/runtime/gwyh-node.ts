@@ -101,6 +101,8 @@ export class GwyhNode {
         return member && formatEndpoint(member.endpoint);
       },
       fetchName: id => this.isRunning && this.running!.messaging.directory.fetch(id),
+      isReady: () => this.isReady,
+      findInstance: () => this.running?.connectivity.findInstance(),
       // Before the start, a broadcast stays in the queue.
       send: (payload, zones, isForced) => this.running?.send(payload, zones, isForced) ?? 'queue_full',
       broadcastOnChannel: (payload, zones) => this.broadcastOnChannel(payload, zones),
@@ -517,6 +519,7 @@ export class GwyhNode {
     this.parts.close((await running?.leave()) ?? 0);
     running?.stop();
     await this.socket?.close();
+    this.parts.joinState.readinessChanged(false);
     this.parts.listeners.readiness.emit(false);
     this.parts.listeners.clear();
   }

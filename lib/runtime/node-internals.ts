@@ -1,11 +1,16 @@
 import { identityOf } from './base/identity.js';
+import { ListenerList } from './events/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
+import { type JoinStage, JoinState } from './members/join-state.js';
+import { isVisitor } from './members/visitor.js';
 import { Meters } from './statistics/meters.js';
 
 export type { GapListener } from './events/gaps.js';
 export type { GapTracking } from './events/preambles.js';
 export type { NodeInternals };
+
+type Mock = Pick<GwyhNode, 'broadcast' | 'serve' | 'isReady' | 'members' | 'on' | 'logger'>;
 
 const standIns = new WeakMap<object, NodeInternals>();
 
@@ -23,13 +28,17 @@ export function internalsOf(node: GwyhNode): NodeInternals {
 }
 
 /** A mock may have the methods by which earlier releases fed it events, or told it of losses. */
-function createStandIn(
-  mock: Pick<GwyhNode, 'broadcast' | 'serve'> & Partial<Omit<NodeInternals, 'emitEvent'>>,
-): NodeInternals {
+function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): NodeInternals {
+  let joinState: JoinState | undefined;
   return {
     kind: 'stand-in',
     meters: new Meters(performance),
     labels: { labelOf: id => id },
+    // Only a mock under a cache needs to have members and events.
+    get joinState() {
+      joinState ??= followJoin(mock);
+      return joinState;
+    },
     connectivity: undefined,
     wasListConfirmed: true,
     emitEvent: (_pattern, payload, options) => mock.broadcast(payload, options),
@@ -51,6 +60,21 @@ function createStandIn(
     advertisedBy: () => [],
     explainFailedJoin: doNothing,
   };
+}
+
+function followJoin(mock: Mock): JoinState {
+  const state = new JoinState(
+    { isReady: () => mock.isReady, findInstance: () => mock.members().find(member => !isVisitor(member))?.id },
+    new ListenerList<JoinStage, JoinStage>(error => mock.logger.error(String(error))),
+  );
+  state.readinessChanged(mock.isReady);
+  mock.on('ready', () => state.readinessChanged(true));
+  mock.on('unready', () => state.readinessChanged(false));
+  for (const event of ['up', 'left', 'down'] as const) mock.on(event, () => state.update());
+  mock.on('tags', member => {
+    if (isVisitor(member)) state.visitorFound(member.id);
+  });
+  return state;
 }
 
 function doNothing(): undefined {}

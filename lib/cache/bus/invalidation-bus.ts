@@ -11,7 +11,6 @@ import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
-import { Isolation } from './isolation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
 import { lookUp } from './lookup.js';
 import type { Subscriber } from './subscriber.js';
@@ -28,12 +27,11 @@ export class InvalidationBus {
   readonly subscribers = new Set<Subscriber>();
   readonly confirmation: Confirmation;
   readonly freshness: Freshness;
-  readonly isolation: Isolation;
+  readonly joinState: NodeInternals['joinState'];
   readonly totals: Readonly<Record<Topic, Totals>>;
   private readonly channel: GwyhChannel;
   private readonly gaps: GapTracking | undefined;
   private readonly sentWhileIsolated: Uint8Array[] = [];
-  private hasJoined = false;
 
   static of(node: GwyhNode): InvalidationBus {
     if (typeof node?.channel !== 'function') throw new GwyhArgumentError('node', node, 'pass a GwyhNode.');
@@ -71,12 +69,11 @@ export class InvalidationBus {
       },
     });
     internalsOf(node).readCacheStatus = () => this.status();
-    this.isolation = new Isolation(node, () => this.setJoined(false));
-    if (!this.isolation.isIsolated) this.join();
-    this.isolation.listeners.add(isIsolated => {
-      if (isIsolated) return;
-      if (!this.hasJoined) this.join();
-      this.repeat();
+    this.joinState = internalsOf(node).joinState;
+    // Losses from before the node joined do not raise `missed`.
+    this.joinState.expectJoin(() => this.flush('join'));
+    this.joinState.onChange(stage => {
+      if (stage === 'joined') this.resendAfterIsolation();
     });
   }
 
@@ -92,7 +89,7 @@ export class InvalidationBus {
   broadcast(topic: Topic, invalidation: Invalidation): Promise<void> {
     const payload = encode(topic, invalidation);
     // Those with a digest are mostly fills, and would evict newer values.
-    const isRepeated = this.isolation.isIsolated && invalidation.digest === undefined;
+    const isRepeated = this.joinState.isAlone && invalidation.digest === undefined;
     if (isRepeated && this.sentWhileIsolated.length < MAX_REPEATS) this.sentWhileIsolated.push(payload);
     this.totals[topic].invalidationsSent++;
     return this.channel.broadcast(payload);
@@ -104,17 +101,6 @@ export class InvalidationBus {
     return (await collectKeys(this.node, tag, keys)).add(this.node.id);
   }
 
-  /** Losses from before the node joined do not raise `missed`. */
-  private join(): void {
-    this.setJoined(true);
-    this.flush('join');
-  }
-
-  private setJoined(hasJoined: boolean): void {
-    this.hasJoined = hasJoined;
-    this.gaps?.setJoined(hasJoined);
-  }
-
   private keysWithTag(tag: string): string[] {
     return [...this.subscribers].flatMap(each => each.keysWithTag?.(tag) ?? []);
   }
@@ -123,7 +109,7 @@ export class InvalidationBus {
    * The originals may have left the repair cache, and the others take about 5 s to find that out and raise `missed`.
    * A repeat only saves that time, so its failure can be ignored.
    */
-  private repeat(): void {
+  private resendAfterIsolation(): void {
     for (const payload of this.sentWhileIsolated.splice(0)) this.channel.broadcast(payload).catch(() => undefined);
   }
 

@@ -56,7 +56,7 @@ export type BroadcastResult = 'accepted' | 'too_large' | 'queue_full';
 /** Coordinates broadcasts: segments local messages, forwards received segments and delivers complete messages. */
 export class Dissemination {
   /** Whether the node has ever had a link to a cluster. */
-  hasJoined = false;
+  hasHadLink = false;
   readonly ownMessages: OwnMessages;
   private readonly early: EarlyMessages;
   readonly streams: Streams;
@@ -135,7 +135,7 @@ export class Dissemination {
     if (!segmentation.append(payload, zones)) {
       this.sendPending(now);
       if (!segmentation.begin(payload.length, zones)) return 'too_large';
-      if (!this.hasJoined) early.push(payload, zones, segmentation.segment.count, now);
+      if (!this.hasHadLink) early.push(payload, zones, segmentation.segment.count, now);
       else if (early.length > 0 || !this.send(payload, now, isForced)) return 'queue_full';
     }
     if (zones?.[0] === NOTICE_ZONE) {
@@ -150,14 +150,14 @@ export class Dissemination {
 
   /** The node has a link to the cluster: held messages can be sent. */
   joined(now: number): void {
-    if (this.hasJoined) return;
+    if (this.hasHadLink) return;
     this.expireEarly(now);
-    this.hasJoined = true;
+    this.hasHadLink = true;
   }
 
   /** Sends held messages as far as the links have room. */
   sendEarly(now: number): void {
-    if (!this.hasJoined) return;
+    if (!this.hasHadLink) return;
     for (let message = this.early.peek(); message !== undefined; message = this.early.peek()) {
       if (!this.segmentation.append(message.payload, message.zones)) {
         this.sendPending(now);
@@ -486,7 +486,7 @@ export class Dissemination {
     this.cache.noteSendDelay(sendDelayMs(this.peers.broadcastLinks, this.streams.table, this.cache, now), now);
     this.cache.trim(now);
     this.receiver.reassembly.expire(now, this.context.options.repairCache.maxAgeMs);
-    if (this.hasJoined) this.ownMessages.expire(this.streams.own.position.evicted, now);
+    if (this.hasHadLink) this.ownMessages.expire(this.streams.own.position.evicted, now);
     else this.expireEarly(now);
     this.streams.removeIdle(now);
     if (now - this.streams.own.activeAt > SWEEP_MS) this.segmentation.rest();

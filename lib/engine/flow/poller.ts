@@ -83,7 +83,7 @@ export class Poller {
   }
 
   private poll(now: number): void {
-    const { lastSequence, hasJoined, streams, markers } = this.dissemination;
+    const { lastSequence, hasHadLink, streams, markers } = this.dissemination;
     if (lastSequence > this.polledSequence) {
       this.bytesPerSequence = this.unpolledBytes / (lastSequence - this.polledSequence);
       this.polledFrom = this.polledSequence + 1;
@@ -95,7 +95,7 @@ export class Poller {
     this.polledSequence = lastSequence;
     this.unpolledBytes = 0;
     this.isRequested = false;
-    if (!hasJoined) return;
+    if (!hasHadLink) return;
     // Or other zones would seem to be behind.
     if (zones === undefined) markers.sendPending(now);
     const all = this.leftBehind;

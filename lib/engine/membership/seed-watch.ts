@@ -33,8 +33,6 @@ interface MissingSeed {
  * - The members with the lowest ids, while the seed is suspect or its address is vacant.
  */
 export class SeedWatch {
-  /** Nodes that have not joined cannot share the work, so all of them would watch. */
-  private hasJoined = false;
   private nextAt = -Infinity;
   private readonly timer = new Timer(now => this.tick(now));
 
@@ -44,16 +42,14 @@ export class SeedWatch {
     private readonly table: MemberTable,
     private readonly seeds: Seeds,
     private readonly handshakes: Pick<Handshakes, 'hail'>,
+    private readonly readiness: { readonly wasEverReady: boolean },
   ) {}
-
-  joined(now: number): void {
-    this.hasJoined = true;
-    this.check(now);
-  }
 
   /** A seed may have gone missing, or this node may have become a watcher. */
   check(now: number): void {
-    if (!this.hasJoined || this.seeds.count === 0 || this.seeds.count > MAX_WATCHED_SEEDS) return;
+    // Nodes that have not joined cannot share the work, so all of them would watch.
+    if (!this.readiness.wasEverReady) return;
+    if (this.seeds.count === 0 || this.seeds.count > MAX_WATCHED_SEEDS) return;
     this.context.timers.setEarlier(this.timer, Math.max(now, this.nextAt));
   }
 

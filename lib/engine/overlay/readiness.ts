@@ -16,6 +16,7 @@ export const READY_TIMEOUT_MS = 5_000;
  */
 export class Readiness {
   isReady = false;
+  wasEverReady = false;
   private waitsSince = Infinity;
   private readonly timer = new Timer(now => this.update(now));
 
@@ -31,6 +32,7 @@ export class Readiness {
     const isReady = this.evaluate(now);
     if (isReady === this.isReady) return;
     this.isReady = isReady;
+    this.wasEverReady ||= isReady;
     this.onChange(now);
   }
 

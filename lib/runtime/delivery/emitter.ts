@@ -150,10 +150,10 @@ export class Emitter {
 
   private countUnwanted(pattern?: string, routedAs?: string, zones?: readonly string[]): void {
     if (pattern !== undefined && this.groups.hasGroups(pattern, zones?.slice())) return;
-    const { engine, interest, join, unhandled, undelivered, directory } = this.parts;
-    if (this.direct.isAlone) {
+    const { engine, interest, joinState, unhandled, undelivered, directory } = this.parts;
+    if (!engine.hasLink) {
       undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
-      const isNoLoss = join.isOnlyInstance(engine.now) && this.hasOwnListener(routedAs, zones);
+      const isNoLoss = joinState.isOnlyInstance(engine) && this.hasOwnListener(routedAs, zones);
       if (isNoLoss) engine.context.counters.broadcastsUndelivered++;
       else this.direct.countUndelivered(1);
     } else if (pattern !== undefined && this.skipsOwnHandler(routedAs, zones)) {

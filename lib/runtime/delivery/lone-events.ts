@@ -34,8 +34,8 @@ export class LoneEvents {
 
   /** Forgets the events up to a sequence. Returns how many of them are no loss. */
   discard(sequence = Infinity): number {
-    const { engine, join } = this.parts;
-    const isOnlyInstance = !engine.hasHadLink && join.isOnlyInstance(engine.now);
+    const { engine, joinState } = this.parts;
+    const isOnlyInstance = !engine.hasHadLink && joinState.isOnlyInstance(engine);
     let handled = 0;
     while (this.events.length > 0 && this.events.peek()!.sequence <= sequence) {
       const event = this.events.shift()!;

@@ -1,4 +1,5 @@
-import { type GwyhEngine, type MemberEvent, Timer } from '../../engine/index.js';
+import { type GwyhEngine, Timer } from '../../engine/index.js';
+import type { JoinState } from '../members/join-state.js';
 import type { Scheduler } from '../messaging/scheduler.js';
 import { SILENCE_MS } from '../warnings/connection-warnings.js';
 
@@ -12,7 +13,7 @@ export const JOIN_MS = 5_000;
 const COMPARE_MS = 8;
 
 /**
- * How far a node has got with joining.
+ * How complete a node's member list is.
  *
  * | Phase        | Meaning                                                                                  |
  * | ------------ | ---------------------------------------------------------------------------------------- |
@@ -24,7 +25,7 @@ const COMPARE_MS = 8;
 export type JoinPhase = 'joining' | 'unanswered' | 'comparing' | 'joined';
 
 /**
- * Tells events and requests how far the node has got with joining. Times are monotonic ms.
+ * Tells events and requests whether to wait for more members. Times are monotonic ms.
  *
  * `phase()` says whether more members may be about to appear. `isJoining()` and `knowsAllMembers()` only read it.
  *
@@ -32,8 +33,6 @@ export type JoinPhase = 'joining' | 'unanswered' | 'comparing' | 'joined';
  * while the phase is still `joining`, and it stays so when a node that has lost its links joins again.
  */
 export class JoinProgress {
-  /** Whether the node has met members, and the last of them was reported down. */
-  private hasLostAllMembers = false;
   private isListConfirmed = false;
   private readyAt = Infinity;
   private joiningUntil = Infinity;
@@ -43,6 +42,7 @@ export class JoinProgress {
 
   constructor(
     private readonly engine: GwyhEngine,
+    private readonly state: JoinState,
     private readonly scheduler: Scheduler,
     private readonly drain: () => void,
   ) {
@@ -56,8 +56,7 @@ export class JoinProgress {
     this.compareMembers(now);
   }
 
-  memberChanged({ type }: MemberEvent, now: number): void {
-    this.hasLostAllMembers = type === 'down' && this.engine.members.length === 0;
+  memberChanged(now: number): void {
     // The member list arrives in pages, some of them after the node is ready.
     if (now >= this.readyAt && now < this.joiningUntil)
       this.joiningUntil = Math.min(now + PROPAGATION_MS, this.readyAt + JOIN_MS);
@@ -65,7 +64,7 @@ export class JoinProgress {
 
   phase(now: number): JoinPhase {
     const { engine } = this;
-    if (now < this.joiningUntil && !this.hasLostAllMembers && engine.expectsPeers(now))
+    if (now < this.joiningUntil && !this.state.hasLostAllMembers && engine.expectsPeers(now))
       return engine.members.length === 0 && now - this.startedAt >= JOIN_MS ? 'unanswered' : 'joining';
     if (now < this.comparingUntil && engine.areMembersInSync) this.comparingUntil = -Infinity;
     return now < this.comparingUntil ? 'comparing' : 'joined';
@@ -81,11 +80,6 @@ export class JoinProgress {
   knowsAllMembers(now: number): boolean {
     const phase = this.phase(now);
     return phase === 'joined' || phase === 'unanswered';
-  }
-
-  /** Whether nothing suggests another instance: there is no member, no other seed, and no member was lost. */
-  isOnlyInstance(now: number): boolean {
-    return !this.hasLostAllMembers && !this.engine.expectsPeers(now);
   }
 
   /** Whether a joining node had been without any member for too long at that time. */

@@ -81,7 +81,7 @@ export class NodeListeners {
   constructor(private readonly logger: GwyhLogger) {}
 
   /** A further list, whose listeners' errors are counted and logged too. */
-  createList<Value>(): ListenerList<Value> {
+  createList<Value, More = void>(): ListenerList<Value, More> {
     return new ListenerList(this.onError);
   }
 

@@ -7,6 +7,7 @@ import type { GroupListener, GroupPattern } from '../directory/own-groups.js';
 import type { GapListener } from '../events/gaps.js';
 import type { BroadcastOptions } from '../events/node-listeners.js';
 import type { GapTracking } from '../events/preambles.js';
+import type { JoinState } from '../members/join-state.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import type { Meters } from '../statistics/meters.js';
 import type { PatternInfo } from '../statistics/statistics-types.js';
@@ -26,6 +27,7 @@ export interface NodeInternals {
   readonly kind: 'node' | 'stand-in';
   readonly meters: Meters;
   readonly labels: Pick<MemberLabels, 'labelOf'>;
+  readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
   /** Undefined until the node has started. */
   readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'lostAddresses'> | undefined;
   /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */

@@ -10,6 +10,7 @@ import type { Expectation } from '../config/expected-groups.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { ZoneSpellings } from '../config/zones.js';
 import { type LabelSource, MemberLabels } from '../warnings/member-labels.js';
+import { type JoinHost, type JoinStage, JoinState } from '../members/join-state.js';
 import { MissedNotifier } from '../events/missed-notifier.js';
 import { NodeListeners } from '../events/node-listeners.js';
 import { QueryParser } from '../requests/query.js';
@@ -21,7 +22,7 @@ import { UnhandledEvents } from '../warnings/unhandled-events.js';
 import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
 
 /** How the parts reach the engine. Each method also works before the node runs. */
-interface PartsHost extends LabelSource {
+interface PartsHost extends LabelSource, JoinHost {
   readonly send: Send;
   broadcastOnChannel(payload: Uint8Array, zones: readonly string[]): Promise<void>;
   handlersChanged(): void;
@@ -35,6 +36,7 @@ export class NodeParts {
   readonly meters: Meters;
   readonly labels: MemberLabels;
   readonly listeners: NodeListeners;
+  readonly joinState: JoinState;
   readonly missed: MissedNotifier;
   readonly undelivered: UndeliveredWarnings;
   readonly unhandled: UnhandledEvents;
@@ -64,6 +66,7 @@ export class NodeParts {
     this.meters = new Meters(network);
     this.labels = new MemberLabels(settings, host);
     this.listeners = new NodeListeners(logger);
+    this.joinState = new JoinState(host, this.listeners.createList<JoinStage, JoinStage>());
     this.missed = new MissedNotifier(network, this.labels, info => this.listeners.missed.emit(info));
     this.undelivered = new UndeliveredWarnings(logger);
     this.unhandled = new UnhandledEvents(network, logger, this.meters);
@@ -74,7 +77,7 @@ export class NodeParts {
       // On a virtual clock, a send loop that yields would wait forever.
       callback => (network.afterReactions === undefined ? callback() : network.endOfTurn(callback)),
     );
-    this.preambles = new Preambles(settings, this.listeners, this.missed, host.neededRepeat);
+    this.preambles = new Preambles(settings, this.listeners, this.missed, this.joinState, host.neededRepeat);
     this.channels = new Channels(
       settings.ordered,
       this.preambles,

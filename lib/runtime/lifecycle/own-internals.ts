@@ -46,6 +46,10 @@ export class OwnInternals implements NodeInternals {
     this.emitEvent = host.emitEvent;
   }
 
+  get joinState(): NodeInternals['joinState'] {
+    return this.#parts.joinState;
+  }
+
   get connectivity(): NodeInternals['connectivity'] {
     return this.#host.started()?.connectivity;
   }

@@ -72,7 +72,7 @@ export class RunningNode {
       describe: member => this.describe(engine.member(member) ?? { ...self, endpoint: socket.address, state: 'up' }),
       onLoss: loss => parts.onLoss?.(loss),
       tagsChanged: member => {
-        this.connectivity.tagsChanged(member);
+        if (this.connectivity.isTool(engine.member(member)!)) parts.joinState.visitorFound(member);
         listeners.member('tags').emit(this.describe(engine.member(member)!));
       },
       explainIsolation: () => this.connectionWarnings.explainIsolation(),
@@ -229,7 +229,7 @@ export class RunningNode {
 
   private losesEventsAtExit(): boolean {
     const { parts, messaging, engine, socket } = this;
-    return !this.connectivity.isLone() && holdsUnsentAtExit(parts.queue, messaging.events, engine, socket);
+    return this.connectivity.mayHaveInstances() && holdsUnsentAtExit(parts.queue, messaging.events, engine, socket);
   }
 
   private dispatch(event: EngineEvent): void {
@@ -287,18 +287,22 @@ export class RunningNode {
         this.connectivity.unready();
         // Resolve the seeds now: the lost peers may have new addresses.
         this.seeds.start();
+        parts.joinState.readinessChanged(false);
         return parts.listeners.readiness.emit(false);
       case 'ready':
         this.messaging.ready();
         this.connectivity.ready();
         this.messaging.events.emitter.lone.discard();
         parts.undelivered.reportPending();
+        parts.joinState.readinessChanged(true);
         return parts.listeners.readiness.emit(true);
       default:
+        parts.joinState.noteMemberChange(event.type === 'down', this.engine.members.length);
         this.messaging.memberChanged(event);
         this.portChecker.memberChanged(event);
         this.connectivity.memberChanged(event);
         parts.zoneSpellings.note(event.member.zone);
+        parts.joinState.update();
         if (parts.listeners.member(event.type).all.length === 0) return;
         parts.listeners.member(event.type).emit(this.describe(event.member));
     }

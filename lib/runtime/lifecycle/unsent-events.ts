@@ -21,7 +21,7 @@ export function holdsUnsentAtExit(
   // The queues below also hold the protocol's own messages.
   const unicast = sender.log.unconfirmed + delivery.pending;
   if (unicast + engine.unconfirmedMessages === 0) return false;
-  if (!engine.hasHadLink || sender.isAlone) return true;
+  if (!engine.hasHadLink || !engine.hasLink) return true;
   if (unicast > 0 && awaitsSession(engine)) return true;
   return engine.nextTransmit() !== undefined || engine.waitingBytes + socket.queuedBytes > 0;
 }

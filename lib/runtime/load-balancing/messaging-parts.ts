@@ -3,6 +3,7 @@ import type { NodeSettings } from '../config/node-settings.js';
 import type { Directory } from '../directory/directory.js';
 import type { JoinProgress } from '../directory/join-progress.js';
 import type { OwnHandlers } from '../directory/own-handlers.js';
+import type { JoinState } from '../members/join-state.js';
 import type { Messenger } from '../messaging/messenger.js';
 import type { Scheduler } from '../messaging/scheduler.js';
 import type { Meters } from '../statistics/meters.js';
@@ -19,6 +20,7 @@ export interface MessagingParts {
   readonly scheduler: Scheduler;
   readonly directory: Directory;
   readonly join: JoinProgress;
+  readonly joinState: JoinState;
   readonly reachability: Reachability;
   readonly router: Router;
   readonly labels: MemberLabels;

@@ -30,9 +30,6 @@ const RECENT_MS = 1_000;
 /** Queued gossip has no sequences yet. A direct event after it leaves one sequence free for every so many queued bytes. */
 const RESERVED_BYTES = 256;
 
-/** Not inline, because each batch would allocate it. */
-const isObserverLink = (link: { readonly isObserver: boolean }): boolean => link.isObserver;
-
 /** Sends this node's events straight to their listeners. See docs/internals/protocol/direct-events.md. */
 export class DirectSender {
   readonly self: NodeId;
@@ -189,7 +186,10 @@ export class DirectSender {
   remove(listener: ListenerSender): void {
     this.sendPending();
     const { isDown, isVisitor } = listener.member;
-    listener.backlog.removeWhile(() => true, !isVisitor && (isDown || this.isAlone) ? 'dropped' : 'unwanted');
+    listener.backlog.removeWhile(
+      () => true,
+      !isVisitor && (isDown || !this.parts.engine.hasLink) ? 'dropped' : 'unwanted',
+    );
     this.active.delete(listener);
     this.pacer.release(listener, this.parts.scheduler.now());
   }
@@ -219,10 +219,6 @@ export class DirectSender {
     return this.canGossip(this.self, this.closingSince);
   }
 
-  get isAlone(): boolean {
-    return this.parts.engine.links.every(isObserverLink);
-  }
-
   private sendBatch(batch: Batch, { lane, listeners }: Audience): void {
     const { at } = batch;
     lane.last = batch.last;
@@ -233,7 +229,8 @@ export class DirectSender {
       this.activate(listener);
     }
     this.isSendingBatch = false;
-    if (this.isAlone && batch.entry === undefined) this.parts.engine.context.counters.broadcastsUnheard += batch.count;
+    if (!this.parts.engine.hasLink && batch.entry === undefined)
+      this.parts.engine.context.counters.broadcastsUnheard += batch.count;
   }
 
   /**

@@ -307,7 +307,7 @@ export class Lab extends Clock {
         leftBehind: () => this.leftBehind.push('self'),
       },
       undelivered: { add() {} },
-      preambles: new Preambles(this.settings, new NodeListeners(console), {}),
+      preambles: new Preambles(this.settings, new NodeListeners(console), {}, { onChange() {} }),
       unhandled: { add: pattern => this.unhandled.push(pattern), warnOfRequestHandler() {} },
       backpressure: { add: (_since, _now, describe) => this.waits.push(describe()) },
       handlerLoad: () => this.load && { waiting: 0, utilization: 0, room: Infinity, ...this.load },
@@ -403,6 +403,9 @@ function createEngine(lab) {
     get members() {
       return [...lab.members.values()].filter(({ state }) => state === 'up' || state === 'suspect');
     },
+    get hasLink() {
+      return this.links.length > 0;
+    },
     get links() {
       return this.members;
     },
@@ -468,8 +471,8 @@ function createMessaging(lab) {
     join: Object.assign(Object.create(JoinProgress.prototype), {
       phase: () => (lab.isJoining ? 'joining' : 'joined'),
       wasListConfirmed: () => lab.wasListConfirmed,
-      isOnlyInstance: () => false,
     }),
+    joinState: { isOnlyInstance: () => false },
     reachability: { pathOf: id => lab.get(id).path, markDraining() {}, isDraining: () => false },
     router: {
       candidatesOf,

@@ -19,7 +19,7 @@ it.each([0, 12, 14, 15, 20])('behind %i queued notices, an event in a notice fol
   const queue = new BroadcastQueue(send, 16_384, () => {});
   const notices = new Notices(ID, queue, Infinity, () => {});
   const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
-  const preambles = new Preambles(settings, new NodeListeners(console), {});
+  const preambles = new Preambles(settings, new NodeListeners(console), {}, { onChange() {} });
   preambles.open(CHANNEL_ID, undefined);
   const emit = () => {
     notices.sendPreambles(preambles);
@@ -42,7 +42,7 @@ it.each([
   [[true, false, true], 1],
 ])('after messages of which %j were gossiped, a gossiped event needs %i preambles', (wereGossiped, expected) => {
   const settings = { network: { now: () => 0 }, maxMessageBytes: 1_024 };
-  const preambles = new Preambles(settings, new NodeListeners(console), {});
+  const preambles = new Preambles(settings, new NodeListeners(console), {}, { onChange() {} });
   preambles.open(CHANNEL_ID, undefined);
   for (const isGossiped of wereGossiped) {
     preambles.numberMessage(CHANNEL_ID, new Uint8Array(1));
