@@ -308,7 +308,7 @@ export class Lab extends Clock {
       },
       undelivered: { add() {} },
       preambles: new Preambles(this.settings, new NodeListeners(console), {}, { onChange() {} }),
-      unhandled: { add: pattern => this.unhandled.push(pattern), warnOfRequestHandler() {} },
+      unhandled: { add: pattern => this.unhandled.push(pattern), warnOfRequestHandler() {}, logSkippedOwnHandler() {} },
       backpressure: { add: (_since, _now, describe) => this.waits.push(describe()) },
       handlerLoad: () => this.load && { waiting: 0, utilization: 0, room: Infinity, ...this.load },
       messageLost: loss => this.losses.push(loss),
