@@ -65,20 +65,28 @@ function perKey(part: Part, table: Record<string, Definition>): Family[] {
   });
 }
 
+const perType = (definition: Definition, valueOf: (status: CacheStatus) => number): Family =>
+  family(definition, ['cache'], ({ cacheStatuses }) =>
+    cacheStatuses.map(status => ({ value: valueOf(status), labels: { cache: status.type } })),
+  );
+
+// All caches of a node have the same state.
+const inState = (definition: Definition, state: CacheStatus['state']): Family =>
+  family(definition, [], ({ cacheStatuses: [status] }) => (status ? [{ value: Number(status.state === state) }] : []));
+
+const byReason = (definition: Definition, field: 'flushes' | 'uncached'): Family =>
+  family(definition, ['cache', 'reason'], ({ cacheStatuses }) =>
+    cacheStatuses.flatMap(({ type, [field]: counts = {} }) =>
+      Object.entries(counts).map(([reason, value]) => ({ value, labels: { cache: type, reason } })),
+    ),
+  );
+
+const fromStats = (key: keyof GwyhCacheStats): Family =>
+  family(CACHE[key], ['cache'], ({ cacheStats }) =>
+    cacheStats.flatMap(({ labels, stats }) => (stats[key] === undefined ? [] : [{ value: stats[key], labels }])),
+  );
+
 function cacheFamilies(): Family[] {
-  const perType = (definition: Definition, valueOf: (status: CacheStatus) => number): Family =>
-    family(definition, ['cache'], ({ cacheStatuses }) =>
-      cacheStatuses.map(status => ({ value: valueOf(status), labels: { cache: status.type } })),
-    );
-  // All caches of a node have the same state.
-  const inState = (definition: Definition, state: CacheStatus['state']): Family =>
-    family(definition, [], ({ cacheStatuses: [status] }) =>
-      status ? [{ value: Number(status.state === state) }] : [],
-    );
-  const fromStats = (key: keyof GwyhCacheStats): Family =>
-    family(CACHE[key], ['cache'], ({ cacheStats }) =>
-      cacheStats.flatMap(({ labels, stats }) => (stats[key] === undefined ? [] : [{ value: stats[key], labels }])),
-    );
   return [
     ...(Object.keys(CACHE) as (keyof GwyhCacheStats)[]).map(fromStats),
     perType(['gwyh_cache_invalidations_sent_total', 'Invalidations sent.'], each => each.invalidationsSent),
@@ -88,11 +96,8 @@ function cacheFamilies(): Family[] {
     ),
     inState(['gwyh_cache_behind', '1 while invalidations are known to be missing.', 'max'], 'behind'),
     inState(['gwyh_cache_partitioned', '1 while members may be cut off.', 'max'], 'partitioned'),
-    family(['gwyh_cache_flushes_by_reason_total', 'Flushes that dropped entries.'], ['cache', 'reason'], reading =>
-      reading.cacheStatuses.flatMap(({ type, flushes }) =>
-        Object.entries(flushes).map(([reason, value]) => ({ value, labels: { cache: type, reason } })),
-      ),
-    ),
+    byReason(['gwyh_cache_flushes_by_reason_total', 'Flushes that dropped entries.'], 'flushes'),
+    byReason(['gwyh_cache_uncached_total', 'Values not stored, or dropped without being named.'], 'uncached'),
   ];
 }
 

@@ -37,4 +37,6 @@ export const CACHE: Record<keyof GwyhCacheStats, Definition> = {
   evictions: ['gwyh_cache_evictions_total', 'Entries dropped from the full cache.'],
   flushes: ['gwyh_cache_flushes_total', 'Flushes after possibly missed invalidations.'],
   sendErrors: ['gwyh_cache_send_errors_total', 'Invalidations that could not be sent.'],
+  checks: ['gwyh_cache_checks_total', 'Hits that verify compared with the source.'],
+  findings: ['gwyh_cache_findings_total', 'Entries that verify found to be wrong.'],
 };

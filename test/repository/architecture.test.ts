@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   engine: { parts: [], packages: /^$/ },
   runtime: { parts: ['engine'], packages: /^(node:|koffi$)/ },
-  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(async_hooks|crypto|events))$/ },
+  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(async_hooks|crypto|events|util))$/ },
   adapters: {
     parts: ['index.ts', 'runtime'],
     packages:

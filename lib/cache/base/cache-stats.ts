@@ -24,6 +24,10 @@ export interface GwyhCacheStats {
   flushes: number;
   /** Invalidations that could not be sent. */
   sendErrors: number;
+  /** Hits that were compared with their loader's value. Present only with `verify`. */
+  checks?: number;
+  /** Entries that a check has found to be wrong. Present only with `verify`. */
+  findings?: number;
 }
 
 export class Counters {
@@ -35,6 +39,9 @@ export class Counters {
   loadTimeouts = 0;
   invalidated = 0;
   flushes = 0;
+  /** Both are absent until `verify` is used. */
+  declare checks?: number;
+  declare findings?: number;
 }
 
 export function statsOf(

@@ -14,6 +14,10 @@ import { GwyhUnconfirmedError } from './unconfirmed-error.js';
 
 export const CONFIRM_REQUEST = 'invalidate';
 
+export function meansNoCache(error: unknown): boolean {
+  return error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
+}
+
 /** Both sides of `confirm`, which sends an invalidation as a request too. */
 export class Confirmation {
   private readonly departures: Departures;
@@ -44,10 +48,9 @@ export class Confirmation {
       await this.awaitJoin(deadline);
       results = await this.ask(payload, this.msUntil(deadline));
     }
-    const failures = results.flatMap(({ member, error }) => {
-      const hasNoCache = error instanceof GwyhNoHandlerError || error instanceof GwyhUnsupportedError;
-      return error === undefined || hasNoCache ? [] : [{ member, error }];
-    });
+    const failures = results.flatMap(({ member, error }) =>
+      error === undefined || meansNoCache(error) ? [] : [{ member, error }],
+    );
     if (failures.length === 0) return;
     // Up to release 0.5.0, a member refuses the request between its close and its leave.
     const refusing = failures.filter(({ error }) => error instanceof GwyhBusyError).map(({ member }) => member.id);

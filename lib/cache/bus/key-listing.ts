@@ -1,4 +1,5 @@
 import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
+import { meansNoCache } from './confirmation.js';
 import { decode, encode } from './invalidation-codec.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
 import { internalsOf } from '../../runtime/node-internals.js';
@@ -39,6 +40,19 @@ export async function collectKeys(node: GwyhNode, tag: string, keys: Set<string>
   };
   await Promise.all(node.members().map(({ id }) => ask(id)));
   return answered;
+}
+
+/**
+ * Asks each member for an empty list, and resolves with whether all have answered. A reply's preamble brings the
+ * invalidations that its sender has made so far, or opens a gap.
+ */
+export async function hearFromAll(node: GwyhNode, timeoutMs: number): Promise<boolean> {
+  if (node.members().length === 0) return true;
+  const options = { namespace: CACHE_NAMESPACE, advertised: false, includeSelf: false, timeoutMs };
+  return node.requestAll(REQUEST, encode('keyv', { kind: 'tag', id: '' }), options).then(
+    results => results.every(({ error }) => error === undefined || meansNoCache(error)),
+    () => false,
+  );
 }
 
 async function writeKeys(request: IncomingRequest, keys: readonly string[]): Promise<void> {

@@ -4,12 +4,14 @@ import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
 import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
 import type { FreshnessReport } from './freshness.js';
 import type { Subscriber } from './subscriber.js';
+import type { UncachedCounts } from './uncached-log.js';
 
 /** The figures of all caches of one type on a node. */
 export class Totals {
   invalidationsSent = 0;
   invalidationsReceived = 0;
   readonly flushes: FlushLog;
+  readonly uncached: UncachedCounts = {};
   /** The counters of closed caches. Without them a sum would fall, which Prometheus takes for a restart. */
   private closed: GwyhCacheStats | undefined;
   /** What each cache has added to that. */
@@ -49,6 +51,9 @@ export class Totals {
       hits: stats.hits,
       misses: stats.misses,
       loads: stats.loads,
+      checks: stats.checks,
+      findings: stats.findings,
+      uncached: Object.keys(this.uncached).length === 0 ? undefined : { ...this.uncached },
       invalidationsSent: this.invalidationsSent,
       invalidationsReceived: this.invalidationsReceived,
       flushes: { ...counts },

@@ -128,6 +128,7 @@ export class KeyvEntries implements Subscriber {
     this.dropUnless(id, digest, now);
     const isStored = mayStore && this.store(id, { key, data, digest, tags: [this.tag], since, expiresAt, recheckAt });
     if (!isStored) this.entries.delete(id);
+    if (!mayStore) this.client.uncached.recordUnstored(this.client.isBypassing ? 'bypass' : 'overtaken', { id, key });
     if (fills !== undefined) this.countFill(isStored);
     // Any set may be a write, even one that was not stored.
     if (this.settings.invalidateOnSet) await this.client.invalidateOthers({ kind: 'key', id, digest });
@@ -259,13 +260,10 @@ export class KeyvEntries implements Subscriber {
     const bytes = maxBytes === Infinity ? 1 : estimateBytes(value.data, maxBytes);
     if (bytes <= maxBytes) {
       this.entries.set(id, { ...value, bytes, releaseAt: releaseTime(Date.now(), value.expiresAt) });
+      this.client.uncached.recordStored(id);
       return true;
     }
-    this.client.warn(
-      'size',
-      `The value of the cache key ${quoteKey(value.key)} is not cached, because it takes more than ${maxBytes} bytes. ` +
-        'Raise "maxBytes" of GwyhKeyvStore.',
-    );
+    this.client.uncached.recordUnstored('size', { id, key: value.key }, `it takes more than ${maxBytes} bytes`);
     return false;
   }
 

@@ -10,7 +10,7 @@ import { slotOf } from './entry-table.js';
 import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import { LoadingCache } from './loading-cache.js';
 import { valueOf } from './outcome.js';
-import { parseRead } from './read.js';
+import { drawCheck, parseRead } from './read.js';
 
 const NO_OPTIONS = {};
 
@@ -33,15 +33,17 @@ export class GwyhCacheNamespace {
   /**
    * Returns the cached value, or calls the loader and caches its result. Concurrent calls share one load, with the
    * options of the first. Errors, `undefined`, and loads that an invalidation overtook are not cached. The entry is
-   * also invalidated with the entries that its loader reads.
+   * also invalidated with the entries that its loader reads, unless `inherit` is false.
    */
   wrap<T>(key: string, loader: () => T | PromiseLike<T>, options: WrapOptionsFor<T> = NO_OPTIONS): Promise<T> {
     // Not async, because that would make each hit more expensive.
     try {
       const { storage } = this;
-      const hit = typeof key === 'string' ? storage.findPlainHit(slotOf(this.path, key)) : undefined;
+      const { loadDefaults } = storage.settings;
+      const isChecked = drawCheck(loadDefaults, options?.verify);
+      const hit = typeof key === 'string' && !isChecked ? storage.findPlainHit(slotOf(this.path, key)) : undefined;
       if (hit !== undefined) return Promise.resolve(valueOf(hit, options?.copy as ValueFunction | undefined) as T);
-      return storage.read(parseRead(storage.settings.loadDefaults, this.paths, key, loader, options)) as Promise<T>;
+      return storage.read(parseRead(loadDefaults, this.paths, key, loader, options), isChecked) as Promise<T>;
     } catch (error) {
       return Promise.reject(error);
     }

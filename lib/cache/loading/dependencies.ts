@@ -6,7 +6,7 @@ import type { Outcome } from './outcome.js';
 const KEY_PREFIX = '=';
 
 /** The tags of a value that the invalidation of any key, or of any tag, may concern. */
-const ANY_KEY = `${KEY_PREFIX}*`;
+export const ANY_KEY = `${KEY_PREFIX}*`;
 export const ANY_TAG = '*';
 
 /** Replaces more tags than the cache can hold. */

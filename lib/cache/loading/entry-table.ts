@@ -1,6 +1,7 @@
 import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalidation.js';
 import { ExpiringTable } from '../base/expiring-table.js';
-import { ANYTHING, isKeyTag, tagsCoveredBy } from './dependencies.js';
+import type { DropReason } from '../bus/uncached-log.js';
+import { ANY_KEY, ANYTHING, isKeyTag, tagsCoveredBy } from './dependencies.js';
 import type { Outcome } from './outcome.js';
 
 /** Begins each slot that is not a plain key. */
@@ -13,6 +14,8 @@ const MIN_TAG_BUDGET = 250_000;
 /** A value that a `GwyhCache` has stored. */
 export interface Entry extends Outcome {
   readonly bytes: number;
+  /** The end of the load, on the node's clock. */
+  readonly loadedAt: number;
   /** The ends of the TTL and of `staleMs`, on `performance.now()`. */
   readonly freshUntil: number;
   readonly staleUntil: number;
@@ -41,7 +44,21 @@ export function withinTagBudget(entry: Entry, heldTags: number, maxEntries: numb
   const { tags } = entry;
   const budget = Math.max(MIN_TAG_BUDGET, TAGS_PER_ENTRY * maxEntries);
   const fits = tags.length <= TAGS_PER_ENTRY || heldTags + tags.length <= budget;
-  return fits || !tags.some(isKeyTag) ? entry : { ...entry, tags: ANYTHING };
+  return fits || !tags.some(isKeyTag) ? entry : { ...entry, tags: [...tags.slice(0, entry.ownTagCount), ...ANYTHING] };
+}
+
+/** Why an invalidation covers the entry in this slot. Undefined if it names the entry's key or one of its own tags. */
+export function dropReasonOf(
+  slot: string,
+  { tags, ownTagCount }: Entry,
+  invalidation: Invalidation,
+): DropReason | undefined {
+  if (tags.length === ownTagCount) return undefined;
+  if (invalidation.kind === 'key' && slot === slotOfId(invalidation.id)) return undefined;
+  const [named] = tagsCoveredBy(invalidation);
+  const index = tags.indexOf(named);
+  if (index >= 0) return index < ownTagCount ? undefined : 'inherited';
+  return tags.includes(ANY_KEY) ? 'too-many-tags' : 'unknown-tags';
 }
 
 export function slotOf(path: string, key: string): string {

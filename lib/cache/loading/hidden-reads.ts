@@ -1,5 +1,6 @@
 import type { GwyhLogger } from '../../runtime/index.js';
 import { type Invalidation, quoteKey } from '../base/invalidation.js';
+import { prefixOf } from '../base/key-prefix.js';
 import { keyTag, tagsCoveredBy } from './dependencies.js';
 import type { Read } from './read.js';
 
@@ -33,7 +34,7 @@ export class LostUpdateWarning {
   constructor(private readonly logger: Pick<GwyhLogger, 'warn'>) {}
 
   warn(key: string): void {
-    const [prefix = ''] = key.split(/[\d:]/, 1);
+    const prefix = prefixOf(key);
     if (this.prefixes.has(prefix) || this.prefixes.size >= MAX_WARNINGS) return;
     this.prefixes.add(prefix);
     this.logger.warn(

@@ -17,7 +17,7 @@ export class PendingEntries {
   add(id: string, entry: Entry): void {
     const { maxEntries, maxBytes = Infinity } = this.store.settings;
     const bytes = this.bytes + entry.bytes - (this.byId.get(id)?.bytes ?? 0);
-    if (this.byId.size >= maxEntries || bytes > maxBytes) return;
+    if (this.byId.size >= maxEntries || bytes > maxBytes) return this.store.discard('transaction', { id });
     this.byId.set(id, withinTagBudget(entry, this.tagCount, maxEntries));
     this.tagCount += entry.tags.length;
     this.bytes = bytes;
@@ -25,6 +25,10 @@ export class PendingEntries {
 
   addAll(other: PendingEntries): void {
     for (const [id, entry] of other.byId) this.add(id, entry);
+  }
+
+  discard(): void {
+    for (const id of this.byId.keys()) this.store.discard('transaction', { id });
   }
 
   commit(): void {

@@ -1,5 +1,5 @@
 import { GwyhArgumentError, parseOptions } from '../../runtime/index.js';
-import { checkString, type LoadSettings, parseStrings, WRAP_OPTIONS } from '../base/cache-options.js';
+import { checkString, type LoadSettings, parseShare, parseStrings, WRAP_OPTIONS } from '../base/cache-options.js';
 import { idOf, namespaceTag } from '../base/invalidation.js';
 import { slotOf } from './entry-table.js';
 
@@ -13,9 +13,16 @@ export interface Read {
   /** The tags that are known before the load. */
   readonly tags: readonly string[];
   readonly computeTags: ((value: unknown) => readonly string[]) | undefined;
+  readonly inherit: boolean;
   readonly settings: LoadSettings;
   /** The call's own option, without the cache's default. */
   readonly copy: LoadSettings['copy'];
+}
+
+/** Draws whether `verify` applies to a read. A hit parses no other option. */
+export function drawCheck(defaults: LoadSettings, own: unknown): boolean {
+  const share = (own ?? '') === '' ? defaults.verify : parseShare(own, 'verify');
+  return share > 0 && Math.random() < share;
 }
 
 /** Checks the arguments of `wrap()`, adds the cache's defaults, and turns names into ids. */
@@ -28,7 +35,7 @@ export function parseRead(
 ): Read {
   checkString('key', key);
   if (typeof loader !== 'function') throw new GwyhArgumentError('loader', loader, 'use a function.');
-  const { tags = [], ...own } = parseOptions(options, WRAP_OPTIONS);
+  const { tags = [], inherit = true, ...own } = parseOptions(options, WRAP_OPTIONS);
   const path = paths.at(-1) ?? '';
   const idsOf = (names: readonly string[]): string[] => names.map(name => idOf(path, name));
   const isComputed = typeof tags === 'function';
@@ -39,6 +46,7 @@ export function parseRead(
     loader,
     tags: paths.map(namespaceTag).concat(isComputed ? [] : idsOf(tags)),
     computeTags: isComputed ? value => idsOf(parseStrings(tags(value), 'tags()')) : undefined,
+    inherit,
     settings: { ...defaults, ...own },
     copy: own.copy,
   };

@@ -48,6 +48,7 @@ export class Reader {
       kind: 'error',
       value: error,
       tags: computeTags === undefined ? tags : [...tags, ANY_TAG],
+      ownTagCount: tags.length,
       since: momentOf(this.parts.node.clock),
       recheckAt: Infinity,
       commitRecheckAt: Infinity,

@@ -48,6 +48,11 @@ export class CommitRechecks {
     this.unfollowed.recordUnknown(performance.now());
   }
 
+  /** The last invalidation that may concern one of the tags. */
+  latestOf(tags: readonly string[]): number {
+    return Math.max(this.followed.latestOf(tags), this.unfollowed.latestOf(tags));
+  }
+
   recheckAt(tags: readonly string[], startedAt: number): number {
     // A commit that nobody awaits can come just after its handler's end.
     const afterFollowed = this.nextOf(this.followed, tags, startedAt, Math.min(this.lagMs, FIRST_RECHECK_MS));

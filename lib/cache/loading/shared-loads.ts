@@ -10,7 +10,7 @@ import type { Entry } from './entry-table.js';
 import { HangWarning } from './hang-warning.js';
 import { LoadLimit } from './load-limit.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
-import { Load, type LoadParts } from './load.js';
+import { Load, loadAlone, type LoadParts } from './load.js';
 import type { Outcome } from './outcome.js';
 import type { Read } from './read.js';
 import type { Reader } from './reader.js';
@@ -57,6 +57,12 @@ export class SharedLoads {
     return running === undefined ? this.startInTurn(reader) : this.join(running, reader);
   }
 
+  /** Runs the reader's own loader at once. Its value is stored if it would have started a load anyway. */
+  loadOwn(read: Read, scope: Scope): Promise<Outcome> {
+    if (this.findRunning(read.id) === undefined && this.limit.allows(read)) return this.start(read, scope);
+    return loadAlone(this.parts, read, scope, 'duplicate');
+  }
+
   /** Loads in the background, unless a load is running or has just failed. */
   refresh(stale: Entry, read: Read, scope: Scope): void {
     if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read)) return;
@@ -87,7 +93,7 @@ export class SharedLoads {
     const followsInvalidation = this.parts.recent.hasAnySince(load.since);
     const outcome = await load.outcome!;
     if (load.hasTimedOut) return outcome;
-    const wasInvalid = (followsInvalidation && load.hasInvalidatedTag) || joinedAt >= outcome.recheckAt;
+    const wasInvalid = (followsInvalidation && load.invalidatedTag !== undefined) || joinedAt >= outcome.recheckAt;
     return wasInvalid ? this.loadNext(reader) : this.share(outcome, reader);
   }
 
@@ -114,7 +120,8 @@ export class SharedLoads {
     if (reader.timeout !== undefined) return reader.timeout;
     const { read, scope } = reader;
     const isWriter = isChanging(scope, read.id, outcome.tags);
-    if (isWriter || outcome.kind === 'single-use') return new Load(this.parts, read, scope, isWriter).start();
+    if (isWriter || outcome.kind === 'single-use')
+      return loadAlone(this.parts, read, scope, isWriter ? 'writer' : 'single-use');
     if (outcome.isPrivate) return this.loadNext(reader);
     const isAborted = outcome.kind === 'error' && isAbortError(outcome.value);
     return isAborted && reader.admitRetry() ? this.loadNext(reader) : outcome;
@@ -149,21 +156,17 @@ export class SharedLoads {
   }
 
   private store(row: Row, outcome: Outcome): void {
-    const { read, hasInvalidatedTag } = row.load;
-    if (!this.isCurrent(row)) {
-      this.parts.counters.discardedLoads++;
-      return;
-    }
+    const { read, invalidatedTag } = row.load;
+    if (!this.isCurrent(row)) return this.entries.discard('overtaken', read);
     // A stale entry is older than this value, whether or not the value is stored.
     this.entries.table.delete(read.slot);
-    if (outcome.value === undefined) return;
-    const entry = hasInvalidatedTag ? undefined : this.entries.createEntry(read, outcome);
-    if (entry === undefined) {
-      this.parts.counters.discardedLoads++;
-      return;
-    }
+    if (outcome.value === undefined) return this.parts.client.uncached.recordUnstored('undefined', read);
+    if (invalidatedTag === 'computed') return this.entries.discard('overtaken', read);
+    if (invalidatedTag === 'inherited') return this.entries.discard('inner-overtaken', read);
+    const entry = this.entries.createEntry(read, outcome);
+    if (entry === undefined) return;
     this.rows.delete(read.id);
-    this.entries.table.set(read.slot, entry);
+    this.entries.set(read.id, entry, read.slot);
   }
 
   private forget(load: Load): void {

@@ -9,7 +9,6 @@ import type { Read } from './read.js';
 import type { Reader } from './reader.js';
 import { isChanging } from './scope.js';
 import type { Transaction } from './transaction.js';
-import { quoteKey } from '../base/invalidation.js';
 
 interface Running {
   readonly load: Load;
@@ -60,7 +59,8 @@ export class TransactionLoads {
     return client.freshness.hides(start) || recent.hasTagSince(start.sequence, [keyTag(load.read.id), ...tags]);
   }
 
-  private start({ read, scope }: Reader, transaction: Transaction): Promise<Outcome> {
+  /** Runs the reader's own loader. */
+  start({ read, scope }: Reader, transaction: Transaction): Promise<Outcome> {
     const loads = this.loadsOf(transaction);
     const running = { load: new Load(this.parts, read, scope), start: momentOf(this.parts.node.clock) };
     if (loads !== undefined && loads.size < maxLoads(this.entries.settings)) loads.set(read.id, running);
@@ -79,24 +79,17 @@ export class TransactionLoads {
   }
 
   private storeAtCommit(transaction: Transaction, read: Read, outcome: Outcome): void {
-    if (outcome.value === undefined) return;
-    if (
-      transaction.running === undefined &&
-      this.parts.node.clock.now() - transaction.start.at > this.entries.settings.maxLoadMs
-    ) {
-      this.warnOfEndedTransaction(read.key);
-    }
+    const { client, node } = this.parts;
+    if (outcome.value === undefined) return client.uncached.recordUnstored('undefined', read);
     const pending = transaction.pendingFor(this.entries);
-    const entry = pending && this.entries.createEntry(read, outcome);
-    if (entry === undefined) this.parts.counters.discardedLoads++;
-    else pending!.add(read.id, entry);
-  }
-
-  private warnOfEndedTransaction(key: string): void {
-    this.parts.client.warn(
-      'transaction',
-      `The value of the cache key ${quoteKey(key)} is not cached, because its caller was started in a transaction that ` +
-        'has ended. Start timers and workers outside transactions.',
-    );
+    if (pending === undefined) {
+      const isOld = node.clock.now() - transaction.start.at > this.entries.settings.maxLoadMs;
+      return this.entries.discard(
+        isOld && transaction.running === undefined ? 'ended-transaction' : 'transaction',
+        read,
+      );
+    }
+    const entry = this.entries.createEntry(read, outcome);
+    if (entry !== undefined) pending.add(read.id, entry);
   }
 }

@@ -10,6 +10,17 @@ import { describePartition, NO_CACHE } from './names.js';
 
 const HEAD = ['SERVICE', 'HOST', 'ADDRESS', 'CACHE', 'STATE', 'ENTRIES', 'HIT RATIO', 'LOADS', 'FLUSHES', 'LAST FLUSH'];
 
+/** Each is shown only if some cache has a value for it. */
+const OPTIONAL_COLUMNS: readonly Column[] = [
+  ['CHECKS', ({ checks }) => checks],
+  ['FINDINGS', ({ findings }) => findings],
+  ['UNCACHED', ({ uncached }) => uncached && formatReasons(uncached)],
+];
+
+const MAX_REASONS = 2;
+
+type Column = readonly [title: string, valueOf: (cache: CacheStatus) => number | string | undefined];
+
 interface CacheRow extends CacheStatus {
   /** Absent before the first read. */
   readonly hitRatio?: number;
@@ -32,7 +43,7 @@ export async function stats(flags: GlobalFlags): Promise<number> {
     .filter(({ answer, caches }) => answer !== 'ok' || caches.length > 0);
   if (rows.length === 0) throw new CommandError(NO_CACHE, Exit.failed);
   if (flags.json) print(toJson(rows));
-  else printTable(HEAD, rows.flatMap(linesOf));
+  else printRows(rows);
   const partition = describePartition(rows.map(({ caches }) => caches[0]));
   if (partition !== undefined) printError(`warning: ${partition}`);
   return Exit.ok;
@@ -46,6 +57,24 @@ function rowOf(report: MemberReport): InstanceRow {
   });
   const answer = mayHaveOlderCache(status) ? 'unsupported' : report.answer;
   return { id: member.id, service: serviceOf(report), host: hostOf(report), address: member.address, answer, caches };
+}
+
+function printRows(rows: readonly InstanceRow[]): void {
+  const caches = rows.flatMap(row => row.caches);
+  const columns = OPTIONAL_COLUMNS.filter(([, valueOf]) => caches.some(cache => valueOf(cache) !== undefined));
+  const cellsOf = (cache: CacheStatus | undefined): string[] =>
+    columns.map(([, valueOf]) => String((cache && valueOf(cache)) ?? '-'));
+  const lines = rows.flatMap(row => linesOf(row).map((line, index) => [...line, ...cellsOf(row.caches[index])]));
+  printTable([...HEAD, ...columns.map(([title]) => title)], lines);
+}
+
+/** The most frequent ones, as in `40 undefined, 2 size`. */
+function formatReasons(counts: Readonly<Record<string, number>>): string {
+  const reasons = Object.entries(counts).sort(([, a], [, b]) => b - a);
+  return reasons
+    .slice(0, MAX_REASONS)
+    .map(([reason, count]) => `${count} ${reason}`)
+    .join(', ');
 }
 
 function linesOf({ service, host = '-', address, answer, caches }: InstanceRow): string[][] {

@@ -21,6 +21,12 @@ export interface CacheStatus {
   readonly misses: number;
   /** Calls of a loader. For the Keyv store, calls of `set()` that followed a miss. */
   readonly loads: number;
+  /** Hits that were compared with their loader's value. Present only with `verify`. */
+  readonly checks?: number;
+  /** Entries that a check has found to be wrong. Present only with `verify`. */
+  readonly findings?: number;
+  /** Values that were not stored, or were dropped by an invalidation that did not name them, by reason. Absent if none. */
+  readonly uncached?: Readonly<Record<string, number>>;
   /** Invalidations that this node has sent. The Keyv store also sends one for each `set()`. */
   readonly invalidationsSent: number;
   /** Invalidations that other nodes have sent. */

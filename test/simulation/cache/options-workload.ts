@@ -15,10 +15,10 @@ const countUntil = (list, time) => list.findLast(({ at }) => at <= time)?.versio
  * invalidated before they began: for odd keys, at least the lag before, or twice the lag while invalidations follow
  * each other.
  */
-export async function runOptionsWorkload(seed) {
+export async function runOptionsWorkload(seed, cacheOptions = {}) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
-  const options = { logger: { warn() {} }, maxBytes: 500, sizeOf: () => pick([50, 100, 150, 501]) };
+  const options = { logger: { warn() {} }, maxBytes: 500, sizeOf: () => pick([50, 100, 150, 501]), ...cacheOptions };
   const { caches, network } = await startCaches(2, node => new GwyhCache(node, options));
   const writes = Array.from({ length: KEYS }, () => []);
   /** For each instance and key, the versions whose invalidation it has applied, and when. */

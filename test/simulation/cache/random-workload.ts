@@ -13,9 +13,11 @@ const keysOf = tag => KEYS.filter(key => tagOf(key) === tag).map(String);
 
 /** Each has `peek()`, which returns what the instance itself holds. */
 export const CACHES = {
-  GwyhCache(node) {
-    const cache = new GwyhCache(node, { ttlMs: Infinity });
-    return Object.assign(cache, { peek: key => (cache.has(key) ? cache.wrap(key, () => undefined) : undefined) });
+  GwyhCache(node, _shared, options = {}) {
+    const cache = new GwyhCache(node, { ttlMs: Infinity, ...options });
+    return Object.assign(cache, {
+      peek: key => (cache.has(key) ? cache.wrap(key, () => undefined, { verify: 0 }) : undefined),
+    });
   },
   /** Used as CacheInterceptor does: each miss loads, and then sets. */
   GwyhKeyvStore(node) {

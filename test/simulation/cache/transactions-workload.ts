@@ -32,14 +32,14 @@ function ignorePlanned(error) {
  * Clients of two instances read and write a model database through nested loads with random options, in and outside
  * transactions that nest, roll back and leave work behind. Returns what went wrong.
  */
-export async function runTransactionsWorkload(seed) {
+export async function runTransactionsWorkload(seed, options = {}) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const pause = () => sleep(pick([0, 0, 5, 20]));
   const database = new ModelDatabase(ROWS, pause);
   const { caches, network } = await startCaches(
     2,
-    node => new GwyhCache(node, { logger: { warn() {} }, maxEntries: 20 }),
+    node => new GwyhCache(node, { logger: { warn() {} }, maxEntries: 20, ...options }),
   );
   const instances = [];
   for (const cache of caches) {

@@ -1,0 +1,39 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import { LogThrottle } from '../../runtime/logging/log-throttle.js';
+import { parseId } from '../base/cache-name.js';
+import type { StoreSettings } from '../base/cache-options.js';
+import { quoteKey, type Topic } from '../base/invalidation.js';
+import { prefixOf } from '../base/key-prefix.js';
+
+/** Of each subject and interval. Keys that begin with a token have a prefix each. */
+const MAX_PREFIXES = 50;
+
+/** A mistake in the code stays until the next deploy. */
+const INTERVAL_MS = 3_600_000;
+
+export interface NamedKey {
+  readonly id: string;
+  /** Default: what the id shows of it. */
+  readonly key?: string;
+}
+
+/** Warns of each subject once an hour for each prefix of a key, so that one mistake does not hide another. */
+export class KeyWarnings {
+  private readonly throttles = new Map<string, LogThrottle>();
+
+  constructor(
+    private readonly clock: GwyhNode['clock'],
+    private readonly settings: StoreSettings,
+    private readonly topic: Topic,
+  ) {}
+
+  /** @param predicate continues "The value of the cache key …". */
+  warn(subject: string, { id, key }: NamedKey, predicate: string, intervalMs = INTERVAL_MS): void {
+    const { namespace, name = id } = parseId(this.topic, id);
+    if (!this.throttles.has(subject))
+      this.throttles.set(subject, new LogThrottle(this.clock, intervalMs, MAX_PREFIXES));
+    if (!this.throttles.get(subject)!.admit(prefixOf(key ?? name, namespace))) return;
+    const place = namespace.length === 0 ? '' : ` in the namespace ${quoteKey(namespace.join(' > '))}`;
+    this.settings.logger.warn(`The value of the cache key ${quoteKey(key ?? name)}${place} ${predicate}`);
+  }
+}

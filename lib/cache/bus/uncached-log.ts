@@ -1,0 +1,124 @@
+import type { KeyWarnings, NamedKey } from './key-warnings.js';
+
+const MAX_STREAKS = 10_000;
+
+interface Advice {
+  /** How often it must happen before the warning. */
+  readonly after: number;
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+/** Why a value is not stored. `after` counts one key's loads in a row. A reason without advice is intended. */
+const UNSTORED = {
+  bypass: undefined,
+  writer: undefined,
+  ttl: undefined,
+  duplicate: undefined,
+  size: {
+    after: 1,
+    cause: 'it is too large',
+    remedy: 'Raise "maxBytes". For a GwyhCache, you can also pass a "sizeOf" that leaves out what values share.',
+  },
+  'single-use': {
+    after: 1,
+    cause: 'it is or holds a stream or an iterator, which can be read only once',
+    remedy: 'Cache a Buffer or an array instead.',
+  },
+  'ended-transaction': {
+    after: 1,
+    cause: 'its caller was started in a transaction that has ended',
+    remedy: 'Start timers and workers outside transactions.',
+  },
+  undefined: {
+    after: 100,
+    cause: 'its loader keeps returning undefined',
+    remedy: 'Return null to cache that nothing was found.',
+  },
+  overtaken: {
+    after: 100,
+    cause: 'the key or one of its tags is invalidated during each load',
+    remedy: 'Do not invalidate it in its loader, use narrower tags, or do not cache what changes this often.',
+  },
+  'inner-overtaken': {
+    after: 20,
+    cause: 'an entry that its loader reads is invalidated during each load',
+    remedy: 'If the value does not depend on that change, set "inherit: false" for this key.',
+  },
+  transaction: {
+    after: 100,
+    cause: 'it is loaded only in transactions that write, fail, are overtaken by its invalidation or load too much',
+    remedy: 'Read it before the transaction begins.',
+  },
+  expired: {
+    after: 100,
+    cause: 'each load outlasts "sourceLagMs" after an invalidation, or "partitionTtlMs"',
+    remedy: 'Make the loader faster, or do not cache what changes this often.',
+  },
+} satisfies Record<string, Advice | undefined>;
+
+/** Why an invalidation drops an entry that it does not name. `after` counts the drops of all keys. */
+const DROPPED = {
+  inherited: undefined,
+  'unknown-tags': {
+    after: 100,
+    cause: 'its loader reads a key with computed tags, whose load has thrown or returned undefined',
+    remedy: 'Return null from that inner loader, or set "inherit: false" for this key.',
+  },
+  'too-many-tags': {
+    after: 100,
+    cause: 'it inherits more keys and tags than the cache can track',
+    remedy: 'Set "inherit: false" for this key and give it tags of its own, or raise "maxEntries".',
+  },
+} satisfies Record<string, Advice | undefined>;
+
+export type UnstoredReason = keyof typeof UNSTORED;
+export type DropReason = keyof typeof DROPPED;
+export type UncachedCounts = Partial<Record<UnstoredReason | DropReason, number>>;
+
+/** Counts the values that one cache does not keep, by reason, and warns when that keeps happening. */
+export class UncachedLog {
+  /** By id, since the key was last stored. */
+  private readonly streaks = new Map<string, UncachedCounts>();
+
+  /** @param totals shared by the node's caches of one type. */
+  constructor(
+    private readonly totals: UncachedCounts,
+    private readonly warnings: KeyWarnings,
+  ) {}
+
+  recordStored(id: string): void {
+    if (this.streaks.size > 0) this.streaks.delete(id);
+  }
+
+  /** @param cause replaces the general one. */
+  recordUnstored(reason: UnstoredReason, key: NamedKey, cause?: string): void {
+    increment(this.totals, reason);
+    const advice = UNSTORED[reason];
+    if (advice === undefined || increment(this.streakOf(key.id), reason) % advice.after !== 0) return;
+    this.warnings.warn(
+      reason,
+      key,
+      `is not cached, because ${cause ?? advice.cause} (reason: ${reason}). ${advice.remedy}`,
+    );
+  }
+
+  recordDropped(reason: DropReason, id: string): void {
+    const count = increment(this.totals, reason);
+    const advice = DROPPED[reason];
+    if (advice === undefined || count < advice.after) return;
+    const predicate = `is dropped by unrelated invalidations, because ${advice.cause} (reason: ${reason}).`;
+    this.warnings.warn(reason, { id }, `${predicate} ${advice.remedy}`);
+  }
+
+  private streakOf(id: string): UncachedCounts {
+    if (this.streaks.size >= MAX_STREAKS) this.streaks.clear();
+    if (!this.streaks.has(id)) this.streaks.set(id, {});
+    return this.streaks.get(id)!;
+  }
+}
+
+function increment(counts: UncachedCounts, reason: keyof UncachedCounts): number {
+  counts[reason] = (counts[reason] ?? 0) + 1;
+  return counts[reason];
+}

@@ -1,0 +1,186 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { afterEach, expect, it, vi } from 'vitest';
+import { GwyhCache } from '../../../lib/cache/index.js';
+import { SeededRandom } from '../../../lib/testing/seeded-random.js';
+import { startLoad, startPair } from '../../support/nodes/cache-cluster.js';
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+async function start(options = {}) {
+  const pair = await startPair({ verify: 1, ...options });
+  const pass = (ms = 5_000) => pair.deployment.pass(ms);
+  async function differ(key = 'k', cache = pair.a) {
+    await cache.wrap(key, () => 'old secret');
+    expect(await cache.wrap(key, () => 'new secret')).toBe('new secret');
+  }
+  return { ...pair, pass, differ };
+}
+
+it('a difference without an invalidation is counted, named without its value, and dropped with its outer entry', async () => {
+  const { a, warnings, pass, differ } = await start();
+  expect(a.stats()).toMatchObject({ checks: 0, findings: 0 });
+  await a.wrap('page', () => differ());
+  await a.wrap('k', () => 'new secret');
+  await pass();
+  expect(a.stats()).toMatchObject({ hits: 2, checks: 2, findings: 1, entries: 0 });
+  expect(warnings).toEqual([expect.stringMatching(/"k" differs from.*tenant/)]);
+  expect(warnings[0]).not.toContain('secret');
+});
+
+it.each([
+  [0, 3_500, 0],
+  [0, 5_000, 1],
+  [8_000, 7_500, 0],
+  [8_000, 9_000, 1],
+])('with commitLagMs %i, an invalidation after %i ms leaves %i findings', async (commitLagMs, delayMs, findings) => {
+  const { a, b, pass, differ } = await start({ commitLagMs });
+  await differ();
+  await pass(delayMs);
+  await b.invalidate('k');
+  await pass();
+  expect(a.stats().findings).toBe(findings);
+});
+
+it.each([4_500, 9_000, 40_000])('an invalidation that a partition delays by %i ms causes no finding', async ms => {
+  const { a, b, network, instances, pass, differ } = await start();
+  network.partition([instances[0].host]);
+  await b.invalidate('k');
+  await pass(Math.max(0, ms - 9_000));
+  await differ();
+  await pass(Math.min(ms, 9_000));
+  network.heal();
+  await pass();
+  expect(a.stats()).toMatchObject({ findings: 0, entries: 0 });
+});
+
+it('each prefix and namespace has its own warning', async () => {
+  const { a, warnings, pass, differ } = await start();
+  for (const key of ['user:1', 'user:ann', '7:cart:1', '8:cart:1', '7:order:1']) await differ(key);
+  await differ('user:1', a.namespace('admin'));
+  await pass();
+  expect(a.stats().findings).toBe(6);
+  expect(warnings.map(line => /key (.*?) differs/.exec(line)[1])).toEqual([
+    '"user:1"',
+    '"7:cart:1"',
+    '"7:order:1"',
+    '"user:1" in the namespace "admin"',
+  ]);
+});
+
+it('a value that differs on every load is named once, and hides no finding', async () => {
+  const { a, warnings, pass, differ } = await start();
+  let loads = 0;
+  for (let read = 0; read < 6; read++) {
+    await a.wrap(`k:${read % 2}`, () => loads++);
+    await pass();
+  }
+  await differ('k:2');
+  await pass();
+  expect(loads).toBe(8);
+  expect(a.stats().findings).toBe(1);
+  expect(warnings).toEqual([
+    expect.stringContaining('"k:0" differs on every load'),
+    expect.stringContaining('"k:2" differs from'),
+  ]);
+});
+
+it('concurrent callers get the value of their own context, on a miss and on a hit', async () => {
+  const { a } = await start();
+  const tenant = new AsyncLocalStorage();
+  const readAll = () =>
+    Promise.all(['x', 'y'].map(name => tenant.run(name, () => a.wrap('k', async () => tenant.getStore()))));
+  expect([...(await readAll()), ...(await readAll())]).toEqual(['x', 'y', 'x', 'y']);
+});
+
+it("the caller gets a check's error, and the entry stays", async () => {
+  const { a, pass } = await start();
+  await a.wrap('k', () => 1);
+  await expect(a.wrap('k', () => Promise.reject(new Error('down')))).rejects.toThrow('down');
+  await pass();
+  expect(a.stats()).toMatchObject({ findings: 0, entries: 1 });
+});
+
+class Row {
+  id = 1;
+}
+
+it.each([
+  [
+    'a copy that loses its class',
+    { copy: structuredClone },
+    async ({ a }) => {
+      for (let read = 0; read < 2; read++) (await a.wrap('k', () => new Row())).id++;
+    },
+  ],
+  [
+    'a stale value',
+    { ttlMs: 10, staleMs: Infinity },
+    async ({ a }) => {
+      await a.wrap('k', () => 1);
+      vi.advanceTimersByTime(20);
+      expect(await a.wrap('k', () => 2)).toBe(2);
+      expect(a.stats()).toMatchObject({ loads: 2, staleHits: 1 });
+    },
+  ],
+  ['a source that lags', { sourceLagMs: 500 }, ({ a, differ }) => a.invalidate('k').then(() => differ())],
+  ['a late commit', { commitLagMs: 2_000 }, ({ a, differ }) => a.invalidate('k').then(() => differ())],
+  [
+    "an unfollowed transaction's old snapshot",
+    { commitLagMs: 2_000 },
+    async ({ a, differ }) => {
+      await a.invalidate('k');
+      vi.advanceTimersByTime(2_500);
+      await differ();
+    },
+  ],
+  [
+    "a transaction's own view",
+    {},
+    async ({ a }) => {
+      await a.wrap('k', () => 1);
+      expect(await a.transaction(() => a.wrap('k', () => 2))).toBe(2);
+    },
+  ],
+  [
+    'an invalidation during the check',
+    {},
+    async ({ a }) => {
+      await a.wrap('k', () => 1, { tags: ['t'] });
+      const finish = await startLoad(a, 'k');
+      await a.invalidateTag('t');
+      await finish(2);
+    },
+  ],
+])('%s draws no warning', async (_name, options, run) => {
+  const pair = await start(options);
+  vi.useFakeTimers({ toFake: ['performance'] });
+  await run(pair);
+  await pair.pass();
+  expect(pair.a.stats().hits).toBe(1);
+  expect(pair.warnings).toEqual([]);
+});
+
+it.each([
+  [undefined, undefined, undefined],
+  [1, 0, 0],
+  [0, '1', 1_000],
+  ['0.2', undefined, expect.closeTo(200, -2)],
+])('verify %j of the cache and %j of the call set the share of checks', async (ofCache, verify, checks) => {
+  const { a } = await start({ verify: ofCache });
+  const random = new SeededRandom(1);
+  vi.spyOn(Math, 'random').mockImplementation(() => random.unit());
+  for (let read = 0; read <= 1_000; read++) await a.wrap('k', () => 1, { verify });
+  expect(a.stats().checks).toEqual(checks);
+  expect(a.stats().loads).toBe(1 + (a.stats().checks ?? 0));
+});
+
+it('verify must be a number from 0 to 1', async () => {
+  const { a, instances } = await start();
+  for (const verify of [-0.1, 5, NaN, true, '1%']) {
+    expect(() => new GwyhCache(instances[0].node, { verify })).toThrow('from 0 to 1');
+    await expect(a.wrap('k', () => 1, { verify })).rejects.toThrow('from 0 to 1');
+  }
+});
