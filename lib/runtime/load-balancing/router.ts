@@ -149,6 +149,14 @@ export class Router {
     return isInZones(query, member) && this.directory.fetchIfUnknown(id, now) ? 'unknown' : 'none';
   }
 
+  /** Whether the query applies to a member, live or not, by its last known profile. */
+  matches(query: RouteQuery, member: MemberIdentity): boolean {
+    const { id } = member;
+    if (!this.isInScope(query, member)) return false;
+    if (!query.mustAdvertise) return true;
+    return this.directory.profileOf(id).catalog.serves(query.handler) && !this.reachability.isDraining(id);
+  }
+
   /** The live members that any balancer avoids. */
   avoided(now: number): AvoidedMember[] {
     const reasons = new Map([...this.routes.values()].flatMap(({ balancer }) => [...balancer.avoided(now)]));
@@ -207,13 +215,6 @@ export class Router {
       if (fetches === MAX_FETCHES) break;
     }
     return fetches > 0;
-  }
-
-  private matches(query: RouteQuery, member: MemberIdentity): boolean {
-    const { id } = member;
-    if (!this.isInScope(query, member)) return false;
-    if (!query.mustAdvertise) return true;
-    return this.directory.profileOf(id).catalog.serves(query.handler) && !this.reachability.isDraining(id);
   }
 
   private isInScope(query: RouteQuery, member: MemberIdentity): boolean {

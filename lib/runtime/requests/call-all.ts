@@ -28,8 +28,11 @@ export class AllCaller {
   ) {}
 
   call(query: Query, options: RequestAllOptions): Promise<MemberResult[]> {
-    const calls = this.parts.engine.members.length + 1;
-    return this.whenKnown(ALL_MEMBERS, query, options.signal, calls, now => this.gather(query, options, now));
+    const { engine, join, scheduler } = this.parts;
+    const calls = engine.members.length + 1;
+    // Only a call that waits can lose a member before it has asked.
+    const listed = join.knowsAllMembers(scheduler.now()) ? [] : engine.members.map(({ id }) => this.parts.describe(id));
+    return this.whenKnown(ALL_MEMBERS, query, options.signal, calls, now => this.gather(query, options, listed, now));
   }
 
   find(query: Query, { signal, includeSelf = true }: FindMembersOptions): Promise<MemberInfo[]> {
@@ -109,11 +112,26 @@ export class AllCaller {
     return [...(includeSelf ? [this.parts.messenger.self] : []), ...this.parts.engine.members];
   }
 
-  private gather(query: Query, options: RequestAllOptions, now: number): Promise<MemberResult[]> {
+  /** The matching members that have gone down since they were listed. Unlike those that left, they may still run. */
+  private findLost(query: Query, listed: readonly MemberInfo[]): MemberInfo[] {
+    const { engine, router, directory } = this.parts;
+    return listed
+      .filter(({ id }) => (query.member ?? id) === id && (engine.member(id)?.state ?? 'down') === 'down')
+      .filter(member => router.matches(query, member))
+      .map(member => ({ ...member, state: 'down', tags: directory.profileOf(member.id).tags }));
+  }
+
+  private gather(
+    query: Query,
+    options: RequestAllOptions,
+    listed: readonly MemberInfo[],
+    now: number,
+  ): Promise<MemberResult[]> {
     const { signal, onResult, includeSelf = true } = options;
     const members = this.candidates(includeSelf)
       .filter(({ id }) => (query.member ?? id) === id && this.parts.router.check(query, id, now) !== 'none')
       .map(({ id }) => this.parts.describe(id))
+      .concat(this.findLost(query, listed))
       // A tool may leave or stall at any time, which must not delay or fail the application's calls.
       .filter(member => query.member !== undefined || !isVisitor(member));
     if (members.length === 0) return Promise.resolve([]);
@@ -141,6 +159,10 @@ export class AllCaller {
       for (const member of members) {
         // A result that is known at once may have made `onResult` abort.
         if (signal?.aborted) break;
+        if (member.state === 'down') {
+          settle({ member, error: failureError(this.parts, query, 'absent', member.id) });
+          continue;
+        }
         let payload = NO_BYTES;
         const observer: ReplyObserver = {
           next: reply => {
