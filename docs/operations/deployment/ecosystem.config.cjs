@@ -7,7 +7,7 @@ module.exports = {
       script: 'dist/main.js',
       exec_mode: 'cluster',
       instances: 3,
-      // Call process.send?.('ready') after app.listen().
+      // Call process.send?.('ready') after the join and app.listen(), as the deployment guide shows.
       wait_ready: true,
       listen_timeout: 30_000,
       kill_timeout: 60_000,

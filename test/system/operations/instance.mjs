@@ -4,7 +4,7 @@ import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
 import { trace } from '@opentelemetry/api';
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
-import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhServer } from 'nestjs-gwyh';
+import { GwyhClientProxy, GwyhModule, GwyhNode, GwyhNotReadyError, GwyhServer } from 'nestjs-gwyh';
 import { GwyhCache } from 'nestjs-gwyh/cache';
 import { traceGwyh } from 'nestjs-gwyh/opentelemetry';
 import { registerGwyhMetrics } from 'nestjs-gwyh/prometheus';
@@ -77,6 +77,15 @@ const commands = {
 const execute = async command => (await commands[command]()) ?? null;
 app.use((request, response, next) => execute(request.url.slice(1)).then(result => response.json(result), next));
 app.enableShutdownHooks();
+// Under PM2, as in the deployment guide.
+if (process.env.pm_id !== undefined) {
+  await app.init();
+  try {
+    await node.ready({ timeoutMs: '5s' });
+  } catch (error) {
+    if (!(error instanceof GwyhNotReadyError)) throw error;
+  }
+}
 await app.listen(0, '127.0.0.1');
 console.log(await app.getUrl());
 process.send?.('ready');
