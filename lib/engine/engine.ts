@@ -379,6 +379,12 @@ export class GwyhEngine {
     return this.coordinator.reconciliation.requestConfirmations(now);
   }
 
+  /** Whether a node that is no member yet has begun a handshake after `since`. */
+  hasNewcomerSince(since: number): boolean {
+    const { connectionSetup, membership } = this.coordinator;
+    return connectionSetup.handshakes.initiatorsSince(since).some(id => !membership.knows(id));
+  }
+
   /** Whether the node is in a cluster, or is still trying to join its first one. Observers do not count. */
   expectsPeers(now: number): boolean {
     const { peers, dissemination, seeds } = this.coordinator;

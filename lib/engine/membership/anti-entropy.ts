@@ -150,6 +150,15 @@ export class AntiEntropy {
     else this.wait(peer, now);
   }
 
+  /** A sync with the member will not finish, so the next may begin without a pause. */
+  memberLeft(id: NodeId): void {
+    if (this.peer?.id !== id) return;
+    this.peer = undefined;
+    this.begunAt = -Infinity;
+    this.fetched.clear();
+    this.context.timers.cancel(this.timer);
+  }
+
   private tableOf(peer: Peer): RemoteTable {
     let table = this.tables.get(peer);
     if (table === undefined) this.tables.set(peer, (table = { digest: 0, differsSince: Infinity }));

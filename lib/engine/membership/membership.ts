@@ -36,6 +36,9 @@ import { Suspicions } from './suspicions.js';
  */
 export const SETTLING_MS = 5_000;
 
+/** Members that a leaving node names to a peer that is still joining. One that stays is enough. */
+const MAX_CONTACTS = 8;
+
 export interface MembershipListener {
   /** The set of live members changed. Not called for changes between `up` and `suspect`. */
   membersChanged(now: number): void;
@@ -182,6 +185,10 @@ export class Membership {
 
   /** Announces a graceful leave to all peers. When a whole cluster closes, no link may be left to pass it on. */
   leave(now: number): void {
+    for (const peer of this.peers.all()) {
+      const isJoining = !peer.roles.isReady && now - peer.connectedAt < SETTLING_MS;
+      if (isJoining) this.sendContacts(peer);
+    }
     this.self.leave();
     this.updates.hurry(now);
     this.updates.announce(now);
@@ -214,6 +221,14 @@ export class Membership {
     const next = reader.nil() ? undefined : reader.nodeId();
     this.readRecords(peer, reader, length - 2, this.hasSettled(now), now);
     if (!reader.failed) this.antiEntropy.onPage(peer, next, now);
+  }
+
+  /** The peer may know no other member, and have no other seed. */
+  private sendContacts(peer: Peer): void {
+    const contacts = this.table.live.filter(
+      ({ id, state, history }) => id !== peer.id && state === 'up' && !history.isObserver,
+    );
+    if (contacts.length > 0) this.updates.sendRecords(peer, contacts.slice(0, MAX_CONTACTS).map(recordOf));
   }
 
   /** Applies received records, and answers stale ones with the newer local record. */
@@ -277,6 +292,7 @@ export class Membership {
     this.emitChange(member, before?.state);
     if (member.state === 'suspect') this.listener.memberSuspected(member, now);
     if (isLive(member.state) !== (before !== undefined && isLive(before.state))) this.listener.membersChanged(now);
+    if (member.state === 'left') this.antiEntropy.memberLeft(member.id);
     if (member.state === 'down') this.reconnector.lost(now);
     if (!isLive(member.state)) this.listener.addressVacated(member.endpoint, now);
     if (member.state === 'up' && before !== undefined)

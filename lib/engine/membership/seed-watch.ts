@@ -47,8 +47,9 @@ export class SeedWatch {
 
   /** A seed may have gone missing, or this node may have become a watcher. */
   check(now: number): void {
-    // Nodes that have not joined cannot share the work, so all of them would watch.
-    if (!this.readiness.wasEverReady) return;
+    const hasLostContact = this.table.live.length === 0 && this.table.tombstoneCount > 0;
+    // Other nodes that have not joined cannot share the work, so all of them would watch.
+    if (!this.readiness.wasEverReady && !hasLostContact) return;
     if (this.seeds.count === 0 || this.seeds.count > MAX_WATCHED_SEEDS) return;
     this.context.timers.setEarlier(this.timer, Math.max(now, this.nextAt));
   }

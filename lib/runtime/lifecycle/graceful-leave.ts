@@ -15,6 +15,9 @@ const POLL_MS = 10;
 /** Time before each of the two leave announcements, ms, so that neither overtakes earlier datagrams. */
 const LEAVE_PAUSE_MS = 25;
 
+/** How long the leave waits for the handshake of a new node, which may know no other member, ms. */
+const NEWCOMER_MS = 500;
+
 /** Hands the last events over, and only then announces the leave: peers end their sessions when they receive it. */
 export async function leaveGracefully(
   { settings: { network, closeTimeoutMs }, queue }: NodeParts,
@@ -26,6 +29,11 @@ export async function leaveGracefully(
   const { sender, receiver, services } = delivery;
   const pause = (ms: number): Promise<void> =>
     new Promise(resolve => void network.schedule(network.now() + ms, () => resolve()));
+  const announceLeave = (): void => {
+    pump.drain();
+    engine.leave(network.now());
+    pump.drain();
+  };
   let limit = network.now() + MAX_TIMEOUTS * closeTimeoutMs;
   let deadline = limit;
   let remaining = Infinity;
@@ -61,12 +69,14 @@ export async function leaveGracefully(
   }
   // A gap tells the listeners of events that were accepted, and never left the queue.
   if (queue.countBroadcasts() > 0) engine.skipSequence(network.now());
-  // Twice, since one datagram may be lost.
-  for (let i = 0; i < 2; i++) {
-    if (engine.peerCount > 0) await pause(LEAVE_PAUSE_MS);
-    if (i === 0) receiver.confirmAll();
-    pump.drain();
-    engine.leave(network.now());
-    pump.drain();
+  if (engine.peerCount > 0) {
+    await pause(LEAVE_PAUSE_MS);
+    const leaveBy = network.now() + Math.min(NEWCOMER_MS, closeTimeoutMs);
+    while (network.now() < leaveBy && engine.hasNewcomerSince(network.now() - NEWCOMER_MS)) await pause(POLL_MS);
   }
+  receiver.confirmAll();
+  announceLeave();
+  // Twice, since one datagram may be lost.
+  if (engine.peerCount > 0) await pause(LEAVE_PAUSE_MS);
+  announceLeave();
 }

@@ -121,7 +121,9 @@ export class RunningNode {
   /** How long the preferred port must have been free before the socket moves there. */
   get portMoveDelayMs(): number {
     if (this.isClosing) return Infinity;
-    return this.engine.peerCount > 0 ? VACANT_MS : 0;
+    // A move would break the handshakes with the members that a leaving contact has named.
+    const isJoining = !this.parts.joinState.hasJoined && this.engine.members.length > 0;
+    return this.engine.peerCount > 0 || isJoining ? VACANT_MS : 0;
   }
 
   /** Connects to the seeds, watches the key file, and sends the broadcasts that waited for the start. */

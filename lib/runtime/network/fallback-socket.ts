@@ -8,6 +8,9 @@ import type { GwyhLogger } from '../logging/logger.js';
  */
 const RETURN_MS = 2_000;
 
+/** The first retry comes sooner: in a reload, the port's owner may have been leaving, and have answered no Hello. */
+const FIRST_RETURN_MS = 500;
+
 /**
  * How long the preferred port must be free before a node with peers takes it, ms. Lets its owner restart, although new
  * nodes find no seed there in the meantime.
@@ -50,7 +53,7 @@ export class FallbackSocket implements DatagramSocket {
     private readonly isShared: boolean = false,
   ) {
     this.beganOffloaded = socket.offload?.isActive;
-    this.tryLater();
+    this.tryLater(FIRST_RETURN_MS);
   }
 
   get address(): DatagramSocket['address'] {
@@ -102,9 +105,9 @@ export class FallbackSocket implements DatagramSocket {
     await Promise.all([this.closeFormer(), this.socket.close()]);
   }
 
-  private tryLater(): void {
+  private tryLater(pauseMs = RETURN_MS): void {
     const { network } = this;
-    const delay = RETURN_MS * (0.5 + randomUnit(network.random));
+    const delay = pauseMs * (0.5 + randomUnit(network.random));
     this.cancelNext = network.schedule(network.now() + delay, () => {
       if (this.moveDelayMs() === Infinity) this.tryLater();
       else this.moving = this.tryNow();

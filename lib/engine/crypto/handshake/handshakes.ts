@@ -58,6 +58,11 @@ export class Handshakes {
     this.initiator.hail(now, to, occupant);
   }
 
+  /** The latest nodes whose Hello was answered after `since`. */
+  initiatorsSince(since: number): NodeId[] {
+    return [...this.responder.answeredAt].filter(([, at]) => at > since).map(([id]) => id);
+  }
+
   /** Whether node `id` has answered a pending handshake after `since`. */
   isAnsweredSince(to: Endpoint, since: number, id: NodeId): boolean {
     return this.initiator.isAnsweredSince(to, since, id);

@@ -1,6 +1,8 @@
 import { ADDRESS_BYTES, writeAddress } from '../../base/address-bytes.js';
 import { writeUint64 } from '../../base/byte-order.js';
 import type { Endpoint } from '../../base/endpoint.js';
+import type { NodeId } from '../../base/node-id.js';
+import { put } from '../../base/put.js';
 import { randomUnit } from '../../base/random.js';
 import sodium from '../../base/sodium.cjs';
 import {
@@ -35,10 +37,14 @@ import { MAX_GOTEAM_RESENDS, RecentCookies } from './recent-cookies.js';
 import { createSession, uint32Bytes } from './session-keys.js';
 import { sharedSecret, X25519_BYTES } from './x25519.js';
 
+const MAX_RECENT_INITIATORS = 16;
+
 /** The dialled side. Keeps no handshake state until an OkBoss has proved both address and key. */
 export class Responder {
   /** How far the last Hello dropped as `clock_skew` was off. */
   lastSkewMs = 0;
+  /** When the Hellos of the latest initiators were answered. No handshake depends on it. */
+  readonly answeredAt = new Map<NodeId, number>();
 
   private readonly epochs: CookieEpochs;
   private readonly limits = new OhaiLimits();
@@ -71,6 +77,7 @@ export class Responder {
     if (limit !== undefined) return limit;
 
     this.answered.add(nonce, this.address);
+    put(this.answeredAt, hello.nodeId, now, MAX_RECENT_INITIATORS);
     const epoch = this.epochs.issue(now);
     writeUint64(this.sentAt, 0, Math.floor(now));
     const cookie = this.makeCookie(epoch, this.sentAt, hello.mac);
