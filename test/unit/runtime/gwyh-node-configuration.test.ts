@@ -21,7 +21,10 @@ async function start(...options: GwyhNodeOptionsInput[]) {
 it('logs equal fingerprints exactly when key and cluster match', async () => {
   const { logger, nodes } = await start({}, { keys: [`${KEY}\n`] }, { cluster: 'other' });
   await nodes[0].rotateKeys(`hex:${'11'.repeat(32)}\n${KEY}\n`);
-  const prints = logger.of('log').map(line => /fingerprint ([0-9a-f]{8})\b/.exec(line)![1]);
+  const prints = logger
+    .of('log')
+    .filter(line => !line.includes('Joined cluster'))
+    .map(line => /fingerprint ([0-9a-f]{8})\b/.exec(line)![1]);
   expect(prints.map(print => prints.indexOf(print))).toEqual([0, 0, 2, 3]);
   expect(logger.lines.at(-1)).toContain(`also accepted: ${prints[0]}`);
   expect(logger.lines.join()).not.toContain('c7c7');
