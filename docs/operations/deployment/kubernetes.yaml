@@ -1,5 +1,6 @@
 # A gateway and two services. The first three objects exist once, and cover every pod with the label gwyh-cluster: shop.
 # For another service, copy only a Deployment, and change its name, app label, image and GWYH_SERVICE.
+# The cluster is named after the namespace, so that a copy in another namespace never joins it.
 # Create the key first:
 #   kubectl create secret generic shop-gossip --from-literal=keys="hex:$(openssl rand -hex 32)"
 apiVersion: v1
@@ -7,7 +8,6 @@ kind: ConfigMap
 metadata:
   name: shop-gossip
 data:
-  GWYH_CLUSTER: shop
   GWYH_PEERS: shop-gossip:6969
   GWYH_BIND: 0.0.0.0:6969 # '[::]:6969' in an IPv6 cluster.
   GWYH_KEYS_FILE: /etc/gwyh/keys
@@ -81,6 +81,10 @@ spec:
           env:
             - name: GWYH_SERVICE
               value: gateway
+            - name: GWYH_CLUSTER
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
             - name: GWYH_ZONE
               valueFrom:
                 fieldRef:
@@ -131,6 +135,10 @@ spec:
           env:
             - name: GWYH_SERVICE
               value: orders
+            - name: GWYH_CLUSTER
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
             - name: GWYH_ZONE
               valueFrom:
                 fieldRef:
@@ -181,6 +189,10 @@ spec:
           env:
             - name: GWYH_SERVICE
               value: billing
+            - name: GWYH_CLUSTER
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
             - name: GWYH_ZONE
               valueFrom:
                 fieldRef:

@@ -9,7 +9,8 @@ const read = name => readFileSync(new URL(`../../../docs/operations/deployment/$
 const hasLabels = (pod, labels = {}) => Object.entries(labels).every(([key, value]) => pod.labels[key] === value);
 
 /** The services of a file, each with its environment and key, and how names resolve and datagrams pass among them. */
-function readKubernetes(text) {
+function readKubernetes(text, namespace = 'shop') {
+  const fields = { 'metadata.namespace': namespace };
   const objects = parseAllDocuments(text).map(document => document.toJS());
   const all = kind => objects.filter(object => object.kind === kind);
   const find = (kind, name) => all(kind).find(({ metadata }) => metadata.name === name);
@@ -17,7 +18,8 @@ function readKubernetes(text) {
   const members = all('Deployment').map(({ spec: { template } }) => {
     const [{ env, envFrom = [], volumeMounts }] = template.spec.containers;
     const shared = envFrom.map(({ configMapRef }) => find('ConfigMap', configMapRef.name).data);
-    const environment = Object.assign({}, ...shared, ...env.map(({ name, value }) => ({ [name]: value })));
+    const own = env.map(({ name, value, valueFrom }) => ({ [name]: value ?? fields[valueFrom.fieldRef.fieldPath] }));
+    const environment = Object.assign({}, ...shared, ...own);
     const mount = volumeMounts.find(({ mountPath }) => environment.GWYH_KEYS_FILE.startsWith(`${mountPath}/`));
     const key = template.spec.volumes.find(({ name }) => name === mount?.name)?.secret.secretName;
     return { labels: template.metadata.labels, environment, key };
@@ -100,6 +102,11 @@ describe.each([
   it.each(faults)('would fail that check with %j changed to %j', (text, fault, problem) => {
     expect(problemsOf(readFile(read(file).replace(text, fault)))).toEqual([problem]);
   });
+});
+
+it('kubernetes.yaml names the cluster after its namespace', () => {
+  const { members } = readKubernetes(read('kubernetes.yaml'), 'staging');
+  expect(members.map(({ environment }) => environment.GWYH_CLUSTER)).toEqual(['staging', 'staging', 'staging']);
 });
 
 it('kubernetes.yaml keeps the datagrams of other pods out', () => {
