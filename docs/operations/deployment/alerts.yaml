@@ -114,9 +114,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps flushing its {{ $labels.cache }}: {{ $labels.reason }}.'
       - alert: GwyhCachePartitioned
-        # Longer than the replacement of a crashed instance takes.
+        # A crash can cause this too, so it does not page. GwyhClusterSplit does if the missing instances still run.
         expr: max by (job, gwyh_cluster) (gwyh_cache_partitioned) > 0
         for: 5m
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: 'Instances have crashed or are cut off, so the caches of {{ $labels.job }} may serve old values.'

@@ -152,3 +152,19 @@ tests:
           - { labels: '{alertname="GwyhCacheFlushing",job="often"}', value: 1 }
           - { labels: '{alertname="GwyhCachePartitioned",job="cut"}', value: 1 }
       - { expr: ALERTS, eval_time: 45m, exp_samples: [] }
+  # One of two instances goes missing. That pages only if Prometheus still reaches it.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_members{job="crash",instance="a"}', values: '1x4 0x15' }
+      - { series: 'gwyh_members{job="crash",instance="b"}', values: '1x4 stale' }
+      - { series: 'gwyh_cache_partitioned{job="crash",instance="a"}', values: '0x4 1x15' }
+      - { series: 'gwyh_members{job="split",instance="a"}', values: '1x4 0x15' }
+      - { series: 'gwyh_members{job="split",instance="b"}', values: '1x4 0x15' }
+      - { series: 'gwyh_cache_partitioned{job="split",instance="a"}', values: '0x4 1x15' }
+    promql_expr_test:
+      - expr: count by (alertname, job, severity) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GwyhCachePartitioned",job="crash",severity="warning"}', value: 1 }
+          - { labels: '{alertname="GwyhCachePartitioned",job="split",severity="warning"}', value: 1 }
+          - { labels: '{alertname="GwyhClusterSplit",job="split",severity="critical"}', value: 1 }
