@@ -55,6 +55,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): 
     setHandlerLoad: doNothing,
     handlersBehind: origin => mock.handlersBehind?.(origin),
     reportMissed: info => mock.reportMissed?.(info),
+    onPartition: () => doNothing,
     trackGaps: doNothing,
     whenInputHandled: doNothing,
     advertisedBy: () => [],

@@ -6,7 +6,7 @@ import { MAX_WAIT_MS, OpenGap } from './open-gap.js';
 /** A gap that has outlasted its wait shows that newer ones will too, until it is this old, ms. */
 const SLOW_GAP_MS = 1_000;
 
-export type FreshnessReport = Pick<CacheStatus, 'state' | 'lostAddresses'>;
+export type FreshnessReport = Pick<CacheStatus, 'state' | 'lostAddresses' | 'lostNames'>;
 
 /**
  * How current the caches of a node are: current, behind or partitioned. A value is hidden while a gap is open that is
@@ -31,7 +31,7 @@ export class Freshness implements GapListener {
 
   report(): FreshnessReport {
     const connectivity = internalsOf(this.node).connectivity;
-    if (connectivity?.isPartitioned) return { state: 'partitioned', lostAddresses: connectivity.lostAddresses };
+    if (connectivity?.isPartitioned) return { state: 'partitioned', ...connectivity.missing };
     return { state: this.isBehind ? 'behind' : 'current', lostAddresses: [] };
   }
 

@@ -75,6 +75,7 @@ export class NodeListeners {
   readonly messageLost = new ListenerList<LostMessage>(this.onError);
   readonly missed = new ListenerList<MissedInfo>(this.onError);
   readonly readiness = new ListenerList<boolean>(this.onError);
+  readonly partition = new ListenerList<string | undefined>(this.onError);
   private readonly members = new Map<string, ListenerList<MemberInfo>>();
   private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
 
@@ -107,7 +108,7 @@ export class NodeListeners {
   }
 
   clear(): void {
-    const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness];
+    const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness, this.partition];
     for (const list of [...fixed, ...this.members.values(), ...this.channels.values()]) list.all = [];
   }
 

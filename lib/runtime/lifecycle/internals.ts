@@ -29,7 +29,7 @@ export interface NodeInternals {
   readonly labels: Pick<MemberLabels, 'labelOf'>;
   readonly joinState: Pick<JoinState, 'isAlone' | 'onChange' | 'expectJoin'>;
   /** Undefined until the node has started. */
-  readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'lostAddresses'> | undefined;
+  readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;
   /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
   readonly wasListConfirmed: boolean;
 
@@ -90,6 +90,11 @@ export interface NodeInternals {
   handlersBehind(origin: NodeId): void;
   /** Raises `missed` for events that the node received, but that a layer above it dropped. */
   reportMissed(info: MissedInfo): void;
+  /**
+   * Calls the listener with the cause when the node becomes partitioned or already is, and with undefined when that
+   * ends. Returns a function that removes it.
+   */
+  onPartition(listener: (cause: string | undefined) => void): () => void;
   /** See `Preambles.trackGaps()`. The channel must have been opened with `sendAhead`. */
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined;
   /** See `EnginePump.whenInputHandled()`. */

@@ -131,6 +131,12 @@ export class OwnInternals implements NodeInternals {
     if (this.#host.running() !== undefined) this.#parts.missed.add(info, null);
   }
 
+  onPartition(listener: (cause: string | undefined) => void): () => void {
+    const cause = this.#host.running()?.connectivity.partitionCause;
+    if (cause !== undefined) listener(cause);
+    return this.#parts.listeners.partition.add(listener);
+  }
+
   trackGaps(channel: string, listener: GapListener): GapTracking | undefined {
     return this.#parts.preambles.trackGaps(channelIdOf(channel), listener);
   }

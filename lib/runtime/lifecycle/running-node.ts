@@ -104,6 +104,7 @@ export class RunningNode {
         this.connectivity.seedsResolved();
         this.pump.drainSoon();
       },
+      (seed, endpoints) => this.connectivity.seedListed(seed, endpoints),
     );
     this.connectivity = new Connectivity(parts, engine, this.messaging.directory, this.seeds, socket);
   }

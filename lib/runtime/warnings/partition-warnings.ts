@@ -48,6 +48,11 @@ export class PartitionWarnings {
   }
 }
 
+/** @param missing the names of the members that are lost or silent. */
+export function explainPartition(missing: readonly string[]): string {
+  return missing.length > 0 ? `Missing: ${summarize(missing)}.` : 'No seed in "peers" (GWYH_PEERS) has answered.';
+}
+
 function summarize(names: readonly string[]): string {
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
   return names.slice(0, MAX_NAMED).join(', ') + more;

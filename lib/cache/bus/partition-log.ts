@@ -1,0 +1,25 @@
+import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
+import { internalsOf } from '../../runtime/node-internals.js';
+import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+
+/** Logs when a cache becomes partitioned, why, and when that ends. Returns a function that stops it. */
+export function logPartitions(
+  node: GwyhNode,
+  topic: Topic,
+  { logger, partitionTtlMs }: { readonly logger: Pick<GwyhLogger, 'warn'>; readonly partitionTtlMs: number },
+): () => void {
+  const type = CACHE_TYPES[topic];
+  return internalsOf(node).onPartition(cause => {
+    if (cause === undefined) {
+      node.logger.log(`${type} is no longer partitioned. Entries have their full lifetime.`);
+    } else if (partitionTtlMs === Infinity) {
+      // Every crash causes this, and without the option it costs nothing.
+      node.logger.log(`${type} is partitioned, and may miss invalidations. ${cause}`);
+    } else {
+      logger.warn(
+        `${type} is partitioned, so entries last at most ${partitionTtlMs} ms ("partitionTtlMs"). ${cause} ` +
+          'This is expected after a crash. If it lasts, check that all instances are reachable over UDP.',
+      );
+    }
+  });
+}

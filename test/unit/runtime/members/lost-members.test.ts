@@ -1,0 +1,170 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { LostMembers } from '../../../../lib/runtime/members/lost-members.js';
+
+const SEED = { host: 'shop.test', port: 6969 };
+
+/** From `host` or `host:port`. */
+function endpointOf(text) {
+  const [address, port = 6969] = text.split(':');
+  return { address, port: Number(port) };
+}
+
+let lost, members, seconds;
+
+function change(type, id, fields = {}) {
+  const member = { id, zone: 'a', service: 'shop', endpoint: endpointOf(id), ...members.get(id), ...fields };
+  members.set(id, { ...member, state: type });
+  lost.memberChanged({ type, member }, 1_000 * seconds);
+}
+
+const list = (...hosts) => lost.seedListed(SEED, hosts.map(endpointOf), 1_000 * seconds);
+
+/** Lets these seconds pass, and returns the members that keep the node partitioned. */
+function pass(duration) {
+  seconds += duration;
+  lost.review(1_000 * seconds);
+  return lost.awaited;
+}
+
+beforeEach(() => {
+  members = new Map();
+  seconds = 0;
+  lost = new LostMembers({
+    self: { id: 'self', zone: 'a', startedAt: 0 },
+    seeds: [SEED],
+    isOwnAddress: ({ address }) => address === 'self',
+    uptimeOf: () => 0,
+    instances: () => [...members.values()].filter(({ state }) => state === 'up' || state === 'suspect'),
+    serviceOf: id => members.get(id)?.service ?? 'shop',
+    nameOf: id => id,
+    hasLeft: id => members.get(id).state === 'left',
+  });
+  change('up', 'a');
+  change('up', 'b');
+  pass(300);
+});
+
+describe('a loss', () => {
+  beforeEach(() => change('down', 'a'));
+
+  it('ends after an hour', () => {
+    expect([pass(3_599), pass(1), lost.isEmpty]).toEqual([['a'], [], true]);
+  });
+
+  it.each([
+    ['the member returns', () => change('up', 'a')],
+    ['a late leave arrives', () => (members.get('a').state = 'left')],
+    ['another member takes the address', () => change('up', 'c', { endpoint: endpointOf('a'), service: 'billing' })],
+  ])('ends 15 s after %s', (_name, cause) => {
+    pass(100);
+    cause();
+    expect([pass(0), lost.missing, pass(14), pass(1)]).toEqual([['a'], [], ['a'], []]);
+  });
+
+  it('goes on if the returned member is suspected again', () => {
+    change('up', 'a');
+    change('suspect', 'a');
+    expect(pass(20)).toEqual(['a']);
+  });
+});
+
+describe('with a list of replicas, a loss', () => {
+  beforeEach(() => list('self', 'a', 'b'));
+
+  it('ends when the member is dropped, and counts again when it is listed again', () => {
+    change('down', 'a');
+    list('self', 'b');
+    expect([pass(14), pass(1)]).toEqual([['a'], []]);
+    list('self', 'a', 'b');
+    expect(pass(1)).toEqual(['a']);
+  });
+
+  it('does not count again when a new member takes the dropped address', () => {
+    change('down', 'a');
+    list('self', 'b');
+    pass(60);
+    change('up', 'c', { endpoint: endpointOf('a') });
+    list('self', 'a', 'b');
+    expect(pass(1)).toEqual([]);
+  });
+
+  it('is not ended by an added replica', () => {
+    change('down', 'a');
+    change('up', 'c');
+    list('self', 'a', 'b', 'c');
+    expect(pass(600)).toEqual(['a']);
+  });
+
+  it('is not ended by a list that drops running members too', () => {
+    list('self', 'a');
+    pass(60);
+    change('down', 'a');
+    list('self', 'b');
+    expect([pass(599), pass(1)]).toEqual([['a'], []]);
+  });
+
+  it('is not ended by the drop of an earlier member at that address', () => {
+    change('left', 'a');
+    list('self', 'b');
+    pass(100);
+    change('up', 'c', { endpoint: endpointOf('a') });
+    pass(200);
+    change('down', 'c');
+    expect(pass(100)).toEqual(['c']);
+  });
+
+  it.each([
+    ['its host is dropped', () => list('self', 'b')],
+    ['it is replaced', () => change('up', 'a:7002')],
+  ])('of a cluster worker ends when %s', (_name, cause) => {
+    change('up', 'a:7001');
+    pass(200);
+    change('down', 'a:7001');
+    expect(pass(100)).toEqual(['a:7001']);
+    cause();
+    expect(pass(60)).toEqual([]);
+  });
+});
+
+it.each([
+  ['has ended if it was short-lived', {}, []],
+  ['is missing if it ran for two minutes', { lifetime: 120 }, ['c']],
+  ['is missing until a lookup is recent enough', { lookupAfter: 29 }, ['c']],
+  ['is missing if the list omits another replica', { hosts: ['self', 'a'] }, ['c']],
+  ['is missing if the list omits this replica', { hosts: ['a', 'b'] }, ['c']],
+  ['has ended if the list omits only other services', { hosts: ['a', 'b'], service: 'import' }, []],
+  ['is missing if the name stands for one host', { hosts: ['a'], service: 'import' }, ['c']],
+])('a member that was never listed %s', (_name, options, expected) => {
+  const { lifetime = 119, lookupAfter = 30, hosts = ['self', 'a', 'b'], service = 'shop' } = options;
+  change('up', 'c', { service });
+  pass(lifetime);
+  change('down', 'c');
+  pass(lookupAfter);
+  list(...hosts);
+  expect(pass(100)).toEqual(expected);
+});
+
+describe('with fixed seeds, a lost member', () => {
+  it.each([
+    ['is replaced by a later replica', ['down a', 'up c'], []],
+    ['is replaced by the extra pod of a deploy', ['up c', 'left b', 'up d', 'down a'], []],
+    ['is replaced after a scale-down', ['left b', 'down a', 'up c'], []],
+    ['is not replaced by the earlier successor of another', ['up c', 'left b', 'down a'], ['a']],
+    ['is not replaced by the later successor of another', ['left b', 'up c', 'down a'], ['a']],
+    ['is not replaced by an older replica', ['up c', 'down c'], ['c']],
+    ['is not replaced by a member that returns', ['down a', 'down b', 'up a'], ['b']],
+  ])('%s', (_name, steps, expected) => {
+    for (const step of steps) {
+      change(...step.split(' '));
+      pass(40);
+    }
+    expect(pass(20)).toEqual(expected);
+  });
+
+  it('is not replaced by a replica that was added over a minute before', () => {
+    change('up', 'c');
+    pass(65);
+    change('down', 'a');
+    expect(pass(100)).toEqual(['a']);
+  });
+});
