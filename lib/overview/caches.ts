@@ -40,6 +40,7 @@ export function describeCaches(
         figures: measure(replicas),
         flushes: addCounts(rows.map(row => row.flushes ?? {})),
         problems: countCacheProblems(rows.flatMap(row => row.problems)),
+        lostMembers: nameLostMembers(replicas),
       };
     }),
   );
@@ -78,6 +79,16 @@ function describeReplica(replica: Observation, name: string): CacheReplicaView {
     flushes: addCounts([flushes]),
     lastFlush: lastFlush && { ...lastFlush, agoMs: lastFlush.agoMs + statusAgeMs },
   };
+}
+
+/** The tool itself knows of a loss only if it was connected at the time. Release 0.8.0 reports only addresses. */
+function nameLostMembers(replicas: readonly Observation[]): string[] {
+  const names = new Map<string, string>();
+  for (const { caches } of replicas.filter(replica => stateOf(replica) === 'partitioned')) {
+    const { lostAddresses = [], lostNames = [] } = caches![0].status;
+    lostAddresses.forEach((address, i) => names.set(address, lostNames.at(i) ?? names.get(address) ?? address));
+  }
+  return [...names.values()].sort(compare);
 }
 
 function stateOf({ member, isSilent, status, caches }: Observation): CacheReplicaView['state'] {

@@ -129,6 +129,8 @@ export interface CacheView {
   /** By reason, since the start of the running replicas. */
   readonly flushes: Readonly<Record<string, number>>;
   readonly problems: readonly Problem[];
+  /** The members that keep its replicas partitioned. */
+  readonly lostMembers: readonly string[];
 }
 
 export interface CacheReplicaView {

@@ -27,6 +27,8 @@ const LEVELS: Record<CacheReplicaView['state'], Level> = {
   unknown: 'unknown',
 };
 
+const MAX_NAMED = 3;
+
 /** The caches of all services, and the replicas of one. Until the user selects one, that is the one with the most problems. */
 export class CachesView {
   private chosen: string | undefined;
@@ -52,6 +54,15 @@ export class CachesView {
     drawCharts(byId('cache-charts'), CHARTS, selected.history, selected.figures ?? {});
     drawReplicas(selected.replicas);
   }
+}
+
+/** Empty unless a cache is partitioned. */
+export function describePartition({ caches }: Snapshot): string {
+  if (!caches.some(({ replicas }) => replicas.some(({ state }) => state === 'partitioned'))) return '';
+  const lost = [...new Set(caches.flatMap(({ lostMembers }) => lostMembers))];
+  if (lost.length === 0) return 'Caches are partitioned. A member or seed does not answer, or has just returned.';
+  const more = lost.length > MAX_NAMED ? ` and ${lost.length - MAX_NAMED} more` : '';
+  return `Caches are partitioned. Crashed or cut off: ${lost.slice(0, MAX_NAMED).join(', ')}${more}.`;
 }
 
 function drawList(caches: readonly ChartedCache[], selected: ChartedCache | undefined): void {

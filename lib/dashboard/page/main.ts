@@ -1,5 +1,5 @@
 import type { Snapshot } from '../snapshot.js';
-import { CachesView } from './cache-view.js';
+import { CachesView, describePartition } from './cache-view.js';
 import { byId, setText } from './elements.js';
 import { NetworkView } from './network-view.js';
 import { drawTotals } from './totals.js';
@@ -27,6 +27,7 @@ function draw(): void {
   for (const name of Object.keys(views)) byId(`to-${name}`).ariaCurrent = name === view ? 'page' : null;
   setText(byId('cluster'), snapshot.cluster);
   drawTotals(snapshot, view);
+  setText(byId('partition'), describePartition(snapshot));
   views[view].draw(snapshot);
 }
 

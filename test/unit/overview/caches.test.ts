@@ -72,6 +72,16 @@ it('each type of cache has its own figures, and a replica with both counts once 
   expect(summarize([both]).services[0].healthy).toBe(1);
 });
 
+it('names each lost member once, by its address if no replica reports a name', () => {
+  const state = 'partitioned';
+  const { lostMembers } = cacheOf(
+    counting('a', { state, lostAddresses: ['10.0.0.7:6969'], lostNames: ['catalog-7'] }),
+    counting('b', { state, lostAddresses: ['10.0.0.8:6969', '10.0.0.7:6969'] }),
+    inState('down', counting('c', { state, lostAddresses: ['10.0.0.9:6969'] })),
+  );
+  expect(lostMembers).toEqual(['10.0.0.8:6969', 'catalog-7']);
+});
+
 it('replicas that do not report are listed, and add neither figures nor a state', () => {
   const stale = { state: 'partitioned', entries: 100, misses: 100 };
   const cache = cacheOf(
