@@ -73,10 +73,11 @@ async function checkApp(main, scenarios, sql) {
   const [a, b] = instances;
   try {
     const context = { instances, a, b, sql };
-    for (const scenario of scenarios.filter(each => !each.inTransaction)) await check(scenario, context);
+    for (const scenario of scenarios.filter(each => !each.inTransaction)) {
+      await (withoutOption && scenario.needsOption ? checkFailure : check)(scenario, context);
+    }
     const inTransaction = scenarios.filter(each => each.inTransaction);
-    if (inTransaction.length === 0) return;
-    const ways = await a.call('bank/ways');
+    const ways = inTransaction.length === 0 ? [] : await a.call('bank/ways');
     if (withoutOption) {
       // One way only, because the last scenario leaves the instance hanging.
       for (const scenario of inTransaction.filter(each => each.needsOption))
@@ -105,7 +106,7 @@ async function check(scenario, context) {
 async function checkFailure({ title, run }, context) {
   try {
     await run(context);
-    fail(title, new Error('This passes without the option "transactions".'));
+    fail(title, new Error('This passes without the options "transactions" and "commitLagMs".'));
   } catch (error) {
     if (!['AssertionError', 'TimeoutError'].includes(error.name)) throw error;
     console.log(`  fails, as it must: ${title} (${error.message.split('\n')[0]})`);

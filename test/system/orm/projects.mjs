@@ -1,4 +1,4 @@
-import { BANK, GUIDE, MIKRO_ORM } from './scenarios.mjs';
+import { BANK, GUIDE, MIKRO_ORM, TYPEORM_BANK, UNFOLLOWED } from './scenarios.mjs';
 
 const NEST = {
   '@nestjs/common': '11.2.14',
@@ -10,11 +10,16 @@ const NEST = {
   'reflect-metadata': '0.2.2',
   rxjs: '7.8.2',
 };
-const TYPEORM = {
+const NEST_12 = {
   ...NEST,
+  '@nestjs/common': '12.7.2',
+  '@nestjs/core': '12.7.0',
+  '@nestjs/microservices': '12.6.3',
+  '@nestjs/platform-express': '12.6.3',
+};
+const TYPEORM = {
   '@nestjs-cls/transactional': '3.3.0',
   '@nestjs-cls/transactional-adapter-typeorm': '1.4.1',
-  '@nestjs/typeorm': '11.0.3',
   'nestjs-cls': '6.3.1',
 };
 const mikroOrm = (version, nestVersion) => ({
@@ -27,10 +32,19 @@ const mikroOrm = (version, nestVersion) => ({
 /** What is installed together. `apps` has the scenarios for each main file in app/orms. */
 export const PROJECTS = {
   typeorm: {
-    packages: { ...TYPEORM, typeorm: '0.3.31', 'typeorm-transactional': '0.5.0' },
-    apps: { typeorm: BANK, 'typeorm-transactional': BANK, guide: GUIDE },
+    packages: {
+      ...NEST_12,
+      ...TYPEORM,
+      '@nestjs/typeorm': '12.0.3',
+      typeorm: '0.3.31',
+      'typeorm-transactional': '0.5.0',
+    },
+    apps: { typeorm: TYPEORM_BANK, 'typeorm-transactional': BANK, guide: GUIDE },
   },
-  'typeorm-1': { packages: { ...TYPEORM, typeorm: '1.1.4' }, apps: { typeorm: BANK, guide: GUIDE } },
+  'typeorm-1': {
+    packages: { ...NEST, ...TYPEORM, '@nestjs/typeorm': '11.0.3', typeorm: '1.1.4' },
+    apps: { typeorm: TYPEORM_BANK, guide: GUIDE },
+  },
   drizzle: { packages: { ...NEST, 'drizzle-orm': '0.45.4' }, apps: { drizzle: BANK } },
   'mikro-orm-6': { packages: mikroOrm('6.6.17', '6.1.2'), apps: { 'mikro-orm-6': MIKRO_ORM } },
   'mikro-orm-7': {
@@ -40,6 +54,10 @@ export const PROJECTS = {
   prisma: {
     packages: { ...NEST, '@prisma/adapter-pg': '7.10.1', '@prisma/client': '7.10.1', prisma: '7.10.1' },
     apps: { prisma: BANK, 'prisma-extended': BANK },
+  },
+  'kysely-and-pg': {
+    packages: { ...NEST_12, '@nestjs/platform-fastify': '12.6.3', '@types/pg': '8.23.1', kysely: '0.29.10' },
+    apps: { kysely: UNFOLLOWED, pg: UNFOLLOWED },
   },
   'unit-tests': {
     packages: {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { POOL_SIZE, until } from './instances.mjs';
 
 /** Three times as many as the three instances have connections. */
@@ -22,7 +23,7 @@ async function assertCommittedAndServed({ instances, sql }, id, balance) {
   await assertServed(instances, ['accounts/findOne', id], { id, balance });
 }
 
-/** `inTransaction` scenarios run once for each way to begin one. Those with `needsOption` fail without `transactions`. */
+/** `inTransaction` scenarios run once for each way to begin one. Those with `needsOption` fail with `--without-option`. */
 export const BANK = [
   {
     title: 'an update that ends with findOne() returns the new row',
@@ -51,6 +52,17 @@ export const BANK = [
       await assertServed(instances, ['accounts/balance', id], 100);
       await a.call('accounts/update', id, 5);
       await assertServed(instances, ['accounts/balance', id], 5);
+    },
+  },
+  {
+    title: 'a SERIALIZABLE sale that reads a cached stock does not undo a concurrent sale',
+    needsOption: true,
+    async run({ instances, a, b, sql }) {
+      const id = await createAccount(sql);
+      await assertServed(instances, ['accounts/balance', id], 100);
+      const sale = a.call('bank/sell', id, { pause: true }).catch(() => a.call('bank/sell', id));
+      await a.whilePaused([sale], () => b.call('bank/sell', id));
+      await assertCommittedAndServed({ instances, sql }, id, 98);
     },
   },
   ...[false, true].map(rollBack => ({
@@ -167,6 +179,53 @@ export const BANK = [
     },
   },
 ];
+
+/** Deposits 5 into an account of 100, and runs `meanwhile` between the invalidation and the transaction's end. */
+async function depositUnfollowed(instance, { path, id, rollBack }, meanwhile) {
+  const deposit = instance.call(path, id, 5, rollBack).catch(error => error.message);
+  const [reply] = await instance.whilePaused([deposit], meanwhile);
+  if (rollBack) assert.match(reply, /rolled back/);
+  else assert.equal(reply, 105);
+}
+
+const rightAtReply = (form, path, rollBack) => ({
+  title: `${form}: only committed values are served before a ${rollBack ? 'rollback' : 'commit'}, and at the reply`,
+  needsOption: true,
+  async run({ instances, a, sql }) {
+    const id = await createAccount(sql);
+    await depositUnfollowed(a, { path, id, rollBack }, () => assertCommittedAndServed({ instances, sql }, id, 100));
+    await assertCommittedAndServed({ instances, sql }, id, rollBack ? 100 : 105);
+    await assertServed(instances, ['accounts/balance', id], rollBack ? 100 : 105);
+  },
+});
+
+/** Transactions that the cache does not follow. */
+export const UNFOLLOWED = [
+  ...[false, true].flatMap(rollBack => [
+    rightAtReply('a helper', 'unfollowed/helper', rollBack),
+    rightAtReply('an interceptor', 'unfollowed/interceptor', rollBack),
+  ]),
+  {
+    title: 'a job: committed values are served within seconds of a commit or a rollback',
+    needsOption: true,
+    async run({ instances, a, sql }) {
+      const [committed, rolledBack] = [await createAccount(sql), await createAccount(sql)];
+      const startedAt = performance.now();
+      for (const id of [committed, rolledBack]) {
+        await depositUnfollowed(a, { path: 'unfollowed/job', id, rollBack: id === rolledBack }, async () => {
+          await a.call('probe/settle');
+          await callAll(instances, 'accounts/balance', id);
+        });
+      }
+      // A recheck comes after a second, or at most four times as late as the load.
+      await sleep(Math.max(1_000, 3 * (performance.now() - startedAt)));
+      await assertServed(instances, ['accounts/balance', committed], 105);
+      await assertServed(instances, ['accounts/balance', rolledBack], 100);
+    },
+  },
+];
+
+export const TYPEORM_BANK = [...BANK, ...UNFOLLOWED, rightAtReply('a subscriber', 'subscriber/deposit', false)];
 
 /** The limits that the documentation states for MikroORM, and their remedies. */
 const IDENTITY_MAP = [

@@ -1,55 +1,16 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Injectable, type ModuleMetadata, type Type } from '@nestjs/common';
+import type { AbstractHttpAdapter } from '@nestjs/core';
 import { GwyhModule } from 'nestjs-gwyh';
-import { GwyhCached, GwyhCacheModule, GwyhInvalidates } from 'nestjs-gwyh/cache';
-import { Database } from './database';
+import { GwyhCacheModule } from 'nestjs-gwyh/cache';
+import { AccountsService } from './accounts';
+import { Database, type UnfollowedDatabase } from './database';
 import { Probe, serve } from './serve';
+import { TransactionHelper, UnfollowedController } from './unfollowed';
 
 class Rollback extends Error {}
 
 export function ignoreRollback(error: unknown) {
   if (!(error instanceof Rollback)) throw error;
-}
-
-@Injectable()
-class AccountsService {
-  constructor(private readonly database: Database) {}
-
-  @GwyhCached({ key: (id: number) => `account:${id}` })
-  findOne(id: number, tx?: unknown) {
-    return this.database.find(id, tx);
-  }
-
-  /** Nothing invalidates this key. */
-  @GwyhCached({ key: (id: number) => `balance:${id}` })
-  async balance(id: number, tx?: unknown) {
-    return (await this.findOne(id, tx))?.balance;
-  }
-
-  @GwyhInvalidates({ keys: ['accounts'] })
-  create(id: number, tx?: unknown) {
-    return this.database.query(`INSERT INTO account VALUES (${id}, 0)`, tx);
-  }
-
-  @GwyhInvalidates({ keys: (id: number) => [`account:${id}`] })
-  async update(id: number, balance: number) {
-    await this.database.query(`UPDATE account SET balance = ${balance} WHERE id = ${id}`);
-    return this.findOne(id);
-  }
-
-  @GwyhInvalidates({ keys: (id: number) => [`account:${id}`] })
-  async deposit(id: number, amount: number, tx?: unknown) {
-    const account = (await this.findOne(id, tx))!;
-    account.balance += amount;
-    await this.database.save(account, tx);
-  }
-
-  @GwyhCached({ key: (tenant: string) => `notes:${tenant}`, ttlMs: 5, staleMs: 60_000 })
-  async notes(_tenant: string, tx?: unknown) {
-    // Long enough for a refresh in the background to outlive its transaction.
-    await sleep(10);
-    return this.database.query('SELECT tenant FROM note', tx);
-  }
 }
 
 interface Plan {
@@ -86,6 +47,15 @@ class BankService {
     }).catch(ignoreRollback);
   }
 
+  /** Only the isolation level protects the read. */
+  async sell(id: number, { pause }: Plan = {}) {
+    await this.database.serializable(async tx => {
+      const stock = await this.accounts.balance(id, tx);
+      if (pause) await this.probe.pause();
+      await this.accounts.update(id, stock! - 1, tx);
+    });
+  }
+
   createAndRollBack(way: string, id: number, rolledBack: 'savepoint' | 'transaction') {
     return this.database.ways[way](async tx => {
       await this.inSavepoint(id, inner => this.accounts.create(id, inner), rolledBack === 'savepoint', tx);
@@ -118,17 +88,26 @@ class BankService {
 }
 
 interface Orm extends ModuleMetadata {
-  database: Type<Database>;
-  /** For the option `transactions`. */
-  token: string | object;
+  database: Type<Database | UnfollowedDatabase>;
+  /** For the option `transactions`. Without one, the application sets `commitLagMs`. */
+  token?: string | object;
+  adapter?: AbstractHttpAdapter;
   services?: Record<string, Type>;
 }
 
-export function serveBank({ database, token, imports = [], providers = [], services }: Orm) {
-  const options = { ttlMs: 600_000, ...(process.env.WITHOUT_OPTION !== 'true' && { transactions: [token] }) };
+export function serveBank({ database, token, adapter, imports = [], providers = [], services }: Orm) {
+  const option = token === undefined ? { commitLagMs: '16s' } : { transactions: [token] };
+  const options = { ttlMs: 600_000, ...(process.env.WITHOUT_OPTION !== 'true' && option) };
   const root = {
     imports: [...imports, GwyhModule.forRoot(), GwyhCacheModule.forRoot(options)],
-    providers: [...providers, AccountsService, BankService, { provide: Database, useClass: database }],
+    controllers: [UnfollowedController],
+    providers: [
+      ...providers,
+      AccountsService,
+      BankService,
+      TransactionHelper,
+      { provide: Database, useClass: database },
+    ],
   };
-  void serve(root, { accounts: AccountsService, bank: BankService, ...services });
+  void serve(root, { accounts: AccountsService, bank: BankService, ...services }, adapter);
 }

@@ -8,7 +8,8 @@ import {
   Post,
   type Type,
 } from '@nestjs/common';
-import { ModuleRef, NestFactory } from '@nestjs/core';
+import { type AbstractHttpAdapter, ModuleRef, NestFactory } from '@nestjs/core';
+import { ExpressAdapter } from '@nestjs/platform-express';
 import { GwyhNode } from 'nestjs-gwyh';
 import { GwyhCache } from 'nestjs-gwyh/cache';
 
@@ -46,7 +47,11 @@ export class Probe {
 }
 
 /** Starts the application. `POST /<service>/<method>` calls a method with the arguments in the body. */
-export async function serve(root: Omit<DynamicModule, 'module'>, services: Record<string, Type>) {
+export async function serve(
+  root: Omit<DynamicModule, 'module'>,
+  services: Record<string, Type>,
+  adapter: AbstractHttpAdapter = new ExpressAdapter(),
+) {
   @Controller()
   class CallsController {
     constructor(private readonly modules: ModuleRef) {}
@@ -62,8 +67,9 @@ export async function serve(root: Omit<DynamicModule, 'module'>, services: Recor
   }
   class RootModule {}
   const providers = [Probe, ...(root.providers ?? [])];
-  const module = { ...root, module: RootModule, controllers: [CallsController], providers };
-  const app = await NestFactory.create(module, { logger: ['warn', 'error'] });
+  const controllers = [...(root.controllers ?? []), CallsController];
+  const module = { ...root, module: RootModule, controllers, providers };
+  const app = await NestFactory.create(module, adapter, { logger: ['warn', 'error'] });
   await app.listen(0, '127.0.0.1');
   process.once('disconnect', () => process.exit());
   process.send!({ url: await app.getUrl(), address: `127.0.0.1:${app.get(GwyhNode).address.port}` });

@@ -13,6 +13,10 @@ class DrizzleDatabase implements Database<NodePgDatabase> {
 
   constructor(@Inject('DRIZZLE') private readonly db: NodePgDatabase) {}
 
+  serializable(work: Work<NodePgDatabase>) {
+    return this.db.transaction(work, { isolationLevel: 'serializable' });
+  }
+
   savepoint(work: Work<NodePgDatabase>, tx: NodePgDatabase) {
     return tx.transaction(work);
   }

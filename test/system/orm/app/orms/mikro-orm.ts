@@ -1,5 +1,5 @@
 import { MikroOrmModule } from '@mikro-orm/nestjs';
-import { EntityManager, EntitySchema, PostgreSqlDriver } from '@mikro-orm/postgresql';
+import { EntityManager, EntitySchema, IsolationLevel, PostgreSqlDriver } from '@mikro-orm/postgresql';
 import { Injectable } from '@nestjs/common';
 import { GwyhCached, GwyhInvalidates } from 'nestjs-gwyh/cache';
 import { serveBank } from '../bank';
@@ -62,6 +62,10 @@ export function serveMikroOrm(Transactional: () => MethodDecorator, token: objec
     };
 
     constructor(private readonly em: EntityManager) {}
+
+    serializable(work: Work<unknown>) {
+      return this.em.transactional(() => work(), { isolationLevel: IsolationLevel.SERIALIZABLE });
+    }
 
     savepoint(work: Work<unknown>) {
       return this.em.transactional(() => work());

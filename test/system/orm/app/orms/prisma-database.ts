@@ -26,6 +26,10 @@ export class PrismaDatabase implements Database<Tx> {
     };
   }
 
+  serializable(work: Work<Tx>) {
+    return this.prisma.$transaction(work, { isolationLevel: 'Serializable' });
+  }
+
   savepoint(work: Work<Tx>, tx: Tx) {
     return tx.$transaction(work);
   }

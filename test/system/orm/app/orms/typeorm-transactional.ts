@@ -4,6 +4,7 @@ import { DataSource, Repository } from 'typeorm';
 import {
   addTransactionalDataSource,
   initializeTransactionalContext,
+  IsolationLevel,
   StorageDriver,
   Transactional,
 } from 'typeorm-transactional';
@@ -16,6 +17,11 @@ class TransactionalDatabase implements Database {
   readonly ways: Database['ways'] = { '@Transactional()': work => this.decorated(work) };
 
   constructor(@InjectRepository(Account) private readonly accounts: Repository<Account>) {}
+
+  @Transactional({ isolationLevel: IsolationLevel.SERIALIZABLE })
+  serializable(work: Work<unknown>) {
+    return work();
+  }
 
   /** This library's `Propagation.NESTED` begins an independent transaction. */
   savepoint(work: Work<unknown>) {

@@ -6,16 +6,19 @@ import { ClsModule } from 'nestjs-cls';
 import { GwyhCache } from 'nestjs-gwyh/cache';
 import { DataSource, EntityManager } from 'typeorm';
 import { ignoreRollback, serveBank } from '../bank';
-import type { Database, Work } from '../database';
+import type { Database, UnfollowedDatabase, Work } from '../database';
 import { Account, OPTIONS } from './typeorm-options';
+import { AccountSubscriber } from './typeorm-subscriber';
 
 @Injectable()
-class TypeOrmDatabase implements Database<EntityManager> {
+class TypeOrmDatabase implements Database<EntityManager>, UnfollowedDatabase<EntityManager> {
   readonly ways: Database<EntityManager>['ways'] = {
     '@Transactional() of nestjs-cls': work => this.decorated(work),
     'dataSource.transaction()': work => this.dataSource.transaction(work),
     'manager.transaction()': work => this.manager.transaction('READ COMMITTED', work),
-    'a QueryRunner in cache.transaction()': work => this.cache.transaction(() => this.withQueryRunner(work)),
+    // The error is swallowed, as in Nest's documentation.
+    'a QueryRunner in cache.transaction()': work =>
+      this.cache.transaction(() => this.unfollowed(work).catch(ignoreRollback)),
   };
 
   constructor(
@@ -24,6 +27,26 @@ class TypeOrmDatabase implements Database<EntityManager> {
     private readonly host: TransactionHost<TransactionalAdapterTypeOrm>,
     private readonly cache: GwyhCache,
   ) {}
+
+  async unfollowed(work: Work<EntityManager>) {
+    const runner = this.dataSource.createQueryRunner();
+    await runner.connect();
+    await runner.startTransaction();
+    try {
+      const result = await work(runner.manager);
+      await runner.commitTransaction();
+      return result;
+    } catch (error) {
+      await runner.rollbackTransaction();
+      throw error;
+    } finally {
+      await runner.release();
+    }
+  }
+
+  serializable(work: Work<EntityManager>) {
+    return this.dataSource.transaction('SERIALIZABLE', work);
+  }
 
   savepoint(work: Work<EntityManager>, tx?: EntityManager) {
     return tx ? tx.transaction(work) : this.host.withTransaction(Propagation.Nested, () => work());
@@ -45,23 +68,6 @@ class TypeOrmDatabase implements Database<EntityManager> {
   private decorated(work: Work<EntityManager>) {
     return work();
   }
-
-  private async withQueryRunner(work: Work<EntityManager>) {
-    const runner = this.dataSource.createQueryRunner();
-    await runner.connect();
-    await runner.startTransaction();
-    try {
-      const result = await work(runner.manager);
-      await runner.commitTransaction();
-      return result;
-    } catch (error) {
-      // Swallowed, as in Nest's documentation.
-      await runner.rollbackTransaction();
-      return ignoreRollback(error);
-    } finally {
-      await runner.release();
-    }
-  }
 }
 
 const plugin = new ClsPluginTransactional({
@@ -72,4 +78,6 @@ serveBank({
   database: TypeOrmDatabase,
   token: DataSource,
   imports: [TypeOrmModule.forRoot(OPTIONS), ClsModule.forRoot({ plugins: [plugin] })],
+  providers: [AccountSubscriber],
+  services: { subscriber: AccountSubscriber },
 });
