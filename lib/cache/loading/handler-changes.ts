@@ -18,26 +18,39 @@ export class HandlerChanges {
   private wait: 'nothing' | 'own-sends' | 'other-io' = 'nothing';
   private sendsInFlight = 0;
   private hasFailedSend = false;
+  private hasEnded = false;
+  private changedAt = -Infinity;
   /** The end of a slow call may come long after its commit, or never, so the other instances must not rely on it. */
   private isSlow = false;
   private readonly slowTimer = setTimeout(() => this.becomeSlow(), FIRST_RECHECK_MS);
 
-  constructor(private readonly client: BusClient) {
+  /** @param outer those of the handler that has started this one. */
+  constructor(
+    private readonly client: BusClient,
+    private readonly commitLagMs: number,
+    private outer: HandlerChanges | undefined,
+  ) {
     // Some fake timers are numbers.
     this.slowTimer.unref?.();
   }
 
+  get isPastCommitLag(): boolean {
+    return performance.now() >= this.changedAt + this.commitLagMs;
+  }
+
   covers(id: string, tags: readonly string[]): boolean {
-    return this.repeats.covers(id, tags);
+    return this.repeats.covers(id, tags) || this.outer?.covers(id, tags) === true;
   }
 
   async invalidate(invalidation: Invalidation, settings: InvalidateSettings): Promise<void> {
-    if (this.repeats.size >= MAX_REPEATS) return this.client.invalidate(invalidation, settings);
+    if (this.hasEnded || this.repeats.size >= MAX_REPEATS) return this.client.invalidate(invalidation, settings);
     this.repeats.add(invalidation, settings);
+    this.changedAt = performance.now();
+    if (this.hasWaited) this.wait = 'other-io';
     this.sendsInFlight++;
     this.watchForWait();
     try {
-      await this.client.invalidate(this.isSlow ? invalidation : asFollowed(invalidation), settings);
+      await this.send(invalidation, settings);
     } catch (error) {
       this.hasFailedSend = true;
       throw error;
@@ -58,7 +71,19 @@ export class HandlerChanges {
     clearTimeout(this.slowTimer);
     const repeating = this.repeatAfterWait({ isFollowed: ending === 'completed' });
     this.repeats.clear();
+    this.hasEnded = true;
+    this.outer = undefined;
     return repeating;
+  }
+
+  /** If a send is still in flight when the call goes on, the call has in fact waited for something else. */
+  private get hasWaited(): boolean {
+    return this.wait === 'other-io' || (this.wait === 'own-sends' && this.sendsInFlight > 0);
+  }
+
+  private send(invalidation: Invalidation, settings: InvalidateSettings): Promise<void> {
+    if (this.outer !== undefined) return this.outer.invalidate(invalidation, settings);
+    return this.client.invalidate(this.isSlow ? invalidation : asFollowed(invalidation), settings);
   }
 
   /** A tick that a promise callback schedules runs once no promise can continue. A call that is still running then waits. */
@@ -72,9 +97,7 @@ export class HandlerChanges {
   }
 
   private repeatAfterWait({ isFollowed }: { isFollowed: boolean }): Promise<void> | undefined {
-    // If a send is still in flight, the call has in fact waited for something else.
-    const hasWaited = this.wait === 'other-io' || (this.wait === 'own-sends' && this.sendsInFlight > 0);
-    if (!hasWaited) return undefined;
+    if (!this.hasWaited) return undefined;
     // The call has not awaited its first confirmation, or knows that it has failed.
     const skipsConfirm = this.hasFailedSend || this.sendsInFlight > 0;
     return sendRepeats(this.repeats.list(), (invalidation, settings) =>

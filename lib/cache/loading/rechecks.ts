@@ -53,9 +53,13 @@ export class CommitRechecks {
     return Math.max(this.followed.latestOf(tags), this.unfollowed.latestOf(tags));
   }
 
-  recheckAt(tags: readonly string[], startedAt: number): number {
+  /** @param handlerStartedAt when the handler began that runs the load, if one does. */
+  recheckAt(tags: readonly string[], startedAt: number, handlerStartedAt = Infinity): number {
+    // A handler may be in a transaction that still reads its snapshot from before the commit.
+    const mayReadSnapshot = handlerStartedAt < this.followed.latestKnownOf(tags);
     // A commit that nobody awaits can come just after its handler's end.
-    const afterFollowed = this.nextOf(this.followed, tags, startedAt, Math.min(this.lagMs, FIRST_RECHECK_MS));
+    const followedLagMs = mayReadSnapshot ? this.lagMs : Math.min(this.lagMs, FIRST_RECHECK_MS);
+    const afterFollowed = this.nextOf(this.followed, tags, startedAt, followedLagMs);
     return Math.min(afterFollowed, this.nextOf(this.unfollowed, tags, startedAt, this.lagMs));
   }
 

@@ -11,5 +11,4 @@ export interface HandlerEnclosure {
 /** After an error or a cancellation, work that the handler has started may still be running. */
 export type HandlerEnding = 'completed' | 'interrupted';
 
-/** Returns undefined for a call that needs no enclosure of its own. */
-export type BeginEnclosure = () => HandlerEnclosure | undefined;
+export type BeginEnclosure = () => HandlerEnclosure;

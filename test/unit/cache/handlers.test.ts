@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { Controller, Get, Module, UseInterceptors } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
+import { ExternalContextCreator, NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern, RpcException } from '@nestjs/microservices';
 import { catchError, concatMap, concatWith, defer, ignoreElements, lastValueFrom, of, timeout, toArray } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -153,4 +153,109 @@ it('a reply waits for the confirmation of its repeat, whose failure draws a warn
   });
   expect(await call()).toBe('saved');
   expect(warnings).toEqual([expect.stringContaining('not confirmed')]);
+});
+
+/** A route runs `outer`, which gets a function that starts `inner` as a handler, in the way of Nest's integrations. */
+async function startNested(outer, inner) {
+  const shop = await start('route', { handle: () => outer(shop, async () => void handler()) });
+  const listener = { handle: () => inner(shop) };
+  const handler = shop.cluster.apps[0].get(ExternalContextCreator).create(listener, listener.handle, 'handle');
+  return shop;
+}
+
+describe('a handler that another one has started', () => {
+  it('leaves no old value if it commits after the other has ended', async () => {
+    const [invalidated, replied] = [gate(), gate()];
+    let inner;
+    const { call, readAll } = await startNested(
+      (_shop, startInner) => startInner().then(() => invalidated.promise),
+      shop =>
+        (inner = shop
+          .invalidate()
+          .then(invalidated.open)
+          .then(() => replied.promise.then(shop.commit))),
+    );
+    await call();
+    replied.open();
+    await inner.then(() => turn());
+    expect(await readAll()).toEqual(['new', 'new']);
+  });
+
+  it('leaves no old value if the other commits for it', async () => {
+    const invalidated = gate();
+    const { call, readAll } = await startNested(
+      (shop, startInner) => startInner().then(() => invalidated.promise.then(shop.commit)),
+      shop => shop.invalidate().then(invalidated.open),
+    );
+    await call();
+    expect(await readAll()).toEqual(['new', 'new']);
+  });
+
+  it('does not store what the other has invalidated', async () => {
+    const loaded = gate();
+    const { call, cache } = await startNested(
+      (shop, startInner) =>
+        shop
+          .invalidate()
+          .then(startInner)
+          .then(() => loaded.promise),
+      async () => {
+        await cache.invalidate('other');
+        await cache.wrap('row', () => 'uncommitted');
+        loaded.open(outside(() => cache.has('row')));
+      },
+    );
+    expect(await call()).toBe('false');
+  });
+});
+
+it.each([
+  ['before', 'loaded again'],
+  ['after', 'kept'],
+])('if a handler has begun %s a commit, what it loads 2 s later is %s', async (order, expected) => {
+  const write = () => outside(() => cache.transaction(() => cache.invalidate('row')));
+  const { call, cache } = await start('route', {
+    async handle() {
+      vi.advanceTimersByTime(10);
+      if (order === 'before') await write();
+      vi.advanceTimersByTime(2_000);
+      // Under REPEATABLE READ, this is the row as it was at the handler's beginning.
+      return cache.wrap('row', () => 'kept');
+    },
+  });
+  if (order === 'after') await write();
+  vi.advanceTimersByTime(10);
+  await call();
+  vi.advanceTimersByTime(2_000);
+  expect(await cache.wrap('row', () => 'loaded again')).toBe(expected);
+});
+
+it.each([
+  [15_000, ['first'], 2],
+  [17_000, ['first'], 1],
+  [17_000, [], 2],
+])('%i ms after its invalidation, a stream that has sent %j loads %i times for two reads', async (ms, sent, loads) => {
+  const loader = vi.fn(() => 'row');
+  const poll = async () => {
+    await cache.invalidate('row');
+    vi.advanceTimersByTime(ms);
+    await cache.wrap('row', loader);
+    return cache.wrap('row', loader);
+  };
+  const { call, cache } = await start('request', { handle: () => of(...sent).pipe(concatWith(defer(poll))) });
+  await call();
+  expect(loader).toHaveBeenCalledTimes(loads);
+});
+
+it('a handler that commits while its confirmation is on the way, and awaits a later one, repeats both', async () => {
+  const { call, countSent } = await start('route', {
+    async handle({ cache }) {
+      const first = cache.invalidate('row', { confirm: true });
+      await Promise.resolve();
+      await new Promise(resolve => process.nextTick(resolve));
+      await Promise.all([first, cache.invalidate('other', { confirm: true })]);
+    },
+  });
+  await call();
+  expect(await countSent()).toBe(4);
 });

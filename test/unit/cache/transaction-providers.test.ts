@@ -109,3 +109,15 @@ it.each([true, false])(
     expect(cache.has('row')).toBe(!isTransactionActive);
   },
 );
+
+it("a callback that runs after transaction() has returned, as in better-sqlite3, has its caller's transaction", async () => {
+  const database = { transaction: work => work };
+  const { cache } = await connect(database);
+  const outside = AsyncLocalStorage.snapshot();
+  const prepared = database.transaction(() => void cache.invalidate('row'));
+  await cache.transaction(() => {
+    prepared();
+    return outside(() => cache.wrap('row', () => 'old'));
+  });
+  expect(cache.has('row')).toBe(false);
+});
