@@ -7,6 +7,7 @@ import { CURRENT, installVersions, RELEASES } from './installations.mjs';
 import { cache } from './scenarios/cache.mjs';
 import { cacheFlushes } from './scenarios/cache-flushes.mjs';
 import { commandLine } from './scenarios/command-line.mjs';
+import { lateCommits } from './scenarios/late-commits.mjs';
 import { mixedCluster } from './scenarios/mixed-cluster.mjs';
 import { publicNames } from './scenarios/public-names.mjs';
 import { derivedTypes, knownChanges, PROGRAMS, publishedTypes } from './scenarios/published-types.mjs';
@@ -114,6 +115,7 @@ const SCENARIOS = [
   { name: 'clients for one service', releases: since('0.1.0'), run: serviceClients },
   { name: 'cache invalidations', releases: since('0.2.0'), run: cache },
   { name: 'cache flushes in a rolling upgrade', releases: since('0.7.0'), run: cacheFlushes, blocks: true },
+  { name: 'commitLagMs in both directions', releases: ['0.8.0'], run: lateCommits },
   { name: 'socket.io recovery', releases: since('0.3.0'), run: recovery },
   // Each release has every option and variable of the earlier ones.
   { name: 'options and variables', releases: ALL.slice(-1), run: settings },

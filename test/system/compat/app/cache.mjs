@@ -4,8 +4,8 @@ import { GwyhCache, GwyhKeyvStore, GwyhUnconfirmedError } from 'nestjs-gwyh/cach
 
 const inCache = (view, key, tags) => ({ fill: () => view.wrap(key, () => 1, { tags }), has: () => view.has(key) });
 
-export function createCaches(node) {
-  const cache = new GwyhCache(node);
+export function createCaches(node, cacheOptions) {
+  const cache = new GwyhCache(node, cacheOptions);
   const store = new Keyv({ store: new GwyhKeyvStore(node) });
 
   const inStore = key => ({ fill: () => store.set(key, 'value'), has: () => store.has(key) });
@@ -25,7 +25,20 @@ export function createCaches(node) {
     keyvSet: id => ({ ...inStore(id), invalidate: () => store.set(id, 'another value') }),
   };
 
+  let commit;
   const commands = {
+    /** Invalidates in a transaction, which stays open until `commit`. */
+    begin(kind, id, options) {
+      let end;
+      const ended = new Promise(resolve => (end = resolve));
+      const transaction = cache.transaction(() => Promise.all([ENTRIES[kind](id).invalidate(options), ended]));
+      commit = async () => {
+        end();
+        await transaction;
+      };
+    },
+    commit: () => commit(),
+    flushes: () => cache.stats().flushes,
     fill: (kind, id) => ENTRIES[kind](id).fill(),
     has: (kind, id) => ENTRIES[kind](id).has(),
 

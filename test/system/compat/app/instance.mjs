@@ -56,7 +56,14 @@ const COMMANDS = {
    * Takes module options and the parts of the application: `handlers` maps each event pattern to its queue group or to
    * false, `serves` adds the request handler, `cache` the caches and `gateway` a socket.io server.
    */
-  async start({ handlers, serves = true, cache: hasCache = true, gateway: hasGateway = false, ...options }) {
+  async start({
+    handlers,
+    serves = true,
+    cache: hasCache = true,
+    cacheOptions,
+    gateway: hasGateway = false,
+    ...options
+  }) {
     const requests = options.requests ? await import('./requests.mjs') : undefined;
     const controllers = handlers
       ? Object.entries(handlers).map(([pattern, queue]) => createController(pattern, { queue }))
@@ -68,7 +75,7 @@ const COMMANDS = {
     [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));
     Object.assign(COMMANDS, requests?.createCommands(client));
     if (hasCache && hasEntryPoint('cache')) {
-      const caches = (await import('./cache.mjs')).createCaches(node);
+      const caches = (await import('./cache.mjs')).createCaches(node, cacheOptions);
       cache = caches.cache;
       Object.assign(COMMANDS, caches.commands);
     }
