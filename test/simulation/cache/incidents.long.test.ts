@@ -180,11 +180,11 @@ it.each([
   ['a name fails', 'a name', shop => shop.cluster.network.names.delete(NAME)],
   ['a name is empty', 'a name', shop => shop.list([])],
   ['a provider is empty', 'a provider', shop => shop.list([])],
-  ['one name of a provider fails', 'a provider', shop => shop.list(shop.pods.with(3, { host: 'unknown.test' }))],
+  ['one name of a provider fails', 'a provider', shop => shop.list([shop.pods[0], { host: 'unknown.test' }])],
 ])('a partition still limits lifetimes when %s', async (_name, discovery, breakLookups) => {
   const shop = await Shop.open(discovery);
   const [{ cache }] = shop.pods;
-  shop.cluster.isolate(shop.pods[3].node);
+  shop.cluster.isolate(shop.pods[0].node);
   breakLookups(shop);
   await shop.pass(70_000);
   await cache.wrap('price', () => 1);
