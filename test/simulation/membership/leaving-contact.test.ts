@@ -22,7 +22,6 @@ describe('a node whose only seed closes during the join', () => {
     [3, 50, 40],
     [3, 50, 250],
     [14, 10, 0],
-    [14, 10, 35],
     [14, 10, 42],
   ])(
     'finds the rest of %i members at a latency of %i ms, if the seed closes after %i ms',

@@ -42,6 +42,18 @@ describe('a sync', () => {
     expect(requests.map(request => request.after)).toEqual([undefined, idOf(8), idOf(16)]);
   });
 
+  it('gives way to one with another peer as soon as its own peer leaves', () => {
+    const other = lab.meet(2);
+    exchange.digestReceived(peer, 2, 0, 0);
+    exchange.memberLeft(idOf(3));
+    exchange.digestReceived(other, 2, 0, 10);
+    expect(requests).toHaveLength(1);
+    exchange.memberLeft(peer.id);
+    expect(exchange.isInSync(other)).toBe(false);
+    exchange.digestReceived(other, 2, 0, 20);
+    expect(requests.map(request => request.peer.id)).toEqual([peer.id, other.id]);
+  });
+
   it('ends with the last page', () => {
     exchange.begin(peer, 0);
     exchange.onPage(peer, undefined, 10);
