@@ -235,7 +235,7 @@ it.each([
   [17_000, ['first'], 1],
   [17_000, [], 2],
 ])('%i ms after its invalidation, a stream that has sent %j loads %i times for two reads', async (ms, sent, loads) => {
-  const loader = vi.fn(() => 'row');
+  const loader = vi.fn<() => string>(() => 'row');
   const poll = async () => {
     await cache.invalidate('row');
     vi.advanceTimersByTime(ms);
