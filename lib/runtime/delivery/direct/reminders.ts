@@ -12,12 +12,13 @@ const UNTOLD_MS = 4_000;
 
 /**
  * Tells silent listeners by gossip that they lack events. Every member carries a reminder, perhaps over a full link, so
- * it names only each listener's last event. Times are monotonic ms.
+ * it names only each listener's last event. One that is down gets its reminder when it returns, even if this node has
+ * crashed by then. Times are monotonic ms.
  */
 export class Reminders {
   private readonly sentAt = new WeakMap<Lane, number>();
-  /** The sequences that reminders have last named for each listener. */
-  private readonly named = new WeakMap<ListenerSender, ReadonlySet<number>>();
+  /** The events that reminders have last named for each listener. */
+  private readonly named = new WeakMap<ListenerSender, readonly Position[]>();
 
   constructor(private readonly gossip: (lane: Lane, positions: Position[], now: number, to?: NodeId) => void) {}
 
@@ -25,8 +26,9 @@ export class Reminders {
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
     for (const listener of listeners) {
       const { lane } = listener;
-      if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || !listener.needsReminder(UNTOLD_MS, now)) continue;
-      if (this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
+      if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || this.willNoticeGap(listener)) continue;
+      if (listener.needsReminder(UNTOLD_MS, now) && this.newsFor(listener).length > 0)
+        this.remind(lane, listeners, now);
     }
   }
 
@@ -39,14 +41,21 @@ export class Reminders {
       if (isShort(news)) for (const position of news) bySequence.set(position.sequence, position);
       // Other members would take the position that stands for older topics as their own.
       else this.gossip(lane, shortenPositions(news), now, listener.member.id);
-      this.named.set(listener, new Set(listener.lastOwed.map(({ sequence }) => sequence)));
+      this.named.set(listener, listener.lastOwed);
     }
     this.sentAt.set(lane, now);
     if (bySequence.size > 0) this.gossip(lane, [...bySequence.values()], now);
   }
 
+  /** A member that is down is sent nothing, so the name of one event from that time stands for all later ones. */
+  private willNoticeGap(listener: ListenerSender): boolean {
+    const { isDown, downSince } = listener.member;
+    const named = this.named.get(listener) ?? [];
+    return isDown && named.some(({ at, topic }) => at > downSince && topic.service === undefined);
+  }
+
   private newsFor(listener: ListenerSender): Position[] {
-    const named = this.named.get(listener);
-    return listener.lastOwed.filter(({ sequence }) => !named?.has(sequence));
+    const named = new Set(this.named.get(listener)?.map(({ sequence }) => sequence));
+    return listener.lastOwed.filter(({ sequence }) => !named.has(sequence));
   }
 }
