@@ -9,6 +9,7 @@ export function testDeliveryPromise(seeds: number[], seedsWithPatterns: number[]
   describe.each([
     ['in one zone', () => ({})],
     ['in zones', () => ({ isZoned: true })],
+    ['on slow links', () => ({ hasSlowLinks: true })],
     [
       'with changing patterns',
       seed => ({ hasPatterns: true, isZoned: seed % 3 === 0, OldNode: seed % 4 === 0 ? OldNode : undefined }),

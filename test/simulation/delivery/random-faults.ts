@@ -2,6 +2,7 @@ import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { createDeployment, emitEvents, listenTo, startInstances } from '../../support/nodes/deployment.js';
 import { Oracle } from './oracle.js';
 import { RandomZones } from './random-zones.js';
+import { SlowLinks } from './slow-links.js';
 
 /** The first has so many listeners that large clusters gossip it, and the last has few. */
 const PATTERNS = ['p1', 'p2', 'p3', 'p4', 'p5'];
@@ -11,24 +12,29 @@ const PATTERNS = ['p1', 'p2', 'p3', 'p4', 'p5'];
  * `isZoned` spreads them over 2 to 5 zones, and adds restricted events and faults of hubs.
  * `hasPatterns` gives them different and changing patterns. `OldNode` is the class of an earlier release, which some of the
  * first nodes then run.
+ * `hasSlowLinks` puts some of up to 24 nodes behind links of 0.5 to 2 Mbit/s, and overloads them. One round follows, which
+ * meets their backlog.
  */
 export async function runRandomFaults(
   seed: number,
-  { isZoned = false, hasPatterns = false, OldNode = undefined } = {},
+  { isZoned = false, hasPatterns = false, hasSlowLinks = false, OldNode = undefined } = {},
 ) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const logUniform = (min: number, max: number) => Math.round(min * (max / min) ** random.unit());
-  const size = logUniform(2, 50);
+  const size = logUniform(2, hasSlowLinks ? 24 : 50);
   const conditions = { loss: pick([0, 0.02, 0.1, 0.2, 0.3]), latencyMs: pick([0.3, 2, 30]), jitterMs: pick([0, 3]) };
   const zones = isZoned ? new RandomZones(random, seed) : undefined;
+  const links = hasSlowLinks
+    ? new SlowLinks(seed, logUniform(62_500, 250_000), { ...conditions, bufferMs: pick([30, 100, 300]) })
+    : undefined;
   const somePatterns = () => PATTERNS.filter((_, i) => random.unit() < 0.9 ** (1 + 4 * i));
   const optionsOf = (host: string) => {
     const isOld = OldNode !== undefined && deployment.instances.length < size && random.unit() < 0.3;
     const own = isOld ? { Node: OldNode } : hasPatterns && random.unit() < 0.9 ? { patterns: somePatterns() } : {};
     return { ...zones?.options(host), ...own };
   };
-  const deployment = createDeployment(seed, zones?.conditions(conditions) ?? conditions, optionsOf);
+  const deployment = createDeployment(seed, zones?.conditions(conditions) ?? conditions, optionsOf, links);
   if (hasPatterns) deployment.nextPattern = () => pick(PATTERNS);
   const oracle = new Oracle(deployment);
   const { network } = deployment;
@@ -92,9 +98,19 @@ export async function runRandomFaults(
     }
     await deployment.pass(start + ms - network.now());
   }
+  async function overloadSlowLink() {
+    const slow = some();
+    for (const instance of slow) links.limit(deployment, instance);
+    const emitter = pick([slow[0], pick(awake())]);
+    const load = { ratio: pick([0.5, 1.5, 3]), ms: logUniform(5_000, 15_000), bytes: logUniform(1_000, 40_000) };
+    log.push(`${links.bytesPerSecond} bytes/s for ${slow.map(({ host }) => host).join()}`);
+    log.push(`${network.now()} overload ${emitter.host} ${JSON.stringify(load)}`);
+    await links.load(deployment, emitter, load);
+  }
 
   await startInstances(deployment, size);
-  for (let round = 0; round < 3; round++) {
+  if (hasSlowLinks) await overloadSlowLink();
+  for (let round = 0; round < (hasSlowLinks ? 1 : 3); round++) {
     await work(logUniform(100, 40_000));
     for (let count = 1 + random.below(2); count > 0; count--) await perform(faults);
     // Long faults in large clusters take most of the run time, so only every tenth seed has them.

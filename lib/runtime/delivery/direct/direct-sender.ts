@@ -16,7 +16,7 @@ import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
 import { Farewell } from './farewell.js';
 import { FALLBACK_MS, type ListenerHost, type ListenerSender } from './listener-sender.js';
-import { Reminders } from './reminders.js';
+import { type FenceOptions, Reminders } from './reminders.js';
 import type { Notices } from '../messages/notices.js';
 
 const REVIEW_MS = 1_000;
@@ -194,6 +194,10 @@ export class DirectSender {
     this.pacer.release(listener, this.parts.scheduler.now());
   }
 
+  gossipOverdue(lane: Lane, positions: readonly Position[]): void {
+    this.reminders.addOverdue(lane, positions);
+  }
+
   canGossip(to: NodeId, since: number): boolean {
     const heardAfter = Math.max(since, this.parts.scheduler.now() - RESPONSIVE_MS);
     return this.parts.engine.links.some(
@@ -262,8 +266,14 @@ export class DirectSender {
     listener.transmit(now);
   }
 
-  private gossipFence({ name, offset }: Lane, positions: readonly Position[], now: number, to?: NodeId): void {
-    const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset }, now);
+  private gossipFence(
+    { name, offset, last }: Lane,
+    positions: readonly Position[],
+    now: number,
+    { to, isOverdue }: FenceOptions = {},
+  ): void {
+    const late = isOverdue ? last : undefined;
+    const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset, late }, now);
     this.notices.send(to, Kind.eventPositions, 0, body, name);
   }
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../engine/index.js';
+import { type NodeId, put } from '../../../engine/index.js';
 import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
 import { isShort, shortenPositions } from '../messages/positions-messages.js';
@@ -10,8 +10,15 @@ import type { ListenerSender } from './listener-sender.js';
  */
 const UNTOLD_MS = 4_000;
 
+export interface FenceOptions {
+  /** By default, it is for all members. */
+  readonly to?: NodeId;
+  /** Whether a listener that lacks its events raises `missed` at once. */
+  readonly isOverdue?: boolean;
+}
+
 /**
- * Tells silent listeners by gossip that they lack events. Every member carries a reminder, perhaps over a full link, so
+ * Tells silent or slow listeners by gossip that they lack events. Every member carries a reminder, perhaps over a full link, so
  * it names only each listener's last event. One that is down gets its reminder when it returns, even if this node has
  * crashed by then. Times are monotonic ms.
  */
@@ -19,11 +26,23 @@ export class Reminders {
   private readonly sentAt = new WeakMap<Lane, number>();
   /** The events that reminders have last named for each listener. */
   private readonly named = new WeakMap<ListenerSender, readonly Position[]>();
+  private readonly overdue = new Map<Lane, Map<number, Position>>();
 
-  constructor(private readonly gossip: (lane: Lane, positions: Position[], now: number, to?: NodeId) => void) {}
+  constructor(
+    private readonly gossip: (lane: Lane, positions: Position[], now: number, options?: FenceOptions) => void,
+  ) {}
+
+  /** The next review names these events in one reminder for the lane. */
+  addOverdue(lane: Lane, positions: readonly Position[]): void {
+    const bySequence = this.overdue.get(lane) ?? put(this.overdue, lane, new Map<number, Position>());
+    for (const position of positions) bySequence.set(position.sequence, position);
+  }
 
   /** @param listeners all that have something to confirm. */
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
+    for (const [lane, bySequence] of this.overdue)
+      this.gossip(lane, [...bySequence.values()], now, { isOverdue: true });
+    this.overdue.clear();
     for (const listener of listeners) {
       const { lane } = listener;
       if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || this.willNoticeGap(listener)) continue;
@@ -40,7 +59,7 @@ export class Reminders {
       const news = this.newsFor(listener);
       if (isShort(news)) for (const position of news) bySequence.set(position.sequence, position);
       // Other members would take the position that stands for older topics as their own.
-      else this.gossip(lane, shortenPositions(news), now, listener.member.id);
+      else this.gossip(lane, shortenPositions(news), now, { to: listener.member.id });
       this.named.set(listener, listener.lastOwed);
     }
     this.sentAt.set(lane, now);

@@ -18,6 +18,7 @@ import type { Notices } from '../messages/notices.js';
 import type { Pacer } from '../pacing/pacer.js';
 import { GossipLane } from './gossip-lane.js';
 import { GossipListener, POLL_MS } from './gossip-listener.js';
+import { LateWarnings } from './late-warnings.js';
 import { ToolPolls } from './tool-polls.js';
 
 /** A listener that has not reported for this long is forgotten, ms. One that was left behind is remembered for longer. */
@@ -42,6 +43,7 @@ export class GossipSender {
   /** No followed listener's backlog is full before this sequence. */
   private limit = Infinity;
   private readonly toolPolls: ToolPolls;
+  private readonly lateWarnings: LateWarnings;
   private burst = { from: 0, at: 0 };
   /** The listener for which the application's events were last held back. */
   private heldFor: GossipListener | undefined;
@@ -53,6 +55,7 @@ export class GossipSender {
     private readonly pacer: Pacer,
   ) {
     this.toolPolls = new ToolPolls(parts, direct.audiences);
+    this.lateWarnings = new LateWarnings(parts.scheduler, notices, () => direct.canGossip(direct.self, -Infinity));
   }
 
   /** Copies the payload. Returns a promise if the emit should wait for the links. */
@@ -73,11 +76,13 @@ export class GossipSender {
     }
     const sent = this.parts.queue.enqueue(payload, zones, () => {
       this.recordSent(lane, run, length);
+      this.lateWarnings.recordSent(lane);
       run.queued--;
       if (run.queued === 0) this.direct.resume(this.parts.engine.now);
       this.pacer.update(this.laneOf(lane), this.parts.engine.now);
     });
     run.queued++;
+    this.lateWarnings.recordQueued(lane);
     if (this.laneOf(lane).isMemoryShort) return sent;
     // A closing node logs what it could not send. Only callers that are still waiting get the error too.
     sent.catch(() => undefined);

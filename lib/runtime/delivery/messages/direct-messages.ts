@@ -17,7 +17,7 @@ export const Flag = {
   behind: 8,
   /** The event exceeds the listener's limit, and is left out. */
   tooLarge: 16,
-  /** The events up to `previous` are overdue. The message says nothing else. */
+  /** The events up to `previous` are overdue, and those up to `last` were emitted. The message says nothing else. */
   late: 32,
   /** A closing emitter repeats these events for all members. A member takes those that it wants and lacks. */
   farewell: 64,
@@ -28,7 +28,7 @@ export const Flag = {
 /** Flags (1 byte), epoch (4), previous (6), after (6), age (4), count (1) and the topic's length (2). */
 const HEADER_BYTES = 24;
 
-/** As `passes`: gossiped events that have no sequence yet. */
+/** As `passes`, or as `previous` with the flag `late`: gossiped events that have no sequence yet. */
 export const QUEUED = 2 ** 48 - 1;
 
 const MAX_UINT32 = 2 ** 32 - 1;

@@ -32,6 +32,8 @@ export interface Fence extends LanePositions {
   readonly type: 'fence';
   /** How many events of the lane were sent directly. */
   readonly offset: number;
+  /** Set if the events at the positions are overdue: the lane's last sequence. */
+  readonly late?: number | undefined;
 }
 
 /** Gossiped by a closing emitter, before it repeats its last events. The positions are those of the earlier events. */
@@ -100,6 +102,7 @@ export function encodePositions(message: PositionsMessage, now: number): Uint8Ar
     positions: writePositions(message.positions, now),
     greeting: message.type === 'greeting' ? [message.knownEpoch, message.sentAt, message.after] : undefined,
     offset: message.type === 'fence' ? message.offset : undefined,
+    late: message.type === 'fence' ? message.late : undefined,
     settled: 'settled' in message ? message.settled : undefined,
     keepers: message.type === 'referral' ? message.keepers : undefined,
     owed: message.type === 'referral' && message.owed.length > 0 ? message.owed : undefined,
@@ -119,6 +122,7 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
     positions: entries,
     greeting,
     offset,
+    late,
     settled,
     keepers,
     owed = [],
@@ -128,13 +132,14 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
   } = fields;
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin) || typeof lane !== 'string') return undefined;
   if (offset !== undefined && !isSequence(offset)) return undefined;
+  if (late !== undefined && !isSequence(late)) return undefined;
   const positions = readPositions(entries, now);
   if (positions === undefined) return undefined;
   if (isSequence(lacks)) return { type: 'repairRequest', origin, lane, positions, received: lacks };
   if (typeof asked === 'number') return { type: 'joinQuery', origin, lane, positions, sentAt: asked };
   if (typeof joined === 'number') return { type: 'joinAnswer', origin, lane, positions, joinedAt: joined };
   if (from !== origin) return { type: 'summary', origin, lane, positions };
-  if (offset !== undefined) return { type: 'fence', origin, lane, positions, offset };
+  if (offset !== undefined) return { type: 'fence', origin, lane, positions, offset, late };
   if (isStrings(settled) && isStrings(keepers) && isStrings(owed))
     return { type: 'referral', origin, lane, positions, settled, owed, keepers };
   if (isStrings(settled)) return { type: 'farewell', origin, lane, positions, settled };

@@ -107,8 +107,13 @@ export abstract class PacedListener extends Consumer {
 
   /** In bytes. */
   protected highWaterMarkAt(now: number): number {
+    return Math.min(MAX_HIGH_WATER_BYTES, Math.max(MIN_HIGH_WATER_BYTES, this.rateAt(now)));
+  }
+
+  /** The bytes that it has confirmed in about the last second. */
+  protected rateAt(now: number): number {
     this.advancePeriod(now);
-    return Math.min(MAX_HIGH_WATER_BYTES, Math.max(MIN_HIGH_WATER_BYTES, this.recentBytes + this.earlierBytes));
+    return this.recentBytes + this.earlierBytes;
   }
 
   private advancePeriod(now: number): void {

@@ -70,6 +70,8 @@ export class Inbox {
   expected = 0;
   /** The highest that was reported as missed. */
   private givenUp = 0;
+  /** The emitter's last when its warning raised `missed`. These events are still awaited. */
+  private reportedLate = 0;
   /** The event that the last delivered gossiped one followed. */
   private followedByGossip = 0;
   /** From the last fence: the event that later gossiped ones follow, and what is added to their sequences. */
@@ -212,11 +214,20 @@ export class Inbox {
 
   /** Reports what has not arrived, and stops waiting for it. */
   giveUp(reason: MissedReason): void {
-    this.reportMissed(reason, this.hasAnnouncedEvents ? undefined : this.expected - this.received);
+    const isReported =
+      reason === 'delayed' && this.lacksEvents && !this.hasAnnouncedEvents && this.expected <= this.reportedLate;
+    if (!isReported) this.reportMissed(reason, this.hasAnnouncedEvents ? undefined : this.expected - this.received);
     this.isMissedDue = true;
     this.isOpen = false;
     this.givenUp = this.expected;
     this.release(true);
+  }
+
+  /** Takes the emitter's warning. One `missed` stands for all that it had emitted by then, up to `last`. */
+  reportOverdue(overdue: number, last: number): void {
+    if (overdue <= Math.max(this.delivered, this.reportedLate)) return;
+    this.reportedLate = Math.max(this.reportedLate, last);
+    this.reportMissed('delayed');
   }
 
   /** @param count undefined if it is not known. */

@@ -102,10 +102,7 @@ export class Source {
   receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
     const { flags, previous, last, count } = message;
-    if (flags & Flag.late) {
-      if (inbox.delivered < previous) inbox.reportMissed('delayed');
-      return;
-    }
+    if (flags & Flag.late) return inbox.reportOverdue(previous, last);
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.way = isByNotice ? 'notice' : 'unicast';
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
@@ -148,12 +145,13 @@ export class Source {
     this.update();
   }
 
-  receiveFence({ positions, offset }: Fence): void {
+  receiveFence({ positions, offset, late }: Fence): void {
     const { inbox } = this;
     const followsGossip = inbox.firstGossiped !== undefined && this.host.parts.isOrdered(inbox.lane);
     const expected = this.readPositions(positions, followsGossip);
     this.beginWait(expected);
     inbox.setFence(offset, expected);
+    if (late !== undefined) inbox.reportOverdue(expected, late);
     this.update();
   }
 

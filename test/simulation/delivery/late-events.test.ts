@@ -1,0 +1,72 @@
+import { describe, expect, it } from 'vitest';
+import { createDeployment, emitEvents, startInstances, unhandledIn } from '../../support/nodes/deployment.js';
+import { Oracle } from './oracle.js';
+import { SlowLinks } from './slow-links.js';
+
+/** The emitter has a link of 1 Mbit/s. */
+async function start(size: number, options) {
+  const links = new SlowLinks(1, 125_000);
+  const deployment = createDeployment(1, {}, options, links);
+  const oracle = new Oracle(deployment);
+  const [emitter, ...listeners] = await startInstances(deployment, size);
+  await deployment.pass(3_000);
+  links.limit(deployment, emitter);
+  async function drain() {
+    const hasAll = ({ handled }) => handled.length === deployment.nextNumber;
+    await deployment.until(() => listeners.every(hasAll));
+    expect(oracle.violations()).toEqual([]);
+    expect(unhandledIn(deployment)).toEqual([]);
+  }
+  return { deployment, emitter, listener: listeners[0], drain, load: load => links.load(deployment, emitter, load) };
+}
+
+it('listeners that share a slow link raise missed in time, although their streams hardly move', async () => {
+  const links = new SlowLinks(1, 30_000);
+  const deployment = createDeployment(1, {}, { patterns: ['p1'] }, links);
+  const oracle = new Oracle(deployment);
+  const bystander = await deployment.start({ patterns: ['p2'] });
+  const [, emitter] = await startInstances(deployment, 11);
+  await deployment.pass(3_000);
+  links.limit(deployment, emitter);
+  emitEvents(deployment, emitter, 100, 1_000, undefined, 'p1');
+  await deployment.pass(18_000);
+  expect(unhandledIn(deployment).length).toBeGreaterThan(0);
+  expect(oracle.violations()).toEqual([]);
+  expect(bystander.missed).toEqual([]);
+});
+
+describe.each([
+  ['direct', {}],
+  ['gossiped', { isGossipOnly: true }],
+])('%s events behind a slow link', (_, options) => {
+  it.each([4_000, 100_000])('raise missed within 15 s while events of %i bytes still arrive', async bytes => {
+    const { listener, load, drain } = await start(2, options);
+    await load({ ratio: 3, ms: 14_000, bytes });
+    await drain();
+    expect(new Set(listener.missed.map(({ reason }) => reason))).toEqual(new Set(['delayed']));
+
+    listener.missed.length = 0;
+    await load({ ratio: 0.3, ms: 10_000, bytes });
+    expect(listener.missed).toEqual([]);
+  });
+
+  it.each([
+    { seconds: 5, reports: 0 },
+    { seconds: 25, reports: 1 },
+  ])('raise missed $reports times for a burst that takes $seconds s', async ({ seconds, reports }) => {
+    const { deployment, emitter, listener, drain } = await start(2, options);
+    emitEvents(deployment, emitter, 25 * seconds, 4_000);
+    await drain();
+    expect(listener.missed).toHaveLength(reports);
+  });
+
+  it('raise no missed for the time in which their emitter is cut off', async () => {
+    const { deployment, emitter, listener, drain } = await start(2, options);
+    deployment.network.partition([emitter.host]);
+    emitEvents(deployment, emitter, 60, 4_000);
+    await deployment.pass(9_000);
+    deployment.network.heal();
+    await drain();
+    expect(listener.missed).toEqual([]);
+  });
+});
