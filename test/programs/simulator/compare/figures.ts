@@ -27,6 +27,7 @@ const RULES = {
   delivered: { title: 'delivered', allows: (after, before = 0) => after >= 0.75 * before, isHigherBetter: true },
   loads: { title: 'loads', allows: growsAtMost(1.25, 10) },
   staleReads: { title: 'stale reads', allows: after => after === 0, countsEverySeed: true },
+  silentlyLate: { title: 'silently late', allows: after => after === 0, countsEverySeed: true },
   finishedJobs: {
     title: 'finished jobs',
     allows: (after, before = 0) => after >= before,

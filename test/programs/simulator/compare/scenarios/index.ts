@@ -1,7 +1,8 @@
 import { PAIRS } from './pairs.js';
 import { PRESSURE } from './pressure.js';
+import { PROMISE } from './promise.js';
 import { SITUATIONS } from './situations.js';
 import { TOGETHER } from './together.js';
 import { TWO_SITES } from './two-sites.js';
 
-export const SCENARIOS = [...PAIRS, ...SITUATIONS, ...TWO_SITES, ...PRESSURE, ...TOGETHER];
+export const SCENARIOS = [...PAIRS, ...SITUATIONS, ...TWO_SITES, ...PRESSURE, ...TOGETHER, ...PROMISE];

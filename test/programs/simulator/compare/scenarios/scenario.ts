@@ -15,6 +15,8 @@ export interface LoadFigures {
   readonly loads?: number;
   /** Reads that gave an old value after its invalidation was due. */
   readonly staleReads?: number;
+  /** Events that were neither handled nor reported as missed within 15 s. */
+  readonly silentlyLate?: number;
   /** Jobs whose handler ran to its end. */
   readonly finishedJobs?: number;
 }
