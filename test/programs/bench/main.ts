@@ -12,12 +12,15 @@ import { invalidation } from './invalidation/invalidation.js';
 import { confirm, requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
+import { shop, SHOP_DEFAULTS } from './shop/shop.js';
+import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
 import { keys, ordering, patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
 import { zones } from './zones/zones.js';
 
 const BENCHES = {
+  shop,
   invalidation,
   services,
   transports,
@@ -51,6 +54,7 @@ Options:
   --loopback            transports, bare, websockets: use 127.0.0.1 instead of network namespaces, which need root
   --listeners <n,...>   transports: listener counts (default: 3,8)
   --only <name,...>     transports, bare: the transports to measure (default: all)
+                        shop: ${SHOP_CONTENDERS.join(',')} (default: all)
                         invalidation: gwyh,redis,bentocache (default: all)
                         zones: the strategies (default: all)
                         faults: requests, or some of ${ROWS.map(({ name }) => name).join(',')};
@@ -59,8 +63,9 @@ Options:
   --parts <name,...>    invalidation: plain,delayed,hits,sizes (default: all)
   --transports <name>   services: gwyh or nats (default: both)
   --runs <n>            services, faults: give the median and range of this many runs (default: ${DEFAULTS.runs} and 1)
-                        invalidation: as for services, with one warm-up for all runs
+                        shop, invalidation: as for services, with one warm-up for all runs
   --warm-up <seconds>   services, invalidation: the load before the measurement (default: ${DEFAULTS.warmUpSeconds})
+                        shop: the same, at full speed (default: ${SHOP_DEFAULTS.warmUpSeconds})
   --seconds <seconds>   services, invalidation: the measurement (default: ${DEFAULTS.seconds})
                         faults: the length of a listener's fault (default: ${FAULT_SECONDS})
   --verbose             services, faults: print the applications' warnings

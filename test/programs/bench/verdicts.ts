@@ -1,4 +1,5 @@
 import { numberText } from '../report/text.js';
+import { median } from './statistics.js';
 import { textTable } from './text-table.js';
 
 export interface Verdict {
@@ -11,6 +12,11 @@ export interface Verdict {
 
 export function atMost(row: string, target: string, measured: number, limit: number): Verdict {
   return { row, target, measured, limit, isMet: measured <= limit };
+}
+
+/** A ratio is judged by its median over the runs, if it was measured. */
+export function medianAtMost(row: string, target: string, ratios: number[], limit: number): Verdict[] {
+  return ratios.length === 0 ? [] : [atMost(row, target, median(ratios), limit)];
 }
 
 export function verdictsText(verdicts: readonly Verdict[]): string {

@@ -1,20 +1,38 @@
 import type { Figures, InvalidationResult } from '../../bench/invalidation/result.js';
 import { type Contender, type HitCache, type NestReader, REPLICAS } from '../../bench/invalidation/workload.js';
 import type { Rounds } from '../../bench/requests/rounds.js';
+import type { ShopResult } from '../../bench/shop/result.js';
+import { SHOP_TITLES } from '../../bench/shop/shop-table.js';
+import { type Contender as ShopContender, WRITE_PERCENT } from '../../bench/shop/workload.js';
 import { medians } from '../../bench/statistics.js';
 import type { TransportsResult } from '../../bench/transports/transports.js';
 import type { SavedRuns } from '../saved-runs.js';
 import type { SavedSimulation } from '../simulation/runner.js';
 import { markdownTable, medianText, numberText, paragraphs } from '../text.js';
 import { eventSamples } from './events.js';
+import { runsByNode } from './shop.js';
 
 /** A question, gwyh's answer, and that of what a team would use instead. Empty if it was not measured. */
 type Rows = [question: string, gwyh: string, other: string][];
 
 /** The README's table: the same figures, whichever side they favour. */
 export function headline(saved: SavedRuns): string {
-  const rows = [nestHit, hit, invalidation, events, request, largestCluster].flatMap(rowsOf => rowsOf(saved));
+  const rows = [httpRequest, nestHit, hit, invalidation, events, request, largestCluster].flatMap(rowsOf =>
+    rowsOf(saved),
+  );
   return paragraphs([markdownTable(['', 'gwyh', 'For comparison'], rows)]);
+}
+
+function httpRequest(saved: SavedRuns): Rows {
+  const [newest] = runsByNode(saved.read<ShopResult>('shop'));
+  if (newest === undefined) return [];
+  const describe = (contender: ShopContender): string => {
+    const runs = newest.runs.flatMap(run => run[contender] ?? []);
+    return `${medianText(runs.map(run => run.p50Ms))} ms, for ${medianText(runs.map(run => run.cpuUs / 1_000))} ms of CPU`;
+  };
+  const question = `An HTTP request to a shop on PostgreSQL, with ${WRITE_PERCENT} % writes, on ${newest.node}`;
+  const others = (['none', 'redis', 'lru'] as const).map(other => `${SHOP_TITLES[other]}: ${describe(other)}`);
+  return [[question, describe('gwyh'), others.join('; ')]];
 }
 
 function invalidation(saved: SavedRuns): Rows {

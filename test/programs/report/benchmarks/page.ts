@@ -9,10 +9,12 @@ import { patterns } from './patterns.js';
 import { requests } from './requests.js';
 import type { Section } from './section.js';
 import { services } from './services.js';
+import { shop } from './shop.js';
 import { websockets } from './websockets.js';
 import { zones } from './zones.js';
 
 const SECTIONS: readonly Section<unknown>[] = [
+  shop,
   invalidation,
   services,
   events,
@@ -35,7 +37,7 @@ All processes of a benchmark share one machine and its cores, so compare figures
 const REPRODUCING = `## Running the benchmarks
 
 The benchmarks run in a checkout of the repository. Most need Linux and root, to create network namespaces, and these
-Debian packages: \`iproute2\`, \`nftables\`, \`iperf3\`, \`redis-server\`, \`nats-server\` and \`mosquitto\`.
+Debian packages: \`iproute2\`, \`nftables\`, \`iperf3\`, \`postgresql\`, \`redis-server\`, \`nats-server\` and \`mosquitto\`.
 
 This page is generated from saved runs. To replace those of one benchmark:
 
@@ -44,7 +46,8 @@ for run in 1 2 3 4 5; do npm run --silent bench -- bare --json; done > ${RESULTS
 npm run report
 \`\`\`
 
-\`invalidation\`, \`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`patterns\` and \`keys\` always do five runs.`;
+\`shop\`, \`invalidation\`, \`services\` and \`faults\` repeat themselves, so one call with \`--runs 5\` replaces the loop. \`patterns\` and \`keys\` always do five runs.
+\`shop\` gets a table for each version of Node.js in its file.`;
 
 export function benchmarksPage(saved: SavedRuns): string {
   const sections = SECTIONS.flatMap(({ name, title, shows, countRuns, body }) => {

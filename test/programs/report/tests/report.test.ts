@@ -32,6 +32,11 @@ function servicesLine(...cpuMs: number[]): string {
   return JSON.stringify({ environment: {}, rows: [{ name: 'plain', title: 'Plain', runs }] });
 }
 
+function shopLine(version: string, ...cpuUs: number[]): string {
+  const runs = cpuUs.map(us => ({ gwyh: { cpuUs: us, p50Ms: 1 }, lru: { cpuUs: 200, p50Ms: 2 } }));
+  return JSON.stringify({ environment: { node: `Node.js ${version}` }, versions: {}, runs });
+}
+
 function bareRun(
   transports: object,
   { library = 'nestjs-gwyh 0.6.0', commit = 'abc1234', isQuick = false } = {},
@@ -80,6 +85,20 @@ describe('the performance pages', () => {
     const { page } = renderRuns({ services: [servicesLine(3, 9), servicesLine(4)] });
     expect(page).toContain('| gwyh / NATS | 2 (1.5 to 4.5) |');
     expect(page).toContain('3 runs of `npm run bench -- services`');
+  });
+
+  it('show the shop for each version of Node.js, and lead the README with the newest', () => {
+    const { page, readme } = renderRuns({
+      shop: [shopLine('v22.1.0', 900), shopLine('v24.1.0', 100, 400), shopLine('v24.2.0', 300)],
+      invalidation: [read(`${RESULTS}/invalidation.jsonl`)],
+    });
+    expect(page.match(/^\| (Node.js \d+, [^|]+|gwyh \/ lru-cache with pub\/sub \|[^|]+)\|/gm)).toEqual([
+      '| Node.js 24, 3 runs |',
+      '| gwyh / lru-cache with pub/sub | 1.5 (0.5 to 2) |',
+      '| Node.js 22, one run |',
+      '| gwyh / lru-cache with pub/sub | 4.5 |',
+    ]);
+    expect(readme).toMatch(/--- \|\n\| An HTTP request .* on Node.js 24 \| 1 ms, for 0.3 ms of CPU \|/);
   });
 
   it('show only the faults that were measured', () => {

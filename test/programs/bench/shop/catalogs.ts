@@ -1,0 +1,105 @@
+/** All that differs between the contenders. Each imports only its own libraries. */
+import type { INestApplication, ModuleMetadata, Provider } from '@nestjs/common';
+import type { Cache } from 'cache-manager';
+import type { Database, DatabaseAddress, Offer } from './database.js';
+import { type Contender, PRODUCTS, REPLICAS, TTL_MS } from './workload.js';
+
+/** The argument of a replica's process, as JSON. */
+export interface ReplicaSetup {
+  readonly contender: Contender;
+  readonly database: DatabaseAddress;
+  /** That of Redis, or of gwyh's first replica. */
+  readonly port: number;
+  readonly isFirst: boolean;
+}
+
+export abstract class Catalog {
+  abstract findOffers(product: number): Promise<Offer[]>;
+  abstract raisePrice(product: number): Promise<number>;
+}
+
+interface Parts extends Pick<ModuleMetadata, 'imports'> {
+  readonly catalog: Provider<Catalog>;
+  /** Whether the replica has found the others, if it has to. */
+  isConnected?(app: INestApplication): boolean;
+}
+
+type Create = (database: Database, setup: ReplicaSetup) => Promise<Parts>;
+
+const keyOf = (product: number): string => `offers:${product}`;
+
+const none: Create = async database => ({ catalog: { provide: Catalog, useValue: database } });
+
+const redis: Create = async (database, { port }) => {
+  const { CACHE_MANAGER, CacheModule } = await import('@nestjs/cache-manager');
+  const { createKeyv } = await import('@keyv/redis');
+  const useFactory = (cache: Cache): Catalog => ({
+    findOffers: product => cache.wrap(keyOf(product), () => database.findOffers(product)),
+    async raisePrice(product) {
+      const cents = await database.raisePrice(product);
+      await cache.del(keyOf(product));
+      return cents;
+    },
+  });
+  return {
+    imports: [CacheModule.register({ stores: [createKeyv(`redis://127.0.0.1:${port}`)], ttl: TTL_MS })],
+    catalog: { provide: Catalog, inject: [CACHE_MANAGER], useFactory },
+  };
+};
+
+const lru: Create = async (database, { port }) => {
+  const { LRUCache } = await import('lru-cache');
+  const { Redis } = await import('ioredis');
+  const cache = new LRUCache<string, Offer[]>({ max: PRODUCTS, ttl: TTL_MS });
+  const publisher = new Redis(port, '127.0.0.1');
+  const subscriber = publisher.duplicate();
+  subscriber.on('message', (_channel: string, key: string) => cache.delete(key));
+  await subscriber.subscribe('invalidations');
+  const useValue: Catalog = {
+    async findOffers(product) {
+      const cached = cache.get(keyOf(product));
+      if (cached !== undefined) return cached;
+      const offers = await database.findOffers(product);
+      cache.set(keyOf(product), offers);
+      return offers;
+    },
+    async raisePrice(product) {
+      const cents = await database.raisePrice(product);
+      cache.delete(keyOf(product));
+      await publisher.publish('invalidations', keyOf(product));
+      return cents;
+    },
+  };
+  return { catalog: { provide: Catalog, useValue } };
+};
+
+const gwyh: Create = async (database, { contender, port, isFirst }) => {
+  const { GwyhModule, GwyhNode } = await import('../../../../lib/index.js');
+  const { GwyhCached, GwyhCacheModule, GwyhInvalidates } = await import('../../../../lib/cache/index.js');
+  class DecoratedCatalog implements Catalog {
+    @GwyhCached({ key: keyOf })
+    findOffers(product: number): Promise<Offer[]> {
+      return database.findOffers(product);
+    }
+
+    @GwyhInvalidates({ keys: (product: number) => [keyOf(product)] })
+    raisePrice(product: number): Promise<number> {
+      return database.raisePrice(product);
+    }
+  }
+  const keys = [`hex:${'0123456789abcdef'.repeat(4)}`];
+  return {
+    imports: [
+      GwyhModule.forRoot({
+        keys,
+        bind: `127.0.0.1:${isFirst ? port : 0}`,
+        peers: isFirst ? [] : [`127.0.0.1:${port}`],
+      }),
+      GwyhCacheModule.forRoot({ ttlMs: TTL_MS, transactions: contender === 'transactions' ? [database] : [] }),
+    ],
+    catalog: { provide: Catalog, useClass: DecoratedCatalog },
+    isConnected: app => app.get(GwyhNode).isReady && app.get(GwyhNode).members().length === REPLICAS - 1,
+  };
+};
+
+export const CATALOGS: Record<Contender, Create> = { none, redis, lru, gwyh, transactions: gwyh };
