@@ -9,6 +9,7 @@ export const SOCK_CLOEXEC = 0x8_0000;
 export const MSG_PEEK = 0x2;
 export const MSG_TRUNC = 0x20;
 export const MSG_ERRQUEUE = 0x2000;
+export const EAGAIN = 11;
 export const IP_PMTUDISC_WANT = 1;
 export const IP_PMTUDISC_DO = 2;
 

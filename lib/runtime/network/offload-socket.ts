@@ -52,9 +52,9 @@ export class OffloadSocket implements DatagramSocket {
   offload: OffloadState = { isActive: true };
   readonly input = {
     isReadDue: false,
-    // A pending ICMP error hides the datagrams behind it.
+    // A pending ICMP error hides the datagrams behind it. Looking up the error's name would slow cache hits.
     peek: (): boolean =>
-      !this.isClosed && (this.libc.recv(this.fd, null, 0, c.MSG_PEEK) >= 0 || this.lastError() !== 'EAGAIN'),
+      !this.isClosed && (this.libc.recv(this.fd, null, 0, c.MSG_PEEK) >= 0 || this.libc.errno() !== c.EAGAIN),
     read: (): void => this.handleEvents(0),
   };
   private readonly fd: number;

@@ -68,13 +68,15 @@ export class ReadBarrier {
     if (input?.isReadDue || this.host.hasUnhandled()) return true;
     const now = this.network.now();
     if (now < this.nextCheckAt) return false;
-    const uncheckedMs = this.workMs(now) - this.checkedAtWorkMs;
+    const workMs = this.workMs(now);
+    const uncheckedMs = workMs - this.checkedAtWorkMs;
     if (uncheckedMs < UNCHECKED_WORK_MS) {
       this.nextCheckAt = now + UNCHECKED_WORK_MS - uncheckedMs;
       return false;
     }
     if (input === undefined || input.peek()) return true;
-    this.recordCheck(now);
+    // The barrier stays closed: most requests read only a few entries, and opening costs as much as the peek.
+    this.recordCheck(now, workMs);
     return false;
   }
 
@@ -93,14 +95,15 @@ export class ReadBarrier {
     if (hasMore && furtherTurns.workMs(now) < MAX_CATCH_UP_MS) return this.startCatchUp(resolve);
     furtherTurns.stop();
     this.caughtUp = undefined;
-    this.recordCheck(now);
+    this.recordCheck(now, this.workMs(now));
+    this.open();
     resolve();
   }
 
-  private recordCheck(now: number): void {
-    this.checkedAtWorkMs = this.workMs(now);
+  private recordCheck(now: number, workMs: number): void {
+    this.checkedAtWorkMs = workMs;
+    this.nextCheckAt = now + UNCHECKED_WORK_MS;
     this.arrivals = 0;
-    this.open();
   }
 
   private workMs(now: number): number {

@@ -130,6 +130,23 @@ describe.runIf(HAS_OFFLOAD)('the offloaded socket', () => {
     expect([socket.sendErrors, socket.offload.isActive]).toEqual([0, true]);
   });
 
+  it('peeks at a datagram without consuming it', async () => {
+    const { socket, received } = await listen(true);
+    expect(socket.input.peek()).toBe(false);
+    socket.send(socket.address, numbered(1));
+    expect(socket.input.peek()).toBe(true);
+    socket.input.read();
+    expect([received.length, socket.input.peek()]).toEqual([1, false]);
+  });
+
+  it('peeks at a datagram behind an ICMP error', async () => {
+    const [{ socket }, { socket: closed }] = [await listen(true), await listen(true)];
+    await closed.close();
+    socket.send(socket.address, numbered(1));
+    socket.send(closed.address, numbered(1));
+    expect(socket.input.peek()).toBe(true);
+  });
+
   it("reports a firewall's EPERM, not the ICMP error that follows it", async () => {
     let calls = 0;
     const { socket, errors } = await failingSocket(() => (calls++ % 2 === 0 ? 'EPERM' : 'ECONNREFUSED'));

@@ -28,6 +28,25 @@ it('the socket is asked once per millisecond of work, however long the process i
   expect(input.peek).toHaveBeenCalledTimes(10);
 });
 
+it('a lone read of an empty socket schedules no callback, but a loop of reads opens the barrier', () => {
+  const { loop, barrier } = setUp();
+  void barrier.wait();
+  expect([loop.reactions, loop.turns]).toEqual([[], []]);
+  for (let i = 0; i < 100; i++) void barrier.wait();
+  expect([barrier.isOpen, loop.reactions.length]).toEqual([true, 1]);
+});
+
+it.each([
+  [0.99, false],
+  [1, true],
+])('%f ms of work after the last peek, a reader waits for a new datagram: %s', (ms, isWaiting) => {
+  const { loop, input, barrier } = setUp();
+  void barrier.wait();
+  input.peek.mockReturnValue(true);
+  loop.now += ms;
+  expect(barrier.wait() !== undefined).toBe(isWaiting);
+});
+
 it('a socket that was reported readable delays a reader without being asked', () => {
   const { input, barrier } = setUp();
   input.isReadDue = true;
