@@ -1,4 +1,4 @@
-import { keepsFlushing, staysBehind } from './cache-trends.js';
+import { hasRecentFinding, keepsFlushing, staysBehind } from './cache-trends.js';
 import { groupBy } from './group-by.js';
 import type { Observation } from './observation.js';
 import type { Problem } from './views.js';
@@ -7,6 +7,7 @@ import type { Problem } from './views.js';
 export function findCacheProblems({ member, caches = [], isSilent, statusAgeMs = 0 }: Observation): Problem[] {
   if (member.state === 'down') return [];
   const texts: string[] = [];
+  if (caches.some(trend => hasRecentFinding(trend, statusAgeMs))) texts.push('wrong cache entries');
   // A replica that keeps freezing is often silent. Its flushes remain facts, while its state may have changed.
   if (caches.some(trend => keepsFlushing(trend, statusAgeMs))) texts.push('cache keeps flushing');
   if (!isSilent && caches.some(staysBehind)) texts.push('cache behind');

@@ -13,6 +13,9 @@ const MEAN_REPEAT_MS = 3_600_000;
 /** After this many ms without a flush, a cache has recovered. */
 const RECOVERY_MS = 300_000;
 
+/** A finding of `verify` remains a problem for this long, ms. */
+const FINDING_MS = 900_000;
+
 /** Enough for a minute, because a member is asked at most once a second. */
 const MAX_FLUSH_RECORDS = 64;
 
@@ -27,6 +30,8 @@ export interface CacheTrend {
   readonly rates?: CacheRates;
   /** Every status since then has been `behind`. */
   readonly behindSince?: number;
+  /** When a status first showed the latest finding. */
+  readonly foundAt?: number;
   /** The flushes between two statuses by reason, with the time of the last one. */
   readonly flushes: readonly { readonly at: number; readonly counts: Counts }[];
 }
@@ -51,6 +56,7 @@ export function followCaches(
       at,
       rates: before !== undefined && seconds > 0 ? ratesOf(before, status, seconds) : undefined,
       behindSince: status.state === 'behind' ? (known?.behindSince ?? at) : undefined,
+      foundAt: (status.findings ?? 0) > (known?.status.findings ?? 0) ? at : known?.foundAt,
       flushes: recordFlushes(known, status, at),
     };
   });
@@ -96,6 +102,10 @@ export function keepsFlushing(trend: CacheTrend, ageMs: number): boolean {
   const seen = flushesWithin(REPEAT_WINDOW_MS, trend, ageMs);
   const minTotal = Math.max(MIN_EVIDENCE, trend.at / MEAN_REPEAT_MS);
   return reasons.some(reason => seen[reason] >= MIN_EVIDENCE || trend.status.flushes[reason] >= minTotal);
+}
+
+export function hasRecentFinding({ at, foundAt = -Infinity }: CacheTrend, ageMs: number): boolean {
+  return at + ageMs - foundAt < FINDING_MS;
 }
 
 export function staysBehind({ at, behindSince = at }: CacheTrend): boolean {

@@ -38,6 +38,7 @@ export function describeCaches(
         replicas: rows,
         entries: entries.length > 0 ? sum(entries, count => count) : undefined,
         figures: measure(replicas),
+        verified: countChecks(replicas),
         flushes: addCounts(rows.map(row => row.flushes ?? {})),
         problems: countCacheProblems(rows.flatMap(row => row.problems)),
         lostMembers: nameLostMembers(replicas),
@@ -123,6 +124,14 @@ function measure(replicas: readonly Observation[]): CacheFigures | undefined {
     sentPerSecond: totalOf('invalidationsSent'),
     flushesPerMinute: sum(running, countRecentFlushes),
   };
+}
+
+function countChecks(replicas: readonly Observation[]): CacheView['verified'] {
+  const statuses = replicas
+    .filter(({ member }) => member.state !== 'down')
+    .flatMap(({ caches }) => caches?.[0].status ?? []);
+  if (statuses.every(({ checks }) => checks === undefined)) return undefined;
+  return { checks: sum(statuses, each => each.checks ?? 0), findings: sum(statuses, each => each.findings ?? 0) };
 }
 
 function countRecentFlushes({ caches, statusAgeMs = 0 }: Observation): number {

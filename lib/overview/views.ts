@@ -126,6 +126,8 @@ export interface CacheView {
   /** Like the figures, of the replicas that answer. */
   readonly entries?: number;
   readonly figures?: CacheFigures;
+  /** Since the start of the running replicas. Absent if none uses `verify`. */
+  readonly verified?: { readonly checks: number; readonly findings: number };
   /** By reason, since the start of the running replicas. */
   readonly flushes: Readonly<Record<string, number>>;
   readonly problems: readonly Problem[];

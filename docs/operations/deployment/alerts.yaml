@@ -107,6 +107,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Callers avoid {{ $labels.member_service }} on {{ $labels.member_host }}.'
+      - alert: GwyhCacheWrong
+        # Needs the cache's option `verify`. A new series may begin above zero.
+        expr: |
+          increase(gwyh_cache_findings_total[15m]) > 0
+          or (gwyh_cache_findings_total > 0 unless last_over_time(gwyh_cache_findings_total[1h] offset 15m))
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has found wrong cache entries. Its log names a key.'
       - alert: GwyhCacheFlushing
         # A join flushes once in the life of an instance.
         expr: increase(gwyh_cache_flushes_by_reason_total{reason!="join"}[15m]) >= 3

@@ -50,6 +50,7 @@ export class CachesView {
     drawList(caches, selected);
     if (selected === undefined) return;
     setText(byId('cache-name'), `${shorten(selected.type ?? 'Cache', 20)} of ${shorten(selected.service, 40)}`);
+    setText(byId('cache-checks'), describeChecks(selected));
     setText(byId('cache-missing'), describeMissing(selected.replicas));
     drawCharts(byId('cache-charts'), CHARTS, selected.history, selected.figures ?? {});
     drawReplicas(selected.replicas);
@@ -100,6 +101,10 @@ function drawReplicas(replicas: readonly CacheReplicaView[]): void {
     ];
     drawRow(row, cells, problems[0]?.level ?? LEVELS[state]);
   });
+}
+
+function describeChecks({ verified }: ChartedCache): string {
+  return verified ? `${plural(verified.findings, 'finding')} in ${plural(verified.checks, 'check')}` : '';
 }
 
 function describeMissing(replicas: readonly CacheReplicaView[]): string {

@@ -240,6 +240,20 @@ const FAULTS = [
     },
   },
   {
+    alert: 'GwyhCacheWrong',
+    fault: 'a forgotten invalidation',
+    only: 'direct',
+    metric: 'gwyh_cache_findings_total',
+    to: 1,
+    async cause({ network, web }) {
+      const cache = new GwyhCache(web.node, { verify: 1 });
+      for (const value of [undefined, 1, 2]) await cache.wrap('a', () => value);
+      expect(await read(web, 'gwyh_cache_uncached_total', { reason: 'undefined' })).toBe(1);
+      expect(await read(web, 'gwyh_cache_checks_total')).toBe(1);
+      await network.run(5_000);
+    },
+  },
+  {
     alert: 'GwyhCacheFlushing',
     fault: 'three suspensions of the process',
     only: 'direct',

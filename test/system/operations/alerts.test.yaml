@@ -136,6 +136,19 @@ tests:
           - { labels: '{alertname="GwyhEventsNotSent",instance="late"}', value: 1 }
           - { labels: '{alertname="GwyhEventsNotSent",instance="gap"}', value: 1 }
       - { expr: 'ALERTS{alertname=~"GwyhEvents.*"}', eval_time: 55m, exp_samples: [] }
+  # Findings of `verify`, also before the first scrape of their series.
+  - interval: 1m
+    input_series:
+      - { series: 'gwyh_cache_findings_total{job="right"}', values: '0x50' }
+      - { series: 'gwyh_cache_findings_total{job="wrong"}', values: '0x19 1x30' }
+      - { series: 'gwyh_cache_findings_total{job="new"}', values: '_x20 1x30' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{alertname="GwyhCacheWrong",job="wrong"}', value: 1 }
+          - { labels: '{alertname="GwyhCacheWrong",job="new"}', value: 1 }
+      - { expr: ALERTS, eval_time: 45m, exp_samples: [] }
   # Caches: repeated flushes beside rare ones and restarts, and a partition beside a crash that is soon replaced.
   - interval: 1m
     input_series:

@@ -39,6 +39,26 @@ it('the hit ratio covers recent reads, and weighs each replica by its rate', () 
   });
 });
 
+it('checks and findings are summed over the replicas that verify', () => {
+  const replicas = [
+    counting('a', {}),
+    counting('b', { checks: 5, findings: 0 }),
+    counting('c', { checks: 7, findings: 2 }),
+  ];
+  expect(cacheOf(...replicas).verified).toEqual({ checks: 12, findings: 2 });
+  expect(cacheOf(replicas[0]).verified).toBeUndefined();
+});
+
+it.each([
+  [[0, 0, 0], []],
+  [[0, 1, 1], ['wrong cache entries on 1 replica']],
+  [[0, 1, 1, 1], []],
+  [[0, 1, 1, 2], ['wrong cache entries on 1 replica']],
+])('the findings %j, ten minutes apart, give the problems %j', (counts, problems) => {
+  const statuses = counts.map((findings, i) => at(10 * MINUTE * i, { checks: 9, findings }));
+  expect(problemsOf(replica('a', ...statuses))).toEqual(problems);
+});
+
 it('a cache without reads has no hit ratio', () => {
   expect(cacheOf(counting('a', {})).figures).toMatchObject({ hitRatio: undefined, readsPerSecond: 0 });
 });
