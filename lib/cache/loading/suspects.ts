@@ -19,7 +19,8 @@ const MAX_SUSPECTS = 1_000;
 const WRONG =
   'differs from what its loader returns, and no invalidation explains that, so the entry is dropped. Likely causes: a write ' +
   'does not invalidate this exact key or one of its tags ("*" is no wildcard), or does so before its commit; the key lacks ' +
-  'an argument or the tenant; a caller has modified the cached object. If only its TTL keeps it fresh, set "verify: 0" for it.';
+  'an argument or the tenant; a caller has modified the cached object; the writer has never joined this cluster. ' +
+  'If only its TTL keeps it fresh, set "verify: 0" for it.';
 
 const UNSTABLE =
   'differs on every load, so it cannot be verified. It may hold the current time, a random id, a function or rows in no ' +

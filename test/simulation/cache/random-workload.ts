@@ -63,7 +63,9 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   const caches = new Map();
   const loads = new Set();
   let lastKey = 0;
-  const result = { stale: [], checked: 0, reads: 0, loads: 0 };
+  const result = { stale: [], checked: 0, reads: 0, loads: 0, writesOfStrangers: new Set() };
+  /** For each node, the ids of all that it has ever known. */
+  const known = new Map();
   const flushWatches = [];
   const awake = () => instances.filter(instance => !instance.isStalled);
 
@@ -77,6 +79,9 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   async function join() {
     const instance = await deployment.start();
     instance.node.serve('ask', request => request.end());
+    const { node } = instance;
+    known.set(node, new Set([node, ...node.members()].map(({ id }) => id)));
+    node.on('up', ({ id }) => known.get(node).add(id));
     caches.set(instance, createCache(instance.node, shared));
     flushWatches.push(watchFlushes(instance.node, () => result.reads > 0));
     return instance;
@@ -92,6 +97,7 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
   }
   function write(instance, key) {
     versions[key]++;
+    for (const [node, ids] of known) if (!ids.has(instance.node.id)) result.writesOfStrangers.add(`${node.id} ${key}`);
     const cache = caches.get(instance);
     void (random.unit() < 0.8 ? cache.invalidate(`${key}`) : cache.invalidateTag(tagOf(key)));
     // Its preamble can open a gap.

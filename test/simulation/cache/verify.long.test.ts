@@ -1,4 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
+import { Suspects } from '../../../lib/cache/loading/suspects.js';
 import { Verifier } from '../../../lib/cache/loading/verifier.js';
 import { Writer } from '../../../lib/cache/loading/writer.js';
 import { seedsUpTo } from '../../support/seeds.js';
@@ -7,7 +8,7 @@ import { CACHES, runRandomWorkload } from './random-workload.js';
 import { runTransactionsWorkload } from './transactions-workload.js';
 import { runUnfollowedWorkload } from './unfollowed-workload.js';
 
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => vi.clearAllMocks().restoreAllMocks());
 
 const WORKLOADS = {
   'network faults': (seed, options) =>
@@ -17,20 +18,29 @@ const WORKLOADS = {
   'unfollowed transactions': runUnfollowedWorkload,
 };
 
+/**
+ * Returns all reported keys, which the warnings' throttle would hide. A node cannot know of a writer that has been cut off
+ * since its start, so it rightly reports the entries which that writer leaves stale. Those are left out.
+ */
 async function verify(name, seed) {
   const reports = [];
-  const logger = { warn: line => line.includes(' differs ') && reports.push(line) };
-  const { stale, invalid, faults } = await WORKLOADS[name](seed, { verify: 1, logger });
-  return { reports, faults: stale ?? invalid ?? faults };
+  vi.spyOn(Suspects.prototype, 'report').mockImplementation(function ({ key }) {
+    reports.push({ key, nodeId: this.parts.node.id });
+  });
+  const { stale, invalid, faults, writesOfStrangers } = await WORKLOADS[name](seed, {
+    verify: 1,
+    logger: { warn() {} },
+  });
+  const keys = reports.filter(({ key, nodeId }) => !writesOfStrangers?.has(`${nodeId} ${key}`)).map(({ key }) => key);
+  return { keys, faults: stale ?? invalid ?? faults };
 }
 
 const cases = seedsUpTo(1).flatMap(seed => Object.keys(WORKLOADS).map(name => [name, seed]));
 
 it.each(cases)('verify reports nothing about right code with %s, seed %i', async (name, seed) => {
   const check = vi.spyOn(Verifier.prototype, 'check');
-  expect(await verify(name, seed)).toEqual({ reports: [], faults: [] });
+  expect(await verify(name, seed)).toEqual({ keys: [], faults: [] });
   expect(check.mock.calls.length).toBeGreaterThan(0);
-  check.mockClear();
 });
 
 const { invalidate } = Writer.prototype;
@@ -44,7 +54,6 @@ it.each([
   vi.spyOn(Writer.prototype, 'invalidate').mockImplementation(async function (invalidation, settings) {
     if (!removed.test(invalidation.id)) await invalidate.call(this, invalidation, settings);
   });
-  const { reports } = await verify(name, 1);
-  const keys = reports.flatMap(line => /"(.*?)" differs from/.exec(line)?.[1] ?? []);
+  const { keys } = await verify(name, 1);
   expect(keys).toContainEqual(expect.stringMatching(removed));
 });

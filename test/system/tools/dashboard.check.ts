@@ -165,3 +165,20 @@ it('shows 200 nodes', { tags: ['release'] }, async () => {
   expect(await column(2)).toEqual(Array(40).fill('eu-west'));
   expect(errors).toEqual([]);
 });
+
+it('the dashboard and "cache stats" show a finding of verify', async () => {
+  await site.start({});
+  const program = `import { GwyhNode } from 'nestjs-gwyh';
+    import { GwyhCache } from 'nestjs-gwyh/cache';
+    const node = new GwyhNode({ service: 'catalog' });
+    await node.ready();
+    const cache = new GwyhCache(node, { verify: 1, logger: console });
+    for (const value of [undefined, 1, 1, 2]) await cache.wrap('price:7', () => value);`;
+  await site.run([process.execPath, '--input-type=module', '-e', program]).prints(/"price:7" differs/);
+  const { stdout } = await site.cli(['cache', 'stats']).ended;
+  expect(stdout).toMatch(/CHECKS +FINDINGS +UNCACHED\n.* 2 +1 +1 undefined\n/);
+  await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
+  await page.click('#to-caches');
+  await expect.poll(text('#cache-checks')).toBe('1 finding in 2 checks');
+  await expect.poll(text('#cache-replicas tr')).toContain('wrong cache entries');
+});
