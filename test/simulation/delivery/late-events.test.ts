@@ -35,6 +35,21 @@ it('listeners that share a slow link raise missed in time, although their stream
   expect(bystander.missed).toEqual([]);
 });
 
+it('a slow listener raises missed in time if its emitter freezes just before the warning', async () => {
+  const links = new SlowLinks(1, 62_500);
+  const deployment = createDeployment(1, {}, {}, links);
+  const oracle = new Oracle(deployment);
+  const [emitter, slow] = await startInstances(deployment, 3);
+  await deployment.pass(3_000);
+  links.limit(deployment, slow);
+  emitEvents(deployment, emitter, 250, 4_000);
+  await links.load(deployment, emitter, { ratio: 0.5, ms: 8_700 });
+  emitter.stall();
+  await deployment.pass(12_000);
+  expect(slow.handled.length).toBeLessThan(250);
+  expect(oracle.violations()).toEqual([]);
+});
+
 describe.each([
   ['direct', {}],
   ['gossiped', { isGossipOnly: true }],

@@ -64,6 +64,8 @@ export class Source {
   private expectedForService = 0;
   /** What had arrived before the first repair from another service. Such a repair leaves out the events for this one. */
   private beforeForeignRepair = Infinity;
+  /** Whether the emitter had a backlog for this node when it sent the last events by unicast. */
+  private isBehind = false;
   /** How long the inbox has waited without a delivery, and its count of deliveries at the last tick. */
   private stalledTicks = 0;
   private deliveriesAtTick = 0;
@@ -117,6 +119,7 @@ export class Source {
       reports.requestRetransmission(isPoll);
     } else {
       inbox.isOpen = (flags & Flag.more) !== 0;
+      if (!isPoll) this.isBehind = inbox.isOpen && !isByNotice;
       if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
       if (isPoll) reports.watchHandlers();
       if (flags & Flag.report) reports.answer();
@@ -172,6 +175,8 @@ export class Source {
     const expected = this.readPositions(positions, false);
     this.beginWait(expected);
     if (from !== origin && expected > inbox.received) {
+      // A backlog may have been almost overdue when its emitter failed, which leaves no time for a repair.
+      if (this.isBehind) inbox.reportOverdue(expected, expected);
       this.expectedBySummary = inbox.expected;
       const request = encodePositions(
         { type: 'repairRequest', origin, lane, positions: [], received: inbox.received },
