@@ -6,7 +6,7 @@ export const PRODUCTS = 500;
 export const OFFERS_PER_PRODUCT = 20;
 export const WRITE_PERCENT = 2;
 
-/** Requests to all replicas together. Two cores stay at least half idle, also without a cache. */
+/** Requests to all replicas together. Meant to leave two cores about half idle without a cache. */
 export const PER_SECOND = 400;
 
 /** A contender's turn. With longer ones, a change in the machine's speed would favour some contenders. */
