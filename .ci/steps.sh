@@ -18,6 +18,24 @@ scratch=$(mktemp -d)
 declare -A jobs
 trap 'for job in "${jobs[@]}"; do kill -- "-$job" 2> /dev/null || true; done; rm -rf "$scratch"' EXIT
 
+# Holds a file for each step that has passed.
+passed="$scratch/passed"
+mkdir "$passed"
+# Keeps those files for later runs on the same commit.
+remember_passed_steps() {
+  if [[ -n "$(git status --porcelain)" ]]; then
+    echo 'The working tree has changes, so this run cannot be continued. Commit them first if you need that.' >&2
+    return 0
+  fi
+  passed="$PWD/dist/passed/$(git rev-parse HEAD)"
+  mkdir -p "$passed"
+}
+report_open_steps() {
+  local name open=()
+  for name in $known; do [[ -e "$passed/$name" ]] || open+=("$name"); done
+  if [[ ${#open[@]} == 0 ]]; then echo 'All steps have passed.'; else echo "Steps that have not passed yet: ${open[*]}"; fi
+}
+
 timed() {
   local TIMEFORMAT="== $1: %0R s, of which CPU %0U + %0S s"
   shift
@@ -27,7 +45,13 @@ recorded() { "${@:2}" > >(tee "$scratch/$1.output") 2>&1; }
 # `step <name> <command>` goes on after a failure, so that one run shows all of them.
 step() {
   is_selected "$1" || return 0
-  timed "$1" recorded "$@" || echo "$1" >> "$scratch/failed"
+  # A step that is named runs again.
+  if [[ ${#selected[@]} == 0 && -e "$passed/$1" ]]; then
+    echo "== $1: has passed on this commit"
+    return 0
+  fi
+  rm -f "$passed/$1"
+  if timed "$1" recorded "$@"; then touch "$passed/$1"; else echo "$1" >> "$scratch/failed"; fi
 }
 # `background <name> <command>` runs a command as a job, and `finish <name>` prints its output and returns its status.
 background() {
@@ -47,13 +71,17 @@ finish() {
 # The last line of a script.
 conclude() {
   echo "== all steps: $SECONDS s"
-  [[ -e "$scratch/failed" ]] || return 0
+  if [[ ! -e "$scratch/failed" ]]; then
+    report_open_steps
+    return 0
+  fi
   # The output of later steps has buried the failures.
   while read -r name; do
     echo "== the end of the failed step $name"
     grep --text --invert-match '^skipped: ' "$scratch/$name.output" | tail --lines 70 || true
   done < "$scratch/failed"
   echo "Some steps failed. To repeat them: .ci/$(basename "$0") $(xargs < "$scratch/failed")" >&2
+  report_open_steps
   return 1
 }
 
