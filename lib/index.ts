@@ -12,8 +12,8 @@ export type {
   GwyhClientOptionsFactory,
   GwyhClientRegistration,
 } from './nest/module/service-clients.js';
-export { GwyhDeliveryError } from './runtime/delivery/groups/base/delivery-error.js';
-export type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './runtime/delivery/groups/base/delivery-error.js';
+export { GwyhDeliveryError } from './runtime/groups/base/delivery-error.js';
+export type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './runtime/groups/base/delivery-error.js';
 export { OnGwyhUndelivered } from './nest/module/on-gwyh-undelivered.decorator.js';
 export type { GwyhUndeliveredEvent } from './nest/module/on-gwyh-undelivered.decorator.js';
 export type { GwyhClientOptions } from './nest/client/gwyh.client-options.js';

@@ -1,8 +1,8 @@
 import type { NodeId } from '../engine/index.js';
 import { delay } from './config/scalars.js';
 import type { GwyhNode } from './gwyh-node.js';
-import { requestJson } from './status/json-requests.js';
-import type { NodeStatus, PathState } from './status/status-types.js';
+import { requestJson } from './requests/status/json-requests.js';
+import type { NodeStatus, PathState } from './requests/status/status-types.js';
 import { STATUS_NAMESPACE } from './base/reserved-names.js';
 
 /**

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { formatEndpoint, type GwyhEngine, type LostMessage, type MissedInfo, type NodeId } from '../engine/index.js';
 import { bindSocket, describeSocket } from './network/bind-socket.js';
-import type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
+import type { GwyhChannel, GwyhChannelOptions } from './messaging/channels/channel.js';
 import type { DatagramNetwork, DatagramSocket } from './network/datagram-network.js';
 import {
   describeValue,
@@ -21,13 +21,13 @@ import { isUnset } from './config/spelling.js';
 import { parseTags, type Tags } from './config/tags.js';
 import { parseZones } from './config/zones.js';
 import { afterBoth } from './delivery/pacing/pacer.js';
-import { needsIpv6 } from './discovery/default-host.js';
+import { needsIpv6 } from './network/discovery/default-host.js';
 import { describeLink, type LinkInfo } from './members/link-info.js';
-import { warnOfOtherProjects } from './status/project-warning.js';
-import type { GwyhLogger } from './logging/logger.js';
+import { warnOfOtherProjects } from './requests/status/project-warning.js';
+import type { GwyhLogger } from './base/logger.js';
 import type { MemberInfo } from './members/member-info.js';
-import type { BroadcastListener, BroadcastOptions, MemberEventName } from './events/node-listeners.js';
-import { type GwyhMetrics, ZERO_METRICS } from './statistics/node-metrics.js';
+import type { BroadcastListener, BroadcastOptions, MemberEventName } from './monitoring/node-listeners.js';
+import { type GwyhMetrics, ZERO_METRICS } from './monitoring/statistics/node-metrics.js';
 import { deferCall } from './requests/deferred-call.js';
 import { isBytes, NO_BYTES } from './messaging/messages.js';
 import type { CallMode } from './requests/call.js';
@@ -42,10 +42,10 @@ import type {
   ServeOptions,
 } from './messaging/request-types.js';
 import type { Messaging } from './lifecycle/messaging.js';
-import type { NodeStatistics } from './statistics/statistics-types.js';
-import { StatusService } from './status/status-service.js';
-import type { InstanceInfo } from './status/status-types.js';
-import { formatSeed } from './discovery/seed-provider.js';
+import type { NodeStatistics } from './monitoring/statistics/statistics-types.js';
+import { StatusService } from './requests/status/status-service.js';
+import type { InstanceInfo } from './requests/status/status-types.js';
+import { formatSeed } from './network/discovery/seed-provider.js';
 import { isReservedNamespace } from './base/reserved-names.js';
 import { RunningNode } from './lifecycle/running-node.js';
 import { NodeParts } from './lifecycle/node-parts.js';

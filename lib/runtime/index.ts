@@ -1,6 +1,6 @@
 /** Entry point `nestjs-gwyh/node`, which does not load Nest. */
 export { GwyhNode, type NodeState } from './gwyh-node.js';
-export type { BroadcastListener, BroadcastOptions, MemberEventName } from './events/node-listeners.js';
+export type { BroadcastListener, BroadcastOptions, MemberEventName } from './monitoring/node-listeners.js';
 export type { LinkInfo } from './members/link-info.js';
 export type { MemberInfo } from './members/member-info.js';
 export {
@@ -37,9 +37,9 @@ export type {
   OffloadState,
   SocketErrorListener,
 } from './network/datagram-network.js';
-export type { GwyhLogger } from './logging/logger.js';
-export type { GwyhMetrics, GwyhNodeMetricName } from './statistics/node-metrics.js';
-export type { GwyhChannel, GwyhChannelOptions } from './events/channel.js';
+export type { GwyhLogger } from './base/logger.js';
+export type { GwyhMetrics, GwyhNodeMetricName } from './monitoring/statistics/node-metrics.js';
+export type { GwyhChannel, GwyhChannelOptions } from './messaging/channels/channel.js';
 export { optionParsers, type ParsedOptions, parseOptions } from './config/library-options.js';
 export type { OptionParser } from './config/scalars.js';
 export type { Tags } from './config/tags.js';
@@ -65,16 +65,16 @@ export type {
   ServeOptions,
 } from './messaging/request-types.js';
 export { matchesPattern } from './messaging/wildcards.js';
-export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './statistics/statistics-types.js';
+export { LATENCY_BOUNDS_MS, OTHER_PATTERNS } from './monitoring/statistics/statistics-types.js';
 export type {
   AvoidedMember,
   DeliveryStatistics,
   NodeStatistics,
   PatternInfo,
   PatternStatistics,
-} from './statistics/statistics-types.js';
+} from './monitoring/statistics/statistics-types.js';
 export { GwyhInspector } from './gwyh-inspector.js';
 export { UNKNOWN_SERVICE } from './base/reserved-names.js';
-export type { CacheStatus } from './status/cache-status.js';
-export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './status/status-types.js';
+export type { CacheStatus } from './requests/status/cache-status.js';
+export type { InstanceInfo, NodeStatus, PathState, ProbeArrival } from './requests/status/status-types.js';
 export { GWYH_VISITOR, isVisitor } from './members/visitor.js';

@@ -1,13 +1,13 @@
 import { identityOf } from './base/identity.js';
-import { ListenerList } from './events/node-listeners.js';
+import { ListenerList } from './monitoring/node-listeners.js';
 import type { GwyhNode } from './gwyh-node.js';
 import { INTERNALS, type NodeInternals } from './lifecycle/internals.js';
 import { type JoinStage, JoinState } from './members/join-state.js';
 import { isVisitor } from './members/visitor.js';
-import { Meters } from './statistics/meters.js';
+import { Meters } from './monitoring/statistics/meters.js';
 
-export type { GapListener } from './events/gaps.js';
-export type { GapTracking } from './events/preambles.js';
+export type { GapListener } from './preambles/gaps.js';
+export type { GapTracking } from './preambles/preambles.js';
 export type { NodeInternals };
 
 type Mock = Pick<GwyhNode, 'broadcast' | 'serve' | 'isReady' | 'members' | 'on' | 'logger'>;

@@ -49,32 +49,33 @@ const ENGINE_LAYERS = [
 
 const RUNTIME_LAYERS = [
   'base',
-  'logging',
   'network',
-  'discovery',
+  'network/discovery',
   'config',
   'members',
-  'statistics',
-  'warnings',
-  'events',
-  'pump',
+  'monitoring/statistics',
+  'monitoring/warnings',
+  'monitoring',
+  'preambles',
+  'messaging/channels',
+  'messaging/pump',
   'messaging',
-  'directory',
-  'load-balancing',
+  'routing/directory',
+  'routing/load-balancing',
   'delivery/log',
   'delivery/pacing',
   'delivery/messages',
   'delivery/receiving',
   'delivery/direct',
   'delivery/gossip',
-  'delivery/groups/base',
-  'delivery/groups/member',
-  'delivery/groups/owner',
-  'delivery/groups',
-  'delivery/services',
-  'delivery',
+  'groups/base',
+  'groups/member',
+  'groups/owner',
+  'groups',
+  'groups/services',
   'requests',
-  'status',
+  'requests/status',
+  'lifecycle/events',
   'lifecycle',
   '.',
 ].map(folder => posix.join('runtime', folder));
@@ -94,7 +95,9 @@ const NEST_LAYERS = [
   'module',
 ].map(folder => posix.join('nest', folder));
 
-const CACHE_LAYERS = ['base', 'bus', 'keyv', 'loading', 'nest', '.'].map(folder => posix.join('cache', folder));
+const CACHE_LAYERS = ['base', 'bus', 'keyv', 'entries', 'writing', 'loading', 'nest', '.'].map(folder =>
+  posix.join('cache', folder),
+);
 
 const LAYERS = [...ENGINE_LAYERS, ...RUNTIME_LAYERS, ...NEST_LAYERS, ...CACHE_LAYERS];
 
@@ -258,7 +261,7 @@ it('the cache imports only the entry point and a few helpers', () => {
     new Set([
       'runtime/index.ts',
       'runtime/node-internals.ts',
-      'runtime/logging/log-throttle.ts',
+      'runtime/base/log-throttle.ts',
       'runtime/base/identity.ts',
       'runtime/base/handler-enclosure.ts',
       'runtime/base/is-promise.ts',
@@ -266,7 +269,7 @@ it('the cache imports only the entry point and a few helpers', () => {
       'runtime/base/text-size.ts',
       'runtime/network/background-timer.ts',
       'runtime/network/wait-limit.ts',
-      'runtime/status/json-requests.ts',
+      'runtime/requests/status/json-requests.ts',
     ]),
   );
 });

@@ -1,5 +1,5 @@
 import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
-import { LogThrottle } from '../../runtime/logging/log-throttle.js';
+import { LogThrottle } from '../../runtime/base/log-throttle.js';
 import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
 
 const CAUSES = {

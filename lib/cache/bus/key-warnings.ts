@@ -1,5 +1,5 @@
 import type { GwyhNode } from '../../runtime/index.js';
-import { LogThrottle } from '../../runtime/logging/log-throttle.js';
+import { LogThrottle } from '../../runtime/base/log-throttle.js';
 import { parseId } from '../base/cache-name.js';
 import type { StoreSettings } from '../base/cache-options.js';
 import { quoteKey, type Topic } from '../base/invalidation.js';

@@ -1,6 +1,6 @@
 /** Both sides of the requests with which a tool looks into the caches of an instance, and mends them. */
 import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
-import { replyJson, requestJson } from '../../runtime/status/json-requests.js';
+import { replyJson, requestJson } from '../../runtime/requests/status/json-requests.js';
 import { type CacheName, type Target, targetsOf } from '../base/cache-name.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
 import { CONFIRM_REQUEST } from './confirmation.js';

@@ -6,11 +6,11 @@ import {
   type ValueFunction,
   type WrapOptionsFor,
 } from '../base/cache-options.js';
-import { slotOf } from './entry-table.js';
+import { slotOf } from '../entries/entry-table.js';
 import { ALL, idOf, type Invalidation, namespaceTag, pathOf } from '../base/invalidation.js';
 import { LoadingCache } from './loading-cache.js';
-import { valueOf } from './outcome.js';
-import { drawCheck, parseRead } from './read.js';
+import { valueOf } from '../entries/outcome.js';
+import { drawCheck, parseRead } from '../entries/read.js';
 
 const NO_OPTIONS = {};
 

@@ -1,5 +1,5 @@
 import type { Load } from './load.js';
-import type { Read } from './read.js';
+import type { Read } from '../entries/read.js';
 
 /** With one, a read that follows a write would wait for the invalid load before it. */
 const MAX_RUNNING = 3;

@@ -1,10 +1,10 @@
 import { momentOf } from '../base/moment.js';
-import { ANY_TAG } from './dependencies.js';
+import { ANY_TAG } from '../entries/dependencies.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import type { LoadParts } from './load.js';
-import { type Outcome, withTimeout } from './outcome.js';
-import type { Read } from './read.js';
-import type { Scope } from './scope.js';
+import { type Outcome, withTimeout } from '../entries/outcome.js';
+import type { Read } from '../entries/read.js';
+import type { Scope } from '../writing/scope.js';
 
 /** A loader may abort itself when its source hangs. Without a limit, the nth reader would then wait for n loads. */
 const MAX_RETRIES = 2;

@@ -1,4 +1,4 @@
-import type { Entry } from './entry-table.js';
+import type { Entry } from '../entries/entry-table.js';
 
 const FIRST_PAUSE_MS = 500;
 

@@ -5,17 +5,17 @@ import { type Invalidation, quoteKey } from '../base/invalidation.js';
 import { type Moment, momentOf } from '../base/moment.js';
 import { TaggedTable } from '../base/tagged-table.js';
 import { isAbortError } from './abort-error.js';
-import type { EntryStore } from './entry-store.js';
-import type { Entry } from './entry-table.js';
+import type { EntryStore } from '../entries/entry-store.js';
+import type { Entry } from '../entries/entry-table.js';
 import { HangWarning } from './hang-warning.js';
 import { LoadLimit } from './load-limit.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { Load, loadAlone, type LoadParts } from './load.js';
-import type { Outcome } from './outcome.js';
-import type { Read } from './read.js';
+import type { Outcome } from '../entries/outcome.js';
+import type { Read } from '../entries/read.js';
 import type { Reader } from './reader.js';
 import { RefreshPauses } from './refresh-pauses.js';
-import { isChanging, type Scope } from './scope.js';
+import { isChanging, type Scope } from '../writing/scope.js';
 
 interface Row {
   readonly load: Load;

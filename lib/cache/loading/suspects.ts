@@ -1,8 +1,8 @@
 import type { Moment } from '../base/moment.js';
 import { hearFromAll } from '../bus/key-listing.js';
-import { keyTag } from './dependencies.js';
-import type { EntryStore } from './entry-store.js';
-import { type Entry, slotOfId } from './entry-table.js';
+import { keyTag } from '../entries/dependencies.js';
+import type { EntryStore } from '../entries/entry-store.js';
+import { type Entry, slotOfId } from '../entries/entry-table.js';
 import type { LoadParts } from './load.js';
 
 /** How long after a write its invalidation may be sent, ms, unless `commitLagMs` is longer. */

@@ -1,14 +1,14 @@
 import { maxLoads } from '../base/cache-options.js';
 import { type Moment, momentOf } from '../base/moment.js';
 import { isAbortError } from './abort-error.js';
-import { keyTag } from './dependencies.js';
-import type { EntryStore } from './entry-store.js';
+import { keyTag } from '../entries/dependencies.js';
+import type { EntryStore } from '../entries/entry-store.js';
 import { Load, type LoadParts } from './load.js';
-import type { Outcome } from './outcome.js';
-import type { Read } from './read.js';
+import type { Outcome } from '../entries/outcome.js';
+import type { Read } from '../entries/read.js';
 import type { Reader } from './reader.js';
-import { isChanging } from './scope.js';
-import type { Transaction } from './transaction.js';
+import { isChanging } from '../writing/scope.js';
+import type { Transaction } from '../writing/transaction.js';
 
 interface Running {
   readonly load: Load;

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { keyTag } from './dependencies.js';
-import type { EntryStore } from './entry-store.js';
-import type { Entry } from './entry-table.js';
+import { keyTag } from '../entries/dependencies.js';
+import type { EntryStore } from '../entries/entry-store.js';
+import type { Entry } from '../entries/entry-table.js';
 import { Load, type LoadParts } from './load.js';
-import { type Outcome, withTimeout } from './outcome.js';
-import type { Read } from './read.js';
-import type { Scope } from './scope.js';
+import { type Outcome, withTimeout } from '../entries/outcome.js';
+import type { Read } from '../entries/read.js';
+import type { Scope } from '../writing/scope.js';
 import { type Suspect, Suspects } from './suspects.js';
 
 /** The checks of `verify`: runs the loader of a hit, and compares the two values. */

@@ -1,13 +1,13 @@
 import type { ProducerSerializer } from '@nestjs/microservices';
 import { AsyncSubject, type Observable, of } from 'rxjs';
 import { cutForLog } from '../../runtime/base/text-size.js';
-import { ACCEPTED } from '../../runtime/pump/broadcast-queue.js';
+import { ACCEPTED } from '../../runtime/messaging/pump/broadcast-queue.js';
 import type { BroadcastOptions } from '../../runtime/index.js';
-import { GwyhDeliveryError } from '../../runtime/delivery/groups/base/delivery-error.js';
-import type { ServiceTarget } from '../../runtime/delivery/services/service-emitter.js';
+import { GwyhDeliveryError } from '../../runtime/groups/base/delivery-error.js';
+import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import { describeValue } from '../../runtime/base/errors.js';
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhLogger } from '../../runtime/base/logger.js';
 import { type EventMetadata, isRouted } from '../codec/event-codec.js';
 import { isError } from '../codec/event-types.js';
 import { GwyhRecord } from './gwyh.record.js';

@@ -7,14 +7,14 @@ import { CLIENT_OPTIONS } from '../../runtime/config/option-table.js';
 import { listExpectations } from '../../runtime/config/expected-groups.js';
 import { GwyhArgumentError } from '../../runtime/base/errors.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
-import type { GwyhMetrics } from '../../runtime/statistics/node-metrics.js';
+import type { GwyhMetrics } from '../../runtime/monitoring/statistics/node-metrics.js';
 import { PayloadEncoder } from '../codec/payload-encoder.js';
 import { GWYH_LOG_CONTEXT } from '../options/gwyh.constants.js';
 import { GwyhEventsOnlyError } from '../errors/gwyh.errors.js';
 import { type GwyhEvents, type GwyhStatus, listenTo } from '../monitoring/gwyh.events.js';
 import type { GwyhClientMetricName } from '../monitoring/gwyh.metrics.js';
 import type { DataArgument, RequestArguments, ResponseOf } from './message-maps.js';
-import type { ServiceTarget } from '../../runtime/delivery/services/service-emitter.js';
+import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
 import type { WithStrings } from '../../runtime/config/gwyh-node-options.js';
 import { GwyhServiceClient, type GwyhServiceOptions, parseTarget } from './gwyh.service-client.js';
 import {

@@ -4,7 +4,7 @@ import { isSequence } from '../../runtime/base/is-sequence.js';
 import { parseService } from '../../runtime/config/application.js';
 import { parseOptions } from '../../runtime/config/library-options.js';
 import { boolean, timeout } from '../../runtime/config/scalars.js';
-import type { ServiceTarget } from '../../runtime/delivery/services/service-emitter.js';
+import type { ServiceTarget } from '../../runtime/groups/services/service-emitter.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import type { GwyhEvents, GwyhStatus } from '../monitoring/gwyh.events.js';
 import { GwyhRecord } from './gwyh.record.js';

@@ -1,4 +1,4 @@
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhLogger } from '../../runtime/base/logger.js';
 import { writeEvent, type EventMetadata } from './event-codec.js';
 import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import { toJsonValue } from './json-value.js';

@@ -1,4 +1,4 @@
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhLogger } from '../../runtime/base/logger.js';
 
 /** Holds no application, since tests create many that they never initialise. */
 const pending = new Set<{ logger: GwyhLogger }>();

@@ -1,7 +1,7 @@
 import { SetMetadata } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { runInCleanContext } from '../../runtime/base/async-context.js';
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhLogger } from '../../runtime/base/logger.js';
 import { requestScoped, singletons } from '../internals/container.js';
 import { describeHandlerError } from '../server/errors/handler-errors.js';
 

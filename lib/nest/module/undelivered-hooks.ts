@@ -1,5 +1,5 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { Loss } from '../../runtime/delivery/groups/base/lost-events.js';
+import type { Loss } from '../../runtime/groups/base/lost-events.js';
 import type { GwyhNode } from '../../runtime/gwyh-node.js';
 import { InFlight } from '../../runtime/lifecycle/in-flight.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';

@@ -1,4 +1,4 @@
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhLogger } from '../../runtime/base/logger.js';
 import { type Clock, Coalescer } from '../../runtime/base/coalescer.js';
 
 /** Minimum time between two warnings of one kind, so that bad events cannot flood the log. */

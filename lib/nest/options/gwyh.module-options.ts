@@ -1,7 +1,7 @@
 import { ConfigurableModuleBuilder, type DynamicModule, type FactoryProvider, Logger } from '@nestjs/common';
 import type { ConsumerDeserializer, ProducerSerializer } from '@nestjs/microservices';
 import type { GwyhExpectedGroups } from '../../runtime/config/expected-groups.js';
-import type { Backoff } from '../../runtime/directory/handling.js';
+import type { Backoff } from '../../runtime/routing/directory/handling.js';
 import type { GwyhLogger, GwyhNodeOptions, GwyhNodeOptionsInput, WithStrings } from '../../runtime/index.js';
 import {
   checkNames,

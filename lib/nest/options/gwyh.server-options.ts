@@ -1,5 +1,5 @@
 import type { ConsumerDeserializer } from '@nestjs/microservices';
-import type { GwyhLogger } from '../../runtime/logging/logger.js';
+import type { GwyhLogger } from '../../runtime/base/logger.js';
 
 /** Options of a `GwyhServer`. `GwyhModule` forwards the options of the same names. */
 export interface GwyhServerOptions {

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { decodeEndpoint, encodeEndpoint, type Endpoint } from '../../engine/index.js';
-import type { Seed } from '../discovery/seed-provider.js';
-import { listSrv } from '../discovery/srv-provider.js';
+import type { Seed } from '../network/discovery/seed-provider.js';
+import { listSrv } from '../network/discovery/srv-provider.js';
 import { GwyhOptionsError } from '../base/errors.js';
 import { type HostPort, parseHostPort } from '../network/host-port.js';
 import { parseJsonArray, unquote } from './spelling.js';

@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { MAX_KEYS } from '../../engine/index.js';
 import { GwyhOptionsError, REDACTED } from '../base/errors.js';
-import type { GwyhLogger } from '../logging/logger.js';
+import type { GwyhLogger } from '../base/logger.js';
 import { MIN_PASSPHRASE, rawBytes } from './keys.js';
 import type { Environment } from './option-reader.js';
 import { KEYS_FILE_VARIABLE } from './option-table.js';

@@ -6,12 +6,12 @@ import {
   NETWORK_DATAGRAM_BYTES,
   SEGMENTED_RATIO,
 } from '../../engine/index.js';
-import type { Seed } from '../discovery/seed-provider.js';
+import type { Seed } from '../network/discovery/seed-provider.js';
 import type { DatagramNetwork, DatagramSocket } from '../network/datagram-network.js';
 import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { fitsBytes } from '../base/text-size.js';
 import { type HostPort, isLoopbackHost } from '../network/host-port.js';
-import { consoleLogger, type GwyhLogger } from '../logging/logger.js';
+import { consoleLogger, type GwyhLogger } from '../base/logger.js';
 import { udpNetwork } from '../network/udp-network.js';
 import { DEFAULT_PORT, parseBind, parsePeers } from './addresses.js';
 import type { GwyhNodeOptionsInput } from './gwyh-node-options.js';

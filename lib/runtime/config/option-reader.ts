@@ -1,7 +1,7 @@
 import { describeValue, GwyhOptionsError, REDACTED } from '../base/errors.js';
 import { isSequence } from '../base/is-sequence.js';
 import { MAX_PARSED_LENGTH } from '../base/text-size.js';
-import type { GwyhLogger } from '../logging/logger.js';
+import type { GwyhLogger } from '../base/logger.js';
 import { variableOf, VARIABLES } from './option-table.js';
 import type { OptionParser } from './scalars.js';
 import { isUnset, nearestName } from './spelling.js';

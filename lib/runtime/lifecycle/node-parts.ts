@@ -1,25 +1,25 @@
 import { type HandlerLoad, markInterest, type NodeId, randomNodeId } from '../../engine/index.js';
-import { BroadcastQueue, type Send } from '../pump/broadcast-queue.js';
-import { BackpressureWarnings } from '../warnings/backpressure-warnings.js';
-import type { Loss } from '../delivery/groups/base/lost-events.js';
-import { Preambles } from '../events/preambles.js';
-import type { Repeat } from '../events/sent-messages.js';
-import { Channels } from '../events/channel.js';
+import { BroadcastQueue, type Send } from '../messaging/pump/broadcast-queue.js';
+import { BackpressureWarnings } from '../monitoring/warnings/backpressure-warnings.js';
+import type { Loss } from '../groups/base/lost-events.js';
+import { Preambles } from '../preambles/preambles.js';
+import type { Repeat } from '../preambles/sent-messages.js';
+import { Channels } from '../messaging/channels/channel.js';
 import { GwyhClosedError } from '../base/errors.js';
 import type { Expectation } from '../config/expected-groups.js';
 import type { NodeSettings } from '../config/node-settings.js';
 import { ZoneSpellings } from '../config/zones.js';
-import { type LabelSource, MemberLabels } from '../warnings/member-labels.js';
+import { type LabelSource, MemberLabels } from '../monitoring/warnings/member-labels.js';
 import { type JoinHost, type JoinStage, JoinState } from '../members/join-state.js';
-import { MissedNotifier } from '../events/missed-notifier.js';
-import { NodeListeners } from '../events/node-listeners.js';
+import { MissedNotifier } from '../monitoring/missed-notifier.js';
+import { NodeListeners } from '../monitoring/node-listeners.js';
 import { QueryParser } from '../requests/query.js';
-import { OwnHandlers } from '../directory/own-handlers.js';
-import { Meters } from '../statistics/meters.js';
-import { describeInstance } from '../status/instance.js';
-import type { InstanceInfo } from '../status/status-types.js';
-import { UnhandledEvents } from '../warnings/unhandled-events.js';
-import { UndeliveredWarnings } from '../warnings/undelivered-warnings.js';
+import { OwnHandlers } from '../routing/directory/own-handlers.js';
+import { Meters } from '../monitoring/statistics/meters.js';
+import { describeInstance } from '../requests/status/instance.js';
+import type { InstanceInfo } from '../requests/status/status-types.js';
+import { UnhandledEvents } from '../monitoring/warnings/unhandled-events.js';
+import { UndeliveredWarnings } from '../monitoring/warnings/undelivered-warnings.js';
 
 /** How the parts reach the engine. Each method also works before the node runs. */
 interface PartsHost extends LabelSource, JoinHost {

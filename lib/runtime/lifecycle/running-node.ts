@@ -8,26 +8,26 @@ import {
   type Member,
 } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
-import { PortChecker } from '../load-balancing/port-checker.js';
-import { EnginePump } from '../pump/engine-pump.js';
+import { PortChecker } from '../routing/load-balancing/port-checker.js';
+import { EnginePump } from '../messaging/pump/engine-pump.js';
 import { VACANT_MS } from '../network/fallback-socket.js';
 import { FreezeDetector } from './freeze-detector.js';
 import { leaveGracefully } from './graceful-leave.js';
 import { describeKeys, fingerprintsOf } from '../config/keys.js';
 import { KeyFileWatcher } from '../config/key-file-watcher.js';
-import { LeftBehindWarnings } from '../warnings/left-behind-warnings.js';
+import { LeftBehindWarnings } from '../monitoring/warnings/left-behind-warnings.js';
 import type { MemberInfo } from '../members/member-info.js';
 import { makeEngine } from './node-engine.js';
-import { SeedResolver } from '../discovery/seed-resolver.js';
-import { ConnectionWarnings } from '../warnings/connection-warnings.js';
-import { APPLICATION_LANE } from '../directory/interest.js';
+import { SeedResolver } from '../network/discovery/seed-resolver.js';
+import { ConnectionWarnings } from '../monitoring/warnings/connection-warnings.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
 import { Messaging } from './messaging.js';
-import type { StatusService } from '../status/status-service.js';
+import type { StatusService } from '../requests/status/status-service.js';
 import type { NodeParts } from './node-parts.js';
 import { Connectivity } from './connectivity.js';
 import { holdsUnsentAtExit } from './unsent-events.js';
 import { udpNetwork } from '../network/udp-network.js';
-import { warnAtExit } from '../warnings/exit-warning.js';
+import { warnAtExit } from '../monitoring/warnings/exit-warning.js';
 
 /** Runs an engine on a bound socket, and passes its events to the node's other parts. Holds derived keys. */
 export class RunningNode {

@@ -1,7 +1,7 @@
 import type { GwyhEngine } from '../../engine/index.js';
-import type { Delivery } from '../delivery/delivery.js';
+import type { Delivery } from './events/delivery.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
-import type { BroadcastQueue } from '../pump/broadcast-queue.js';
+import type { BroadcastQueue } from '../messaging/pump/broadcast-queue.js';
 
 /**
  * Whether some of a node's own events have not left it. Only for a process that exits: it packs the next datagram to

@@ -1,7 +1,7 @@
 import { type GwyhEngine, isLive, type NodeId, type QueuedMessage, type UnicastEvent } from '../../engine/index.js';
 import type { NodeSettings } from '../config/node-settings.js';
-import type { Preambles } from '../events/preambles.js';
-import type { EnginePump } from '../pump/engine-pump.js';
+import type { Preambles } from '../preambles/preambles.js';
+import type { EnginePump } from './pump/engine-pump.js';
 import { EVENT_LANE } from './group-messages.js';
 import { Kind, NO_BYTES } from './messages.js';
 import type { MemberIdentity } from './request-types.js';

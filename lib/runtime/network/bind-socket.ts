@@ -9,7 +9,7 @@ import {
 import { GwyhBindError } from '../base/errors.js';
 import { FallbackSocket } from './fallback-socket.js';
 import { formatHostPort, type HostPort } from './host-port.js';
-import type { GwyhLogger } from '../logging/logger.js';
+import type { GwyhLogger } from '../base/logger.js';
 import { logSocketErrors } from './socket-error-log.js';
 
 /** How long to wait for a required port, ms: after a hot reload the previous process is still closing. */

@@ -1,6 +1,6 @@
 import { type Endpoint, formatEndpoint, randomUnit } from '../../engine/index.js';
 import type { DatagramListener, DatagramNetwork, DatagramSocket, SocketErrorListener } from './datagram-network.js';
-import type { GwyhLogger } from '../logging/logger.js';
+import type { GwyhLogger } from '../base/logger.js';
 
 /**
  * How often the preferred port is retried, ms, with 50% jitter. Trades wasted binds against the time that nodes need to

@@ -1,7 +1,7 @@
 import { formatEndpoint } from '../../engine/index.js';
 import type { DatagramNetwork, SocketErrorListener } from './datagram-network.js';
-import { LogThrottle } from '../logging/log-throttle.js';
-import type { GwyhLogger } from '../logging/logger.js';
+import { LogThrottle } from '../base/log-throttle.js';
+import type { GwyhLogger } from '../base/logger.js';
 
 /** Minimum time between two warnings for one error code, ms. */
 const WARN_MS = 60_000;

@@ -1,9 +1,9 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
 import type { Attempt, Call } from './call.js';
-import { Attempts } from '../load-balancing/attempts.js';
-import type { Outcome } from '../load-balancing/candidate.js';
+import { Attempts } from '../routing/load-balancing/attempts.js';
+import type { Outcome } from '../routing/load-balancing/candidate.js';
 import { Kind } from '../messaging/messages.js';
-import type { Target } from '../load-balancing/router.js';
+import type { Target } from '../routing/load-balancing/router.js';
 
 /** Interval at which a member with open idempotent requests is probed, so that its crash shows without other traffic. */
 const PROBE_MS = 200;

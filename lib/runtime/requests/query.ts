@@ -4,11 +4,11 @@ import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
-import { patternOfKey } from '../statistics/pattern-of-key.js';
+import { patternOfKey } from '../monitoring/statistics/pattern-of-key.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { encodeRequest, isBytes, type HandlerName, handlerName } from '../messaging/messages.js';
 import type { RequestOptions } from '../messaging/request-types.js';
-import type { RouteQuery } from '../load-balancing/router.js';
+import type { RouteQuery } from '../routing/load-balancing/router.js';
 
 const MAX_CACHED_NAMES = 1_024;
 

@@ -1,8 +1,8 @@
 import type { NodeId, PathState, UnicastEvent } from '../../engine/index.js';
-import type { Router } from '../load-balancing/router.js';
+import type { Router } from '../routing/load-balancing/router.js';
 import { describeValue, GwyhClosedError, GwyhMessageTooLargeError, GwyhQueueFullError } from '../base/errors.js';
 import { RequestAttempts } from './attempts.js';
-import { isWritten } from '../load-balancing/attempts.js';
+import { isWritten } from '../routing/load-balancing/attempts.js';
 import {
   type Attempt,
   Call,
@@ -12,7 +12,7 @@ import {
   type Failure,
   type RequestParts,
 } from './call.js';
-import { PROPAGATION_MS } from '../directory/join-progress.js';
+import { PROPAGATION_MS } from '../routing/directory/join-progress.js';
 import { MemoryBudget } from '../messaging/memory-budget.js';
 import { decodeSizes, Kind, NO_BYTES, REQUEST_OVERHEAD_BYTES } from '../messaging/messages.js';
 import type { Query } from './query.js';

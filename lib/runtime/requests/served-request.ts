@@ -3,7 +3,7 @@ import { runInCleanContext } from '../base/async-context.js';
 import { cutText } from '../base/text-size.js';
 import { encodeSizes, isBytes, Kind, NO_BYTES } from '../messaging/messages.js';
 import type { IncomingRequest, MemberIdentity } from '../messaging/request-types.js';
-import type { Registration } from '../directory/own-handlers.js';
+import type { Registration } from '../routing/directory/own-handlers.js';
 import { callListener, type RequestParts } from './call.js';
 
 /** Fits the smallest `maxMessageBytes`. */

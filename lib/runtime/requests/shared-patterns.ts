@@ -1,6 +1,6 @@
 import { describeValue } from '../base/errors.js';
 import { NEST_NAMESPACE } from '../base/reserved-names.js';
-import type { Balancer } from '../load-balancing/load-balancer.js';
+import type { Balancer } from '../routing/load-balancing/load-balancer.js';
 import type { Query } from './query.js';
 import type { RequestParts } from './call.js';
 

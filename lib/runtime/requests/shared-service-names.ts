@@ -1,9 +1,9 @@
 import type { NodeId } from '../../engine/index.js';
 import { describeValue } from '../base/errors.js';
 import { GROUP_NAMESPACE, NEST_NAMESPACE, UNKNOWN_SERVICE } from '../base/reserved-names.js';
-import { APPLICATION_LANE } from '../directory/interest.js';
-import type { Catalog } from '../directory/profile.js';
-import type { MessagingParts } from '../load-balancing/messaging-parts.js';
+import { APPLICATION_LANE } from '../routing/directory/interest.js';
+import type { Catalog } from '../routing/directory/profile.js';
+import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
 
 const MAX_WARNINGS = 32;
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { GwyhNode } from '../../../lib/runtime/index.js';
-import { describeProject } from '../../../lib/runtime/status/project-warning.js';
+import { describeProject } from '../../../lib/runtime/requests/status/project-warning.js';
 import { MemoryLogger } from '../../unit/nest/memory-logger.js';
 
 function createTree(files: Record<string, object>): string {

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { udpNetwork } from '../../../lib/runtime/network/udp-network.js';
-import { LOOP_SENDS } from '../../../lib/runtime/pump/send-barrier.js';
+import { LOOP_SENDS } from '../../../lib/runtime/messaging/pump/send-barrier.js';
 import { LoopbackCluster, pause, SOCKETS, until } from '../../support/nodes/loopback-cluster.js';
 
 const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);

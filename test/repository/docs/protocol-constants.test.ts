@@ -20,7 +20,7 @@ import { Capability } from '../../../lib/engine/wire/hello-payload.js';
 import { MAX_ZONE_BYTES } from '../../../lib/engine/wire/member-codec.js';
 import { MAX_HOPS, MAX_SCOPE_ZONES, MAX_SEGMENT_COUNT } from '../../../lib/engine/wire/segment-frame.js';
 import { EventExtension, MAX_READ_DEPTH } from '../../../lib/nest/codec/event-extensions.js';
-import { Supports } from '../../../lib/runtime/directory/features.js';
+import { Supports } from '../../../lib/runtime/routing/directory/features.js';
 import { checkedRows, code } from './markdown-tables.js';
 
 describe('the protocol pages', () => {

@@ -5,18 +5,18 @@ import { InvalidationBus } from '../../../lib/cache/bus/invalidation-bus.js';
 import { LoadingCache } from '../../../lib/cache/loading/loading-cache.js';
 import { OpenFills } from '../../../lib/cache/keyv/open-fills.js';
 import { RecentChanges } from '../../../lib/cache/keyv/recent-changes.js';
-import { RecentInvalidations } from '../../../lib/cache/loading/recent-invalidations.js';
+import { RecentInvalidations } from '../../../lib/cache/entries/recent-invalidations.js';
 import { SharedLoads } from '../../../lib/cache/loading/shared-loads.js';
-import { Dependencies } from '../../../lib/cache/loading/dependencies.js';
-import { EntryStore } from '../../../lib/cache/loading/entry-store.js';
-import { Transaction } from '../../../lib/cache/loading/transaction.js';
-import { Writer } from '../../../lib/cache/loading/writer.js';
+import { Dependencies } from '../../../lib/cache/entries/dependencies.js';
+import { EntryStore } from '../../../lib/cache/entries/entry-store.js';
+import { Transaction } from '../../../lib/cache/writing/transaction.js';
+import { Writer } from '../../../lib/cache/writing/writer.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';
 import { runTransactionsWorkload } from './transactions-workload.js';
 import { runUnfollowedWorkload } from './unfollowed-workload.js';
-import { HandlerChanges } from '../../../lib/cache/loading/handler-changes.js';
-import { CommitRechecks } from '../../../lib/cache/loading/rechecks.js';
+import { HandlerChanges } from '../../../lib/cache/writing/handler-changes.js';
+import { CommitRechecks } from '../../../lib/cache/entries/rechecks.js';
 
 afterEach(() => vi.restoreAllMocks());
 

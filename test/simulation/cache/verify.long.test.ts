@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { Suspects } from '../../../lib/cache/loading/suspects.js';
 import { Verifier } from '../../../lib/cache/loading/verifier.js';
-import { Writer } from '../../../lib/cache/loading/writer.js';
+import { Writer } from '../../../lib/cache/writing/writer.js';
 import { seedsUpTo } from '../../support/seeds.js';
 import { runOptionsWorkload } from './options-workload.js';
 import { CACHES, runRandomWorkload } from './random-workload.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Router } from '../../../lib/runtime/load-balancing/router.js';
+import { Router } from '../../../lib/runtime/routing/load-balancing/router.js';
 import { bytes, NodeCluster } from '../../support/nodes/node-cluster.js';
 import { limitRate, startLab, tally } from '../../support/nodes/request-lab.js';
 

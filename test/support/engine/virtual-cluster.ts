@@ -12,7 +12,7 @@ import {
   randomNodeId,
   Timer,
 } from '../../../lib/engine/index.js';
-import { EnginePump } from '../../../lib/runtime/pump/engine-pump.js';
+import { EnginePump } from '../../../lib/runtime/messaging/pump/engine-pump.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { checkEngine } from './invariants.js';
 import { SocketBacklog } from './socket-backlog.js';

@@ -5,7 +5,7 @@ import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { GWYH_VISITOR, GwyhClientProxy, GwyhNode, GwyhServer } from '../../../lib/index.js';
 import { registerGwyhMetrics } from '../../../lib/metrics/prometheus.js';
 import { CLIENT, SERVER } from '../../../lib/metrics/prometheus-names.js';
-import { ZERO_METRICS } from '../../../lib/runtime/statistics/node-metrics.js';
+import { ZERO_METRICS } from '../../../lib/runtime/monitoring/statistics/node-metrics.js';
 import { VirtualNetwork } from '../../../lib/testing/virtual-network.js';
 
 const logger = { log() {}, warn() {}, error() {} };

@@ -1,4 +1,4 @@
-import { ACCEPTED } from '../../../lib/runtime/pump/broadcast-queue.js';
+import { ACCEPTED } from '../../../lib/runtime/messaging/pump/broadcast-queue.js';
 import { BroadcastEvent } from '../../../lib/engine/context/engine-event.js';
 import type { BroadcastOptions, GwyhNode } from '../../../lib/runtime/index.js';
 import { decodeEvent, encodeEvent, type EventMetadata, type GossipEvent } from '../../../lib/nest/codec/event-codec.js';

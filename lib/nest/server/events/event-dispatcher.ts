@@ -4,8 +4,8 @@ import { BroadcastEvent } from '../../../engine/index.js';
 import type { BroadcastMeta, GwyhMetrics, GwyhNode } from '../../../runtime/index.js';
 import { isPromise } from '../../../runtime/base/is-promise.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
-import type { GroupListener, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
-import type { Listing } from '../../../runtime/statistics/meters.js';
+import type { GroupListener, IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
+import type { Listing } from '../../../runtime/monitoring/statistics/meters.js';
 import {
   type EventMetadata,
   type GossipEvent,

@@ -1,8 +1,8 @@
 import type { MessageHandler } from '@nestjs/microservices';
 import { isObservable, lastValueFrom, type Observable } from 'rxjs';
 import { isPromise } from '../../../runtime/base/is-promise.js';
-import type { Meter } from '../../../runtime/statistics/meter.js';
-import type { Listing } from '../../../runtime/statistics/meters.js';
+import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
+import type { Listing } from '../../../runtime/monitoring/statistics/meters.js';
 import { GwyhContext } from '../../context/gwyh.context.js';
 import { takeFilteredError } from '../../internals/exception-filters.js';
 import { summarizeError } from '../errors/handler-errors.js';

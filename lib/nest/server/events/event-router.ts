@@ -1,5 +1,5 @@
 import { LookupCache } from '../../../runtime/base/lookup-cache.js';
-import type { Patterns } from '../../../runtime/directory/interest.js';
+import type { Patterns } from '../../../runtime/routing/directory/interest.js';
 import { compilePattern } from '../../../runtime/messaging/wildcards.js';
 import type { EventRoute } from './event-route.js';
 

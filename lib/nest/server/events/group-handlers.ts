@@ -2,7 +2,7 @@ import { runInCleanContext } from '../../../runtime/base/async-context.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { type BroadcastMeta, type GwyhNode, isVisitor } from '../../../runtime/index.js';
 import { type GroupMessage, type HandlerFailure, NO_GROUP } from '../../../runtime/messaging/group-messages.js';
-import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import type { GroupPattern, IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
 import type { EventRoute } from './event-route.js';
 import { EventRouter } from './event-router.js';
 import { reportFailedAttempt, type Thrown } from './failed-attempt.js';

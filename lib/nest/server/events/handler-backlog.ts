@@ -1,5 +1,5 @@
 import type { HandlerLoad, NodeId } from '../../../engine/index.js';
-import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import type { IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
 import { maskKey } from '../../../runtime/base/mask-key.js';
 import { describeValue } from '../../../runtime/base/errors.js';
 import { hasRoom } from '../../../runtime/base/memory-share.js';

@@ -1,9 +1,9 @@
 import { Fifo } from '../../../engine/index.js';
 import { runInCleanContext } from '../../../runtime/base/async-context.js';
-import type { IncomingGroupEvent } from '../../../runtime/directory/own-groups.js';
+import type { IncomingGroupEvent } from '../../../runtime/routing/directory/own-groups.js';
 import { WaitingLine } from '../../../runtime/messaging/waiting-line.js';
 import type { BroadcastMeta } from '../../../runtime/index.js';
-import type { Meter } from '../../../runtime/statistics/meter.js';
+import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
 
 /** The limit if `concurrency` is not set. About 25 MB of suspended Nest handlers. */
 export const DEFAULT_CONCURRENCY = 10_000;

@@ -1,7 +1,7 @@
 import { describeValue, GwyhOptionsError } from '../../../runtime/base/errors.js';
 import { MAX_ATTEMPTS } from '../../../runtime/config/option-table.js';
 import { delay, integer } from '../../../runtime/config/scalars.js';
-import { type Backoff, DEFAULT_BACKOFF } from '../../../runtime/directory/handling.js';
+import { type Backoff, DEFAULT_BACKOFF } from '../../../runtime/routing/directory/handling.js';
 import type { GwyhLogger } from '../../../runtime/index.js';
 import { completeBackoff } from '../../options/backoff.js';
 

@@ -1,6 +1,6 @@
 import { describeValue } from '../../../runtime/base/errors.js';
 import { type GwyhLogger, type GwyhNode, OTHER_PATTERNS } from '../../../runtime/index.js';
-import type { Meter } from '../../../runtime/statistics/meter.js';
+import type { Meter } from '../../../runtime/monitoring/statistics/meter.js';
 
 const CHECK_MS = 1_000;
 

@@ -1,8 +1,8 @@
 import { isObserverId, type MemberEvent, type NodeId, RESPONSIVE_MS, Timer } from '../../../engine/index.js';
 import { hasRoom } from '../../base/memory-share.js';
-import { Supports } from '../../directory/features.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
-import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
+import { Supports } from '../../routing/directory/features.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import { ENTRY_BYTES } from '../../messaging/pump/broadcast-queue.js';
 import { type Audience, Audiences } from './audiences.js';
 import { Kind } from '../../messaging/messages.js';
 import { encodePositions } from '../messages/positions-messages.js';

@@ -1,5 +1,5 @@
 import { type NodeId, NOTICE_ZONE } from '../../../engine/index.js';
-import { Supports } from '../../directory/features.js';
+import { Supports } from '../../routing/directory/features.js';
 import { Kind } from '../../messaging/messages.js';
 import { type Batch, contentOf, forEachTopic, splitBatch } from '../log/batch.js';
 import type { Lane } from '../log/lane.js';

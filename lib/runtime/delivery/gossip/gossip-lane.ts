@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
-import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
+import type { BroadcastQueue } from '../../messaging/pump/broadcast-queue.js';
 import type { Lane } from '../log/lane.js';
 import { Consumer } from '../pacing/consumer.js';
 import type { GossipListener } from './gossip-listener.js';

@@ -1,5 +1,5 @@
 import { type GossipProgress, TYPICAL_SEGMENT_BYTES } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import type { Recipient } from '../direct/listener-sender.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type HandlerReport, PacedListener, SILENT_MS } from '../pacing/paced-listener.js';

@@ -6,8 +6,8 @@ import {
   put,
   Timer,
 } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
-import { channelOf } from '../../events/channel.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import { channelOf } from '../../messaging/channels/channel.js';
 import type { Addressing } from '../direct/audiences.js';
 import type { DirectSender } from '../direct/direct-sender.js';
 import type { Recipient } from '../direct/listener-sender.js';

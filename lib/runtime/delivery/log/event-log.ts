@@ -1,9 +1,9 @@
 import { Fifo, put, Timer } from '../../../engine/index.js';
 import type { NodeSettings } from '../../config/node-settings.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { EVENT_LANE } from '../../messaging/group-messages.js';
 import type { Scheduler } from '../../messaging/scheduler.js';
-import { ENTRY_BYTES } from '../../pump/broadcast-queue.js';
+import { ENTRY_BYTES } from '../../messaging/pump/broadcast-queue.js';
 import { type Batch, forEachTopic } from './batch.js';
 import { DiscardedEvents } from './discarded-events.js';
 import { Lane } from './lane.js';

@@ -1,4 +1,4 @@
-import type { LaneInterest } from '../../directory/interest.js';
+import type { LaneInterest } from '../../routing/directory/interest.js';
 
 /** Audiences that are told apart for each zone. The events of earlier ones count as wanted by all. */
 const MAX_AUDIENCES = 8;

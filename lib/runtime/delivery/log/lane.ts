@@ -1,4 +1,4 @@
-import type { LaneInterest } from '../../directory/interest.js';
+import type { LaneInterest } from '../../routing/directory/interest.js';
 import { GossipOrder, type GossipRun } from './gossip-order.js';
 import { Positions, Topic } from './topic.js';
 

@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../engine/index.js';
 import { describeValue } from '../../base/errors.js';
 import { parseJson } from '../../base/parse-json.js';
-import type { Directory } from '../../directory/directory.js';
-import { Supports } from '../../directory/features.js';
-import { isStrings, type LaneInterest } from '../../directory/interest.js';
-import { channelIdOf } from '../../events/channel.js';
+import type { Directory } from '../../routing/directory/directory.js';
+import { Supports } from '../../routing/directory/features.js';
+import { isStrings, type LaneInterest } from '../../routing/directory/interest.js';
+import { channelIdOf } from '../../messaging/channels/channel.js';
 
 /** A late cache invalidation means stale reads. */
 const URGENT_LANE = channelIdOf('gwyh.cache');

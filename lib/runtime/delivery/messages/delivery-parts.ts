@@ -1,14 +1,14 @@
 import type { BroadcastEvent, HandlerLoad, LostMessage, NodeId } from '../../../engine/index.js';
-import type { OwnInterest } from '../../directory/interest.js';
-import type { Preambles } from '../../events/preambles.js';
-import type { MissedNotifier } from '../../events/missed-notifier.js';
-import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
-import type { EnginePump } from '../../pump/engine-pump.js';
-import type { BackpressureWarnings } from '../../warnings/backpressure-warnings.js';
-import type { UnhandledEvents } from '../../warnings/unhandled-events.js';
-import type { LeftBehindWarnings } from '../../warnings/left-behind-warnings.js';
-import type { UndeliveredWarnings } from '../../warnings/undelivered-warnings.js';
-import type { MessagingParts } from '../../load-balancing/messaging-parts.js';
+import type { OwnInterest } from '../../routing/directory/interest.js';
+import type { Preambles } from '../../preambles/preambles.js';
+import type { MissedNotifier } from '../../monitoring/missed-notifier.js';
+import type { BroadcastQueue } from '../../messaging/pump/broadcast-queue.js';
+import type { EnginePump } from '../../messaging/pump/engine-pump.js';
+import type { BackpressureWarnings } from '../../monitoring/warnings/backpressure-warnings.js';
+import type { UnhandledEvents } from '../../monitoring/warnings/unhandled-events.js';
+import type { LeftBehindWarnings } from '../../monitoring/warnings/left-behind-warnings.js';
+import type { UndeliveredWarnings } from '../../monitoring/warnings/undelivered-warnings.js';
+import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 
 /** What delivery needs from its node. */
 export interface DeliveryParts extends MessagingParts {

@@ -1,7 +1,7 @@
 import { type BroadcastEvent, NODE_ID_BYTES, type NodeId, NOTICE_ZONE, put } from '../../../engine/index.js';
-import type { Preambles } from '../../events/preambles.js';
+import type { Preambles } from '../../preambles/preambles.js';
 import { Kind } from '../../messaging/messages.js';
-import type { BroadcastQueue } from '../../pump/broadcast-queue.js';
+import type { BroadcastQueue } from '../../messaging/pump/broadcast-queue.js';
 
 /** Addressee (16 bytes), kind (1), id (6), the notice's number (4), its length (4), and the part's offset (4). */
 const HEADER_BYTES = NODE_ID_BYTES + 19;

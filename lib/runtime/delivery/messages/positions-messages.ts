@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../engine/index.js';
-import { isStrings } from '../../directory/interest.js';
+import { isStrings } from '../../routing/directory/interest.js';
 import { type Position, Topic } from '../log/topic.js';
 import { isSequence, parseObject } from './direct-messages.js';
 

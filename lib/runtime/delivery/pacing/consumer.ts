@@ -1,4 +1,4 @@
-import type { LeftBehindReason } from '../../warnings/left-behind-warnings.js';
+import type { LeftBehindReason } from '../../monitoring/warnings/left-behind-warnings.js';
 import { WaitBudget } from './wait-budget.js';
 
 /** While half of the send queue is in use, a consumer that holds more than this part of it is short of memory. */

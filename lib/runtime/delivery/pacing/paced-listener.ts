@@ -1,6 +1,6 @@
 import type { GwyhEngine, NodeId } from '../../../engine/index.js';
-import type { LeftBehindReason, LeftBehindWarnings } from '../../warnings/left-behind-warnings.js';
-import type { MemberLabels } from '../../warnings/member-labels.js';
+import type { LeftBehindReason, LeftBehindWarnings } from '../../monitoring/warnings/left-behind-warnings.js';
+import type { MemberLabels } from '../../monitoring/warnings/member-labels.js';
 import { Consumer } from './consumer.js';
 
 /** Emits wait this long for a listener that has stopped answering, ms. */

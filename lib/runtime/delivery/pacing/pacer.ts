@@ -1,5 +1,5 @@
 import type { Scheduler } from '../../messaging/scheduler.js';
-import type { BackpressureWarnings } from '../../warnings/backpressure-warnings.js';
+import type { BackpressureWarnings } from '../../monitoring/warnings/backpressure-warnings.js';
 import type { Topic } from '../log/topic.js';
 import { type Consumer, NO_PROGRESS_MS } from './consumer.js';
 import { Survey } from './survey.js';

@@ -7,7 +7,7 @@ import {
   type UnicastEvent,
   UNREACHABLE_MS,
 } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type EventsMessage, Flag, peekTopic } from '../messages/direct-messages.js';

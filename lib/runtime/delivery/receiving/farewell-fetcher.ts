@@ -1,6 +1,6 @@
 import { type MemberEvent, type NodeId, put, Timer, type UnicastEvent } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
-import { decodePreamble } from '../../events/preamble-codec.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import { decodePreamble } from '../../preambles/preamble-codec.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { EventsDecoder, Flag } from '../messages/direct-messages.js';

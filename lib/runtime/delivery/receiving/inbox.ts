@@ -7,7 +7,7 @@ import {
   type NodeId,
   readUint,
 } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { isTooLong, LENGTH_BYTES } from '../log/batch.js';
 import type { Topic } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';

@@ -1,6 +1,6 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
-import { Supports } from '../../directory/features.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
+import { Supports } from '../../routing/directory/features.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodePositions, type JoinAnswer, type JoinQuery } from '../messages/positions-messages.js';

@@ -1,5 +1,5 @@
 import { Fifo } from '../../../engine/index.js';
-import type { LaneInterest } from '../../directory/interest.js';
+import type { LaneInterest } from '../../routing/directory/interest.js';
 import { type Place, type Position, Positions, type Topic } from '../log/topic.js';
 import type { EventsMessage } from '../messages/direct-messages.js';
 

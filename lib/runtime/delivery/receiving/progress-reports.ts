@@ -1,5 +1,5 @@
 import { areHandlersBusy } from '../../../engine/index.js';
-import { APPLICATION_LANE } from '../../directory/interest.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeProgress, type Progress } from '../messages/direct-messages.js';

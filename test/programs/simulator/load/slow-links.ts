@@ -1,4 +1,4 @@
-import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
+import { BroadcastQueue } from '../../../../lib/runtime/messaging/pump/broadcast-queue.js';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 import type { BroadcastResult } from '../../../../lib/engine/broadcast/dissemination.js';
 import { VirtualCluster, type VirtualNode } from '../../../support/engine/virtual-cluster.js';

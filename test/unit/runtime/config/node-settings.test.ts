@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhOptionsError } from '../../../../lib/runtime/base/errors.js';
 import type { GwyhNodeOptions } from '../../../../lib/runtime/config/gwyh-node-options.js';
-import { consoleLogger } from '../../../../lib/runtime/logging/logger.js';
+import { consoleLogger } from '../../../../lib/runtime/base/logger.js';
 import { resolveSettings } from '../../../../lib/runtime/config/node-settings.js';
 import { udpNetwork } from '../../../../lib/runtime/network/udp-network.js';
 

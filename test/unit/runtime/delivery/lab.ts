@@ -1,5 +1,5 @@
 import { BroadcastEvent, NOTICE_ZONE } from '../../../../lib/engine/index.js';
-import { Delivery } from '../../../../lib/runtime/delivery/delivery.js';
+import { Delivery } from '../../../../lib/runtime/lifecycle/events/delivery.js';
 import { Topic } from '../../../../lib/runtime/delivery/log/topic.js';
 import {
   decodeProgress,
@@ -9,22 +9,22 @@ import {
 } from '../../../../lib/runtime/delivery/messages/direct-messages.js';
 import { Notices } from '../../../../lib/runtime/delivery/messages/notices.js';
 import { decodePositions } from '../../../../lib/runtime/delivery/messages/positions-messages.js';
-import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/directory/interest.js';
-import { JoinProgress } from '../../../../lib/runtime/directory/join-progress.js';
-import { OwnGroups } from '../../../../lib/runtime/directory/own-groups.js';
-import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/directory/profile.js';
-import { channelIdOf } from '../../../../lib/runtime/events/channel.js';
+import { Interest, LaneInterest, OwnInterest } from '../../../../lib/runtime/routing/directory/interest.js';
+import { JoinProgress } from '../../../../lib/runtime/routing/directory/join-progress.js';
+import { OwnGroups } from '../../../../lib/runtime/routing/directory/own-groups.js';
+import { Catalog, EMPTY_PROFILE } from '../../../../lib/runtime/routing/directory/profile.js';
+import { channelIdOf } from '../../../../lib/runtime/messaging/channels/channel.js';
 import {
   decodeGroupMessage,
   decodeWithHeader,
   groupHandlerName,
 } from '../../../../lib/runtime/messaging/group-messages.js';
-import { Preambles } from '../../../../lib/runtime/events/preambles.js';
-import { NodeListeners } from '../../../../lib/runtime/events/node-listeners.js';
+import { Preambles } from '../../../../lib/runtime/preambles/preambles.js';
+import { NodeListeners } from '../../../../lib/runtime/monitoring/node-listeners.js';
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { Scheduler } from '../../../../lib/runtime/messaging/scheduler.js';
-import { BroadcastQueue } from '../../../../lib/runtime/pump/broadcast-queue.js';
-import { DeliveryTable } from '../../../../lib/runtime/statistics/delivery-table.js';
+import { BroadcastQueue } from '../../../../lib/runtime/messaging/pump/broadcast-queue.js';
+import { DeliveryTable } from '../../../../lib/runtime/monitoring/statistics/delivery-table.js';
 
 export const CHANNEL = channelIdOf('news');
 export const TOOL = { tags: { 'gwyh-visitor': 'watch' } };

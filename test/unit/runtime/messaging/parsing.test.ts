@@ -15,7 +15,7 @@ import {
   encodeReferences,
   ProfileDecoder,
   profileRecord,
-} from '../../../../lib/runtime/directory/profile.js';
+} from '../../../../lib/runtime/routing/directory/profile.js';
 import { matchesPattern } from '../../../../lib/runtime/messaging/wildcards.js';
 
 const NAME = { service: 'users', host: 'users-0' };

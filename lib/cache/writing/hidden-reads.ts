@@ -1,0 +1,46 @@
+import type { GwyhLogger } from '../../runtime/index.js';
+import { type Invalidation, quoteKey } from '../base/invalidation.js';
+import { prefixOf } from '../base/key-prefix.js';
+import { keyTag, tagsCoveredBy } from '../entries/dependencies.js';
+import type { Read } from '../entries/read.js';
+
+const MAX_TAGS = 10_000;
+const MAX_WARNINGS = 10;
+
+/** The hits of a transaction. Its database has not seen those reads, so no lock or isolation level protects them. */
+export class HiddenReads {
+  private readonly keysByTag = new Map<string, string>();
+
+  add({ id, key }: Read, tags: readonly string[]): void {
+    if (this.keysByTag.size >= MAX_TAGS || this.keysByTag.has(keyTag(id))) return;
+    for (const tag of [keyTag(id), ...tags]) this.keysByTag.set(tag, key);
+  }
+
+  /** The key of a hit that the invalidation drops. */
+  find(invalidation: Invalidation): string | undefined {
+    const [own] = tagsCoveredBy(invalidation);
+    return this.keysByTag.get(own);
+  }
+
+  clear(): void {
+    this.keysByTag.clear();
+  }
+}
+
+/** Warns once for each prefix of a key, since the write may not depend on the value. */
+export class LostUpdateWarning {
+  private readonly prefixes = new Set<string>();
+
+  constructor(private readonly logger: Pick<GwyhLogger, 'warn'>) {}
+
+  warn(key: string): void {
+    const prefix = prefixOf(key);
+    if (this.prefixes.has(prefix) || this.prefixes.size >= MAX_WARNINGS) return;
+    this.prefixes.add(prefix);
+    this.logger.warn(
+      `A transaction has read the key ${quoteKey(key)} from the cache, and then invalidated it. The database did not see ` +
+        'that read, so a write that depends on it can undo a concurrent one. Put @GwyhInvalidates() on the method that ' +
+        'both reads and writes.',
+    );
+  }
+}

@@ -1,0 +1,120 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { HandlerEnclosure, HandlerEnding } from '../../runtime/base/handler-enclosure.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import type { BusClient } from '../bus/bus-client.js';
+import type { WriteChanges } from './change-set.js';
+import type { Dependencies } from '../entries/dependencies.js';
+import { HandlerChanges } from './handler-changes.js';
+import type { Transaction } from './transaction.js';
+
+/** What the code that calls the cache is part of. It can outlive each of these, which then have ended. */
+export interface Scope {
+  /** Of the `@GwyhInvalidates()` methods. */
+  readonly writes: readonly WriteChanges[];
+  /** The innermost one. */
+  readonly transaction: Transaction | undefined;
+  /** Whether this is the ORM's code around the transaction's callback. Its pool opens connections there. */
+  readonly isOrmCode?: boolean;
+  /** Undefined until the handler has invalidated something. */
+  readonly handlerChanges?: HandlerChanges;
+  /** Of the innermost loader. */
+  readonly dependencies: Dependencies | undefined;
+}
+
+export const NO_SCOPE: Scope = { writes: [], transaction: undefined, dependencies: undefined };
+
+interface Context {
+  /** By node id: the caches of a node share their keys, and the applications of a test cluster share nothing. */
+  readonly scopes: ReadonlyMap<string, Scope> | undefined;
+  readonly handler: HandlerCall | undefined;
+}
+
+/** There is one storage, because up to Node.js 22 each slows every promise of the process, from its first `run()` on. */
+const storage = new AsyncLocalStorage<Context>();
+
+export function currentScope(node: GwyhNode): Scope {
+  const context = storage.getStore();
+  let scope = context?.scopes?.get(node.id) ?? NO_SCOPE;
+  if (scope.isOrmCode && scope.transaction?.running === undefined) scope = { ...scope, transaction: undefined };
+  const handlerChanges = context?.handler?.findChanges(node);
+  return handlerChanges === undefined ? scope : { ...scope, handlerChanges };
+}
+
+export function runInScope<Result>(node: GwyhNode, scope: Scope, work: () => Result): Result {
+  const context = storage.getStore();
+  return storage.run({ scopes: new Map(context?.scopes).set(node.id, scope), handler: context?.handler }, work);
+}
+
+/** Whether the scope changes this key or one of these tags, so that the cached value is not the one that it must see. */
+export function isChanging(
+  { writes, transaction, handlerChanges }: Scope,
+  id: string,
+  tags: readonly string[],
+): boolean {
+  return [...writes, transaction, handlerChanges].some(changes => changes?.covers(id, tags));
+}
+
+export function runningHandler(): HandlerCall | undefined {
+  return storage.getStore()?.handler?.running;
+}
+
+export function beginHandler(): HandlerCall {
+  return new HandlerCall(runningHandler());
+}
+
+/** One call of a route, resolver or message handler. Most only read, and allocate nothing further. */
+class HandlerCall implements HandlerEnclosure {
+  readonly startedAt = performance.now();
+  private state: 'begun' | 'replied' | 'ended' = 'begun';
+  private changesByNode: Map<string, HandlerChanges> | undefined;
+  /** The outermost call that has started this one. Either may hold the transaction, and either may end first. */
+  private outer: HandlerCall | undefined;
+
+  constructor(caller: HandlerCall | undefined) {
+    this.outer = caller?.outer?.running ?? caller;
+    // Calls that keep starting each other must not form a chain.
+    if (this.outer !== undefined) this.outer.outer = undefined;
+  }
+
+  /** This call, or else the outer one, unless that has ended too. */
+  get running(): HandlerCall | undefined {
+    return this.state === 'ended' ? this.outer?.running : this;
+  }
+
+  /** The changes that may not be committed yet. */
+  findChanges(node: GwyhNode): HandlerChanges | undefined {
+    const own = this.changesByNode?.get(node.id);
+    // A stream may never end, and would otherwise load for each of its reads.
+    const isCommitted = this.state === 'replied' && own?.isPastCommitLag;
+    return own === undefined || isCommitted ? this.outer?.findChanges(node) : own;
+  }
+
+  changesOn(node: GwyhNode, client: BusClient, commitLagMs: number): HandlerChanges {
+    this.changesByNode ??= new Map();
+    if (!this.changesByNode.has(node.id)) {
+      const outer = this.outer?.running?.changesOn(node, client, commitLagMs);
+      this.changesByNode.set(node.id, new HandlerChanges(client, commitLagMs, outer));
+    }
+    return this.changesByNode.get(node.id)!;
+  }
+
+  run<Result>(work: () => Result): Result {
+    return storage.run({ scopes: storage.getStore()?.scopes, handler: this }, work);
+  }
+
+  beforeReply(): Promise<unknown> | undefined {
+    if (this.state === 'begun') this.state = 'replied';
+    return this.onEachNode(changes => changes.beforeReply());
+  }
+
+  end(ending: HandlerEnding): Promise<unknown> | undefined {
+    const repeating = this.onEachNode(changes => changes.end(ending));
+    this.state = 'ended';
+    this.changesByNode = undefined;
+    return repeating;
+  }
+
+  private onEachNode(step: (changes: HandlerChanges) => Promise<void> | undefined): Promise<unknown> | undefined {
+    return this.changesByNode && Promise.all([...this.changesByNode.values()].map(step));
+  }
+}

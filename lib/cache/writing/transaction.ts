@@ -1,0 +1,112 @@
+import type { InvalidateSettings } from '../base/cache-options.js';
+import { ALL, type Invalidation } from '../base/invalidation.js';
+import type { Moment } from '../base/moment.js';
+import type { EntryStore } from '../entries/entry-store.js';
+import { PendingEntries } from './pending-entries.js';
+import { HiddenReads } from './hidden-reads.js';
+import { type Repeat, Repeats } from './repeats.js';
+
+/** One clear replaces more invalidations than this. */
+export const MAX_REPEATS = 100_000;
+
+export interface TransactionTraits {
+  /** Whether the work is an ORM's method, which is known to fail on a rollback. */
+  readonly isOrmMethod: boolean;
+  /** Whether its isolation level needs the database to see each read. */
+  readonly isStrict?: boolean;
+  /** Whether the ORM is in a transaction already, which the cache may not follow. */
+  readonly isSavepoint?: boolean;
+}
+
+/** What the caches of a node remember of a database transaction until it ends. */
+export class Transaction {
+  /** A snapshot is as old as the outermost transaction. */
+  readonly start: Moment;
+  /** The same on `performance.now()`. */
+  readonly startedAt: number;
+  readonly isStrict: boolean;
+  /** Shared with the outer transaction. */
+  readonly hits: HiddenReads;
+  /** Stands for the time since the last failure, in which readers may share a load. Undefined after the end. */
+  attempt: object | undefined = {};
+  hasOverflowed = false;
+  /** `doubtful`: the transaction may be rolled back unnoticed, so what it loads from now on is not stored. */
+  private state: 'open' | 'doubtful' | 'ended' = 'open';
+  private readonly repeats = new Repeats();
+  private readonly pending = new Map<EntryStore, PendingEntries>();
+
+  /**
+   * @param outer may be a transaction of which this one is a savepoint, or an independent one. The cache cannot tell.
+   */
+  constructor(
+    private readonly outer: Transaction | undefined,
+    now: Moment,
+    readonly traits: TransactionTraits,
+  ) {
+    this.start = outer?.start ?? now;
+    this.startedAt = outer?.startedAt ?? performance.now();
+    this.isStrict = traits.isStrict === true || outer?.isStrict === true;
+    this.hits = outer?.hits ?? new HiddenReads();
+  }
+
+  /** This transaction, or else the innermost one around it that has not ended. */
+  get running(): Transaction | undefined {
+    return this.state === 'ended' ? this.outer?.running : this;
+  }
+
+  covers(id: string, tags: readonly string[]): boolean {
+    return this.repeats.covers(id, tags) || this.outer?.covers(id, tags) === true;
+  }
+
+  /** Where the values wait that were loaded for `store`. Undefined if they will not be stored. */
+  pendingFor(store: EntryStore): PendingEntries | undefined {
+    if (this.state !== 'open') return undefined;
+    if (!this.pending.has(store)) this.pending.set(store, new PendingEntries(store));
+    return this.pending.get(store);
+  }
+
+  /** Later loads may see a new row, whose key nobody invalidates. */
+  noteWrite(): void {
+    if (!this.traits.isOrmMethod && this.state === 'open') this.state = 'doubtful';
+    this.outer?.noteWrite();
+  }
+
+  /** After a failed statement, PostgreSQL turns the commit into a rollback, and the ORMs report success. */
+  noteFailure(): void {
+    if (this.state === 'open') this.state = 'doubtful';
+    for (const entries of this.pending.values()) entries.discard();
+    this.pending.clear();
+    this.attempt &&= {};
+    this.outer?.noteFailure();
+  }
+
+  repeatAtEnd(invalidation: Invalidation, settings: InvalidateSettings): void {
+    this.noteWrite();
+    if (this.repeats.size >= MAX_REPEATS) this.overflow();
+    this.repeats.add(this.hasOverflowed ? ALL : invalidation, settings);
+  }
+
+  /** Stores what was loaded, or passes it to the outer transaction. Returns the invalidations to send again. */
+  end(): Repeat[] {
+    for (const [store, entries] of this.pending) {
+      const outerEntries = this.outer?.pendingFor(store);
+      if (this.outer === undefined) entries.commit();
+      else if (outerEntries === undefined) entries.discard();
+      else outerEntries.addAll(entries);
+    }
+    const repeats = this.repeats.list();
+    this.state = 'ended';
+    this.attempt = undefined;
+    if (this.outer === undefined) this.hits.clear();
+    this.pending.clear();
+    this.repeats.clear();
+    return repeats;
+  }
+
+  private overflow(): void {
+    const confirmed = this.repeats.list().find(([, { confirm }]) => confirm);
+    this.hasOverflowed = true;
+    this.repeats.clear();
+    this.repeatAtEnd(ALL, confirmed?.[1] ?? {});
+  }
+}

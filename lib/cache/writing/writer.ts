@@ -1,0 +1,129 @@
+import { isPromise } from '../../runtime/base/is-promise.js';
+import type { GwyhNode } from '../../runtime/index.js';
+import type { CacheSettings, InvalidateSettings } from '../base/cache-options.js';
+import { asFollowed, type Invalidation } from '../base/invalidation.js';
+import { momentOf } from '../base/moment.js';
+import type { BusClient } from '../bus/bus-client.js';
+import { WriteChanges } from './change-set.js';
+import type { RecentInvalidations } from '../entries/recent-invalidations.js';
+import { currentScope, runInScope, runningHandler } from './scope.js';
+import { MAX_REPEATS, Transaction, type TransactionTraits } from './transaction.js';
+import { LostUpdateWarning } from './hidden-reads.js';
+import { sendRepeats } from './repeats.js';
+import { isObservable } from '../base/is-observable.js';
+
+/** The side of a `GwyhCache` that code uses which changes the source: invalidations, write methods and transactions. */
+export class Writer {
+  private readonly lostUpdates: LostUpdateWarning;
+
+  constructor(
+    private readonly node: GwyhNode,
+    private readonly settings: CacheSettings,
+    private readonly client: BusClient,
+    private readonly recent: RecentInvalidations,
+  ) {
+    this.lostUpdates = new LostUpdateWarning(settings.logger);
+  }
+
+  invalidate(invalidation: Invalidation, settings: InvalidateSettings): Promise<void> {
+    const transaction = currentScope(this.node).transaction?.running;
+    if (transaction === undefined) {
+      const handler = this.settings.commitLagMs > 0 ? runningHandler() : undefined;
+      const sender = handler?.changesOn(this.node, this.client, this.settings.commitLagMs) ?? this.client;
+      return sender.invalidate(invalidation, settings);
+    }
+    const hitKey = transaction.hits.find(invalidation);
+    if (hitKey !== undefined) this.lostUpdates.warn(hitKey);
+    transaction.repeatAtEnd(invalidation, settings);
+    // Until the commit, others can load the old value again, so a confirmation would only hold the connection.
+    return this.sendFollowed(invalidation, {});
+  }
+
+  /** Runs a method that these invalidations will follow. */
+  async write(invalidations: readonly Invalidation[], method: () => Promise<unknown>): Promise<unknown> {
+    const scope = currentScope(this.node);
+    const changes = new WriteChanges();
+    for (const invalidation of invalidations) changes.add(invalidation);
+    const writes = [...scope.writes.filter(write => write.isRunning), changes];
+    scope.transaction?.noteWrite();
+    try {
+      return await runInScope(this.node, { ...scope, writes }, method);
+    } catch (error) {
+      scope.transaction?.noteFailure();
+      throw error;
+    } finally {
+      changes.end();
+    }
+  }
+
+  /** Returns a promise only if `work` does, because the transactions of some SQLite drivers are synchronous. */
+  transaction(work: () => unknown, traits: TransactionTraits): unknown {
+    const scope = currentScope(this.node);
+    const transaction = new Transaction(scope.transaction?.running, momentOf(this.node.clock), traits);
+    if (scope.writes.some(write => write.isRunning)) transaction.noteWrite();
+    this.recent.sequences.rememberIds();
+    let result: unknown;
+    try {
+      result = runInScope(this.node, { ...scope, transaction, isOrmCode: traits.isOrmMethod }, () =>
+        startIfLazy(work()),
+      );
+    } catch (error) {
+      void this.endAfterFailure(transaction);
+      throw error;
+    }
+    if (isPromise(result)) return this.endAfter(result, transaction);
+    this.end(transaction).catch(() => undefined);
+    return result;
+  }
+
+  private async endAfter(work: PromiseLike<unknown>, transaction: Transaction): Promise<unknown> {
+    let result: unknown;
+    try {
+      result = await work;
+    } catch (error) {
+      await this.endAfterFailure(transaction);
+      throw error;
+    }
+    if (!transaction.traits.isOrmMethod && isObservable(result)) this.warnOfObservable();
+    await this.end(transaction);
+    return result;
+  }
+
+  /** Does not reject, because the caller needs the transaction's own error. */
+  private async endAfterFailure(transaction: Transaction): Promise<void> {
+    transaction.noteFailure();
+    await this.end(transaction).catch(() => undefined);
+  }
+
+  /** Runs in the scope around the transaction, so an outer transaction will repeat the invalidations once more. */
+  private async end(transaction: Transaction): Promise<void> {
+    if (transaction.hasOverflowed) {
+      this.client.warn(
+        'transaction',
+        `A transaction has invalidated over ${MAX_REPEATS} keys or tags, so the caches of all instances are cleared ` +
+          'instead. Give those entries a tag, and invalidate that.',
+      );
+    }
+    const isOutermost = !transaction.traits.isSavepoint && currentScope(this.node).transaction?.running === undefined;
+    await sendRepeats(transaction.end(), (invalidation, settings) =>
+      isOutermost ? this.sendFollowed(invalidation, settings) : this.invalidate(invalidation, settings),
+    );
+  }
+
+  private sendFollowed(invalidation: Invalidation, settings: InvalidateSettings): Promise<void> {
+    return this.client.invalidate(this.settings.commitLagMs > 0 ? asFollowed(invalidation) : invalidation, settings);
+  }
+
+  private warnOfObservable(): void {
+    this.client.warn(
+      'observable',
+      'A transaction has returned an Observable, so it has ended before that work begins. Return lastValueFrom() of it. ' +
+        'In an interceptor, you can set "commitLagMs" instead of calling cache.transaction().',
+    );
+  }
+}
+
+/** The promises of some ORMs start their work in `then()`, which must be called within the scope. */
+function startIfLazy(result: unknown): unknown {
+  return isPromise(result) ? Promise.resolve(result) : result;
+}

@@ -1,0 +1,272 @@
+import type { NodeId } from '../../../engine/index.js';
+import type { Expectation } from '../../config/expected-groups.js';
+import type { Catalog } from '../../routing/directory/profile.js';
+import type { Vacancy } from '../../messaging/group-messages.js';
+import { compilePattern } from '../../messaging/wildcards.js';
+import { LookupCache } from '../../base/lookup-cache.js';
+import { GROUP_NAMESPACE } from '../../base/reserved-names.js';
+import type { RouteQuery } from '../../routing/load-balancing/router.js';
+
+/** Subscriptions without a member that are remembered. Most come in pairs, with and without a service. */
+const MAX_VACANT = 8_192;
+
+/** The lookup of a longer pattern is not cached. */
+const MAX_CACHED_LENGTH = 256;
+
+/** A group that has had no member for this long is taken for removed, ms. */
+export const FORGET_MS = 600_000;
+
+const NONE: readonly never[] = [];
+
+/** A pattern that a group handles in a zone: with any of its members, or with those of one service. */
+export interface Subscription {
+  readonly key: string;
+  readonly group: string;
+  readonly pattern: string;
+  readonly zone: string;
+  readonly service: string | undefined;
+  readonly matches: (pattern: string) => boolean;
+  members: number;
+  /** The group has the matching events from this time on. -Infinity if it has all, Infinity until it has caught up. */
+  since: number;
+}
+
+/** A group, or one member's handlers outside groups, that must get an event. */
+export interface Destination extends Omit<RouteQuery, 'handler' | 'startedAt' | 'mustAdvertise'> {
+  /** `NO_GROUP` if `member` is set. */
+  readonly group: string;
+  readonly pattern: string;
+  /** How many ms events wait for a member, if not `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Set if the group is only expected to handle the pattern. Events of different patterns wait there together, so it has
+   * no members: each event moves on when a subscription for its own pattern is known.
+   */
+  readonly isProvisional?: boolean;
+}
+
+/** The earlier events that a group has not got. */
+export interface Gap {
+  readonly destination: Destination;
+  /** It has those from this time on, through any of its subscriptions. */
+  readonly until: number;
+}
+
+/** Stands in for a group's subscriptions in all zones, and is never forgotten. */
+type Expected = Expectation & Pick<Subscription, 'matches' | 'since'>;
+
+interface Membership {
+  readonly catalog: Catalog;
+  readonly subscriptions: Subscription[];
+}
+
+/** The queue groups in the members' catalogs, those that have lost their last member, and the expected ones. */
+export class KnownGroups {
+  /** Grows with each new subscription. */
+  version = 0;
+  private readonly expected = new Map<string, Expected>();
+  private readonly subscriptions = new Map<string, Subscription>();
+  private readonly byMember = new Map<NodeId, Membership>();
+  /** The same for the subscriptions of each member's service. */
+  private readonly byReplica = new Map<NodeId, Membership>();
+  /** Since when each has had no member, oldest first. */
+  private vacant = new Map<Subscription, number>();
+  private readonly cached = new LookupCache<string, readonly Destination[]>();
+
+  /** Since when the oldest vacant subscription has had no member. Infinity if there is none. */
+  get vacantSince(): number {
+    return this.vacant.values().next().value ?? Infinity;
+  }
+
+  /** Whether `update()` would add a subscription. */
+  isNew(zone: string, catalog: Catalog): boolean {
+    return catalog.keysIn(GROUP_NAMESPACE).some(each => !this.subscriptions.has(keyOf(each.key, each.isPattern, zone)));
+  }
+
+  /** @param since the group has the matching events from this time on. */
+  expect(expectation: Expectation, since: number): void {
+    const { group, pattern, isText, service } = expectation;
+    const key = JSON.stringify([group, pattern, service]);
+    const matches = matcherOf(pattern, isText);
+    this.expected.set(key, { ...expectation, matches, since: this.expected.get(key)?.since ?? since });
+    this.cached.clear();
+  }
+
+  isExpected({ group, pattern }: Subscription): boolean {
+    return this.expecting(pattern).some(each => each.group === group);
+  }
+
+  /** The longest `waitMs` of the expected groups that may belong to the service, or 0. */
+  waitFor(service: string, pattern: string): number {
+    if (this.expected.size === 0) return 0;
+    return longestWait(this.expecting(pattern).filter(each => (each.service ?? service) === service)) ?? 0;
+  }
+
+  subscriptionsOf(id: NodeId): readonly Subscription[] {
+    return this.byMember.get(id)?.subscriptions ?? NONE;
+  }
+
+  /**
+   * Records a member's catalog, which is empty if it has departed. Returns false if it was recorded before.
+   * @param service the member's, to record the catalog for the events of that service instead of all others.
+   */
+  update(id: NodeId, zone: string, catalog: Catalog, now: number, service?: string): boolean {
+    const members = service === undefined ? this.byMember : this.byReplica;
+    const before = members.get(id);
+    if (before?.catalog === catalog) return false;
+    const subscriptions = catalog.keysIn(GROUP_NAMESPACE).map(({ key, isPattern }) => {
+      const subscription = this.subscriptionOf(key, isPattern, zone, service);
+      subscription.members++;
+      this.vacant.delete(subscription);
+      return subscription;
+    });
+    for (const each of before?.subscriptions ?? NONE) {
+      each.members--;
+      if (each.members === 0) this.vacant.set(each, now);
+    }
+    if (subscriptions.length > 0) members.set(id, { catalog, subscriptions });
+    else members.delete(id);
+    return true;
+  }
+
+  /** Those that began before that time. */
+  listVacancies(before: number, now: number): Vacancy[] {
+    const earlier = [...this.vacant].filter(([, since]) => since < before);
+    return earlier.map(([{ key, service }, at]) => {
+      const [serviceKey, isPattern, zone] = JSON.parse(key) as [string, boolean, string];
+      const vacancy = [serviceKey, isPattern, zone, Math.ceil(now - at)] as const;
+      return service === undefined ? vacancy : [...vacancy, service];
+    });
+  }
+
+  /** Returns the subscriptions without a service that were not known. */
+  addVacancies(vacancies: readonly Vacancy[], now: number): Subscription[] {
+    const added = vacancies
+      .filter(([key, isPattern, zone, , service]) => !this.subscriptions.has(keyOf(key, isPattern, zone, service)))
+      .map(
+        ([key, isPattern, zone, ms, service]) =>
+          [this.subscriptionOf(key, isPattern, zone, service), now - ms] as const,
+      );
+    this.vacant = new Map([...this.vacant, ...added].sort((a, b) => a[1] - b[1]));
+    return added.map(([subscription]) => subscription).filter(isGeneral);
+  }
+
+  /** Removes the subscriptions that have been vacant since that time, or exceed the limit. Returns those without a service. */
+  forget(vacantSince: number): Subscription[] {
+    const forgotten: Subscription[] = [];
+    for (const [subscription, since] of this.vacant) {
+      if (since > vacantSince && this.vacant.size <= MAX_VACANT) break;
+      this.vacant.delete(subscription);
+      this.subscriptions.delete(subscription.key);
+      forgotten.push(subscription);
+    }
+    if (forgotten.length > 0) this.cached.clear();
+    return forgotten.filter(isGeneral);
+  }
+
+  /** One destination per group that handles the pattern in one of the zones, and with members of the service if one is given. */
+  find(pattern: string, zones: readonly string[] | undefined, service?: string): readonly Destination[] {
+    if (this.subscriptions.size === 0 && this.expected.size === 0) return NONE;
+    if (pattern.length > MAX_CACHED_LENGTH) return this.match(pattern, zones, service);
+    // A plain pattern that looks like the key of another lookup gets a key of that form too.
+    const isPlain = zones === undefined && service === undefined && pattern[0] !== '[';
+    const key = isPlain ? pattern : JSON.stringify([pattern, zones, service]);
+    return this.cached.get(key) ?? this.cached.offer(key, this.match(pattern, zones, service));
+  }
+
+  /** Like `find()`, but only the groups that take the event through one of the `chosen` subscriptions. */
+  findGaps(chosen: readonly Subscription[], pattern: string, zones: readonly string[] | undefined): readonly Gap[] {
+    const groups = new Set(chosen.filter(each => takes(each, pattern, zones)).map(each => each.group));
+    if (groups.size === 0) return NONE;
+    const subscribed = [...this.subscriptions.values()].filter(each => takes(each, pattern, zones));
+    const taking = [...subscribed, ...this.expecting(pattern)];
+    return this.find(pattern, zones)
+      .filter(({ group }) => groups.has(group))
+      .map(destination => ({
+        destination,
+        until: Math.min(...taking.filter(({ group }) => group === destination.group).map(({ since }) => since)),
+      }));
+  }
+
+  private match(pattern: string, zones: readonly string[] | undefined, service: string | undefined): Destination[] {
+    const patternsByGroup = new Map<string, Set<string>>();
+    for (const each of this.subscriptions.values()) {
+      if (!takes(each, pattern, zones, service)) continue;
+      patternsByGroup.set(each.group, (patternsByGroup.get(each.group) ?? new Set<string>()).add(each.pattern));
+    }
+    const expected = this.expecting(pattern).filter(each => service === undefined || each.service === service);
+    const groups = new Set([...patternsByGroup.keys(), ...expected.map(({ group }) => group)]);
+    return [...groups].map(group => {
+      const patterns = [...(patternsByGroup.get(group) ?? NONE)];
+      const timeoutMs = longestWait(expected.filter(each => each.group === group));
+      const routeKey = JSON.stringify([GROUP_NAMESPACE + group, patterns, zones, timeoutMs]);
+      const destination = { routeKey, group, pattern, zones, timeoutMs };
+      return patterns.length > 0 ? destination : { ...destination, isProvisional: true, accepts: () => false };
+    });
+  }
+
+  private expecting(pattern: string): Expected[] {
+    return [...this.expected.values()].filter(each => each.matches(pattern));
+  }
+
+  private subscriptionOf(
+    serviceKey: string,
+    isPattern: boolean,
+    zone: string,
+    service: string | undefined,
+  ): Subscription {
+    const key = keyOf(serviceKey, isPattern, zone, service);
+    const known = this.subscriptions.get(key);
+    if (known !== undefined) return known;
+    const group = groupOf(serviceKey);
+    const pattern = serviceKey.slice(GROUP_NAMESPACE.length + group.length + 1);
+    const matches = matcherOf(pattern, isPattern);
+    const subscription = { key, group, pattern, zone, service, matches, members: 0, since: Infinity };
+    this.subscriptions.set(key, subscription);
+    this.version++;
+    this.cached.clear();
+    return subscription;
+  }
+}
+
+/** The names of a catalog's groups, as one key. */
+export function groupsOf(catalog: Catalog): string {
+  return [...new Set(catalog.keysIn(GROUP_NAMESPACE).map(({ key }) => groupOf(key)))].sort().join('\0');
+}
+
+/** The destination for events that only the members of one service may take. */
+export function restrictToService(to: Destination, service: string, timeoutMs: number | undefined): Destination {
+  return { ...to, routeKey: JSON.stringify([service, timeoutMs, to.routeKey]), service, timeoutMs };
+}
+
+function matcherOf(pattern: string, hasWildcards: boolean): (name: string) => boolean {
+  return hasWildcards ? compilePattern(pattern) : name => name === pattern;
+}
+
+function longestWait(expectations: readonly Expectation[]): number | undefined {
+  const waits = expectations.flatMap(({ waitMs }) => waitMs ?? []);
+  return waits.length > 0 ? Math.max(...waits) : undefined;
+}
+
+function isGeneral({ service }: Subscription): boolean {
+  return service === undefined;
+}
+
+function takes(
+  subscription: Subscription,
+  pattern: string,
+  zones: readonly string[] | undefined,
+  service?: string,
+): boolean {
+  return (
+    subscription.service === service && subscription.matches(pattern) && zones?.includes(subscription.zone) !== false
+  );
+}
+
+function groupOf(serviceKey: string): string {
+  return serviceKey.slice(GROUP_NAMESPACE.length, serviceKey.indexOf('\0'));
+}
+
+function keyOf(serviceKey: string, isPattern: boolean, zone: string, service?: string): string {
+  return JSON.stringify([serviceKey, isPattern, zone, service]);
+}

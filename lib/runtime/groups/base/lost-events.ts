@@ -1,0 +1,134 @@
+import { type NodeId, Timer } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import type { GwyhDeliveryFailure, GwyhUndeliveredReason } from './delivery-error.js';
+import { describeError, groupEventId, type HandlerError } from '../../messaging/group-messages.js';
+import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+
+const LOG_INTERVAL_MS = 10_000;
+
+/** Lines per interval. Further groups are only counted. */
+const MAX_LINES = 32;
+
+const REASONS: Record<GwyhUndeliveredReason, string> = {
+  failed: "a handler failed. See the member's log.",
+  memberLost: 'the chosen member died, left or became unreachable before it confirmed them.',
+  noMember:
+    'the group has no member left that takes them, or none has started in time. Start one, or raise "waitMs" in ' +
+    '"expectedGroups". If the group was removed and is not an expected one, this warning ends by itself.',
+  timeout: 'the handlers have not finished in time. Check the members, or raise "timeoutMs".',
+  full: 'too many are unfinished. Await emit(), check the group\'s handlers, or raise "maxSendQueueBytes".',
+  dropped: 'the chosen member dropped them. See its log, and compare "maxMessageBytes".',
+  discarded:
+    'they were discarded before this node could reach the group. Await ready() before emitting, and check its members.',
+  unsupported: 'up to release 0.4.0, only queue groups get the events for one service. Upgrade the service.',
+  closed: 'this node closed before a member confirmed them. Start a member, or raise "closeTimeoutMs".',
+};
+
+/** An event that was given up for one group, replica or service. */
+export interface Loss extends GwyhDeliveryFailure {
+  readonly pattern: string;
+  readonly service?: string;
+  /** Whether the caller of `emit()` gets an error for it. */
+  readonly confirm?: boolean;
+  /** Discarded events have only a count. */
+  readonly sequence?: number;
+  /** The emitter, if this node has taken the event over. */
+  readonly origin?: NodeId | undefined;
+  /** The attempts that may have run, and what the last failed one has thrown. */
+  readonly attempts?: number;
+  readonly error?: HandlerError | undefined;
+  readonly payload?: Uint8Array;
+  readonly count?: number;
+  /** Replaces the usual text of the reason. */
+  readonly explanation?: string | undefined;
+}
+
+export interface LossListener {
+  onLoss(loss: Loss): void;
+}
+
+export function isReason(value: unknown): value is GwyhUndeliveredReason {
+  return typeof value === 'string' && Object.hasOwn(REASONS, value);
+}
+
+export function explainLoss({ reason, explanation, attempts = 0, error }: Loss): string {
+  const text = explanation ?? REASONS[reason];
+  if (error === undefined && attempts <= 1) return text;
+  const made = attempts === 1 ? '1 attempt' : `${attempts} attempts`;
+  const cause = error === undefined ? "See the members' logs." : `The last error was ${describeError(error)}.`;
+  if (reason === 'failed') return `a handler failed, after ${made}. ${cause}`;
+  // Slow handlers are not the cause, so the usual remedy would mislead.
+  if (reason === 'timeout') return `"timeoutMs" ended after ${made} without success. ${cause}`;
+  return `${text} That was after ${made}. ${cause}`;
+}
+
+/** Reports and counts this node's events that may not have run in a group or service, and logs them at most every 10 s. */
+export class LostEvents {
+  readonly counters = { groupEventsLost: 0, groupEventsFailed: 0 };
+  private readonly unlogged = new Map<string, Loss & { count: number }>();
+  private quietUntil = -Infinity;
+  private readonly timer = new Timer(() => this.reportPending());
+
+  constructor(private readonly parts: MessagingParts & LossListener) {}
+
+  add(loss: Loss): void {
+    const { service, group, reason, count = 1 } = loss;
+    this.parts.onLoss(loss);
+    this.parts.meters.deliveries.countGivenUp(loss, reason, count);
+    // The client counts the emits that fail.
+    if (!loss.confirm) this.countError(loss, count);
+    // The member has logged the handler's error.
+    if (reason === 'failed') {
+      this.counters.groupEventsFailed++;
+      return;
+    }
+    if (loss.confirm) return;
+    this.counters.groupEventsLost += count;
+    const key = `${reason} ${group}\0${service}`;
+    const entry = this.unlogged.get(key);
+    if (entry !== undefined) entry.count += count;
+    else if (this.unlogged.size < MAX_LINES) this.unlogged.set(key, { ...loss, payload: undefined, count });
+    if (!this.timer.isSet) this.parts.scheduler.at(this.timer, Math.max(this.parts.scheduler.now(), this.quietUntil));
+  }
+
+  /** Another node has taken events with it. They are not this application's, so its dead-letter methods get nothing. */
+  addWitnessed(recipient: { group: string; pattern: string }, count: number, node: string): void {
+    this.parts.meters.deliveries.countGivenUp(recipient, 'memberLost', count);
+    this.counters.groupEventsLost += count;
+    this.parts.settings.logger.warn(
+      `Queue group ${describeValue(recipient.group)}: up to ${count === 1 ? '1 event' : `${count} events`} may have ` +
+        `been lost with ${node}, which has crashed or is unreachable. It had taken them over from an emitter that ` +
+        'is gone, so no other instance has them. Use an outbox for work that must survive a crash.',
+    );
+  }
+
+  reportPending(): void {
+    const entries = [...this.unlogged.values()];
+    this.unlogged.clear();
+    this.quietUntil = this.parts.scheduler.now() + LOG_INTERVAL_MS;
+    for (const loss of entries) {
+      const { service, group, reason, pattern, count } = loss;
+      const events =
+        count === 1 ? `1 event (${describeValue(pattern)})` : `${count} events (first ${describeValue(pattern)})`;
+      const ofService = service === undefined ? '' : ` of service ${describeValue(service)}`;
+      const subject =
+        group === undefined ? `Service ${describeValue(service)}` : `Queue group ${describeValue(group)}${ofService}`;
+      const isUncertain = loss.mayHaveRun || reason === 'memberLost' || (reason === 'closed' && !loss.explanation);
+      const id = this.eventIdOf(loss);
+      const ofId = id === undefined ? '' : ` The ${count === 1 ? 'event' : 'first'} has the id ${id}.`;
+      this.parts.settings.logger.warn(
+        `${subject}: ${events} ${isUncertain ? 'may not have run' : 'did not run'}: ${explainLoss(loss)}${ofId}`,
+      );
+    }
+  }
+
+  private countError(loss: Loss, count: number): void {
+    const meter = this.parts.meters.emitted(loss.pattern);
+    meter.errors += count;
+    meter.recordError({ name: `Given up (${loss.reason})`, message: explainLoss(loss) }, this.eventIdOf(loss));
+  }
+
+  private eventIdOf({ origin, sequence }: Loss): string | undefined {
+    return sequence === undefined ? undefined : groupEventId(origin ?? this.parts.messenger.self.id, sequence);
+  }
+}

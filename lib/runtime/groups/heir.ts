@@ -1,0 +1,39 @@
+import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
+import { Kind, NO_BYTES } from '../messaging/messages.js';
+import { DEAD_LETTER_LANE, decodeDeadLetter } from './base/dead-letter-messages.js';
+import type { LossListener } from './base/lost-events.js';
+
+/** Passes the application the dead letters of departed instances of its service. Their last owners have counted them. */
+export class Heir {
+  private isClosed = false;
+
+  constructor(private readonly parts: MessagingParts & LossListener) {
+    const { messenger } = parts;
+    messenger.on([Kind.deadLetter], ({ from, id, body }) => {
+      const answer = this.take(body);
+      messenger.send(from, answer, id, NO_BYTES, DEAD_LETTER_LANE);
+    });
+  }
+
+  /** Refuses further dead letters, since the application is about to close its database. */
+  close(): void {
+    this.isClosed = true;
+    const { handlers } = this.parts;
+    if (!handlers.groups.isHeir) return;
+    // Instances that close together must not count on each other.
+    handlers.groups.isHeir = false;
+    handlers.changed();
+  }
+
+  /** Returns the kind of the answer. */
+  private take(body: Uint8Array | undefined): number {
+    if (this.isClosed) return Kind.deadLetterRefused;
+    const loss = body && decodeDeadLetter(body);
+    if (loss === undefined) {
+      this.parts.engine.context.counters.drop(body === undefined ? 'message_refused' : 'malformed');
+      return Kind.deadLetterDropped;
+    }
+    this.parts.onLoss(loss);
+    return Kind.deadLetterTaken;
+  }
+}

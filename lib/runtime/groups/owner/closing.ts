@@ -1,0 +1,282 @@
+import { type NodeId, Timer } from '../../../engine/index.js';
+import { type Attempt, isWritten } from '../../routing/load-balancing/attempts.js';
+import type { Outcome } from '../../routing/load-balancing/candidate.js';
+import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
+import { DeadLetterHold } from './dead-letter-hold.js';
+import { REVIEW_MS } from './dispatcher.js';
+import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
+import { HeirIntroductions } from './heir-introductions.js';
+import { orderIdOf } from './key-order.js';
+import type { OutgoingEvent } from './outgoing-event.js';
+import type { OwnedEvents } from './owned-events.js';
+import type { Rebalancer } from './rebalancer.js';
+
+/** The events that are at members. */
+interface Sender {
+  all(): Iterable<Attempt<OutgoingEvent>>;
+  takeId(): number;
+  end(attempt: Attempt<OutgoingEvent>, outcome: Outcome): void;
+  move(attempt: Attempt<OutgoingEvent>): boolean;
+  sendAbout(attempt: Attempt<OutgoingEvent>, kind: number): void;
+  countAttempts(event: OutgoingEvent, member: NodeId): number;
+  giveUp(event: OutgoingEvent, reason: 'closed', isRevoked?: boolean): void;
+}
+
+/**
+ * Finds new owners for the events of a closing node. An event stays if its caller awaits its outcome, or for the sake
+ * of its dead letter. The events of a key move together, so they all stay with a confirmed one.
+ */
+export class Closing implements HandOverHost {
+  readonly handOvers: HandOvers;
+  readonly hold: DeadLetterHold;
+  /** The attempts whose members were asked to keep them. */
+  private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
+  /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
+  private readonly adopters = new Map<string, NodeId>();
+  private readonly introductions: HeirIntroductions;
+  private readonly timer = new Timer(now => this.review(now));
+  /** Until then, this node waits for an event that runs elsewhere than at its key's member. */
+  private returnsUntil = 0;
+
+  constructor(
+    private readonly parts: MessagingParts,
+    private readonly events: OwnedEvents,
+    private readonly sender: Sender,
+    private readonly rebalancer: Rebalancer,
+  ) {
+    this.hold = new DeadLetterHold(parts, events);
+    this.introductions = new HeirIntroductions(parts, this.hold);
+    this.handOvers = new HandOvers(parts, this.hold, this);
+  }
+
+  begin(now: number): void {
+    this.returnsUntil = now + this.parts.settings.closeTimeoutMs / 2;
+    this.hold.closingSince = now;
+    this.review(now);
+  }
+
+  /** Hands over the events that have stayed only for lack of an heir. Returns whether there were any. */
+  stopAwaitingProgress(now: number): boolean {
+    const held = this.listUnoffered().filter(event => this.isHeld(event, now));
+    this.hold.awaitsProgress = false;
+    const isFreed = held.some(event => !this.hold.holds(event, now));
+    if (isFreed) this.review(now);
+    return isFreed;
+  }
+
+  /** Call when the node can wait no longer. Returns whether members may still take events or dead letters. */
+  beginLastRound(now: number): boolean {
+    const { events, sender, hold } = this;
+    const confirmed = [...events.keys.listOwn()]
+      .filter(line => line.some(({ tracker }) => !tracker?.confirm))
+      .flatMap(line => line.filter(({ tracker }) => tracker?.confirm));
+    // The last goes first, or each would be let into the queue. None may start after the later events of its key.
+    for (const event of confirmed.toReversed()) sender.giveUp(event, 'closed', true);
+
+    const held = this.listUnoffered().filter(event => this.isHeld(event, now));
+    hold.isOverdue = true;
+    // An event that has failed stays to the end, and would keep the later ones of its key from being handed over.
+    const failed = held.filter(event => hold.holds(event, now) && events.keys.hasFollowers(event));
+    const isFreed = held.some(event => !hold.holds(event, now));
+    for (const event of failed) sender.giveUp(event, 'closed');
+
+    const hasDeadLetters = this.giveUpForHeirs();
+    const hasChanged = confirmed.length + failed.length > 0 || isFreed || hasDeadLetters;
+    if (hasChanged) this.review(now);
+    return hasChanged;
+  }
+
+  /** Passes on what it can, now and at intervals. */
+  review(now: number): void {
+    const { handOvers, sender } = this;
+    const { pauses, dispatcher } = this.events;
+    this.hold.updateHeirs();
+    for (const handOver of handOvers.all()) {
+      if (this.isStuck(handOver.member, handOver.sentAt, now)) handOvers.withdraw(handOver);
+    }
+    for (const attempt of sender.all()) {
+      const hasMoved = this.isStuck(attempt.member.id, attempt.sentAt, now) && sender.move(attempt);
+      if (!hasMoved) this.release(attempt, now);
+    }
+    for (const event of pauses.all()) this.offer(event, now);
+    for (const route of dispatcher.routes()) {
+      // The members are full, but can keep more events as their owners.
+      while (route.hasLimits && route.queued > 0) if (!this.offer(route.peek()!, now)) break;
+    }
+    this.parts.scheduler.after(this.timer, REVIEW_MS);
+  }
+
+  /** Leaves an event to the member that has it, if that is possible. */
+  release(attempt: Attempt<OutgoingEvent>, now: number): void {
+    const { call: event, member } = attempt;
+    if (this.released.has(attempt) || event.tracker?.confirm) return;
+    const isOwn = member.id === this.parts.messenger.self.id;
+    const mayMove = event.route.query.member === undefined;
+    // If this node is killed while it waits, the member adopts the event without a hand-over.
+    if (!isOwn) this.introductions.sendTo(member.id);
+    if (mayMove && (isOwn ? event.state !== 'sent' : this.awaitsReturn(attempt, now))) {
+      if (event.state === 'waiting') this.rebalancer.recall(event, undefined, now);
+    } else if (mayMove && !isOwn && this.handOvers.canReplaceOwner(member.id, event, now)) {
+      if (this.offer(event, now)) this.released.add(attempt);
+    } else if (this.needsNoOwner(attempt, now)) {
+      this.released.add(attempt);
+      this.sender.sendAbout(attempt, Kind.groupRelease);
+    }
+  }
+
+  /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
+  offer(event: OutgoingEvent, now: number): boolean {
+    if (event.tracker?.confirm || event.route.query.member !== undefined) return false;
+    const member = this.adopters.get(orderIdOf(event)!) ?? this.handOvers.findAdopter(event, now);
+    if (member === undefined || !this.handOvers.canAdopt(member, event, now)) return false;
+    const followers = this.events.keys.followersOf(event);
+    if (followers.some(({ tracker }) => tracker?.confirm)) return false;
+    if (event.attempt === undefined) {
+      this.events.detach(event);
+      event.moveTo('offered');
+    }
+    this.introductions.sendTo(member);
+    this.handOvers.begin([event, ...followers], member, now);
+    return true;
+  }
+
+  /** Passes an event on, or has it wait, if a member has taken its key over. Returns whether one has. */
+  followKey(event: OutgoingEvent, now: number): boolean {
+    if (!this.adopters.has(orderIdOf(event)!)) return false;
+    if (!this.offer(event, now)) this.events.pauses.add(event, now + REVIEW_MS);
+    return true;
+  }
+
+  /** Takes back the hand-overs that the member cannot have got. */
+  withdrawFrom(member: NodeId): void {
+    for (const handOver of this.to(member)) this.handOvers.withdraw(handOver);
+  }
+
+  /** Events that are safe to repeat go to another member, although this one may have adopted them. */
+  memberDown(member: NodeId): void {
+    for (const handOver of this.to(member)) if (this.isRepeatable(handOver)) this.repeat(handOver);
+  }
+
+  /** The stream to the member was discarded. */
+  abandoned(member: NodeId): void {
+    this.introductions.abandoned(member);
+    for (const handOver of this.to(member)) {
+      this.handOvers.end(handOver);
+      if (!isWritten(handOver)) this.declined(handOver);
+      else if (this.isRepeatable(handOver)) this.repeat(handOver);
+      else this.lose(handOver, 'memberLost');
+    }
+  }
+
+  /** Ends the hand-overs that are not answered. */
+  stop(): void {
+    // Shutdown hooks may emit further events, which get a wait of their own.
+    this.hold.isOverdue = false;
+    for (const handOver of this.handOvers.all()) this.cancel(handOver);
+  }
+
+  // HandOverHost
+
+  takeId(): number {
+    return this.sender.takeId();
+  }
+
+  handedOver(handOver: HandOver): void {
+    this.introductions.handedOver(handOver);
+    const orderId = orderIdOf(handOver.events[0]);
+    if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
+    // The followers go first, or each would be let into the queue.
+    for (const event of unfinished(handOver).toReversed()) {
+      if (event.attempt !== undefined) this.sender.end(event.attempt, 'withdrawn');
+      this.events.succeed(event);
+    }
+  }
+
+  declined({ events: [first] }: HandOver): void {
+    if (first.state === 'offered') this.events.pauses.add(first, first.pausedUntil);
+    else if (first.attempt !== undefined) this.released.delete(first.attempt);
+  }
+
+  /** A member that cannot adopt the event still runs it, unless it closes while the event is in its backlog. */
+  private needsNoOwner({ call: event, member }: Attempt<OutgoingEvent>, now: number): boolean {
+    const isInBacklog = event.state !== 'sent';
+    if (isInBacklog && this.hold.appliesTo(member.id) && this.hold.holds(event, now)) return false;
+    return this.sender.countAttempts(event, member.id) === 1 && !this.events.keys.hasFollowers(event);
+  }
+
+  /** Later emitters send a key to the key's member, so only that one can run the adopted events before theirs. */
+  private awaitsReturn({ call: event, member }: Attempt<OutgoingEvent>, now: number): boolean {
+    if (event.key === undefined || now >= this.returnsUntil) return false;
+    const { handOvers } = this;
+    return (
+      handOvers.canAdopt(member.id, event, now) && (handOvers.chooseAdopter(event, now) ?? member.id) !== member.id
+    );
+  }
+
+  /** The events that are in no hand-over, and wait for no earlier one of their key. */
+  private listUnoffered(): OutgoingEvent[] {
+    const sent = Array.from(this.sender.all(), ({ call }) => call);
+    return [...sent, ...this.events.list()].filter(
+      event => event.state !== 'blocked' && this.handOvers.of(event) === undefined,
+    );
+  }
+
+  private isHeld(event: OutgoingEvent, now: number): boolean {
+    if (event.tracker?.confirm || !this.hold.holds(event, now)) return false;
+    return this.parts.router.candidatesOf(event.route.query).some(({ member }) => this.hold.appliesTo(member.id));
+  }
+
+  /** Gives up the events whose dead letters must be forwarded before the node leaves. Returns whether there were any. */
+  private giveUpForHeirs(): boolean {
+    const { deadLetters, keys } = this.events;
+    const isForwarded = (event: OutgoingEvent): boolean => deadLetters.serviceOf(event) !== undefined;
+    const unanswered = this.handOvers.all().filter(({ events: [first] }) => isForwarded(first));
+    for (const handOver of unanswered) this.cancel(handOver);
+    const remaining = this.listUnoffered()
+      .filter(isForwarded)
+      .flatMap(event => [event, ...keys.followersOf(event)]);
+    for (const event of remaining) this.sender.giveUp(event, 'closed');
+    return unanswered.length + remaining.length > 0;
+  }
+
+  private cancel(handOver: HandOver): void {
+    if (this.handOvers.withdraw(handOver)) return;
+    this.handOvers.end(handOver);
+    this.lose(handOver, 'closed');
+  }
+
+  private to(member: NodeId): HandOver[] {
+    return this.handOvers.all().filter(handOver => handOver.member === member);
+  }
+
+  /** A closing node cannot wait until a member is declared down. */
+  private isStuck(member: NodeId, sentAt: number, now: number): boolean {
+    return this.parts.reachability.pathOf(member) !== 'responsive' && now - sentAt >= KEEP_ALIVE_MS;
+  }
+
+  private isRepeatable({ events, member }: HandOver): boolean {
+    return events.every(event => this.sender.countAttempts(event, member) > 1);
+  }
+
+  /** An event that is at the member goes on like any attempt there. */
+  private repeat(handOver: HandOver): void {
+    this.handOvers.end(handOver);
+    for (const event of unfinished(handOver)) if (event.attempt === undefined) this.events.markRepeated(event);
+    this.declined(handOver);
+  }
+
+  /** The member may have adopted the events. */
+  private lose(handOver: HandOver, reason: 'memberLost' | 'closed'): void {
+    for (const event of unfinished(handOver)) {
+      event.mayHaveRun = true;
+      if (event.attempt !== undefined) this.sender.end(event.attempt, 'unanswered');
+      else this.events.detach(event);
+      this.events.lose(event, reason, handOver.member);
+    }
+  }
+}
+
+function unfinished({ events }: HandOver): OutgoingEvent[] {
+  return events.filter(({ state }) => state !== 'ended');
+}

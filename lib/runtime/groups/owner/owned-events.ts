@@ -1,0 +1,250 @@
+import type { NodeId } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { maskKey } from '../../base/mask-key.js';
+import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import { encodeGroupMessage, type GroupMessage } from '../../messaging/group-messages.js';
+import { MemoryBudget } from '../../messaging/memory-budget.js';
+import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
+import { AdoptionReports } from './adoption-reports.js';
+import { DeadLetterForwarder } from './dead-letter-forwarder.js';
+import { Dispatcher, type DispatcherHost } from './dispatcher.js';
+import { countBlocked, KeyOrder } from './key-order.js';
+import type { Destination, KnownGroups } from '../base/known-groups.js';
+import type { LostEvents } from '../base/lost-events.js';
+import {
+  EVENT_OVERHEAD_BYTES,
+  type GroupEvent,
+  type KeyLine,
+  OutgoingEvent,
+  type OutgoingRoute,
+} from './outgoing-event.js';
+import { Pauses } from './pauses.js';
+import { RouteTable } from './route-table.js';
+
+/** Accounts for this node's unfinished events from their admission to their end, and holds those that no member has. */
+export class OwnedEvents {
+  readonly counters = { groupEventsSent: 0, groupEventsRerouted: 0, groupEventsRetried: 0 };
+  readonly budget: MemoryBudget;
+  readonly routes: RouteTable;
+  /** These three hold the events that are `blocked`, `queued` and `paused`. */
+  readonly keys = new KeyOrder(event => this.dispatcher.remove(event));
+  readonly dispatcher: Dispatcher;
+  readonly pauses: Pauses;
+  size = 0;
+  readonly reports: AdoptionReports;
+  readonly deadLetters: DeadLetterForwarder;
+
+  /** @param host is also told of each event that ends. */
+  constructor(
+    private readonly parts: MessagingParts,
+    private readonly lost: LostEvents,
+    receiver: { countRunning(group: string): number },
+    known: KnownGroups,
+    private readonly host: DispatcherHost & { ended(event: OutgoingEvent): void },
+  ) {
+    this.budget = new MemoryBudget(parts.messenger.maxBytes);
+    this.routes = new RouteTable(parts, this.budget, receiver, known);
+    this.reports = new AdoptionReports(parts);
+    this.deadLetters = new DeadLetterForwarder(parts, this.budget);
+    this.dispatcher = new Dispatcher(parts, host);
+    this.pauses = new Pauses(parts, event => this.requeue(event));
+  }
+
+  /** Takes an event of this node. Returns undefined, and reports it, if there is no room. */
+  admit(to: Destination, { sequence, payload, tracker }: GroupEvent, now: number): OutgoingEvent | undefined {
+    const { group, pattern, zones, service } = to;
+    const route = this.routes.of(to);
+    const header = (zones ?? service) === undefined ? undefined : { zones, service };
+    const event = new OutgoingEvent(route, { sequence, group, attempt: 1, pattern, payload, header }, tracker, now);
+    this.counters.groupEventsSent++;
+    if (!this.makeRoom(event)) return void this.report(event, 'full', undefined, explainFull(this.keys.find(event)));
+    this.charge(event, now);
+    tracker?.copies.add(event);
+    return event;
+  }
+
+  /** Takes another node's event, whatever the budget says. */
+  adopt(message: GroupMessage, now: number): OutgoingEvent {
+    const event = new OutgoingEvent(this.routes.forAdopted(message), message, undefined, now);
+    this.charge(event, now);
+    this.reports.add(event);
+    if (event.mayHaveRun) this.markRepeated(event);
+    return event;
+  }
+
+  hasRoomFor(messages: readonly GroupMessage[]): boolean {
+    const bytes = messages.reduce((sum, { payload }) => sum + payload.length + EVENT_OVERHEAD_BYTES, 0);
+    return messages.length === 0 || this.budget.admits(this.routes.forAdopted(messages[0]!), bytes);
+  }
+
+  /** Whether a member other than this node could run an adopted event. */
+  hasOtherMember(message: GroupMessage): boolean {
+    const { router, messenger } = this.parts;
+    return router
+      .candidatesOf(this.routes.forAdopted(message).query)
+      .some(({ member }) => member.id !== messenger.self.id);
+  }
+
+  /** Moves the events of provisional routes to the subscriptions that have been learned. */
+  leaveProvisionalRoutes(): void {
+    if (!this.routes.takeNewSubscriptions()) return;
+    const now = this.parts.scheduler.now();
+    for (const event of this.list().filter(({ route }) => route.destination.isProvisional)) {
+      const route = this.routes.update(event.route, event.pattern);
+      if (route === event.route) continue;
+      const isQueued = event.state === 'queued';
+      if (isQueued) {
+        this.dispatcher.remove(event);
+        event.moveTo('new');
+      }
+      if (route.bytes === 0) route.progressAt = now;
+      this.changeRoute(event, route);
+      if (isQueued) this.dispatcher.requeue(event);
+    }
+  }
+
+  /** Has another member chosen for an event that has not run. */
+  reroute(event: OutgoingEvent): void {
+    this.counters.groupEventsRerouted++;
+    this.requeue(event);
+  }
+
+  /** Takes an event that no member has from where it waits. */
+  detach(event: OutgoingEvent): void {
+    if (event.state === 'queued') this.dispatcher.remove(event);
+    else if (event.state === 'paused') this.pauses.remove(event);
+  }
+
+  /** From now on, the event goes only to members whose handlers are safe to repeat. */
+  markRepeated(event: OutgoingEvent): void {
+    const { message } = event;
+    this.budget.charge(event.route, -event.bytes);
+    event.mayHaveRun = true;
+    // Its number of attempts would not tell a new owner.
+    if (event.runs === 0) event.header = { ...event.header, mayHaveRun: true };
+    this.keys.recount(event, () => {
+      event.route = this.routes.forRetries(event.route);
+      event.body = encodeGroupMessage({ ...message, header: event.header });
+    });
+    this.budget.charge(event.route, event.bytes);
+  }
+
+  /** The event has run, or has a new owner. */
+  succeed(event: OutgoingEvent): void {
+    this.finish(event);
+    event.tracker?.settle();
+  }
+
+  /** The same after its member's report. The next event of its key goes at once, without waiting for a timer. */
+  succeedAndSendNext(event: OutgoingEvent, now: number): void {
+    const next = this.remove(event);
+    if (next !== undefined) {
+      next.waitingSince = now;
+      this.dispatcher.add(next, now);
+    }
+    event.tracker?.settle();
+  }
+
+  lose(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId): void {
+    this.finish(event, reason === 'noMember');
+    this.report(event, reason, member);
+  }
+
+  /** Ends the event without a report. @param hasNoMember whether it has waited for a member in vain. */
+  finish(event: OutgoingEvent, hasNoMember = false): void {
+    const next = this.remove(event);
+    if (next === undefined) return;
+    // If the next event of the key lacks a member too, the time that it was blocked counts as its wait for one.
+    if (hasNoMember && (next.route === event.route || !next.route.hasResponsiveMember)) this.dispatcher.requeue(next);
+    else this.requeue(next);
+  }
+
+  /** The events that no member has. */
+  list(): OutgoingEvent[] {
+    const queued = [...this.dispatcher.routes()].flatMap(route => route.queue.list());
+    return [...queued, ...this.keys.blocked(), ...this.pauses.all()];
+  }
+
+  /**
+   * Returns whether a new event fits. If memory is short, a key that holds more than the event's own key, and more than
+   * the rest of its route, gives up its last events.
+   */
+  private makeRoom(event: OutgoingEvent): boolean {
+    const { route, bytes } = event;
+    while (!this.budget.admits(route, bytes)) {
+      const ownBytes = bytes + Math.max(this.keys.find(event)?.blockedBytes ?? 0, route.pending);
+      // A member may be adopting the blocked events of a closing node.
+      const last = this.host.isClosing ? undefined : this.keys.findLastOfLargest(ownBytes);
+      if (last === undefined) return false;
+      const explanation = explainFull(last.keyLine);
+      this.finish(last);
+      this.report(last, 'full', undefined, explanation);
+    }
+    return true;
+  }
+
+  /** Returns the next event of its key, if any. */
+  private remove(event: OutgoingEvent): OutgoingEvent | undefined {
+    const next = this.keys.remove(event);
+    if (next !== undefined) next.route.blocked.progressAt = this.parts.scheduler.now();
+    event.tracker?.copies.delete(event);
+    this.size--;
+    if (event.isAdopted) this.reports.remove(event);
+    this.budget.charge(event.route, -event.bytes);
+    this.host.ended(event);
+    return next;
+  }
+
+  /** Requires that the event is not in its route's queue. */
+  private changeRoute(event: OutgoingEvent, route: OutgoingRoute): void {
+    this.budget.charge(event.route, -event.bytes);
+    this.keys.recount(event, () => {
+      event.route = route;
+    });
+    this.budget.charge(route, event.bytes);
+  }
+
+  private charge({ route, bytes }: OutgoingEvent, now: number): void {
+    if (route.bytes === 0) {
+      route.progressAt = now;
+      route.raisedLimit = 0;
+    }
+    this.budget.charge(route, bytes);
+    this.size++;
+  }
+
+  private requeue(event: OutgoingEvent): void {
+    event.waitingSince = this.parts.scheduler.now();
+    this.dispatcher.requeue(event);
+  }
+
+  private report(event: OutgoingEvent, reason: GwyhUndeliveredReason, member?: NodeId, explanation?: string): void {
+    const { route, sequence, pattern, header, runs, ranAt, mayHaveRun, error, tracker } = event;
+    const loss = {
+      pattern,
+      sequence,
+      payload: event.message.payload,
+      origin: header?.origin?.id,
+      service: header?.service,
+      group: route.group || undefined,
+      member: member ?? ranAt.at(-1) ?? route.query.member,
+      reason,
+      mayHaveRun,
+      attempts: runs,
+      error,
+      explanation,
+    };
+    if (tracker === undefined) this.lost.add(loss);
+    else tracker.settle(loss);
+    this.deadLetters.add(event, loss);
+  }
+}
+
+/** Undefined unless the key has blocked events. */
+function explainFull(line: KeyLine | undefined): string | undefined {
+  if (line === undefined || line.blockedBytes === 0) return undefined;
+  return (
+    `too many are unfinished, of which ${countBlocked(line) + 1} have the key ${describeValue(maskKey(line.current.key!))}. ` +
+    'Check the handlers of that key, await emit(), or raise "maxSendQueueBytes".'
+  );
+}

@@ -1,0 +1,46 @@
+import type { NodeId } from '../../../engine/index.js';
+import { APPLICATION_LANE, LaneInterest } from '../../routing/directory/interest.js';
+import { Kind } from '../../messaging/messages.js';
+import { loggedServiceOf } from '../../delivery/log/topic.js';
+import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+
+/** Crashed replicas never return, so the oldest are forgotten. */
+const MAX_REPLICAS = 1_024;
+
+/**
+ * A replica without `Supports.serviceLog` cannot catch up on the events for its service that skip it while it is down. If it
+ * returns, it is told so, and raises `missed`.
+ */
+export class DownReplicas {
+  private readonly replicas = new Map<NodeId, { zone: string; isSkipped: boolean }>();
+
+  constructor(private readonly parts: DeliveryParts) {
+    const { messenger } = parts;
+    messenger.on([Kind.eventsSkippedAck], ({ from }) => messenger.isLive(from) && this.replicas.delete(from));
+  }
+
+  /** Repeats the notice until it is answered, since the stream to a returning member may still be discarded. */
+  memberChanged(id: NodeId): void {
+    const { replicas } = this;
+    const { engine, messenger, directory } = this.parts;
+    const member = engine.member(id);
+    const isSkipped = replicas.get(id)?.isSkipped === true;
+    if (member?.state === 'down' && loggedServiceOf(id, directory) === undefined)
+      replicas.set(id, { zone: member.zone, isSkipped });
+    else if (isSkipped && messenger.isLive(id)) messenger.send(id, Kind.eventsSkipped, 0);
+    else if (member !== undefined) replicas.delete(id);
+    if (replicas.size > MAX_REPLICAS) replicas.delete(replicas.keys().next().value!);
+  }
+
+  /** An event goes to the live members of the service. */
+  skip(service: string, pattern: string, zones: readonly string[] | undefined): void {
+    const { directory } = this.parts;
+    for (const [id, replica] of this.replicas) {
+      if (replica.isSkipped || directory.nameOf(id)?.service !== service) continue;
+      const { handling, interest } = directory.profileOf(id).catalog;
+      const lane = handling.plain ? new LaneInterest(0, handling.plain) : interest?.lanes.get(APPLICATION_LANE);
+      replica.isSkipped =
+        lane?.patterns !== undefined && lane.matches(pattern) && zones?.includes(replica.zone) !== false;
+    }
+  }
+}

@@ -1,0 +1,287 @@
+import { type NodeId, put, Timer } from '../../../engine/index.js';
+import { groupHandlerName } from '../../messaging/group-messages.js';
+import type { Account } from '../../messaging/memory-budget.js';
+import { readKey } from '../../messaging/event-key.js';
+import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
+import type { GroupEmitter } from '../group-emitter.js';
+import { JOIN_POLL_MS } from '../profiles-at-join.js';
+import type { GroupSender } from '../owner/group-sender.js';
+import type { Destination } from '../base/known-groups.js';
+import type { LostEvents } from '../base/lost-events.js';
+import { ServiceEvent, type ServiceEventHost } from './service-event.js';
+import { type Recipients, ServiceRecipients } from './service-recipients.js';
+import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+import { DownReplicas } from './down-replicas.js';
+import type { ServiceSender } from './service-sender.js';
+import { StartingReplicas } from './starting-replicas.js';
+import { afterBoth } from '../../delivery/pacing/pacer.js';
+
+/** Until a joining node knows the members, emits are slowed once so many bytes wait for a service. */
+const JOIN_BYTES = 1_048_576;
+
+/** What a client for one service asks for. */
+export interface ServiceTarget {
+  readonly service: string;
+  readonly confirm?: boolean | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The events that no member of a service is known to handle. */
+interface Waiting extends Account {
+  readonly events: Set<ServiceEvent>;
+  /** Whether some of them may be able to leave. */
+  hasChanged: boolean;
+  isSending: boolean;
+}
+
+/**
+ * Decides when an event for one service leaves. Its plain handlers get it from the log, and its groups a copy each.
+ * See "Events for one service" in docs/internals/protocol/direct-events.md.
+ */
+export class ServiceEmitter implements ServiceEventHost {
+  readonly starting: StartingReplicas;
+  private readonly unfinished = new Set<ServiceEvent>();
+  private readonly services = new Map<string, Waiting>();
+  private readonly down: DownReplicas;
+  private readonly recipients: ServiceRecipients;
+  private readonly paused: (() => void)[] = [];
+  private readonly reviewTimer = new Timer(now => this.review(now));
+
+  constructor(
+    readonly parts: DeliveryParts,
+    private readonly groups: GroupEmitter,
+    private readonly sender: GroupSender,
+    private readonly replicas: ServiceSender,
+    readonly lost: LostEvents,
+  ) {
+    this.down = new DownReplicas(parts);
+    this.starting = new StartingReplicas(parts);
+    this.recipients = new ServiceRecipients(parts, groups.known, this.down);
+    groups.onAge = (id, since) => this.catchUp(id, since);
+    sender.expectsEarlierEvents = member => groups.isLearning(member) || this.isAboutToSend(member);
+  }
+
+  /** The number of events that wait for their service, and of the outcomes that are awaited from replicas. */
+  get pending(): number {
+    return this.waiting + this.replicas.outcomes.size;
+  }
+
+  /** The number of events that wait for their service. */
+  get waiting(): number {
+    return [...this.services.values()].reduce((sum, { events }) => sum + events.size, 0);
+  }
+
+  /** The events that wait for their service. */
+  listWaiting(now: number): WaitingDelivery[] {
+    return [...this.services].flatMap(([service, { events }]) => {
+      const keys = new Set<string | undefined>();
+      return [...events].map(({ address, emittedAt, payload }) => {
+        const key = readKey(payload);
+        const blockedBy = keys.has(key) ? key : undefined;
+        keys.add(key);
+        return { pattern: address.pattern, service, waitedMs: now - emittedAt, blockedBy };
+      });
+    });
+  }
+
+  /** Copies the payload. Returns a promise for the outcome of a confirmed event, or if the emitter should wait. */
+  emit(
+    target: ServiceTarget,
+    pattern: string,
+    zones: readonly string[] | undefined,
+    payload: Uint8Array,
+  ): Promise<void> | undefined {
+    const { scheduler, meters } = this.parts;
+    const { service, confirm = false, timeoutMs = this.defaultTimeout(target, pattern) } = target;
+    const now = scheduler.now();
+    const address = { service, pattern, zones: zones?.slice(), timeoutMs };
+    const event = new ServiceEvent(address, { sequence: this.groups.takeSequence(), payload }, confirm, this);
+    this.unfinished.add(event);
+    meters.deliveries.countAddressed(pattern, service);
+    this.recipients.begin();
+    if (confirm) scheduler.at(event.timer, now + timeoutMs);
+    else meters.emitted(pattern).count++;
+    if (this.groups.profilesAtJoin.holdsServiceEvents(now)) return this.holdWhileJoining(event, now);
+    this.sendWaiting(service, now);
+    const recipients = this.recipients.find(address);
+    if (recipients !== undefined) return this.send(event, recipients, !confirm, now) ?? event.outcome;
+    this.hold(event);
+    return event.outcome;
+  }
+
+  /** Must be called when the state or the profile of a member, or of this node, has changed. */
+  memberChanged(id: NodeId): void {
+    this.down.memberChanged(id);
+    this.starting.memberChanged(id);
+    this.recipients.memberChanged(id);
+    this.replicas.outcomes.memberChanged(id, pattern => this.recipients.hasPlainHandler(id, pattern));
+    const waiting = this.services.get(this.parts.directory.nameOf(id)?.service ?? '');
+    if (waiting !== undefined) waiting.hasChanged = true;
+    this.wake();
+  }
+
+  /** Must be called when events may have come back from a member. */
+  wake(): void {
+    if (this.unfinished.size > 0) this.parts.scheduler.after(this.reviewTimer, 0);
+  }
+
+  giveUpWaiting(): void {
+    for (const { events } of this.services.values())
+      for (const event of events) this.giveUpExceptCopies(event, 'closed');
+  }
+
+  /** Gives up the events that wait for their service or for a replica. */
+  stop(): void {
+    for (const event of this.unfinished) this.giveUpExceptCopies(event, 'closed');
+    for (const resume of this.paused.splice(0)) resume();
+  }
+
+  // ServiceEventHost
+
+  expire(event: ServiceEvent): void {
+    for (const copy of event.copies) this.sender.giveUp(copy, 'timeout');
+    this.giveUpExceptCopies(event, 'timeout');
+  }
+
+  /** All recipients have stopped their handlers before they ran the event, so it waits for their successors. */
+  returned(event: ServiceEvent): void {
+    this.replicas.vacate(event);
+    const waiting = this.hold(event);
+    if (waiting !== undefined) waiting.hasChanged = true;
+    this.wake();
+  }
+
+  finished(event: ServiceEvent): void {
+    this.unfinished.delete(event);
+    // The caller is told that no handler will run it, not even at a replica that returns.
+    if (!event.mayHaveRun) this.replicas.withdraw(event);
+  }
+
+  /** An expected group's `waitMs` can extend the wait, but not that of a caller who awaits a confirmation. */
+  private defaultTimeout({ service, confirm }: ServiceTarget, pattern: string): number {
+    const { requestTimeoutMs } = this.parts.settings;
+    return confirm ? requestTimeoutMs : Math.max(requestTimeoutMs, this.groups.known.waitFor(service, pattern));
+  }
+
+  /** The event takes its place in the log at once, so that the node's later events do not overtake it. */
+  private holdWhileJoining(event: ServiceEvent, now: number): Promise<void> | undefined {
+    const waiting = this.hold(event);
+    if (waiting === undefined) return event.outcome;
+    waiting.hasChanged = true;
+    this.replicas.reserve(event, now);
+    this.parts.scheduler.after(this.reviewTimer, JOIN_POLL_MS);
+    if (event.confirm || waiting.bytes <= JOIN_BYTES) return event.outcome;
+    return new Promise(resolve => this.paused.push(resolve));
+  }
+
+  private isAboutToSend(member: NodeId): boolean {
+    if (this.services.size === 0) return false;
+    const waiting = this.services.get(this.parts.directory.nameOf(member)?.service ?? '');
+    return waiting !== undefined && (waiting.hasChanged || waiting.isSending);
+  }
+
+  private review(now: number): void {
+    for (const resume of this.paused.splice(0)) resume();
+    this.settleStranded();
+    if (this.services.size === 0) return;
+    if (this.groups.profilesAtJoin.holdsServiceEvents(now))
+      return this.parts.scheduler.after(this.reviewTimer, JOIN_POLL_MS);
+    for (const service of this.services.keys()) this.sendWaiting(service, now);
+  }
+
+  /** A group is learned with a delay. It then gets the events for its service since that member joined it. */
+  private catchUp(id: NodeId, since: number): void {
+    const { directory, scheduler } = this.parts;
+    const service = directory.nameOf(id)?.service;
+    if (service === undefined || !this.recipients.isUsed) return;
+    const { catalog } = directory.profileOf(id);
+    for (const [entry, { sequence, pattern, payload }] of this.replicas.listSince(service, since)) {
+      for (const destination of this.recipients.find(entry.address)?.destinations ?? []) {
+        if (!catalog.serves(groupHandlerName(destination.group, pattern)) || !entry.sendToGroup(destination.group))
+          continue;
+        this.sender.sendLate(destination, { sequence, payload }, false, scheduler.now());
+      }
+    }
+  }
+
+  /** Ends the copies for replicas that no longer take them. */
+  private settleStranded(): void {
+    const { messenger, engine } = this.parts;
+    const isStranded = ({ member, pattern }: Destination): boolean =>
+      !this.recipients.hasPlainHandler(member!, pattern);
+    for (const { tracker, route } of this.sender.takeStranded(isStranded)) {
+      const member = route.query.member!;
+      const isDown = !messenger.isLive(member) && engine.member(member)?.state !== 'left';
+      (tracker as ServiceEvent).settleAt(member, isDown ? 'memberLost' : 'refused', false);
+    }
+  }
+
+  /** Returns undefined, and gives the event up, if there is no room. */
+  private hold(event: ServiceEvent): Waiting | undefined {
+    const { services } = this;
+    const { service, timeoutMs } = event.address;
+    const waiting = services.get(service) ?? { events: new Set(), bytes: 0, hasChanged: false, isSending: false };
+    event.expect(1);
+    if (!this.sender.budget.admits(waiting, event.bytes)) {
+      event.settle({ reason: 'full' });
+      return undefined;
+    }
+    this.sender.budget.charge(waiting, event.bytes);
+    waiting.events.add(event);
+    this.parts.scheduler.after(event.timer, timeoutMs);
+    return put(services, service, waiting);
+  }
+
+  /** Returns whether the event was waiting. */
+  private release(event: ServiceEvent): boolean {
+    const { service } = event.address;
+    const waiting = this.services.get(service);
+    if (waiting?.events.delete(event) !== true) return false;
+    this.sender.budget.charge(waiting, -event.bytes);
+    if (waiting.events.size === 0) this.services.delete(service);
+    if (!event.confirm) this.parts.scheduler.cancel(event.timer);
+    return true;
+  }
+
+  private sendWaiting(service: string, now: number): void {
+    const waiting = this.services.get(service);
+    if (!waiting?.hasChanged) return;
+    waiting.hasChanged = false;
+    waiting.isSending = true;
+    // Once an event has moved to the end of the log, the later ones must follow it.
+    let keepsPlace = true;
+    for (const event of [...waiting.events].sort((a, b) => a.sequence - b.sequence)) {
+      const recipients = this.recipients.find(event.address);
+      if (recipients === undefined) {
+        this.replicas.vacate(event);
+        continue;
+      }
+      keepsPlace &&= this.replicas.canKeepPlace(event, recipients.listeners);
+      if (!keepsPlace) this.replicas.vacate(event);
+      this.release(event);
+      void this.send(event, recipients, false, now);
+    }
+    waiting.isSending = false;
+    this.sender.wake();
+  }
+
+  private send(event: ServiceEvent, recipients: Recipients, isPaced: boolean, now: number): Promise<void> | undefined {
+    const { listeners, destinations, unsupported } = recipients;
+    const topic = isPaced ? recipients.topic : undefined;
+    event.expect(listeners.length + destinations.length + unsupported.length);
+    for (const member of unsupported) event.settle({ reason: 'unsupported', member });
+    for (const { member } of destinations) if (member !== undefined) this.starting.copied(member, now);
+    const wait = this.replicas.send(event, recipients, topic, now);
+    const { sequence, payload } = event;
+    return afterBoth(wait, this.sender.send(destinations, { sequence, payload, tracker: event }, topic, now));
+  }
+
+  private giveUpExceptCopies(event: ServiceEvent, reason: 'timeout' | 'closed'): void {
+    if (!this.release(event)) return this.replicas.giveUp(event, reason);
+    const now = this.parts.scheduler.now();
+    const explanation = this.groups.profilesAtJoin.holdsServiceEvents(now)
+      ? 'this node has not joined a cluster yet. Await ready(), and check "peers" and "keys".'
+      : this.recipients.explain(event.address, now);
+    event.settle({ reason: reason === 'closed' ? reason : 'noMember', explanation });
+  }
+}

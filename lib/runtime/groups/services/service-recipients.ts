@@ -1,0 +1,189 @@
+import { type NodeId } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { LookupCache } from '../../base/lookup-cache.js';
+import { NEST_NAMESPACE, STARTING_NAME, STATUS_NAMESPACE } from '../../base/reserved-names.js';
+import { Supports } from '../../routing/directory/features.js';
+import { APPLICATION_LANE, LaneInterest } from '../../routing/directory/interest.js';
+import type { Catalog } from '../../routing/directory/profile.js';
+import { groupHandlerName, NO_GROUP } from '../../messaging/group-messages.js';
+import { handlerName } from '../../messaging/messages.js';
+import { type ServiceAddress, Topic } from '../../delivery/log/topic.js';
+import { type Destination, type KnownGroups, restrictToService } from '../base/known-groups.js';
+import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+import type { DownReplicas } from './down-replicas.js';
+
+const STARTING = handlerName(STATUS_NAMESPACE, STARTING_NAME);
+
+/** A live member of a service. */
+interface Replica {
+  readonly id: NodeId;
+  readonly zone: string;
+  readonly catalog: Catalog;
+  /** Its handlers outside groups, as far as it tells. */
+  readonly plain: LaneInterest | undefined;
+  /**
+   * How those get an event.
+   *
+   * - `log`: like any other event, if it `Supports.serviceLog`.
+   * - `copy`: as a `groupEvent`. Also for a member that has not announced its interest.
+   * - `none`: without `Supports.serviceEvents`, only its groups take events for one service.
+   */
+  readonly carrier: 'log' | 'copy' | 'none';
+  /** Whether it may have such handlers without listing them, as older releases can. */
+  readonly mayHidePlain: boolean;
+}
+
+/** The groups and live replicas whose outcome an event awaits. */
+export interface Recipients {
+  readonly topic: Topic;
+  /** The replicas that get it from the log. */
+  readonly listeners: readonly NodeId[];
+  readonly groups: readonly string[];
+  /** The groups, and the replicas that get a copy. */
+  readonly destinations: readonly Destination[];
+  /** The replicas that should get it, and cannot. */
+  readonly unsupported: readonly NodeId[];
+}
+
+/** Looks up who handles an event for one service, in the members' profiles and the known groups. */
+export class ServiceRecipients {
+  /** Whether this node has emitted an event for one service. */
+  isUsed = false;
+  private readonly replicas = new LookupCache<string, readonly Replica[]>();
+  private readonly cached = new LookupCache<string, { groups: object; recipients: Recipients | undefined }>();
+  private readonly warned = new LookupCache<string, true>();
+  private absence: { service: string; until: number; text: string | undefined } | undefined;
+
+  constructor(
+    private readonly parts: DeliveryParts,
+    private readonly known: KnownGroups,
+    private readonly down: DownReplicas,
+  ) {}
+
+  memberChanged(id: NodeId): void {
+    if (!this.isUsed) return;
+    this.fetchName(id);
+    this.replicas.clear();
+    this.cached.clear();
+  }
+
+  hasPlainHandler(id: NodeId, pattern: string): boolean {
+    const service = this.parts.directory.nameOf(id)?.service;
+    if (service === undefined) return false;
+    return this.replicasOf(service).some(each => each.id === id && each.plain?.matches(pattern));
+  }
+
+  /** Undefined while no member handles the pattern. */
+  find(address: ServiceAddress): Recipients | undefined {
+    const { service, pattern, zones, timeoutMs } = address;
+    const groups = this.known.find(pattern, zones, service);
+    const key = JSON.stringify([service, pattern, zones, timeoutMs]);
+    const cached = this.cached.get(key);
+    if (cached?.groups === groups) return cached.recipients;
+    return this.cached.offer(key, { groups, recipients: this.match(address, groups) }).recipients;
+  }
+
+  /** Why `find()` has no result. */
+  explain({ service, pattern }: ServiceAddress, now: number): string {
+    // Many events expire together, and the search for a similar name walks all members.
+    if (this.absence?.service !== service || now >= this.absence.until)
+      this.absence = { service, until: now + 100, text: this.parts.directory.explainAbsence(service) };
+    if (hasRequestHandler(this.replicasOf(service), pattern))
+      return 'the service has a @MessagePattern() for it. Use @EventPattern(), or send().';
+    return this.absence.text ?? 'no member of the service handles the pattern. Check the pattern, and any zones.';
+  }
+
+  /** Call before the first event. */
+  begin(): void {
+    if (this.isUsed) return;
+    this.isUsed = true;
+    for (const { id } of this.parts.engine.members) this.fetchName(id);
+  }
+
+  /**
+   * A member that announces no interest and advertises nothing has no profile to spread, and names its service only
+   * when asked.
+   */
+  private fetchName(id: NodeId): void {
+    if (!Supports.interest(id)) this.parts.directory.fetch(id);
+  }
+
+  private replicasOf(service: string): readonly Replica[] {
+    const { messenger, engine, directory } = this.parts;
+    const known = this.replicas.get(service);
+    if (known !== undefined) return known;
+    const members = [messenger.self, ...engine.members].filter(({ id }) => directory.nameOf(id)?.service === service);
+    return this.replicas.offer(
+      service,
+      members.map(({ id, zone }) => this.describe(id, zone)),
+    );
+  }
+
+  private describe(id: NodeId, zone: string): Replica {
+    const { directory, messenger, handlers } = this.parts;
+    const { catalog } = directory.profileOf(id);
+    const { interest, handling } = catalog;
+    const isSelf = id === messenger.self.id;
+    const lane = interest?.lanes.get(APPLICATION_LANE);
+    const patterns = isSelf ? handlers.groups.plain : (handling.plain ?? lane?.patterns);
+    const isOld = !Supports.serviceEvents(id, interest);
+    const takesLog = isSelf || (lane !== undefined && Supports.serviceLog(interest));
+    return {
+      id,
+      zone,
+      catalog,
+      plain: patterns && new LaneInterest(0, patterns),
+      carrier: isOld ? 'none' : takesLog ? 'log' : 'copy',
+      mayHidePlain: isOld && patterns === undefined && (interest === undefined || lane !== undefined),
+    };
+  }
+
+  private match(address: ServiceAddress, groups: readonly Destination[]): Recipients | undefined {
+    const { service, pattern, zones, timeoutMs } = address;
+    const replicas = this.replicasOf(service).filter(({ zone }) => zones?.includes(zone) !== false);
+    const handlers = replicas.filter(
+      each => each.plain?.matches(pattern) ?? (each.mayHidePlain && groups.length === 0),
+    );
+    const hasWorker = groups.some(({ group }) =>
+      replicas.some(({ catalog }) => catalog.serves(groupHandlerName(group, pattern))),
+    );
+    if (groups.length === 0 && handlers.length === 0) this.warnIfMeantForRequest(address, replicas);
+    // A draining member no longer tells which groups the service has.
+    if (!hasWorker && handlers.every(({ catalog }) => catalog.handling.draining)) return undefined;
+    this.down.skip(service, pattern, zones);
+    if (hasWorker && replicas.some(each => each.mayHidePlain)) this.warnOfHiddenHandlers(service);
+    const reachedBy = (carrier: Replica['carrier']): Replica[] => handlers.filter(each => each.carrier === carrier);
+    const copies = reachedBy('copy').map(({ id, plain }) => {
+      // Patterns that a wildcard matches may contain ids, so they share a route.
+      const routeKey = JSON.stringify([id, plain!.patterns!.names.includes(pattern) ? pattern : '>', zones]);
+      return { routeKey, group: NO_GROUP, pattern, zones, member: id };
+    });
+    return {
+      topic: new Topic(APPLICATION_LANE, pattern),
+      listeners: reachedBy('log').map(({ id }) => id),
+      groups: groups.map(({ group }) => group),
+      destinations: [...groups, ...copies].map(each => restrictToService(each, service, timeoutMs)),
+      unsupported: reachedBy('none').map(({ id }) => id),
+    };
+  }
+
+  private warnIfMeantForRequest({ service, pattern }: ServiceAddress, replicas: readonly Replica[]): void {
+    // The event handlers of a replica that is starting may follow.
+    const started = replicas.filter(({ catalog }) => !catalog.serves(STARTING));
+    if (hasRequestHandler(started, pattern)) this.parts.unhandled.warnOfRequestHandler(service, pattern);
+  }
+
+  private warnOfHiddenHandlers(service: string): void {
+    if (this.warned.has(service)) return;
+    this.warned.offer(service, true);
+    this.parts.labels.warn(
+      `Service ${describeValue(service)} has members of an earlier release that do not list their handlers. ` +
+        'Events for that service reach only their queue groups. Upgrade them.',
+    );
+  }
+}
+
+function hasRequestHandler(replicas: readonly Replica[], pattern: string): boolean {
+  const request = { ...groupHandlerName('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+  return replicas.some(({ catalog }) => catalog.serves(request));
+}

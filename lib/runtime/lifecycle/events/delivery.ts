@@ -1,0 +1,298 @@
+import {
+  type BroadcastEvent,
+  type MemberEvent,
+  NODE_ID_BYTES,
+  type NodeId,
+  NOTICE_ZONE,
+  type PathState,
+  UNICAST_EXTRA_BYTES,
+} from '../../../engine/index.js';
+import { decodePreamble } from '../../preambles/preamble-codec.js';
+import { Kind } from '../../messaging/messages.js';
+import { Emitter } from './emitter.js';
+import { GossipSender } from '../../delivery/gossip/gossip-sender.js';
+import { GroupEmitter } from '../../groups/group-emitter.js';
+import { GroupReceiver } from '../../groups/member/group-receiver.js';
+import { ANSWER_KINDS, GroupSender } from '../../groups/owner/group-sender.js';
+import { KnownGroups } from '../../groups/base/known-groups.js';
+import { type LossListener, LostEvents } from '../../groups/base/lost-events.js';
+import { Heir } from '../../groups/heir.js';
+import { Witness } from '../../groups/witness.js';
+import { ServiceEmitter } from '../../groups/services/service-emitter.js';
+import { Pacer } from '../../delivery/pacing/pacer.js';
+import { decodeProgress, EventsDecoder, Flag } from '../../delivery/messages/direct-messages.js';
+import { decodePositions } from '../../delivery/messages/positions-messages.js';
+import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+import { DirectReceiver } from '../../delivery/receiving/direct-receiver.js';
+import { DirectSender } from '../../delivery/direct/direct-sender.js';
+import { ReplicaOutcomes } from '../../groups/services/replica-outcomes.js';
+import { ServiceOrder } from '../../groups/services/service-order.js';
+import { ServiceSender } from '../../groups/services/service-sender.js';
+import { ServiceReceiver } from '../../delivery/receiving/service-receiver.js';
+import { FailedEmitters } from '../../delivery/receiving/failed-emitters.js';
+import { FarewellFetcher } from '../../delivery/receiving/farewell-fetcher.js';
+import { FarewellKeeper } from '../../delivery/receiving/farewell-keeper.js';
+import type { Arrival } from '../../delivery/receiving/inbox.js';
+import { Notices } from '../../delivery/messages/notices.js';
+import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
+
+const DIRECT_KINDS = [Kind.events, Kind.eventProgress, Kind.eventPositions, Kind.eventsRepair, Kind.preamble];
+
+/** Connects the parts that deliver events on a running node, and passes them their messages. */
+export class Delivery {
+  readonly sender: DirectSender;
+  readonly receiver: DirectReceiver;
+  readonly gossip: GossipSender;
+  readonly groups: GroupEmitter;
+  readonly groupReceiver: GroupReceiver;
+  readonly services: ServiceEmitter;
+  readonly emitter: Emitter;
+  readonly groupSender: GroupSender;
+  readonly farewells: FarewellFetcher;
+  private readonly serviceReceiver: ServiceReceiver;
+  private readonly outcomes: ReplicaOutcomes;
+  private readonly order: ServiceOrder;
+  private readonly lost: LostEvents;
+  private readonly witness: Witness;
+  private readonly heir: Heir;
+  private readonly pacer: Pacer;
+  private readonly notices: Notices;
+  private readonly failedEmitters: FailedEmitters;
+  private readonly decoder = new EventsDecoder();
+
+  constructor(private readonly parts: DeliveryParts & LossListener) {
+    const { settings, messenger } = parts;
+    const maxBytes = settings.maxMessageBytes + UNICAST_EXTRA_BYTES;
+    this.notices = new Notices(messenger.self.id, parts.queue, maxBytes, (carrier, kind, id, body) =>
+      this.dispatch(carrier.origin.id, kind, id, body, carrier, true),
+    );
+    const isHandling = (): boolean =>
+      this.groupReceiver.countRunning() + this.serviceReceiver.running > 0 ||
+      parts.handlerLoad(sender.self)?.utilization === 1;
+    const pacer = new Pacer(parts.scheduler, parts.backpressure, isHandling);
+    const sender = new DirectSender(parts, this.notices, pacer);
+    this.pacer = pacer;
+    this.sender = sender;
+    this.gossip = new GossipSender(parts, sender, this.notices, pacer);
+    this.lost = new LostEvents(parts);
+    this.witness = new Witness(parts, this.lost);
+    this.heir = new Heir(parts);
+    this.groupReceiver = new GroupReceiver(parts);
+    const known = new KnownGroups();
+    this.groupSender = new GroupSender(parts, pacer, this.lost, this.groupReceiver, known);
+    this.groups = new GroupEmitter(parts, known, sender, this.groupSender, this.lost);
+    this.serviceReceiver = new ServiceReceiver(parts, (from): number | undefined =>
+      from === sender.self ? replicas.deliveredToSelf : this.receiver.deliveredFrom(from),
+    );
+    this.outcomes = new ReplicaOutcomes(parts, pacer, this.groupSender.budget, this.serviceReceiver);
+    const replicas = new ServiceSender(parts, sender, pacer, this.outcomes, this.serviceReceiver);
+    const { dispatcher } = this.groupSender.events;
+    this.order = new ServiceOrder(parts, dispatcher, replicas);
+    dispatcher.order = this.order;
+    sender.isHeld = (entry, to) => this.order.holdsPlainEvent(entry, to);
+    this.services = new ServiceEmitter(parts, this.groups, this.groupSender, replicas, this.lost);
+    this.emitter = new Emitter(parts, pacer, sender, this.gossip, this.groups, replicas);
+    this.receiver = new DirectReceiver(parts, this.notices, this.serviceReceiver);
+    this.failedEmitters = new FailedEmitters(parts, this.receiver);
+    this.farewells = new FarewellFetcher(parts, this.receiver, new FarewellKeeper(parts));
+    messenger.on(DIRECT_KINDS, ({ from, via, kind, id, body }) =>
+      this.dispatch(from, kind, id, body, { hops: via === undefined ? 1 : 2, receivedFrom: via ?? from }, false),
+    );
+    messenger.on(ANSWER_KINDS, message => {
+      this.groupSender.receive(message);
+      if (message.kind === Kind.groupRefused) this.services.wake();
+    });
+    const own = parts.handlers.groups;
+    own.onPlainChange = () => this.services.memberChanged(sender.self);
+    own.onChange = () => {
+      this.groupReceiver.joinedAt = parts.scheduler.now();
+      this.updateGroups(sender.self);
+    };
+    own.onChange();
+  }
+
+  get metrics(): Record<string, number> {
+    const { groupSender, groupReceiver, lost } = this;
+    const gauges = { groupEventsPending: this.pending, groupEventsInBackoff: groupSender.events.pauses.size };
+    const metrics = { ...groupSender.events.counters, ...groupReceiver.counters, ...lost.counters, ...gauges };
+    metrics.groupEventsSent += this.outcomes.total;
+    metrics.groupEventsReceived += this.serviceReceiver.received;
+    return metrics;
+  }
+
+  /** The number of this node's unfinished events for groups and services. */
+  get pending(): number {
+    return this.groupSender.events.size + this.services.pending;
+  }
+
+  /** Walks the unfinished events, so do not call it for each event. */
+  listWaiting(now: number): WaitingDelivery[] {
+    return [...this.groupSender.listWaiting(now), ...this.services.listWaiting(now)];
+  }
+
+  /**
+   * What a closing node still waits for: its own events, the outcomes that it has sent, and profiles that may name
+   * groups.
+   */
+  countUnconfirmed(now: number): number {
+    const { queue, engine } = this.parts;
+    const direct = this.sender.countAwaited(now) + this.sender.farewell.unackedKeepers;
+    const gossiped = queue.length + engine.unconfirmedMessages;
+    const forGroups = this.pending + this.groupSender.events.deadLetters.size;
+    const outcomes = this.groupReceiver.unackedOwners + this.serviceReceiver.unackedEmitters;
+    const lacksProfiles = this.groups.fetchMissingGroups(now);
+    return direct + gossiped + forGroups + outcomes + Number(lacksProfiles);
+  }
+
+  /** Call before a request to the member, so that it does not overtake earlier events. */
+  sendBeforeRequest(to: NodeId): void {
+    this.sender.sendBeforeRequest(to);
+    this.groupSender.sendBeforeRequest(to);
+    this.order.sendBeforeRequest(to);
+  }
+
+  beginDrain(): void {
+    this.updateGroups(this.sender.self);
+    this.groupReceiver.beginDrain();
+  }
+
+  /** Takes no more events for groups and services, and has members confirm this node's own. */
+  beginHandOver(): void {
+    this.failedEmitters.joinTimes.stopWaiting();
+    this.serviceReceiver.close();
+    this.outcomes.beginHandOver();
+    this.groupReceiver.close();
+    this.heir.close();
+    this.groups.beginClose();
+    this.groupSender.beginHandOver();
+  }
+
+  /** Counts and logs the events for groups and services that no member has confirmed. */
+  giveUpEvents(): void {
+    this.services.stop();
+    this.groupSender.stop();
+    this.lost.reportPending();
+  }
+
+  stop(): void {
+    this.pacer.releaseAll(this.parts.scheduler.now());
+    this.groups.stop();
+    this.witness.stop();
+    this.giveUpEvents();
+  }
+
+  receiveGossiped(lane: string, event: BroadcastEvent): void {
+    if (lane !== NOTICE_ZONE) return this.receiver.receiveGossiped(lane, event);
+    // The engine cannot tell a notice from a channel's message, and has counted it as a delivered broadcast.
+    this.parts.engine.context.counters.broadcastsDelivered--;
+    this.notices.receive(event);
+  }
+
+  ready(now: number): void {
+    this.parts.interest.announce(now);
+    this.groups.profilesAtJoin.ready(now);
+  }
+
+  memberChanged(event: MemberEvent): void {
+    this.sender.memberChanged(event, this.parts.scheduler.now());
+    this.failedEmitters.memberChanged(event);
+    this.farewells.memberChanged(event, this.parts.scheduler.now());
+    this.updateGroups(event.member.id);
+    if (event.type === 'down') this.groupSender.memberDown(event.member.id);
+  }
+
+  profileChanged(id: NodeId): void {
+    this.sender.sendPending();
+    this.sender.audiences.profileChanged(id, this.parts.scheduler.now());
+    this.failedEmitters.sendPositions(id);
+    this.updateGroups(id);
+  }
+
+  pathChanged(id: NodeId, state: PathState): void {
+    this.sender.sendPending();
+    this.sender.audiences.pathChanged(id, state !== 'responsive', this.parts.scheduler.now());
+    if (state === 'responsive') this.updateGroups(id);
+    if (state !== 'cut') return;
+    this.groups.learnAge(id);
+    this.groupSender.withdrawFrom(id);
+  }
+
+  /** The stream to the member was discarded. */
+  abandoned(id: NodeId): void {
+    this.sender.sendPending();
+    this.sender.audiences.pathChanged(id, undefined, this.parts.scheduler.now());
+    if (this.parts.engine.member(id)?.state === 'up') this.failedEmitters.sendPositions(id);
+    this.groupReceiver.abandoned(id);
+    this.groupSender.abandoned(id);
+    this.witness.abandoned(id);
+    this.serviceReceiver.abandoned(id);
+    this.outcomes.abandoned(id);
+    this.services.wake();
+    this.groups.learnAge(id);
+  }
+
+  /** Must be called after the router was invalidated for a member's profile, or this node's. */
+  private updateGroups(id: NodeId): void {
+    this.groups.memberChanged(id);
+    this.services.memberChanged(id);
+    this.groupSender.wake();
+  }
+
+  /** @param isByNotice whether gossip has carried the message. */
+  private dispatch(
+    from: NodeId,
+    kind: number,
+    id: number,
+    body: Uint8Array | undefined,
+    arrival: Arrival,
+    isByNotice: boolean,
+  ): void {
+    const { engine, scheduler } = this.parts;
+    if (body === undefined) return engine.context.counters.drop('message_refused');
+    const now = scheduler.now();
+    switch (kind) {
+      case Kind.events: {
+        const message = this.decoder.decode(id, body);
+        if (message === undefined) return this.dropMalformed();
+        if (!(message.flags & Flag.farewell)) this.failedEmitters.heard(from, message.count > 0, now);
+        return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
+      }
+      case Kind.eventProgress: {
+        const progress = decodeProgress(body);
+        if (progress === undefined) return this.dropMalformed();
+        this.sender.receive(from, progress, now);
+        return this.order.listenerReported();
+      }
+      case Kind.eventPositions: {
+        const message = decodePositions(from, body, now);
+        if (message === undefined) return this.dropMalformed();
+        if (message.type === 'repairRequest') return this.failedEmitters.sendRepair(from, message, now);
+        if (message.type === 'joinQuery' || message.type === 'joinAnswer')
+          return this.failedEmitters.joinTimes.receive(from, message, now);
+        if (message.type === 'summary' && isByNotice) this.failedEmitters.heardSummary(from, message);
+        if (message.type === 'referral') return this.farewells.receiveReferral(message, now);
+        return this.receiver.receivePositions(from, message, isByNotice, now);
+      }
+      case Kind.preamble: {
+        const preamble = decodePreamble(body);
+        if (preamble === undefined) return this.dropMalformed();
+        const origin = this.parts.messenger.identify(preamble.origin ?? from);
+        return this.parts.preambles.receive(preamble, {
+          origin,
+          hops: arrival.hops,
+          receivedFrom: arrival.receivedFrom,
+        });
+      }
+      case Kind.eventsRepair: {
+        const message = this.decoder.decode(id, body.subarray(NODE_ID_BYTES));
+        if (message === undefined) return this.dropMalformed();
+        const origin = Buffer.from(body.subarray(0, NODE_ID_BYTES)).toString('hex');
+        return this.receiver.receiveRepair(origin, message, from, now);
+      }
+    }
+  }
+
+  private dropMalformed(): void {
+    this.parts.engine.context.counters.drop('malformed');
+  }
+}

@@ -1,0 +1,192 @@
+import { BroadcastEvent } from '../../../engine/index.js';
+import { GwyhQueueFullError } from '../../base/errors.js';
+import { NEST_NAMESPACE, PROBE_CHANNEL } from '../../base/reserved-names.js';
+import { APPLICATION_LANE } from '../../routing/directory/interest.js';
+import { channelOf, channelIdOf } from '../../messaging/channels/channel.js';
+import { QUIET_MS, SMALL_BYTES } from '../../messaging/pump/engine-pump.js';
+import type { Addressing } from '../../delivery/direct/audiences.js';
+import { CopyAllowance } from '../../delivery/direct/copy-allowance.js';
+import type { DirectSender } from '../../delivery/direct/direct-sender.js';
+import type { GossipSender } from '../../delivery/gossip/gossip-sender.js';
+import type { GroupEmitter } from '../../groups/group-emitter.js';
+import type { ServiceSender } from '../../groups/services/service-sender.js';
+import { LoneEvents } from './lone-events.js';
+import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
+import { afterBoth, type Pacer } from '../../delivery/pacing/pacer.js';
+
+/** Probes show how gossip spreads, so they are always gossiped. */
+const PROBE_LANE = channelIdOf(PROBE_CHANNEL);
+
+/** In a burst of small events, the pacer is asked for the first, and then once in so many. */
+const CHECKED_EVENTS = 16;
+
+/** Undefined for all zones. */
+type Zones = readonly string[] | undefined;
+
+/**
+ * Takes each event of this node: gossips it or sends it directly, passes it to the groups, and asks the pacer whether
+ * to wait.
+ */
+export class Emitter {
+  readonly lone: LoneEvents;
+  private readonly copies: CopyAllowance;
+  private sentAt = -Infinity;
+  private ownSequence = 0;
+
+  constructor(
+    private readonly parts: DeliveryParts,
+    private readonly pacer: Pacer,
+    private readonly direct: DirectSender,
+    private readonly gossip: GossipSender,
+    private readonly groups: GroupEmitter,
+    private readonly replicas: ServiceSender,
+  ) {
+    this.lone = new LoneEvents(parts, groups);
+    this.copies = new CopyAllowance(parts.engine);
+  }
+
+  /**
+   * Copies the payload. Resolves when the event has left and the consumers have room for more. Throws if it is refused.
+   * @param pattern as it was passed to `emit()`. Undefined for a raw broadcast.
+   * @param routedAs the pattern in the payload, which a serializer may have changed. Undefined sends the event to every
+   * listener, and to no queue group.
+   */
+  emit(payload: Uint8Array, zones: Zones, pattern?: string, routedAs?: string): Promise<void> {
+    const { direct, groups, parts } = this;
+    const now = parts.scheduler.now();
+    const addressing = this.address(zones, routedAs, now);
+    const { topic, audience } = addressing;
+    const groupPattern = routedAs === undefined ? undefined : pattern;
+    const isGossiped = payload.length >= audience.gossipFromBytes || !this.copies.admits(audience, payload.length, now);
+    let wait: Promise<void> | undefined;
+    if (isGossiped) {
+      parts.queue.throwIfFull(audience.lane.name, payload);
+      this.gossip.prepare(audience.lane, now);
+      const sequence = parts.engine.lastSequence + audience.lane.offset + 1;
+      wait = this.gossip.send(addressing, payload, zones, now);
+      if (!parts.engine.hasHadLink) {
+        this.lone.add(groupPattern, zones, this.hasOwnListener(routedAs, zones));
+        parts.undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
+      }
+      if (groupPattern !== undefined) direct.batcher.add(audience, topic, payload, 0, groupPattern);
+      this.deliverToSelf(payload, zones, sequence);
+    } else {
+      const sequence = this.sendDirectly(addressing, payload, groupPattern, now);
+      this.deliverToSelf(payload, zones, sequence);
+    }
+    if (pattern !== undefined) parts.meters.emitted(pattern).countBroadcast();
+    if (!audience.isWanted && (groupPattern !== undefined || routedAs === undefined))
+      this.countUnwanted(groupPattern, routedAs, zones);
+    wait = afterBoth(wait, this.checkListeners(addressing, isGossiped, payload.length, now));
+    if (groupPattern !== undefined) wait = afterBoth(wait, groups.emit(groupPattern, topic, payload));
+    const kind = audience.lane.name === APPLICATION_LANE ? 'event' : 'channel';
+    return parts.pump.whenSent(kind, parts.queue.accepted(payload.length), wait);
+  }
+
+  /**
+   * For a subclass that overrides `broadcast()`: that method sends the event to the listeners, and this one to the
+   * groups.
+   */
+  emitToGroups(payload: Uint8Array, zones: Zones, pattern: string, routedAs: string): Promise<void> | undefined {
+    const { now } = this.parts.engine;
+    const { topic, audience } = this.address(zones, routedAs, now);
+    this.direct.batcher.add(audience, topic, payload, 0, pattern);
+    if (!audience.isWanted) this.countUnwanted(pattern, routedAs, zones);
+    return this.groups.emit(pattern, topic, payload);
+  }
+
+  private address(zones: Zones, pattern: string | undefined, now: number): Addressing {
+    const { audiences } = this.direct;
+    const lane = channelOf(zones) ?? APPLICATION_LANE;
+    if (lane !== APPLICATION_LANE) zones = undefined;
+    // Until the member list is complete, only gossip is sure to reach every listener.
+    const isKnown = this.parts.join.wasListConfirmed(now) && lane !== PROBE_LANE;
+    return isKnown ? audiences.find(lane, pattern, zones, now) : audiences.toEveryone(lane, pattern, zones);
+  }
+
+  /** Returns the event's sequence. */
+  private sendDirectly(
+    { topic, audience }: Addressing,
+    payload: Uint8Array,
+    groupPattern: string | undefined,
+    now: number,
+  ): number {
+    const { direct } = this;
+    const { engine, pump, queue } = this.parts;
+    const { lane, listeners } = audience;
+    if (!direct.makeRoom(audience, payload.length, now)) {
+      queue.refused++;
+      throw new GwyhQueueFullError();
+    }
+    const sequence = direct.takeSequence(lane, now);
+    engine.context.counters.broadcastsSent++;
+    direct.batcher.add(audience, topic, payload, sequence, groupPattern);
+    // An event without listeners schedules no drain, so that a queue group's copy can still leave at once.
+    if (listeners.length === 0 && now - this.sentAt > QUIET_MS && pump.isQuiet(payload.length, now))
+      direct.sendPending();
+    else pump.drainAfterMessage(payload.length);
+    this.sentAt = now;
+    return sequence;
+  }
+
+  private checkListeners(
+    addressing: Addressing,
+    isGossiped: boolean,
+    bytes: number,
+    now: number,
+  ): Promise<void> | undefined {
+    const { topic, audience } = addressing;
+    audience.unchecked++;
+    const isInBurst = now - audience.checkedAt < QUIET_MS;
+    const isBatched = isInBurst && audience.unchecked < CHECKED_EVENTS && bytes <= SMALL_BYTES;
+    if (isBatched) return undefined;
+    const listeners = isGossiped ? this.gossip.listenersOf(addressing) : audience.listeners;
+    for (const listener of listeners) listener.countEvents(audience.unchecked, now);
+    audience.unchecked = 0;
+    const wait = this.pacer.check(topic, listeners, isGossiped ? 0 : this.direct.batcher.count, now);
+    audience.checkedAt = wait === undefined ? now : -Infinity;
+    return wait;
+  }
+
+  private countUnwanted(pattern?: string, routedAs?: string, zones?: readonly string[]): void {
+    if (pattern !== undefined && this.groups.hasGroups(pattern, zones?.slice())) return;
+    const { engine, interest, joinState, unhandled, undelivered, directory } = this.parts;
+    if (!engine.hasLink) {
+      undelivered.hasSkippedOwnHandler ||= this.skipsOwnHandler(routedAs, zones);
+      const isNoLoss = joinState.isOnlyInstance(engine) && this.hasOwnListener(routedAs, zones);
+      if (isNoLoss) engine.context.counters.broadcastsUndelivered++;
+      else this.direct.countUndelivered(1);
+    } else if (pattern !== undefined && this.skipsOwnHandler(routedAs, zones)) {
+      unhandled.logSkippedOwnHandler(pattern);
+    }
+    if (pattern !== undefined && !interest.of(APPLICATION_LANE)?.matches(routedAs))
+      unhandled.add(pattern, () => directory.isServed(NEST_NAMESPACE, pattern));
+  }
+
+  private hasOwnListener(routedAs: string | undefined, zones: Zones): boolean {
+    return this.reachesSelf(zones) && this.parts.interest.of(APPLICATION_LANE)?.matches(routedAs) === true;
+  }
+
+  /** Whether `deliverToSelf` is off, and would bring the event to a handler of its pattern. */
+  private skipsOwnHandler(routedAs: string | undefined, zones: Zones): boolean {
+    const { settings, interest } = this.parts;
+    if (settings.deliverToSelf || routedAs === undefined || zones?.includes(settings.zone) === false) return false;
+    const own = interest.of(APPLICATION_LANE);
+    return own?.patterns !== undefined && own.matches(routedAs);
+  }
+
+  private reachesSelf(zones: Zones): boolean {
+    const { settings } = this.parts;
+    return settings.deliverToSelf && zones?.includes(settings.zone) !== false;
+  }
+
+  private deliverToSelf(payload: Uint8Array, zones: Zones, sequence: number): void {
+    if (!this.reachesSelf(zones)) return;
+    const { self } = this.parts.messenger;
+    // Gossiped events that are still queued all have the same sequence so far, but the application needs ascending ones.
+    this.ownSequence = Math.max(this.ownSequence + 1, sequence);
+    // `Buffer.slice()` would share memory, which the caller may change.
+    const event = new BroadcastEvent(self, this.ownSequence, 0, self.id, new Uint8Array(payload), 0, payload.length);
+    this.replicas.afterOwnEvents(() => this.parts.deliver(APPLICATION_LANE, event));
+  }
+}

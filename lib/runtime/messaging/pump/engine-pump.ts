@@ -1,0 +1,444 @@
+import { type Endpoint, type EngineEvent, Fifo, type GwyhEngine } from '../../../engine/index.js';
+import type { DatagramNetwork, DatagramSocket } from '../../network/datagram-network.js';
+import { withSlack } from '../../network/timer-slack.js';
+import { DatagramSender } from './datagram-sender.js';
+import { InputWait, MIN_STALL_MS } from './input-wait.js';
+import { ReadBarrier } from './read-barrier.js';
+import { type MessageKind, SendBarrier } from './send-barrier.js';
+import { mayAnnounceAfterStall } from './stall.js';
+import { WorkTimer } from './work-timer.js';
+
+/** A full socket is looked at again after this long, ms. */
+const SOCKET_RETRY_MS = 1;
+
+/** A timer that is this late is kept even if input moves the deadline, ms. Failure detection needs its lateness. */
+const LATE_MS = 100;
+
+/**
+ * After a stall, a timeout waits until the socket is read, or every peer would look silent. It waits for at most this
+ * many turns of the event loop, and no longer than it was late, so that a flood cannot starve timers.
+ */
+const CATCH_UP_TURNS = 100;
+
+/**
+ * Events dispatched before yielding to promise callbacks. A Nest handler creates about ten promises, and large batches
+ * push them out of the CPU cache and the young generation. Below 16, yielding has a visible cost.
+ */
+export const EVENTS_AT_ONCE = 64;
+
+/**
+ * Min interval for timing the handlers of a lone event, ms. A shorter one wastes CPU on a lightly loaded node; a longer
+ * one delays overload detection.
+ */
+const FOLLOW_UP_MS = 250;
+
+/** Work budget per event loop turn, ms. A larger one delays the rest of the process; a smaller one adds overhead. */
+export const TURN_MS = 5;
+
+/** Pending events at which incoming datagrams go to the backlog. */
+export const MAX_EVENTS = 512;
+
+/** Max backlog, bytes. Flow control normally keeps peers below it. Excess datagrams are dropped and counted. */
+export const BACKLOG_BYTES = 8 * 1024 * 1024;
+
+/**
+ * A small input this long after the last drain is handled at once, ms, since batching is unlikely to help. A lower
+ * value makes a busy node send more, smaller datagrams; a higher one adds latency.
+ */
+export const QUIET_MS = 0.2;
+
+/** Max size of a small input (datagram or local message). Excludes full segments, which are better batched. */
+export const SMALL_BYTES = 1_024;
+
+/**
+ * While every turn brings more small local messages, they are gathered up to these limits. Each send costs a system call
+ * per peer and wakes that peer, whatever it carries. Higher limits add latency under load.
+ */
+export const GATHER_MS = 2;
+export const GATHER_BYTES = 49_152;
+
+/** A local message this soon after a burst is unlikely to be alone, ms. Covers a sender that was preempted. */
+export const BURST_GAP_MS = 20;
+
+/** Drives an engine: sends its datagrams, dispatches its events and sets its timer. */
+export class EnginePump {
+  private readonly sender: DatagramSender;
+  private readonly inputWait: InputWait;
+  private readonly sendBarrier: SendBarrier;
+  /** Created by the first read of a cache, so that other nodes do not pay for it. */
+  private readBarrier: ReadBarrier | undefined;
+  private cancelTimer: () => void = () => undefined;
+  private timerAt = Infinity;
+  /** When the timer fires in a healthy process, given the timer slack. */
+  private timerExpectedAt = Infinity;
+  private isTurnDue = false;
+  /** When the first input of this turn came. */
+  private turnBegunAt = 0;
+  /** Time the current busy period, and the reading of the socket before a timeout. */
+  private readonly busyPeriod: WorkTimer;
+  private readonly catchUpPeriod: WorkTimer;
+  /** Turns that a late timer may still wait, and datagrams of the turn before; 0 turns when none waits. */
+  private catchUpTurns = 0;
+  private arrivals = 0;
+  /** Lateness of the timer when it fired, ms. Excludes the catch-up, or a burst of input would degrade local health. */
+  private lateMs = 0;
+  private catchUpUntil = 0;
+  private drainedAt = -Infinity;
+  /** When handlers were last timed. */
+  private followedUpAt = -Infinity;
+  /** Whether the last message of our own left at once, and nothing was left to do. */
+  private hasSentAtOnce = false;
+  /** Payload of the local messages that wait for the next turn: in all, and as of the last look. */
+  private gatheredBytes = 0;
+  private gatheredBefore = 0;
+  private gatherUntil = 0;
+  /** When the last local messages left, if they were a burst. */
+  private burstAt = -Infinity;
+  private isDispatching = false;
+  private dispatchUntil = 0;
+  private isSocketFull = false;
+  private isStopped = false;
+  /** Datagrams deferred while busy, their sources, and their earliest possible arrival times. */
+  private readonly backlog = new Fifo<Uint8Array>();
+  private readonly backlogFrom = new Fifo<Endpoint>();
+  private readonly backlogSince = new Fifo<number>();
+  private backlogBytes = 0;
+  private backlogDropped = 0;
+
+  /**
+   * @param onTurn called at the end of each turn: what was sent may have made room.
+   * @param beforeSend called before datagrams are packed, to pass the engine what was gathered.
+   */
+  constructor(
+    private readonly engine: GwyhEngine,
+    private readonly network: Pick<
+      DatagramNetwork,
+      'now' | 'cpuTime' | 'idleTime' | 'schedule' | 'endOfTurn' | 'afterReactions'
+    >,
+    private readonly socket: Pick<DatagramSocket, 'send' | 'queuedBytes' | 'releasesSent' | 'offload' | 'input'>,
+    private readonly onEvent: (event: EngineEvent) => void,
+    private readonly onTurn: () => void = () => undefined,
+    private readonly beforeSend: () => void = () => undefined,
+  ) {
+    this.sender = new DatagramSender(engine, socket);
+    this.inputWait = new InputWait(engine.now, callback => network.endOfTurn(callback));
+    this.sendBarrier = new SendBarrier({
+      hasUnsent: () => this.isTurnDue && !this.isStopped,
+      send: () => this.send(),
+      afterReactions: callback => network.afterReactions!(callback),
+    });
+    this.busyPeriod = new WorkTimer(() => network.cpuTime?.());
+    this.catchUpPeriod = new WorkTimer(() => network.cpuTime?.());
+  }
+
+  receive(from: Endpoint, datagram: Uint8Array): void {
+    if (this.isStopped) return;
+    this.arrivals++;
+    if (this.readBarrier !== undefined) this.readBarrier.arrivals++;
+    const now = this.network.now();
+    this.inputWait.recordDelay(now - this.timerExpectedAt, now);
+    const waitedMs = this.inputWait.recordRead(now);
+    if (!this.isTurnDue) this.turnBegunAt = now;
+    if (!this.busyPeriod.isRunning) this.busyPeriod.start(now, this.inputWait.hasStalledRecently(now));
+    const isBusy = now - this.turnBegunAt >= TURN_MS || this.engine.waitingEvents >= MAX_EVENTS;
+    const isHeld = isBusy || this.backlog.length > 0;
+    if (isHeld) this.hold(from, datagram, now - waitedMs);
+    else this.engine.receive(now, from, datagram, waitedMs);
+    if (isHeld || !this.isQuiet(datagram.length, now)) return this.drainLater(this.turn);
+    if (!this.engine.needsNoAnswer || this.isSocketFull) return this.turn();
+    this.drainedAt = now;
+    this.dispatchAndResume();
+    // The handlers go first. If one answers, that carries the ack, whose timer is then not needed.
+    if (this.engine.hasPromptAcks || this.engine.deadline() < this.timerAt)
+      this.network.afterReactions!(this.afterHandlers);
+    else this.setTimer();
+  }
+
+  portClosed(endpoint: Endpoint): void {
+    if (this.isStopped) return;
+    this.engine.portClosed(this.network.now(), endpoint);
+    this.drainSoon();
+  }
+
+  /** Drains at the end of this turn, so that frames for one peer share datagrams. */
+  drainSoon(): void {
+    this.drainLater(this.turn);
+  }
+
+  /**
+   * Drains after a local message: at once on a quiet node, and after promise callbacks for messages that directly
+   * follow. A busy node gathers small messages for as long as more keep coming.
+   */
+  drainAfterMessage(bytes: number): void {
+    this.gatheredBytes += bytes;
+    if (this.isTurnDue) return;
+    // `engine.now` was just set for this message.
+    const isQuiet = this.engine.now - this.burstAt > BURST_GAP_MS && this.isQuiet(bytes, this.engine.now);
+    this.gatheredBytes = isQuiet ? 0 : bytes;
+    this.gatheredBefore = 0;
+    this.gatherUntil = this.engine.now + GATHER_MS;
+    const isSoon = isQuiet || (this.hasSentAtOnce && bytes <= SMALL_BYTES);
+    this.hasSentAtOnce = isQuiet && this.send() && this.engine.waitingEvents === 0;
+    if (this.hasSentAtOnce) return this.setTimer();
+    if (!isSoon) return this.drainLater(bytes > SMALL_BYTES ? this.turn : this.gather);
+    this.isTurnDue = true;
+    this.network.afterReactions!(this.turn);
+  }
+
+  /** Drains once pending promise callbacks have run, so that a request or reply never waits for the event loop. */
+  drainAfterReactions(): void {
+    this.gatherUntil = -Infinity;
+    if (this.isTurnDue || this.network.afterReactions === undefined) return this.drainSoon();
+    this.isTurnDue = true;
+    this.network.afterReactions(this.turn);
+  }
+
+  /** The same, but a quiet node sends at once. */
+  drainPromptly(bytes: number): void {
+    const isDone = this.isQuiet(bytes, this.engine.now) && this.send() && this.engine.waitingEvents === 0;
+    if (isDone) this.setTimer();
+    else this.drainAfterReactions();
+  }
+
+  /** Returns the promise of an emit, which resolves once the event has left. See `SendBarrier.hold()`. */
+  whenSent(kind: MessageKind, accepted: Promise<void>, backpressure?: Promise<void>): Promise<void> {
+    return this.usesBarriers ? this.sendBarrier.hold(kind, accepted, backpressure) : (backpressure ?? accepted);
+  }
+
+  /** Resolves once the datagrams that have arrived are handled. Undefined if there is nothing to wait for. */
+  whenInputHandled(): Promise<void> | undefined {
+    if (this.readBarrier?.isOpen || !this.usesBarriers) return undefined;
+    this.readBarrier ??= this.createReadBarrier();
+    return this.readBarrier.wait();
+  }
+
+  /** Whether an input should skip batching. */
+  isQuiet(bytes: number, now: number): boolean {
+    if (this.isTurnDue || bytes > SMALL_BYTES || this.network.afterReactions === undefined) return false;
+    return now - this.drainedAt > QUIET_MS;
+  }
+
+  /** Sends pending datagrams, dispatches pending events and sets the timer. */
+  readonly drain = (): void => {
+    if (this.isStopped) return;
+    this.send();
+    this.dispatchAndResume();
+    if (this.engine.hasPromptAcks && this.network.afterReactions !== undefined)
+      this.network.afterReactions(this.afterHandlers);
+    else this.setTimer();
+  };
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelTimer();
+    this.sendBarrier.release();
+  }
+
+  get metrics(): Record<string, number> {
+    return { backlogBytes: this.backlogBytes, 'drop.backlog_full': this.backlogDropped };
+  }
+
+  /** A virtual clock may stand still, and so may the fake timers around a node without peers. A wait would hang there. */
+  private get usesBarriers(): boolean {
+    return this.network.afterReactions !== undefined && this.engine.peerCount > 0 && !this.isStopped;
+  }
+
+  private createReadBarrier(): ReadBarrier {
+    return new ReadBarrier(this.network, this.socket, {
+      hasUnhandled: () => !this.isStopped && (this.engine.waitingEvents > 0 || this.backlog.length > 0),
+      handle: this.drain,
+      afterReactions: callback => this.network.afterReactions!(callback),
+    });
+  }
+
+  /** Sends pending datagrams. Returns false if the socket is full. */
+  private send(): boolean {
+    this.beforeSend();
+    const sentBefore = this.sender.sentCount;
+    this.isSocketFull = !this.sender.send();
+    this.drainedAt = this.network.now();
+    const isLate = this.drainedAt - this.engine.now >= MIN_STALL_MS;
+    if (isLate && this.sender.sentCount > sentBefore) this.engine.sentLate(this.drainedAt);
+    this.sendBarrier.release();
+    return !this.isSocketFull;
+  }
+
+  private dispatchAndResume(): void {
+    // Handlers that emit also drain, and must not extend the running dispatch's time budget.
+    if (!this.isDispatching) {
+      this.dispatchUntil = this.drainedAt + TURN_MS;
+      this.dispatch();
+    }
+    this.onTurn();
+  }
+
+  /** Sends the prompt acks that no answer has carried. Their timer would wake the process a second time. */
+  private readonly afterHandlers = (): void => {
+    if (this.isStopped) return;
+    if (this.engine.hasPromptAcks) {
+      this.engine.expeditePromptAcks();
+      this.send();
+      if (this.engine.waitingEvents > 0) this.drainSoon();
+    }
+    if (!this.isTurnDue) this.setTimer();
+  };
+
+  private setTimer(): void {
+    this.wakeAt(this.isSocketFull ? this.network.now() + SOCKET_RETRY_MS : this.engine.deadline());
+  }
+
+  /** @param turn called at the end of this turn, unless another one is due. */
+  private drainLater(turn: () => void): void {
+    if (this.isTurnDue) return;
+    this.isTurnDue = true;
+    this.network.endOfTurn(turn);
+  }
+
+  private readonly gather = (): void => {
+    const { gatheredBytes, network } = this;
+    const isGrowing = gatheredBytes > this.gatheredBefore && gatheredBytes < GATHER_BYTES;
+    if (!isGrowing || this.engine.waitingEvents > 0 || network.now() >= this.gatherUntil) return this.turn();
+    this.gatheredBefore = gatheredBytes;
+    network.endOfTurn(this.gather);
+  };
+
+  private readonly turn = (): void => {
+    this.isTurnDue = false;
+    if (this.gatheredBytes > 0) this.burstAt = this.gatheredBytes > SMALL_BYTES ? this.engine.now : -Infinity;
+    this.gatheredBytes = 0;
+    if (this.isStopped) return;
+    this.catchUpBacklog();
+    this.drain();
+    if (this.backlog.length > 0) this.drainSoon();
+  };
+
+  private hold(from: Endpoint, datagram: Uint8Array, since: number): void {
+    if (this.backlogBytes + datagram.length > BACKLOG_BYTES) {
+      this.backlogDropped++;
+      return;
+    }
+    this.backlog.push(datagram);
+    this.backlogFrom.push(from);
+    this.backlogSince.push(since);
+    this.backlogBytes += datagram.length;
+  }
+
+  /** Feeds the backlog to the engine within the turn's budget. */
+  private catchUpBacklog(): void {
+    const { engine, network, backlog, backlogFrom, backlogSince } = this;
+    if (backlog.length === 0) return;
+    let now = network.now();
+    const until = now + TURN_MS;
+    while (backlog.length > 0 && engine.waitingEvents < MAX_EVENTS && now < until) {
+      const datagram = backlog.shift()!;
+      this.backlogBytes -= datagram.length;
+      engine.receive(now, backlogFrom.shift()!, datagram, now - backlogSince.shift()!);
+      now = network.now();
+    }
+  }
+
+  /** Dispatches events in order, in batches. */
+  private readonly dispatch = (): void => {
+    const { engine, network } = this;
+    this.isDispatching = false;
+    for (let count = 0; !this.isStopped;) {
+      const event = engine.nextEvent();
+      if (event === undefined) return this.endDispatch(count);
+      // What arrived before this event has been dispatched, so its handlers need not wait.
+      this.readBarrier?.open();
+      this.onEvent(event);
+      // A large unicast message may be a batch of events.
+      count += event.type === 'unicast' && event.length > SMALL_BYTES ? EVENTS_AT_ONCE / 2 : 1;
+      if (count < EVENTS_AT_ONCE || network.afterReactions === undefined) continue;
+      // Yield to the event loop if the budget is spent, otherwise only to promise callbacks.
+      if (network.now() >= this.dispatchUntil) {
+        this.noteWait();
+        // Block other dispatches, because a pending drain may run before the end of this turn.
+        this.isDispatching = true;
+        return network.endOfTurn(this.resumeDispatch);
+      }
+      this.isDispatching = true;
+      return network.afterReactions(this.dispatch);
+    }
+  };
+
+  private readonly resumeDispatch = (): void => {
+    this.isDispatching = false;
+    this.drain();
+  };
+
+  /** Ends a dispatch. The handlers' promise callbacks count as busy time. */
+  private endDispatch(events: number): void {
+    if (!this.busyPeriod.isRunning) return;
+    const { network } = this;
+    if (events === 1 && this.drainedAt - this.followedUpAt < FOLLOW_UP_MS) return this.rest();
+    if (events === 0 || network.afterReactions === undefined) return this.restAfterNoting();
+    this.followedUpAt = this.drainedAt;
+    network.afterReactions(this.restAfterNoting);
+  }
+
+  private readonly restAfterNoting = (): void => {
+    this.noteWait();
+    this.rest();
+  };
+
+  /** Ends the busy period unless work remains. */
+  private rest(): void {
+    if (this.backlog.length === 0 && this.engine.waitingEvents === 0) this.busyPeriod.stop();
+  }
+
+  /** Reports the busy period: its work for overload detection, and its length as a possible stall. */
+  private noteWait(): void {
+    if (this.isStopped || !this.busyPeriod.isRunning) return;
+    const now = this.network.now();
+    this.engine.waited(now, this.busyPeriod.workMs(now));
+    this.inputWait.recordDelay(now - this.busyPeriod.startedAt, now);
+  }
+
+  private wakeAt(at: number): void {
+    if (at === this.timerAt || this.isStopped || this.catchUpTurns > 0) return;
+    const now = this.network.now();
+    if (this.timerAt < now - LATE_MS) return;
+    this.inputWait.recordDelay(now - this.timerExpectedAt, now);
+    this.cancelTimer();
+    this.timerAt = at;
+    this.timerExpectedAt = Math.max(now, withSlack(at, now));
+    this.cancelTimer = at === Infinity ? () => undefined : this.network.schedule(at, this.wake);
+  }
+
+  private readonly wake = (): void => {
+    const now = this.network.now();
+    this.lateMs = now - this.timerAt;
+    this.inputWait.recordDelay(now - this.timerExpectedAt, now);
+    this.timerAt = Infinity;
+    this.timerExpectedAt = Infinity;
+    if (!this.inputWait.hasStalledRecently(now)) return this.timeout();
+    this.catchUpPeriod.start(now, true);
+    this.catchUpUntil = now + this.lateMs;
+    this.catchUpTurns = CATCH_UP_TURNS;
+    this.arrivals = 0;
+    // The offloaded socket reads at the end of this turn, after the callbacks that are queued now.
+    this.network.endOfTurn(() => this.network.endOfTurn(this.catchUp));
+  };
+
+  private readonly mayAnnounce = (): boolean => mayAnnounceAfterStall(this.network, this.network.now());
+
+  private readonly catchUp = (): void => {
+    if (this.isStopped) return;
+    const now = this.network.now();
+    const isUnread = this.arrivals > 0 || this.backlog.length > 0;
+    if (isUnread) this.catchUpTurns--;
+    if (isUnread && this.catchUpTurns > 0 && now < this.catchUpUntil) {
+      this.arrivals = 0;
+      return this.network.endOfTurn(this.catchUp);
+    }
+    this.catchUpTurns = 0;
+    this.engine.waited(now, this.catchUpPeriod.workMs(now));
+    this.timeout();
+  };
+
+  private timeout(): void {
+    this.engine.timeout(this.network.now(), this.lateMs, this.mayAnnounce);
+    this.drain();
+  }
+}

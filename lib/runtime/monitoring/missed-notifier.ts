@@ -1,0 +1,87 @@
+import type { MissedEvent, MissedInfo, MissedReason } from '../../engine/index.js';
+import type { GwyhLogger } from '../base/logger.js';
+import { type Clock, Coalescer } from '../base/coalescer.js';
+
+/** Losses found within this many ms of the first are reported with it: one outage affects many origins. */
+const COLLECT_MS = 300;
+
+/** Min time between two notifications, ms. Each one typically flushes a cache. */
+const MIN_INTERVAL_MS = 1_000;
+
+/** Min time between two log lines for one reason, ms. */
+const LOG_INTERVAL_MS = 30_000;
+
+const CAUSES: Record<MissedReason, string> = {
+  lost: 'not received, and no longer available for retransmission. To bridge longer outages, raise "repairCache" on all instances',
+  delayed: 'overdue. The network, this instance or its handlers are too slow for the traffic',
+  overload: 'dropped because this instance is overloaded',
+  too_large: 'larger than "maxMessageBytes" of this instance. Use the same value on all instances',
+  undecodable: 'could not be decoded. Use the same serializer on all instances',
+};
+
+/** Combines two losses, with the reason of the first. */
+export function mergeMissed(first: MissedInfo | undefined, { reason, origin, count }: MissedInfo): MissedInfo {
+  if (first === undefined) return { reason, origin, count };
+  return {
+    reason: first.reason,
+    origin: first.origin?.id === origin?.id ? origin : undefined,
+    count: first.count === undefined || count === undefined ? undefined : first.count + count,
+  };
+}
+
+/** Coalesces losses into `missed` notifications, and those into log lines. A loss is never reported before it occurred. */
+export class MissedNotifier {
+  /** Notifications so far. */
+  raised = 0;
+  private readonly notifications: Coalescer<MissedInfo>;
+  /** The channels that the pending notification concerns, and the one being raised. Undefined stands for all. */
+  private pendingChannels = new Set<MissedEvent['channel']>();
+  private raisedChannels = new Set<MissedEvent['channel']>();
+  private readonly logs: Partial<Record<MissedReason, Coalescer<MissedInfo>>> = {};
+
+  constructor(clock: Clock, logger: Pick<GwyhLogger, 'warn'>, notify: (info: MissedInfo) => void) {
+    const log = (info: MissedInfo): void => logger.warn(describeMissed(info));
+    const logOptions = { intervalMs: LOG_INTERVAL_MS, merge: mergeMissed, emit: log };
+    const emit = (info: MissedInfo): void => {
+      this.raised++;
+      this.raisedChannels = this.pendingChannels;
+      this.pendingChannels = new Set();
+      const log = this.logs[info.reason] ?? new Coalescer(clock, logOptions);
+      this.logs[info.reason] = log;
+      log.add(info);
+      notify(info);
+    };
+    this.notifications = new Coalescer(clock, {
+      collectMs: COLLECT_MS,
+      intervalMs: MIN_INTERVAL_MS,
+      merge: mergeMissed,
+      emit,
+    });
+  }
+
+  add(info: MissedInfo, channel: MissedEvent['channel']): void {
+    this.pendingChannels.add(channel);
+    this.notifications.add(info);
+  }
+
+  /** Whether the notification that is being raised may concern the channel. */
+  affects(channel: string): boolean {
+    return this.raisedChannels.has(undefined) || this.raisedChannels.has(channel);
+  }
+
+  /** Raises what is pending now. */
+  raise(): void {
+    this.notifications.reportPending();
+  }
+
+  /** Raises and logs what is pending now. */
+  reportPending(): void {
+    this.raise();
+    for (const log of Object.values(this.logs)) log.reportPending();
+  }
+}
+
+function describeMissed({ reason, origin, count }: MissedInfo): string {
+  const events = count === undefined ? 'events' : count === 1 ? '1 event' : `up to ${count} events`;
+  return `Missed ${events}${origin === undefined ? '' : ` from node ${origin.id}`}: ${CAUSES[reason]}.`;
+}

@@ -1,0 +1,121 @@
+import { format, types } from 'node:util';
+import { cutForLog } from '../base/text-size.js';
+import { type BroadcastEvent, type BroadcastMeta, type LostMessage, type MissedInfo, put } from '../../engine/index.js';
+import { runInCleanContext } from '../base/async-context.js';
+import { isPromise } from '../base/is-promise.js';
+import type { GwyhLogger } from '../base/logger.js';
+import type { MemberInfo } from '../members/member-info.js';
+
+/**
+ * Options of `GwyhNode.broadcast()`.
+ *
+ * @publicApi
+ */
+export interface BroadcastOptions {
+  /** 1 to 8 zones whose nodes handle the message. Other nodes at most forward it. Default: all zones. */
+  readonly zones?: readonly string[];
+}
+
+/**
+ * Called for each received broadcast. The payload may share memory with the transport: copy it before modifying or
+ * retaining it.
+ *
+ * @publicApi
+ */
+export type BroadcastListener = (payload: Uint8Array, meta: BroadcastMeta) => void;
+
+/**
+ * A change of a member's state: it joined or recovered (`up`), stopped responding (`suspect`), can be reached by no node
+ * (`down`), or shut down gracefully (`left`).
+ *
+ * @publicApi
+ */
+export type MemberEventName = 'up' | 'suspect' | 'down' | 'left';
+
+/** The listeners of one event. Neither a listener's error nor its async context affects the node or other listeners. */
+export class ListenerList<Value, More = void> {
+  /** Copy-on-write, so that dispatch can iterate safely without allocating. */
+  all: readonly ((value: Value, more: More) => unknown)[] = [];
+
+  constructor(private readonly onError: (error: unknown) => void) {}
+
+  add(listener: (value: Value, more: More) => unknown): () => void {
+    const remove = (): void => {
+      this.all = this.all.filter(other => other !== listener);
+    };
+    remove();
+    this.all = [...this.all, listener];
+    return remove;
+  }
+
+  /** Listeners added during dispatch start with the next event. Removed listeners are not called again. */
+  emit(value: Value, more: More): void {
+    const listeners = this.all;
+    for (let i = 0; i < listeners.length; i++) {
+      const listener = listeners[i]!;
+      if (this.all !== listeners && !this.all.includes(listener)) continue;
+      try {
+        const result = runInCleanContext(listener, value, more);
+        // The rejection of an async listener would otherwise terminate the process.
+        if (isPromise(result)) result.then(undefined, this.onError);
+      } catch (error) {
+        this.onError(error);
+      }
+    }
+  }
+}
+
+/** A node's event listeners. */
+export class NodeListeners {
+  /** How many times a listener threw. */
+  errors = 0;
+  private readonly onError = (error: unknown): void => this.failed(error);
+  readonly broadcast = new ListenerList<Uint8Array, BroadcastMeta>(this.onError);
+  readonly broadcastEvent = new ListenerList<BroadcastEvent>(this.onError);
+  readonly messageLost = new ListenerList<LostMessage>(this.onError);
+  readonly missed = new ListenerList<MissedInfo>(this.onError);
+  readonly readiness = new ListenerList<boolean>(this.onError);
+  readonly partition = new ListenerList<string | undefined>(this.onError);
+  private readonly members = new Map<string, ListenerList<MemberInfo>>();
+  private readonly channels = new Map<string, ListenerList<Uint8Array, BroadcastMeta>>();
+
+  constructor(private readonly logger: GwyhLogger) {}
+
+  /** A further list, whose listeners' errors are counted and logged too. */
+  createList<Value, More = void>(): ListenerList<Value, More> {
+    return new ListenerList(this.onError);
+  }
+
+  member(event: MemberEventName | 'tags'): ListenerList<MemberInfo> {
+    return this.members.get(event) ?? put(this.members, event, new ListenerList(this.onError));
+  }
+
+  channel(channelId: string): ListenerList<Uint8Array, BroadcastMeta> {
+    return this.channels.get(channelId) ?? put(this.channels, channelId, new ListenerList(this.onError));
+  }
+
+  readonly isChannelOpen = (channelId: string): boolean => (this.channels.get(channelId)?.all.length ?? 0) > 0;
+
+  emitBroadcast(event: BroadcastEvent): void {
+    this.broadcastEvent.emit(event);
+    if (this.broadcast.all.length > 0) this.broadcast.emit(event.payload, event);
+    event.release();
+  }
+
+  emitChannel(channelId: string, event: BroadcastEvent): void {
+    this.channels.get(channelId)!.emit(event.payload, event);
+    event.release();
+  }
+
+  clear(): void {
+    const fixed = [this.broadcast, this.broadcastEvent, this.messageLost, this.missed, this.readiness, this.partition];
+    for (const list of [...fixed, ...this.members.values(), ...this.channels.values()]) list.all = [];
+  }
+
+  failed(error: unknown): void {
+    this.errors++;
+    // Under Jest, errors from Node.js itself belong to another realm.
+    const isError = types.isNativeError(error) || error instanceof Error;
+    this.logger.error(`A listener threw: ${cutForLog(format('%s', isError ? error.stack : error))}`);
+  }
+}

@@ -1,0 +1,37 @@
+import type { GwyhLogger } from '../../base/logger.js';
+
+/**
+ * Logs own events that no peer has confirmed. An instance that runs alone would do so forever, so each period of
+ * isolation gets one line at its first loss and one, with the remaining count, at its end.
+ */
+export class UndeliveredWarnings {
+  /** Whether an event since the last line has a handler on this node, which did not get it. */
+  hasSkippedOwnHandler = false;
+  private isQuiet = false;
+  private count = 0;
+
+  constructor(private readonly logger: GwyhLogger) {}
+
+  add(count: number): void {
+    if (count === 0) return;
+    this.count += count;
+    if (!this.isQuiet) this.reportPending();
+    this.isQuiet = true;
+  }
+
+  /** Logs what was held back plus `more`, and lets the next loss be logged at once. */
+  reportPending(more = 0): void {
+    const count = this.count + more;
+    const hint = this.hasSkippedOwnHandler
+      ? ' To run the handlers of this instance too, set "deliverToSelf" to true.'
+      : '';
+    this.hasSkippedOwnHandler = false;
+    this.count = 0;
+    this.isQuiet = false;
+    if (count === 0) return;
+    this.logger.warn(
+      `${count === 1 ? '1 event was' : `${count} events were`} not delivered to other instances: none confirmed receipt. ` +
+        `If other instances are running, check "peers", "keys" and the network.${hint}`,
+    );
+  }
+}

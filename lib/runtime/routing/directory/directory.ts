@@ -1,0 +1,471 @@
+import { type GwyhEngine, type NodeId, put, Timer } from '../../../engine/index.js';
+import { describeValue } from '../../base/errors.js';
+import { nearestName } from '../../config/spelling.js';
+import { Kind, NO_BYTES } from '../../messaging/messages.js';
+import type { Messenger } from '../../messaging/messenger.js';
+import { Supports } from './features.js';
+import {
+  type Base,
+  type Catalog,
+  decodeReferences,
+  EMPTY_PROFILE,
+  encodeEdited,
+  encodeProfiles,
+  encodeReferences,
+  type Profile,
+  ProfileDecoder,
+  type ProfileRecord,
+  profileRecord,
+  type ProfileReference,
+  WHOLE,
+} from './profile.js';
+import type { Scheduler } from '../../messaging/scheduler.js';
+import type { OwnHandlers } from './own-handlers.js';
+import type { MemberName } from '../../members/member-info.js';
+
+/** Changes within this time are announced together. */
+const BATCH_MS = 5;
+
+/** Larger clusters change more often, so the pause between two announcements grows with the member count. */
+const PAUSE_MS_PER_MEMBER = 0.5;
+const MAX_PAUSE_MS = 500;
+
+/** A source that sends no profile for this long is replaced by the next one. New links are updated as often. */
+const RETRY_MS = 1_000;
+
+/** A profile reaches every member within this time. A member whose profile has not arrived by then is assumed to have none. */
+const SPREAD_MS = 10_000;
+
+/** After a fault, new links are told of all profiles for this long, ms. */
+const REPAIR_MS = 60_000;
+
+/** Profiles kept of nodes that are down or not yet known as members. */
+const MAX_ABSENT = 4_096;
+const MAX_WANTED = 20_000;
+
+/** Authors that one retry asks directly. Each may cost a handshake. */
+const MAX_AUTHORS_ASKED = 16;
+
+/** The author is dialled once a slow source has sent no profile for this many ms. Its stream may never be idle. */
+const SLOW_SOURCE_MS = 30_000;
+
+/** Profiles are not sent to a member for which this much gossip is queued. It asks again. */
+const MAX_QUEUED_BYTES = 4_194_304;
+
+/** Replaced catalogs that are kept as bases for edits, of all members together. */
+const MAX_REPLACED = 32;
+
+interface Entry {
+  readonly record: ProfileRecord;
+  /** The catalog's line for a member that has this version of the profile. */
+  edited?: { readonly version: number; readonly line: string };
+  /** The value of `changes` when the entry last had to be announced, and the time. */
+  readonly change: number;
+  readonly at: number;
+  /** Until the next announcement, the members that need none because they have the profile. */
+  holders: Set<NodeId> | undefined;
+}
+
+interface Wanted extends ProfileReference {
+  asked: NodeId;
+  askedAt: number;
+  /** Other members that have the profile, the next to ask last. */
+  readonly sources: Set<NodeId>;
+}
+
+/** The profiles of all members, spread by gossip over unicast. Silent unless a profile or the membership changes. */
+export class Directory {
+  private readonly entries = new Map<NodeId, Entry>();
+  private readonly absent = new Set<NodeId>();
+  private readonly unsupported = new Set<NodeId>();
+  /** Members that were asked for their own profile. */
+  private readonly queried = new Set<NodeId>();
+  private readonly wanted = new Map<NodeId, Wanted>();
+  /** Wanted profiles that ran out of sources. Their authors are asked when they can be reached again. */
+  private readonly unanswered = new Map<NodeId, Wanted>();
+  /** The last change that was announced to each member. */
+  private readonly announced = new Map<NodeId, number>();
+  /** Members that were not told of the old profiles. */
+  private readonly spared = new Set<NodeId>();
+  /** Before this time, every new link is told of all profiles. */
+  private sparesFrom = 0;
+  private changes = 0;
+  private pausedUntil = 0;
+  private readonly replaced: Base[] = [];
+  private readonly decoder = new ProfileDecoder(
+    reference => this.findBase(reference),
+    () => [...this.entries.values()].map(({ record }) => record.catalog),
+  );
+  private readonly batchTimer = new Timer(now => this.announce(now));
+  private readonly retryTimer = new Timer(now => this.retry(now));
+
+  constructor(
+    private readonly engine: GwyhEngine,
+    private readonly messenger: Messenger,
+    private readonly scheduler: Scheduler,
+    private readonly handlers: OwnHandlers,
+    private readonly onChange: (id: NodeId, haveTagsChanged: boolean) => void,
+    private readonly beforeProfiles: (to: NodeId) => void,
+  ) {
+    const { id } = messenger.self;
+    this.replace(profileRecord(id, 0, EMPTY_PROFILE, handlers.name));
+    this.updateOwnEntry();
+  }
+
+  profileOf(id: NodeId): Profile {
+    return id === this.messenger.self.id ? this.handlers.profile : (this.entries.get(id)?.record ?? EMPTY_PROFILE);
+  }
+
+  /** Travels with the profile, so it is unknown for a member without tags or advertised names until `fetch()`. */
+  nameOf(id: NodeId): MemberName | undefined {
+    return this.entries.get(id)?.record.name;
+  }
+
+  /** Whether the member is known to run a version without unicast. */
+  isUnsupported(id: NodeId): boolean {
+    const peer = this.engine.peer(id);
+    return this.unsupported.has(id) || (peer !== undefined && !Supports.unicast(peer));
+  }
+
+  has(id: NodeId): boolean {
+    return this.entries.has(id);
+  }
+
+  /** Whether a newer profile of the member has been announced, and has not arrived. */
+  isOutdated(id: NodeId): boolean {
+    return this.wanted.has(id) || this.unanswered.has(id);
+  }
+
+  /** Returns whether the member's profile may still be on its way. If so, asks the member for it. */
+  fetchIfUnknown(id: NodeId, now: number): boolean {
+    return now - (this.engine.member(id)?.changedAt ?? -Infinity) < SPREAD_MS && this.fetch(id);
+  }
+
+  /** Asks a member for its profile, even an empty one. Returns false if it is known, or no answer is to be expected. */
+  fetch(id: NodeId): boolean {
+    if (this.entries.has(id) || this.isUnsupported(id) || this.engine.member(id)?.state !== 'up') return false;
+    if (!this.queried.has(id)) this.send(id, Kind.want, encodeReferences([{ author: id, version: WHOLE }]));
+    this.queried.add(id);
+    return true;
+  }
+
+  sendOwnProfile(to: NodeId): void {
+    this.updateOwnEntry();
+    const { author, version } = this.entries.get(this.messenger.self.id)!.record;
+    this.sendProfiles(to, [{ author, version: version - 1 }]);
+  }
+
+  /** Whether a live member, or this node, serves the name. */
+  isServed(namespace: string, name: string): boolean {
+    const service = { namespace, name, key: `${namespace}\0${name}`, prefix: NO_BYTES };
+    return [this.messenger.self, ...this.engine.members].some(({ id }) => this.profileOf(id).catalog.serves(service));
+  }
+
+  /** Undefined if a live member, or this node, belongs to the service. */
+  explainAbsence(service: string): string | undefined {
+    const known = [this.messenger.self, ...this.engine.members].flatMap(({ id }) => this.nameOf(id)?.service ?? []);
+    if (known.includes(service)) return undefined;
+    const nearest = nearestName(service, [...new Set(known)]);
+    const fix = nearest ? `Did you mean ${describeValue(nearest)}?` : 'Start one, or check its "service" option.';
+    return `no member belongs to service ${describeValue(service)}. ${fix}`;
+  }
+
+  announceSoon(): void {
+    if (this.batchTimer.isSet || (this.changes === 0 && this.handlers.isBlank)) return;
+    this.scheduler.at(this.batchTimer, Math.max(this.scheduler.now() + BATCH_MS, this.pausedUntil));
+  }
+
+  memberChanged(id: NodeId): void {
+    const entry = this.entries.get(id);
+    if (!this.messenger.isLive(id)) {
+      this.unsupported.delete(id);
+      if (entry !== undefined) this.markAbsent(id);
+    } else if (this.absent.delete(id)) {
+      this.replace(entry!.record);
+      // A recent profile has only overtaken the news of its author.
+      if (entry!.at < this.scheduler.now() - SPREAD_MS) this.repair();
+    }
+    this.askAgain(id);
+    if (this.changes === 0) return;
+    this.announceSoon();
+    this.scheduler.after(this.retryTimer, RETRY_MS);
+  }
+
+  /** Messages to the member were discarded. */
+  abandoned(id: NodeId, isUnsupported: boolean): void {
+    if (isUnsupported && this.messenger.isLive(id)) this.unsupported.add(id);
+    this.queried.delete(id);
+    this.spared.delete(id);
+    if (!isUnsupported) this.askAgain(id);
+    if (!this.announced.delete(id)) return;
+    if (this.messenger.isLive(id) && !isUnsupported) this.repair();
+    this.announceSoon();
+  }
+
+  /** Handles `have`, `want` and `profiles`. Returns false if the message is malformed. */
+  receive(from: NodeId, kind: number, body: Uint8Array): boolean {
+    if (kind === Kind.profiles) return this.receiveProfiles(from, body);
+    const references = decodeReferences(body);
+    if (references === undefined) return false;
+    if (kind === Kind.want) this.sendProfiles(from, references);
+    else {
+      const missing = references.filter(each => this.want(from, each));
+      this.request(from, missing);
+    }
+    return true;
+  }
+
+  private receiveProfiles(from: NodeId, body: Uint8Array): boolean {
+    const records = this.decoder.decode(body);
+    if (records === undefined) return false;
+    const unresolved: ProfileReference[] = [];
+    for (const record of records) {
+      if (!this.isNew(record)) continue;
+      if (record.catalog !== EMPTY_PROFILE.catalog) this.store(record, from);
+      else {
+        this.want(from, record);
+        unresolved.push({ author: record.author, version: WHOLE });
+      }
+    }
+    this.send(from, Kind.want, encodeReferences(unresolved));
+    // A long download is not a reason to ask others for the same profiles.
+    const now = this.scheduler.now();
+    for (const wanted of this.wanted.values()) if (wanted.asked === from) wanted.askedAt = now;
+    return true;
+  }
+
+  private isNew({ author, version }: ProfileReference): boolean {
+    return version > (this.entries.get(author)?.record.version ?? -1) && author !== this.messenger.self.id;
+  }
+
+  /** Notes that a member has a profile. Returns whether to ask it now. */
+  private want(from: NodeId, reference: ProfileReference): boolean {
+    const { author, version } = reference;
+    const entry = this.entries.get(author);
+    if (entry?.record.version === version) entry.holders?.add(from);
+    if (!this.isNew(reference)) return false;
+    const wanted = this.wanted.get(author);
+    if (wanted?.version === version) wanted.sources.add(from);
+    if (wanted === undefined ? this.wanted.size >= MAX_WANTED : wanted.version >= version) return false;
+    this.wanted.set(author, {
+      author,
+      version,
+      asked: from,
+      askedAt: this.scheduler.now(),
+      // The author is the last resort.
+      sources: new Set([author]),
+    });
+    this.scheduler.after(this.retryTimer, RETRY_MS);
+    return true;
+  }
+
+  /** Names the versions that this node has, so that the answer can be edits of those. */
+  private request(to: NodeId, references: readonly ProfileReference[]): void {
+    const held = references.map(({ author }) => ({ author, version: this.entries.get(author)?.record.version ?? 0 }));
+    this.send(to, Kind.want, encodeReferences(held));
+  }
+
+  private retry(now: number): void {
+    const bySource = new Map<NodeId, Wanted[]>();
+    let authorsAsked = 0;
+    for (const [author, wanted] of this.wanted) {
+      if (now < wanted.askedAt + RETRY_MS) continue;
+      const source = [...wanted.sources].filter(id => this.messenger.isLive(id)).at(-1);
+      const isLastResort = source === undefined || source === author;
+      if (isLastResort && this.awaitsSlowSource(wanted, now)) continue;
+      if (source === undefined) {
+        this.wanted.delete(author);
+        this.unanswered.set(author, wanted);
+        if (this.unanswered.size > MAX_ABSENT) this.unanswered.delete(this.unanswered.keys().next().value!);
+      } else if (source !== author || authorsAsked < MAX_AUTHORS_ASKED) {
+        if (source === author) authorsAsked++;
+        wanted.sources.delete(source);
+        wanted.asked = source;
+        wanted.askedAt = now;
+        (bySource.get(source) ?? put(bySource, source, [])).push(wanted);
+      }
+    }
+    for (const [source, references] of bySource) this.request(source, references);
+    if (this.wanted.size > 0) this.scheduler.after(this.retryTimer, RETRY_MS);
+    this.announceSoon();
+  }
+
+  /**
+   * Whether to wait for the source rather than dial the author. In an overload, every source is slow, and a handshake
+   * between all pairs of members would keep the overload going.
+   */
+  private awaitsSlowSource({ author, asked, askedAt }: Wanted, now: number): boolean {
+    const needsHandshake = asked !== author && this.engine.peer(author) === undefined;
+    if (!needsHandshake || now >= askedAt + SLOW_SOURCE_MS) return false;
+    return this.messenger.isLive(asked) && this.engine.unicast.queuedFor(asked) > 0;
+  }
+
+  private askAgain(author: NodeId): void {
+    if (this.unanswered.has(author) && this.messenger.isLive(author)) this.request(author, [{ author, version: 0 }]);
+  }
+
+  /** Announcements may have been lost, and the ring may be cut. */
+  private repair(): void {
+    this.sparesFrom = this.scheduler.now() + REPAIR_MS;
+    for (const id of this.spared) this.announced.set(id, 0);
+    this.spared.clear();
+  }
+
+  private store(record: ProfileRecord, source: NodeId): void {
+    const { author, version } = record;
+    const { tags } = this.profileOf(author);
+    const wanted = this.wanted.get(author);
+    this.unanswered.delete(author);
+    const holders = wanted?.version === version ? wanted.sources : new Set<NodeId>();
+    holders.add(source);
+    this.replace(record, holders);
+    if (version >= (wanted?.version ?? 0)) this.wanted.delete(author);
+    if (this.messenger.isLive(author)) {
+      this.announceSoon();
+      this.onChange(author, JSON.stringify(tags) !== JSON.stringify(record.tags));
+    } else this.markAbsent(author);
+  }
+
+  private replace(record: ProfileRecord, holders?: Set<NodeId>): void {
+    const before = this.entries.get(record.author)?.record ?? record;
+    if (before !== record) this.replaced.push({ ...before, catalog: { json: before.catalog.json } });
+    if (this.replaced.length > MAX_REPLACED) this.replaced.shift();
+    const isAnnounced = record.version > 0;
+    if (isAnnounced) this.changes++;
+    const change = isAnnounced ? this.changes : 0;
+    this.entries.set(record.author, { record, change, at: this.scheduler.now(), holders });
+  }
+
+  private findBase({ author, version }: ProfileReference): Base | undefined {
+    const current = this.entries.get(author)?.record;
+    return current?.version === version
+      ? current
+      : this.replaced.find(each => each.author === author && each.version === version);
+  }
+
+  /** Edits of the version that the receiver has. */
+  private editedLineOf({ author, catalog }: ProfileRecord, version: number): string {
+    const entry = this.entries.get(author)!;
+    if (entry.edited?.version === version) return entry.edited.line;
+    const base = this.findBase({ author, version });
+    entry.edited = { version, line: base === undefined ? catalog.json : encodeEdited(catalog, base) };
+    return entry.edited.line;
+  }
+
+  /**
+   * Finds bases for edits, by catalog and by service: the earliest profile that the receiver has not asked for, and so
+   * has.
+   */
+  private findReplicas(asked: ReadonlyMap<NodeId, number>): Map<string, Entry> {
+    const replicas = new Map<string, Entry>();
+    let latest = 0;
+    for (const author of asked.keys()) latest = Math.max(latest, this.entries.get(author)?.change ?? 0);
+    for (const [author, entry] of this.entries) {
+      if (entry.change === 0 || asked.has(author) || this.absent.has(author)) continue;
+      for (const key of [entry.record.catalog.json, entry.record.name?.service ?? ''])
+        if (entry.change < (replicas.get(key)?.change ?? latest)) replicas.set(key, entry);
+    }
+    return replicas;
+  }
+
+  private markAbsent(id: NodeId): void {
+    this.absent.add(id);
+    if (this.absent.size <= MAX_ABSENT) return;
+    const oldest = this.absent.values().next().value!;
+    this.absent.delete(oldest);
+    this.entries.delete(oldest);
+  }
+
+  private updateOwnEntry(): void {
+    const { id } = this.messenger.self;
+    const { profile } = this.handlers;
+    const { version, tags, catalog } = this.entries.get(id)!.record;
+    if (profile.catalog.json === catalog.json && JSON.stringify(profile.tags) === JSON.stringify(tags)) return;
+    this.replace(profileRecord(id, version + 1, profile, this.handlers.name));
+  }
+
+  private sendProfiles(to: NodeId, references: readonly ProfileReference[]): void {
+    this.updateOwnEntry();
+    if (this.messenger.queuedInLane(to, 0) >= MAX_QUEUED_BYTES) return;
+    const records = references.flatMap(({ author }) => this.entries.get(author)?.record ?? []);
+    this.beforeProfiles(to);
+    const versions = new Map(references.map(({ author, version }) => [author, version]));
+    const takesEdits = Supports.catalogEdits(this.engine.peer(to), this.profileOf(to).catalog.interest);
+    let replicas: Map<string, Entry> | undefined;
+    const lines = new Map<Catalog, string>();
+    const lineOf = (record: ProfileRecord): string => {
+      const version = versions.get(record.author)!;
+      if (!takesEdits || version === WHOLE) return record.catalog.json;
+      replicas ??= this.findReplicas(versions);
+      // A starting node's catalog equals no other yet, but resembles those of its service.
+      const replica = replicas.get(record.catalog.json) ?? (version === 0 && replicas.get(record.name?.service ?? ''));
+      if (!replica) return this.editedLineOf(record, version);
+      if (!lines.has(record.catalog)) lines.set(record.catalog, encodeEdited(record.catalog, replica.record));
+      return lines.get(record.catalog)!;
+    };
+    this.send(to, Kind.profiles, encodeProfiles(records, lineOf));
+  }
+
+  private send(to: NodeId, kind: number, bodies: Iterable<Uint8Array>): void {
+    for (const body of bodies) this.messenger.send(to, kind, 0, body);
+  }
+
+  private announce(now: number): void {
+    this.updateOwnEntry();
+    if (this.changes === 0) return;
+    const neighbours = this.neighbours(now).map(to => ({ to, announced: this.announced.get(to) ?? 0 }));
+    const oldest = Math.min(...neighbours.map(({ announced }) => announced));
+    if (oldest >= this.changes) return;
+    this.pausedUntil = now + Math.min(MAX_PAUSE_MS, this.engine.members.length * PAUSE_MS_PER_MEMBER);
+    const own = this.entries.get(this.messenger.self.id)!;
+    const changed = [...this.entries.values()].filter(
+      ({ change, record }) => change > oldest && !this.absent.has(record.author),
+    );
+    changed.sort((a, b) => a.change - b.change);
+    for (const { to, announced } of neighbours) {
+      // Saves a round trip. The `have` that follows makes the neighbour ask if it had to skip this message.
+      if (own.change > announced)
+        this.sendProfiles(to, [{ author: own.record.author, version: announced > 0 ? own.record.version - 1 : WHOLE }]);
+      const unannounced = changed.filter(
+        ({ change, holders, record }) => change > announced && !holders?.has(to) && record.author !== to,
+      );
+      this.send(to, Kind.have, encodeReferences(unannounced.map(({ record }) => record)));
+      this.announced.set(to, this.changes);
+    }
+    for (const entry of changed) entry.holders = undefined;
+  }
+
+  /** Links make gossip fast. The ring of members with unicast makes it complete, whatever versions the links run. */
+  private neighbours(now: number): NodeId[] {
+    const next = this.nextInRing();
+    const links = this.engine.links
+      .map(({ id }) => id)
+      .filter(id => !this.isUnsupported(id) && this.messenger.isLive(id));
+    for (const id of links)
+      if (!this.announced.has(id) && now >= this.sparesFrom) this.spareOldProfiles(id, now - SPREAD_MS);
+    if (next !== undefined && this.spared.delete(next)) this.announced.set(next, 0);
+    return next === undefined || links.includes(next) ? links : [...links, next];
+  }
+
+  /** Links change all the time. Listing every profile for each would cost the square of the cluster's size. */
+  private spareOldProfiles(id: NodeId, before: number): void {
+    if (this.engine.member(id)!.changedAt >= before) return;
+    let last = 0;
+    for (const { change, at } of this.entries.values()) if (at < before) last = Math.max(last, change);
+    this.announced.set(id, last);
+    this.spared.add(id);
+  }
+
+  private nextInRing(): NodeId | undefined {
+    const { members } = this.engine;
+    const first = Math.max(
+      0,
+      members.findIndex(({ id }) => id > this.messenger.self.id),
+    );
+    for (let i = 0; i < members.length; i++) {
+      const { id, state } = members[(first + i) % members.length]!;
+      if (state === 'up' && !this.isUnsupported(id)) return id;
+    }
+    return undefined;
+  }
+}

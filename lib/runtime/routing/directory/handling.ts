@@ -1,0 +1,69 @@
+import { MAX_ATTEMPTS } from '../../config/option-table.js';
+import { matchesPattern } from '../../messaging/wildcards.js';
+import { isStrings, type Patterns } from './interest.js';
+
+/** The pause before an event's second attempt, and the most that it doubles to, ms. */
+export interface Backoff {
+  readonly initialMs: number;
+  readonly maxMs: number;
+}
+
+export const DEFAULT_BACKOFF: Backoff = { initialMs: 250, maxMs: 30_000 };
+
+export type AttemptRule = readonly [
+  group: string,
+  pattern: string,
+  wildcards: boolean,
+  attempts: number,
+  initialMs?: number,
+  maxMs?: number,
+];
+
+/** What a catalog says about event handlers beyond its names and interest. Most catalogs need none of it. */
+export interface Handling {
+  /** The patterns of the handlers outside groups, if the interest does not list them. */
+  readonly plain?: Patterns;
+  /** Every pattern of the groups in which a handler has `attempts`. */
+  readonly attempts?: readonly AttemptRule[];
+  /** Set once the member has withdrawn its groups. */
+  readonly draining?: true;
+  /** Set by a member that is in a group. See `Supports.adoption`. */
+  readonly adopts?: true;
+  /** Set by such a member if its application takes the events that it gives up. See `Supports.deadLetters`. */
+  readonly deadLetters?: true;
+  /** Set by any member whose application stores dead letters. See `Supports.inheritance`. */
+  readonly heir?: true;
+}
+
+/** Leaves out what is malformed. */
+export function parseHandling({ plain, attempts, draining, adopts, deadLetters, heir }: Handling): Handling {
+  return {
+    plain: isStrings(plain?.names) && isStrings(plain.wildcards) ? plain : undefined,
+    attempts: Array.isArray(attempts)
+      ? attempts.filter(rule => Array.isArray(rule) && typeof rule[1] === 'string' && Number.isInteger(rule[3]))
+      : undefined,
+    draining,
+    adopts,
+    deadLetters,
+    heir,
+  };
+}
+
+/** An attempt runs all of the group's matching handlers, so the lowest number counts. */
+export function countAttempts(handling: Handling, group: string, name: string): number {
+  const rules = rulesOf(handling, group, name);
+  return rules.length > 0 ? Math.min(MAX_ATTEMPTS, ...rules.map(rule => rule[3])) : 1;
+}
+
+/** For the same reason, the longest pauses count. */
+export function backoffOf(handling: Handling, group: string, name: string): Backoff {
+  const rules = rulesOf(handling, group, name).filter(([, , , , initialMs, maxMs]) => initialMs! >= 0 && maxMs! >= 0);
+  if (rules.length === 0) return DEFAULT_BACKOFF;
+  return { initialMs: Math.max(...rules.map(rule => rule[4]!)), maxMs: Math.max(...rules.map(rule => rule[5]!)) };
+}
+
+function rulesOf({ attempts = [] }: Handling, group: string, name: string): AttemptRule[] {
+  return attempts.filter(
+    ([each, pattern, wildcards]) => each === group && (wildcards ? matchesPattern(pattern, name) : pattern === name),
+  );
+}

@@ -1,0 +1,158 @@
+import { UNICAST_EXTRA_BYTES } from '../../../engine/index.js';
+import type { NodeSettings } from '../../config/node-settings.js';
+import type { Tags } from '../../config/tags.js';
+import { GwyhArgumentError } from '../../base/errors.js';
+import { DRAINING_KEY } from '../../base/reserved-names.js';
+import type { Meter } from '../../monitoring/statistics/meter.js';
+import type { Meters } from '../../monitoring/statistics/meters.js';
+import { patternOfKey } from '../../monitoring/statistics/pattern-of-key.js';
+import type { Handling } from './handling.js';
+import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
+import { OwnGroups } from './own-groups.js';
+import type { Account } from '../../messaging/memory-budget.js';
+import { type HandlerName, handlerName } from '../../messaging/messages.js';
+import { Catalog, compileKey, type Profile } from './profile.js';
+import type { RequestHandler, ServeOptions } from '../../messaging/request-types.js';
+import { hasWildcards } from '../../messaging/wildcards.js';
+import type { MemberName } from '../../members/member-info.js';
+
+/** With the tags, a profile must fit a message to a node of any `maxMessageBytes`. */
+const MAX_ADVERTISED_BYTES = UNICAST_EXTRA_BYTES - 8_192;
+
+export interface Registration extends Account {
+  readonly handler: RequestHandler;
+  readonly isAdvertised: boolean;
+  readonly isListedWhileDraining: boolean;
+  readonly answersWhileLeaving: boolean;
+  readonly matches: ((name: HandlerName) => boolean) | undefined;
+  readonly meter: Meter | undefined;
+  /** Moving average of the first reply's size. Owned by `ReplyQueue`. */
+  replyBytes: number;
+}
+
+/** This node's handlers and tags. They can be set before the node starts. */
+export class OwnHandlers {
+  isDraining = false;
+  readonly groups = new OwnGroups(this);
+  readonly interest: OwnInterest;
+  tags: Tags;
+  private readonly byKey = new Map<string, Registration>();
+  private advertisedBytes = 0;
+  private cachedProfile: Profile | undefined;
+
+  constructor(
+    readonly name: MemberName,
+    private readonly settings: NodeSettings,
+    readonly meters: Meters,
+    private readonly onChange: () => void,
+  ) {
+    this.tags = settings.tags;
+    this.interest = new OwnInterest(settings.maxMessageBytes, settings.network, () => this.changed());
+  }
+
+  /** Whether there is nothing to tell other nodes. */
+  get isBlank(): boolean {
+    return this.profile.catalog.interest === undefined && !this.advertisesNames && Object.keys(this.tags).length === 0;
+  }
+
+  get advertisesNames(): boolean {
+    return this.advertisedBytes > 0;
+  }
+
+  get profile(): Profile {
+    if (this.cachedProfile !== undefined) return this.cachedProfile;
+    const names: string[] = [];
+    const patterns: string[] = [];
+    for (const [key, { isAdvertised, isListedWhileDraining, matches }] of this.byKey) {
+      if (isAdvertised && (isListedWhileDraining || !this.isDraining))
+        (matches === undefined ? names : patterns).push(key);
+    }
+    if (this.isDraining && this.advertisesNames) names.push(DRAINING_KEY);
+    const interest = this.settings.observer ? undefined : this.interest.current;
+    const announced = this.fits(interest) ? interest : undefined;
+    const catalog = new Catalog(names, patterns, announced, this.describeHandling(announced));
+    this.cachedProfile = { tags: this.tags, catalog };
+    return this.cachedProfile;
+  }
+
+  add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes = 0): () => void {
+    const { namespace = '', wildcards, advertise = true, listWhileDraining = false } = options;
+    const { key } = handlerName(namespace, name);
+    if (typeof handler !== 'function') throw new GwyhArgumentError('handler', handler, 'use a function.');
+    if (this.byKey.has(key)) {
+      throw new GwyhArgumentError('name', name, 'this node already serves it. Remove the other handler first.');
+    }
+    const bytes = advertise ? Buffer.byteLength(JSON.stringify(key)) + 1 + extraBytes : 0;
+    if (this.advertisedBytes + bytes > MAX_ADVERTISED_BYTES) {
+      const fix = `a node advertises at most ${MAX_ADVERTISED_BYTES} bytes of names. Serve a wildcard pattern instead.`;
+      throw new GwyhArgumentError('name', name, fix);
+    }
+    const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
+    const pattern = patternOfKey(key, matches !== undefined);
+    // The handlers of a queue group are listed by the layer that runs them.
+    const listing = pattern?.kind === 'request' ? this.meters.addHandler(pattern) : undefined;
+    const registration = {
+      handler,
+      isAdvertised: advertise,
+      isListedWhileDraining: listWhileDraining,
+      answersWhileLeaving: options.answerWhileLeaving ?? false,
+      matches,
+      meter: listing?.meter,
+      bytes: 0,
+      replyBytes: 0,
+    };
+    this.byKey.set(key, registration);
+    this.advertisedBytes += bytes;
+    this.changed();
+    return () => {
+      if (this.byKey.get(key) !== registration) return;
+      this.byKey.delete(key);
+      listing?.remove();
+      this.advertisedBytes -= bytes;
+      this.changed();
+    };
+  }
+
+  find(name: HandlerName): Registration | undefined {
+    const exact = this.byKey.get(name.key);
+    if (exact !== undefined) return exact;
+    for (const registration of this.byKey.values()) if (registration.matches?.(name)) return registration;
+    return undefined;
+  }
+
+  setTags(tags: Tags): void {
+    this.tags = tags;
+    this.changed();
+  }
+
+  /** Withdraws the advertised names for good. */
+  drain(): void {
+    this.isDraining = true;
+    this.changed();
+  }
+
+  changed(): void {
+    this.cachedProfile = undefined;
+    this.onChange();
+  }
+
+  private describeHandling(interest: Interest | undefined): Handling {
+    const { plain, attempts, isEmpty } = this.groups;
+    const isListed = interest?.lanes.get(APPLICATION_LANE)?.patterns !== undefined;
+    const needsPlain = plain !== undefined && !isListed && (this.interest.isAnnounced || !isEmpty);
+    // Alone, the flag would cost a starting node one more profile.
+    const isHeir = this.groups.isHeir && this.interest.isAnnounced;
+    return {
+      ...(needsPlain && { plain: this.fits([interest, plain]) ? plain : { names: [], wildcards: ['>'] } }),
+      ...(attempts.length > 0 && { attempts }),
+      ...(!isEmpty && { adopts: true }),
+      ...(!isEmpty && this.groups.takesDeadLetters() && { deadLetters: true }),
+      ...(isHeir && { heir: true }),
+      ...(this.isDraining && !isEmpty && { draining: true }),
+    };
+  }
+
+  private fits(value: unknown = ''): boolean {
+    return this.advertisedBytes + Buffer.byteLength(JSON.stringify(value)) <= MAX_ADVERTISED_BYTES;
+  }
+}

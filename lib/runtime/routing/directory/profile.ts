@@ -1,0 +1,237 @@
+import { NODE_ID_BYTES, type NodeId, put, UNICAST_EXTRA_BYTES, UNICAST_KEPT_BYTES } from '../../../engine/index.js';
+import { parseJson } from '../../base/parse-json.js';
+import { DRAINING_KEY } from '../../base/reserved-names.js';
+import { isTags, NO_TAGS, type Tags } from '../../config/tags.js';
+import type { HandlerName } from '../../messaging/messages.js';
+import { compilePattern } from '../../messaging/wildcards.js';
+import { type Handling, parseHandling } from './handling.js';
+import { applyEdits, findEdits } from './catalog-edits.js';
+import { Interest, isStrings } from './interest.js';
+import type { MemberName } from '../../members/member-info.js';
+
+const VERSION_BYTES = 6;
+const REFERENCE_BYTES = NODE_ID_BYTES + VERSION_BYTES;
+
+/** Nobody asks again for a `have`, so it must be small enough that a receiver never skips it. */
+const MAX_REFERENCES = Math.floor(UNICAST_KEPT_BYTES / REFERENCE_BYTES);
+
+/** As the version in a `want`: the catalog is needed whole. */
+export const WHOLE = 256 ** VERSION_BYTES - 1;
+
+/** After so many new catalogs, those that no member has any more are forgotten. */
+const SWEEP_CATALOGS = 64;
+const NEWLINE = 10;
+
+/** The names that a member advertises, as `HandlerName` keys. Replicas share one catalog. */
+export class Catalog {
+  private readonly names: ReadonlySet<string>;
+  private readonly patterns: readonly ((handler: HandlerName) => boolean)[];
+
+  /** @param json The encoded form. Members pass it on unchanged, with any fields of a later version. */
+  constructor(
+    names: readonly string[],
+    private readonly patternKeys: readonly string[],
+    /** Undefined for a member that gets events by gossip only. */
+    readonly interest?: Interest,
+    readonly handling: Handling = {},
+    readonly json = JSON.stringify({ names, patterns: patternKeys, interest, ...handling }),
+  ) {
+    this.names = new Set(names);
+    this.patterns = patternKeys.map(compileKey);
+  }
+
+  /** Whether the member has withdrawn its names or groups. Up to release 0.5.0, it says so only of groups. */
+  get isWithdrawn(): boolean {
+    return this.names.has(DRAINING_KEY) || this.handling.draining === true;
+  }
+
+  serves(handler: HandlerName): boolean {
+    return this.names.has(handler.key) || this.patterns.some(matches => matches(handler));
+  }
+
+  /** The keys whose namespace starts with the prefix. */
+  keysIn(prefix: string): { key: string; isPattern: boolean }[] {
+    const find = (keys: readonly string[], isPattern: boolean) =>
+      keys.filter(key => key.startsWith(prefix) && key.includes('\0')).map(key => ({ key, isPattern }));
+    return [...find([...this.names], false), ...find(this.patternKeys, true)];
+  }
+}
+
+export interface Profile {
+  readonly tags: Tags;
+  readonly catalog: Catalog;
+}
+
+export const EMPTY_PROFILE: Profile = { tags: NO_TAGS, catalog: new Catalog([], []) };
+
+/** Identifies one version of a member's profile. */
+export interface ProfileReference {
+  readonly author: NodeId;
+  /** Chosen by the author. 0 is the empty profile that every node starts with, and is not gossiped. */
+  readonly version: number;
+}
+
+export interface ProfileRecord extends Profile, ProfileReference {
+  /** Undefined for a member of release 0.2.0. */
+  readonly name: MemberName | undefined;
+  /** Author, version, tags and name as encoded, with any elements of a later version. */
+  readonly json: string;
+}
+
+export function profileRecord(
+  author: NodeId,
+  version: number,
+  { tags, catalog }: Profile,
+  name: MemberName,
+): ProfileRecord {
+  return {
+    author,
+    version,
+    tags,
+    catalog,
+    name,
+    json: JSON.stringify([author, version, tags, name.service, name.host]),
+  };
+}
+
+/** Returns a test for the names that a pattern matches within its namespace. */
+export function compileKey(key: string): (handler: HandlerName) => boolean {
+  const split = key.indexOf('\0');
+  const namespace = key.slice(0, split);
+  const matches = compilePattern(key.slice(split + 1));
+  return handler => handler.namespace === namespace && matches(handler.name);
+}
+
+/** The bodies of `have` or `want` messages. */
+export function* encodeReferences(references: readonly ProfileReference[]): Iterable<Uint8Array> {
+  for (let first = 0; first < references.length; first += MAX_REFERENCES) {
+    const part = references.slice(first, first + MAX_REFERENCES);
+    const body = Buffer.allocUnsafe(part.length * REFERENCE_BYTES);
+    part.forEach(({ author, version }, i) => {
+      body.write(author, i * REFERENCE_BYTES, 'hex');
+      body.writeUIntBE(version, i * REFERENCE_BYTES + NODE_ID_BYTES, VERSION_BYTES);
+    });
+    yield body;
+  }
+}
+
+/** Undefined if malformed. */
+export function decodeReferences(body: Uint8Array): ProfileReference[] | undefined {
+  if (body.length % REFERENCE_BYTES > 0) return undefined;
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+  const references: ProfileReference[] = [];
+  for (let at = 0; at < bytes.length; at += REFERENCE_BYTES) {
+    const author = bytes.toString('hex', at, at + NODE_ID_BYTES);
+    references.push({ author, version: bytes.readUIntBE(at + NODE_ID_BYTES, VERSION_BYTES) });
+  }
+  return references;
+}
+
+/** One version of a member's catalog, as JSON. */
+export interface Base extends ProfileReference {
+  readonly catalog: Pick<Catalog, 'json'>;
+}
+
+/** The line for a catalog if the receiver has the base. */
+export function encodeEdited({ json }: Catalog, { author, version, catalog }: Base): string {
+  const edited = JSON.stringify({ base: [author, version], edits: findEdits(catalog.json, json) });
+  return edited.length < json.length ? edited : json;
+}
+
+/** The bodies of `profiles` messages: lines of JSON, in which each catalog is followed by the members that have it. */
+export function* encodeProfiles(
+  records: readonly ProfileRecord[],
+  lineOf = (record: ProfileRecord): string => record.catalog.json,
+): Iterable<Uint8Array> {
+  const byCatalog = new Map<string, string[]>();
+  for (const record of records) {
+    const line = lineOf(record);
+    const members = byCatalog.get(line) ?? put(byCatalog, line, []);
+    members.push(record.json);
+  }
+  let text = '';
+  let bytes = 0;
+  for (const [catalog, members] of byCatalog) {
+    for (const [i, member] of members.entries()) {
+      let lines = i === 0 ? `${catalog}\n${member}\n` : `${member}\n`;
+      if (bytes > 0 && bytes + Buffer.byteLength(lines) > UNICAST_EXTRA_BYTES) {
+        yield Buffer.from(text);
+        text = '';
+        bytes = 0;
+        lines = `${catalog}\n${member}\n`;
+      }
+      text += lines;
+      bytes += Buffer.byteLength(lines);
+    }
+  }
+  if (bytes > 0) yield Buffer.from(text);
+}
+
+/** Reads `profiles` messages, and shares equal catalogs between them. */
+export class ProfileDecoder {
+  private readonly catalogs = new Map<string, Catalog>();
+  private parsed = 0;
+
+  constructor(
+    private readonly findBase?: (reference: ProfileReference) => Base | undefined,
+    private readonly listHeld?: () => Catalog[],
+  ) {}
+
+  /** Undefined if malformed. A record whose base is unknown has the catalog of `EMPTY_PROFILE`. */
+  decode(body: Uint8Array): ProfileRecord[] | undefined {
+    const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
+    if (this.parsed >= SWEEP_CATALOGS) this.sweep();
+    const records: ProfileRecord[] = [];
+    let catalog: Catalog | undefined;
+    for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
+      end = bytes.indexOf(NEWLINE, start);
+      if (end < 0) return undefined;
+      const json = bytes.toString('utf8', start, end);
+      if (json.startsWith('{"base":[')) catalog = this.editedCatalogOf(json);
+      else if (json.startsWith('{')) catalog = this.catalogOf(json);
+      else {
+        const record = catalog && decodeRecord(json, catalog);
+        if (record === undefined) return undefined;
+        records.push(record);
+      }
+    }
+    return records;
+  }
+
+  private sweep(): void {
+    const held = new Set(this.listHeld?.());
+    for (const [json, catalog] of this.catalogs) if (!held.has(catalog)) this.catalogs.delete(json);
+    this.parsed = 0;
+  }
+
+  private editedCatalogOf(line: string): Catalog | undefined {
+    const { base: reference, edits } = (parseJson(line) ?? {}) as Record<string, unknown>;
+    if (!Array.isArray(reference)) return undefined;
+    const base = this.findBase?.({ author: reference[0], version: reference[1] });
+    if (base === undefined) return EMPTY_PROFILE.catalog;
+    const json = applyEdits(base.catalog.json, edits, UNICAST_EXTRA_BYTES);
+    return json === undefined || json.includes('\n') ? undefined : this.catalogOf(json);
+  }
+
+  private catalogOf(json: string): Catalog | undefined {
+    const known = this.catalogs.get(json);
+    if (known !== undefined) return known;
+    const { names, patterns, interest, ...rest } = (parseJson(json) ?? {}) as Record<string, unknown>;
+    if (!isStrings(names) || !isStrings(patterns)) return undefined;
+    const catalog = new Catalog(names, patterns, Interest.parse(interest), parseHandling(rest), json);
+    this.parsed++;
+    return put(this.catalogs, json, catalog);
+  }
+}
+
+function decodeRecord(json: string, catalog: Catalog): ProfileRecord | undefined {
+  const fields = parseJson(json);
+  if (!Array.isArray(fields)) return undefined;
+  const [author, version, tags, service, host] = fields as unknown[];
+  if (typeof author !== 'string' || !/^[0-9a-f]{32}$/.test(author) || !isTags(tags)) return undefined;
+  if (typeof version !== 'number' || !Number.isInteger(version) || version < 0 || version >= 256 ** VERSION_BYTES) {
+    return undefined;
+  }
+  const name = typeof service === 'string' && typeof host === 'string' ? { service, host } : undefined;
+  return { author, version, tags: Object.freeze(tags), catalog, name, json };
+}

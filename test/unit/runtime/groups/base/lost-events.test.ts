@@ -1,0 +1,48 @@
+import { beforeEach, expect, it } from 'vitest';
+import { LostEvents } from '../../../../../lib/runtime/groups/base/lost-events.js';
+import { Meters } from '../../../../../lib/runtime/monitoring/statistics/meters.js';
+import { Clock, times } from '../../delivery/lab.js';
+
+let clock, lines, lost;
+beforeEach(() => {
+  [clock, lines] = [new Clock(), []];
+  lost = new LostEvents({
+    settings: { logger: { warn: line => lines.push(line) } },
+    scheduler: clock.scheduler,
+    meters: new Meters(clock.scheduler),
+    onLoss() {},
+  });
+});
+
+function lose(more) {
+  lost.add({ group: 'g', pattern: 'a', reason: 'full', ...more });
+  clock.pass(0);
+}
+
+it.each([
+  [{}, 'Queue group "g": 1 event ("a") did not run'],
+  [{ reason: 'closed', explanation: 'why' }, 'did not run: why'],
+  [{ service: 's' }, 'Queue group "g" of service "s":'],
+  [{ service: 's', group: undefined }, 'Service "s":'],
+  ...[{ mayHaveRun: true }, { reason: 'closed' }, { reason: 'memberLost' }].map(each => [each, 'may not have run']),
+])('a loss with %j is logged as %s', (loss, text) => {
+  lose(loss);
+  expect(lines).toEqual([expect.stringContaining(text)]);
+});
+
+it('further losses are summed up after 10 s, in at most 32 lines', () => {
+  times(3, () => lose());
+  times(40, i => lose({ group: `g${i}` }));
+  clock.pass(10_000);
+  expect([lines.length, lines[1], lost.counters.groupEventsLost]).toEqual([
+    33,
+    expect.stringContaining('2 events (first "a")'),
+    43,
+  ]);
+});
+
+it('a loss is not logged if the member or the caller has the error', () => {
+  lose({ reason: 'failed' });
+  lose({ confirm: true });
+  expect([lines, lost.counters]).toEqual([[], { groupEventsLost: 0, groupEventsFailed: 1 }]);
+});

@@ -1,0 +1,349 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Topic } from '../../../../../lib/runtime/delivery/log/topic.js';
+import { encodeAge, encodeGroupMessage, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
+import { isPending, Lab, times } from '../../delivery/lab.js';
+
+const WORKER = { names: null, groups: ['g a', 'g b'] };
+const RETRYING = { ...WORKER, handling: { attempts: [['g', 'a', false, 3]] } };
+let lab, first, second;
+
+function register(member) {
+  for (const { id } of member.take('groupRegister')) member.send('groupRegistered', id, encodeAge(0));
+  lab.pass(0);
+}
+
+function finish(member, name = 'groupDone', body) {
+  for (const { id } of member.take('groupEvent')) member.send(name, id, body);
+  lab.pass(0);
+}
+
+/** Event 1 has made the emitter register with both members. */
+function start(profile = WORKER, options) {
+  lab = new Lab(options);
+  [first, second] = times(2, () => lab.add(profile));
+  lab.emit();
+  register(first);
+  register(second);
+  finish(first);
+  lab.pass(100);
+}
+beforeEach(() => start());
+
+const got = member => member.take('groupEvent').map(({ sequence }) => sequence);
+const losses = () => lab.losses.map(({ reason, mayHaveRun }) => [reason, mayHaveRun]);
+
+describe('an event', () => {
+  it.each([
+    ['groupDone', undefined, []],
+    ['groupDone', FAILED, [['failed', true]]],
+    ['groupDropped', undefined, [['dropped', false]]],
+    ['groupUnknown', undefined, [['memberLost', true]]],
+  ])('ends with %s (%j) from its member', (name, body, lost) => {
+    lab.emit();
+    second.send(name, first.inbox[0].id, body);
+    expect(lab.delivery.pending).toBe(1);
+    finish(first, name, body);
+    lab.pass(60_000);
+    expect([losses(), lab.delivery.pending, first.inbox, second.inbox, lab.isIdle]).toEqual([lost, 0, [], [], true]);
+  });
+
+  it.each([
+    ['is down', () => first.become('down')],
+    ['is cut off', () => first.setPath('cut')],
+    ['loses its stream', () => [(first.path = 'lost'), first.discardStream()]],
+    [
+      'is silent while the emitter closes',
+      () => [first.setPath('silent'), lab.delivery.beginHandOver(), lab.pass(2_500)],
+    ],
+  ])('moves only if it was not transmitted to a member that %s', (_, act) => {
+    lab.emit();
+    first.isCongested = true;
+    lab.emit();
+    act();
+    lab.pass(0);
+    expect([got(second), first.take('groupWithdraw')]).toEqual([[3], []]);
+  });
+
+  it.each([
+    ['is suspected', () => first.become('suspect')],
+    [
+      'is silent',
+      () => [first.setPath('silent'), lab.pass(3_000), second.setPath('silent'), lab.emit(), lab.pass(100)],
+    ],
+    ['pauses while the emitter closes', () => [first.setPath('silent'), lab.delivery.beginHandOver(), lab.pass(2_400)]],
+    ['answers while the emitter closes', () => [lab.delivery.beginHandOver(), lab.pass(3_000)]],
+  ])('stays with a member that %s', (_, act) => {
+    first.isCongested = true;
+    lab.emit();
+    act();
+    expect(lab.delivery.metrics.groupEventsRerouted).toBe(0);
+  });
+
+  it('waits 30 s for a member, but as long as earlier ones run', () => {
+    lab.emit();
+    first.path = second.path = 'silent';
+    lab.emit();
+    lab.pass(40_000);
+    finish(first);
+    lab.pass(29_900);
+    expect(losses()).toEqual([]);
+    lab.pass(200);
+    expect(losses()).toEqual([['noMember', false]]);
+  });
+
+  it.each(['a', 'b'])('of pattern %s does not overtake waiting ones', pattern => {
+    first.path = second.path = 'silent';
+    for (const each of 'aa') lab.emit(each);
+    first.path = 'responsive';
+    lab.emit(pattern);
+    lab.pass(50);
+    expect(got(first)).toEqual([2, 3, 4]);
+  });
+
+  it('leaves in order as soon as a path recovers', () => {
+    first.path = second.path = 'silent';
+    for (const each of 'abba') lab.emit(each);
+    first.setPath('responsive');
+    lab.pass(0);
+    expect(got(first)).toEqual([2, 3, 4, 5]);
+  });
+
+  it.each([
+    [false, [3]],
+    [true, []],
+  ])('waits behind a pattern without a member only during the join: %s', (isJoining, sent) => {
+    for (const each of [first, second]) each.announce({ names: null, groups: ['g b'] });
+    lab.isJoining = isJoining;
+    lab.emit('a');
+    lab.emit('b');
+    expect(got(first)).toEqual(sent);
+  });
+
+  it('is given up if memory is full', () => {
+    start(WORKER, { maxSendQueueBytes: 10_000 });
+    times(2, () => lab.emit('a', 6_000));
+    expect([got(first), losses()]).toEqual([[2], [['full', false]]]);
+  });
+
+  it('is released once by a closing emitter, unless it has further attempts', () => {
+    start(RETRYING);
+    lab.emit('a');
+    lab.emit('b');
+    times(2, () => lab.delivery.beginHandOver());
+    lab.emit('b');
+    expect(first.take('groupRelease')).toHaveLength(2);
+  });
+
+  it('is counted wherever it is when the emitter stops', () => {
+    start(RETRYING);
+    lab.emit();
+    finish(first, 'groupDone', FAILED);
+    lab.emit();
+    first.isCongested = true;
+    lab.emit();
+    first.path = second.path = 'silent';
+    lab.emit();
+    lab.delivery.stop();
+    expect(losses()).toEqual([true, false, true, false].map(each => ['closed', each]));
+    expect([lab.delivery.metrics.groupEventsInBackoff, first.take('groupWithdraw')]).toEqual([0, []]);
+  });
+});
+
+describe('a member that refuses events', () => {
+  it('is avoided for a moment', () => {
+    lab.emit();
+    finish(first, 'groupRefused');
+    lab.emit();
+    lab.pass(50);
+    times(2, () => lab.emit());
+    expect([got(second), got(first)]).toEqual([
+      [2, 3],
+      [4, 5],
+    ]);
+  });
+
+  it('gets them again one at a time, in order', () => {
+    second.become('left');
+    times(4, () => lab.emit());
+    first.inbox.reverse();
+    finish(first, 'groupRefused');
+    lab.pass(200);
+    expect(first.inbox).toMatchObject([{ sequence: 2 }]);
+    finish(first);
+    expect(got(first)).toEqual([3, 4]);
+  });
+
+  it('keeps its limit until it is idle', () => {
+    times(2, () => lab.emit());
+    first.send('groupRefused', first.inbox.pop().id);
+    lab.pass(200);
+    lab.emit();
+    finish(first);
+    lab.pass(50);
+    times(3, () => lab.emit());
+    expect([got(second), got(first)]).toEqual([
+      [3, 4],
+      [5, 6, 7],
+    ]);
+  });
+});
+
+describe('further attempts', () => {
+  beforeEach(() => {
+    start(RETRYING);
+    lab.emit();
+  });
+
+  it('alternate between the members after growing pauses', () => {
+    finish(first, 'groupDone', FAILED);
+    lab.pass(250);
+    expect(second.inbox).toMatchObject([{ attempt: 2 }]);
+    finish(second, 'groupDone', FAILED);
+    lab.pass(499);
+    expect(first.inbox).toEqual([]);
+    lab.pass(1);
+    finish(first, 'groupDone', FAILED);
+    expect(losses()).toEqual([['failed', true]]);
+  });
+
+  it('avoid a member whose handler has none', () => {
+    second.announce(WORKER);
+    finish(first, 'groupDone', FAILED);
+    lab.pass(250);
+    expect(got(first)).toEqual([2]);
+  });
+
+  it('start when the member is down', () => {
+    first.become('down');
+    lab.pass(250);
+    expect([got(second), first.take('groupWithdraw').length]).toEqual([[2], 1]);
+  });
+});
+
+describe('an emit', () => {
+  it.each([
+    [1_024, 1],
+    [4, 2 ** 20],
+  ])('waits while %i events of %i bytes are unfinished', async (count, bytes) => {
+    const emits = times(count, () => lab.delivery.groups.emit('a', new Topic('', 'a'), Buffer.alloc(bytes)));
+    expect(emits.findIndex(Boolean)).toBe(count - 1);
+    finish(first);
+    expect([await isPending(emits.at(-1)), lab.waits]).toEqual([false, [`"a" for queue group "g" at ${first.id}`]]);
+  });
+
+  it.each([
+    ['has finished nothing for 5 s', () => lab.pass(5_000)],
+    ['is silent', () => (first.path = second.path = 'silent')],
+  ])('waits for a group that %s only if memory is short', async (_, act) => {
+    for (const isShort of [false, true]) {
+      start(WORKER, isShort ? { maxSendQueueBytes: 5e6 } : {});
+      lab.emit();
+      act();
+      expect(await isPending(lab.emit('a', 2 ** 22))).toBe(isShort);
+    }
+  });
+
+  it('waits for any backlog that takes much of a short memory', async () => {
+    start(WORKER, { maxSendQueueBytes: 100_000 });
+    expect([await isPending(lab.emit('a', 60_000)), await isPending(lab.emit('b'))]).toEqual([true, false]);
+  });
+
+  it('waits again after a pause', async () => {
+    lab.pass(10_000);
+    expect(await isPending(lab.emit('a', 2 ** 22))).toBe(true);
+  });
+
+  it.each([
+    [1, false],
+    [2, true],
+  ])('with %i running handlers of the same group waits: %s', async (count, waits) => {
+    lab.ownGroups.join([{ group: 'g', pattern: 'a' }], (_, event) => event.begin());
+    times(count, id =>
+      second.send('groupEvent', id, encodeGroupMessage({ sequence: 1, group: 'g', pattern: 'a', payload: [] })),
+    );
+    expect(await isPending(lab.emit('a', 2 ** 22))).toBe(waits);
+    lab.pass(1_000);
+    expect(await isPending(lab.emit())).toBe(false);
+  });
+});
+
+describe('a registration', () => {
+  beforeEach(() => {
+    first.discardStream();
+    first.send('groupRegistered');
+    lab.emit();
+  });
+
+  it('holds events for 100 ms, and then they go to another member', () => {
+    lab.pass(99);
+    expect([got(first), second.inbox]).toEqual([[], []]);
+    lab.pass(1);
+    expect(got(second)).toEqual([2]);
+  });
+
+  it('is not awaited before a request', () => {
+    lab.delivery.sendBeforeRequest(first.id);
+    expect(got(first)).toEqual([2]);
+  });
+
+  it('is repeated every 2.5 s unless it is still queued', () => {
+    lab.pass(5_000);
+    first.isCongested = true;
+    lab.pass(5_000);
+    expect(first.take('groupRegister')).toHaveLength(3);
+  });
+
+  it('goes once to up to 16 members of the same zone', () => {
+    lab = new Lab();
+    const members = times(20, i => lab.add(WORKER, { zone: i === 1 ? 'us' : 'eu' }));
+    lab.emit();
+    members[0].discardStream();
+    lab.pass(50);
+    expect(members.map(({ inbox }) => inbox.length).join('')).toBe('20111111111111111000');
+  });
+
+  it('for one group does not hold up another', () => {
+    second.announce({ names: null, groups: ['h c'] });
+    register(second);
+    lab.emit('c');
+    expect(got(second)).toEqual([3]);
+  });
+});
+
+it('the balancer learns which events have failed', () => {
+  for (const answer of [['groupDone', FAILED], ['groupDropped']]) {
+    lab.emit();
+    finish(first, ...answer);
+  }
+  expect(lab.outcomes).toEqual(['replied', 'failed', 'failed']);
+});
+
+it('an event does not wait behind the pattern of a silent member during the join', () => {
+  second.announce({ names: null, groups: ['g b'] });
+  first.path = 'silent';
+  lab.isJoining = true;
+  lab.emit('a');
+  lab.emit('b');
+  expect(got(second)).toEqual([3]);
+});
+
+it('an emit waits for a responsive member that has not registered the emitter yet', async () => {
+  first.discardStream();
+  expect(await isPending(lab.emit('a', 2 ** 22))).toBe(true);
+});
+
+it('an emit stops waiting when the member that has refused events has finished the rest', async () => {
+  start(WORKER, { maxSendQueueBytes: 100_000 });
+  lab.emit();
+  const wait = lab.emit('a', 60_000);
+  first.send('groupRefused', first.inbox.pop().id);
+  lab.pass(0);
+  finish(first);
+  expect(await isPending(wait)).toBe(false);
+});
+
+it('an emit stops waiting when its only event has run', async () => {
+  const wait = lab.emit('a', 2 ** 22);
+  finish(first);
+  expect(await isPending(wait)).toBe(false);
+});

@@ -1,0 +1,346 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { NEST_NAMESPACE } from '../../../../../lib/runtime/base/reserved-names.js';
+import { Catalog } from '../../../../../lib/runtime/routing/directory/profile.js';
+import { encodeAge, FAILED } from '../../../../../lib/runtime/messaging/group-messages.js';
+import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
+import { isPending, Lab, times } from '../../delivery/lab.js';
+
+const WORKER = { names: null, groups: ['g a'] };
+let lab;
+
+/** The replicas run release 0.5.0, and get a copy of each event. The simulations cover those that take it from the log. */
+const createLab = options => Object.assign(new Lab(options), { revision: 1 });
+
+beforeEach(() => {
+  lab = createLab();
+});
+
+const emit = ({ pattern = 'a', zones, bytes = 1, ...target } = {}) =>
+  lab.delivery.services.emit({ service: 'shop', timeoutMs: 1_000, ...target }, pattern, zones, Buffer.alloc(bytes));
+/** Resolves with the error, if any. */
+const confirm = target => emit({ confirm: true, ...target }).catch(error => error);
+const reasons = () => lab.losses.map(({ reason }) => reason);
+
+/** Has the members register the emitter, and returns the number of events that each then has. */
+function transmit() {
+  lab.pass(0);
+  times(lab.members.size, () => {
+    for (const each of lab.members.values())
+      for (const { id } of each.take('groupRegister')) each.send('groupRegistered', id, encodeAge(0));
+    lab.pass(0);
+  });
+  return [...lab.members.values()].map(({ inbox }) => inbox.filter(({ kind }) => kind === Kind.groupEvent).length);
+}
+
+function finish(member, body) {
+  for (const { id } of member.take('groupEvent')) member.send('groupDone', id, body);
+}
+
+describe('an event for one service', () => {
+  it('goes to one member of each group, and to each replica that handles it in its zones', () => {
+    for (const member of [
+      [WORKER],
+      [WORKER],
+      [],
+      [{ names: [], wildcards: ['*'] }],
+      [{ names: ['b'] }],
+      [{}, { zone: 'us' }],
+      [{}, { service: 'mail' }],
+    ])
+      lab.add(...member);
+    expect([emit({ zones: ['eu'] }), transmit()]).toEqual([undefined, [1, 0, 1, 1, 0, 0, 0]]);
+    lab.pass(2_000);
+    expect([reasons(), lab.logs, lab.meter.count, lab.fetched.size]).toEqual([[], [], 1, 0]);
+  });
+
+  it('reaches a replica of release 0.5.0 in order, whether a group or a plain handler takes it', () => {
+    const member = lab.add({ names: ['b'], groups: ['g a', 'h c'] });
+    for (const pattern of 'abcacbba') emit({ pattern });
+    transmit();
+    expect(member.take('groupEvent').map(({ sequence }) => sequence)).toEqual(times(8, i => i + 1));
+  });
+
+  it('goes to the handlers of this node', () => {
+    lab.self.setProfile({ names: null });
+    lab.ownGroups.listen(() => true, { names: ['a'], wildcards: [] });
+    emit();
+    expect(lab.delivery.metrics.groupEventsSent).toBe(1);
+  });
+
+  it('waits for a handler, and keeps its place', () => {
+    emit();
+    emit({ pattern: 'b' });
+    const member = lab.add();
+    emit();
+    transmit();
+    lab.pass(1_000);
+    expect([member.take('groupEvent').map(({ sequence }) => sequence), reasons()]).toEqual([[1, 3], ['noMember']]);
+  });
+
+  it('waits while the only replica drains', () => {
+    lab.add({ handling: { draining: true } });
+    emit();
+    expect(transmit()).toEqual([0]);
+  });
+
+  it('waits for the join, and slows the emitter above 1 MiB', async () => {
+    lab = createLab({ isReady: false });
+    lab.isJoining = true;
+    lab.add();
+    const waits = [emit(), emit({ bytes: 2 ** 20 })];
+    expect(await Promise.all(waits.map(isPending))).toEqual([false, true]);
+    lab.pass(50);
+    expect([transmit(), await isPending(waits[1])]).toEqual([[0], false]);
+    lab.isJoining = false;
+    lab.pass(25);
+    expect([transmit(), emit({ pattern: 'b', bytes: 2 ** 21 })]).toEqual([[2], undefined]);
+  });
+
+  it('is given up when memory is full or the node stops, however many services there are', () => {
+    lab = createLab({ maxSendQueueBytes: 10_000 });
+    times(300, i => emit({ bytes: 6_000, service: `s${i}` }));
+    lab.delivery.stop();
+    expect(reasons()).toEqual([...times(299, () => 'full'), 'closed']);
+  });
+
+  it('waits for the successor of its only replica', () => {
+    const member = lab.add();
+    emit();
+    member.become('left');
+    lab.pass(100);
+    lab.add();
+    expect([transmit(), reasons()]).toEqual([[0, 1], []]);
+  });
+
+  it.each([
+    ['release 0.4.0', [{ revision: 0 }], ['unsupported'], 0],
+    ['a raw listener of release 0.4.0', [{ names: 'all', revision: 0 }], ['unsupported'], 0],
+    ['release 0.3.0', [{ hasInterest: false }, { isOld: true }], ['unsupported'], 0],
+    ['a group of release 0.3.0', [{ ...WORKER, hasInterest: false }, { isOld: true }], [], 1],
+    ['a group of release 0.4.0', [{ ...WORKER, revision: 0 }], [], 0],
+    ['a group and other handlers of release 0.4.0', [{ ...WORKER, names: ['b'], revision: 0 }], [], 0],
+    ['a group that is starting', [{ ...WORKER, hasInterest: false }], [], 0],
+  ])('to %s is reported as far as it cannot arrive', (_, member, lost, warnings) => {
+    lab.add(...member);
+    emit();
+    expect([reasons(), lab.fetched.size]).toEqual([lost, member.length - 1]);
+    emit({ timeoutMs: 5 });
+    expect(lab.logs).toHaveLength(warnings);
+  });
+
+  it.each([
+    ['responsive', 2 ** 27, true],
+    ['silent', 2 ** 27, false],
+    ['silent', 5e6, true],
+  ])('to a %s replica, with %i bytes of memory, slows the emitter: %s', (path, maxSendQueueBytes, waits) => {
+    lab = createLab({ maxSendQueueBytes });
+    const { id } = lab.add({}, { path });
+    emit({ bytes: 2 ** 22 });
+    lab.delivery.stop();
+    expect(lab.waits).toEqual(waits ? [`"a" for ${id}`] : []);
+  });
+});
+
+describe('a confirmed event', () => {
+  it('resolves when all recipients have run it, even at a closing emitter', async () => {
+    const members = [lab.add(), lab.add(WORKER)];
+    const outcome = confirm();
+    transmit();
+    lab.delivery.beginHandOver();
+    finish(members[0]);
+    expect([await isPending(outcome), members[1].take('groupRelease')]).toEqual([true, []]);
+    finish(members[1]);
+    expect([await outcome, lab.meter.count]).toEqual([undefined, 1]);
+  });
+
+  it('names the recipient that failed', async () => {
+    const member = lab.add(WORKER);
+    const outcome = confirm({ bytes: 2 ** 22 });
+    transmit();
+    finish(member, FAILED);
+    expect((await outcome).message).toContain(`may have run: in queue group "g", at ${member.id}, a handler failed`);
+  });
+
+  it('is withdrawn from its member at the timeout', async () => {
+    const outcome = confirm();
+    const member = lab.add();
+    transmit();
+    lab.pass(1_000);
+    expect([reasons(), member.take('groupWithdraw').length, (await outcome).mayHaveRun]).toEqual([
+      ['timeout'],
+      1,
+      true,
+    ]);
+  });
+
+  it.each([
+    [2, [1]],
+    [1, [0]],
+  ])('is withdrawn from a queue of %i at the timeout', async (count, left) => {
+    lab.add(WORKER);
+    times(count, () => [confirm(), lab.pass(1_000 / count)]);
+    expect([reasons(), transmit()]).toEqual([['timeout'], left]);
+  });
+
+  it.each([
+    ['has left', undefined, member => member.become('left')],
+    ['no longer handles it', undefined, member => member.announce({ names: null })],
+    ['is down', true, member => member.become('down')],
+  ])('that has run elsewhere, if a replica %s, fails: %s', async (_, fails, act) => {
+    const [member, silent] = [lab.add(), lab.add({}, { path: 'silent' })];
+    const outcome = confirm();
+    transmit();
+    finish(member);
+    act(silent);
+    lab.pass(0);
+    expect([await isPending(outcome), (await outcome)?.mayHaveRun]).toEqual([false, fails]);
+  });
+
+  it.each([false, true])('does not run again when another replica leaves (failed before: %s)', async hasFailed => {
+    const [member, silent] = [lab.add(), lab.add({}, { path: 'silent' })];
+    const outcome = confirm();
+    transmit();
+    if (hasFailed) finish(member, FAILED);
+    silent.become('left');
+    expect([transmit(), await isPending(outcome)]).toEqual([[hasFailed ? 0 : 1, 0], !hasFailed]);
+  });
+
+  it.each([
+    [0, ['noMember']],
+    [600_000, []],
+  ])('%i ms after a group has lost its members fails with %j', (ms, lost) => {
+    const [member, worker] = [lab.add(), lab.add(WORKER)];
+    const run = () => {
+      confirm();
+      transmit();
+      finish(member);
+      finish(worker);
+      lab.pass(1_000);
+    };
+    run();
+    worker.become('left');
+    run();
+    lab.pass(ms);
+    lab.losses.length = 0;
+    run();
+    expect(reasons()).toEqual(lost);
+  });
+
+  it.each([
+    ['no member of the service handles', () => lab.add({ names: ['b'] })],
+    ['this node has not joined', () => (lab.isJoining = true)],
+    ['no such service', () => (lab.absence = 'no such service')],
+    ['the service has a @MessagePattern()', () => (lab.add().catalog = new Catalog([`${NEST_NAMESPACE}\0a`], []))],
+  ])('that finds nobody explains: %s', async (text, act) => {
+    act();
+    const outcome = confirm();
+    lab.pass(1_000);
+    expect((await outcome).message).toContain(`did not run: ${text}`);
+  });
+});
+
+it('events for one service keep their order when it appears', () => {
+  const member = lab.add({ names: ['b'] });
+  emit({ pattern: 'b' });
+  transmit();
+  emit();
+  member.announce();
+  emit();
+  transmit();
+  expect(member.take('groupEvent').map(({ sequence }) => sequence)).toEqual([1, 2, 3]);
+});
+
+it('events for different zones have different recipients', () => {
+  for (const zone of ['eu', 'us']) lab.add({}, { zone });
+  for (const zone of ['eu', 'us']) emit({ zones: [zone] });
+  expect(transmit()).toEqual([1, 1]);
+});
+
+it('waiting events keep their recipients when another member changes', () => {
+  lab.add();
+  lab.add(WORKER);
+  emit();
+  lab.add({ names: null });
+  expect(transmit()).toEqual([1, 1, 0]);
+});
+
+it('a replica that does not register the emitter holds up the others for 100 ms', () => {
+  const [, other] = [lab.add(), lab.add()];
+  emit();
+  lab.pass(100);
+  expect(other.take('groupRegister')).toHaveLength(1);
+});
+
+it('a replica that refuses one pattern still gets the others', () => {
+  const member = lab.add({ names: ['a', 'b'] });
+  emit();
+  transmit();
+  member.send('groupRefused', member.inbox.pop().id);
+  emit({ pattern: 'b' });
+  expect(member.inbox).toMatchObject([{ pattern: 'b' }]);
+});
+
+it('an event that a replica no longer handles goes to its successor', () => {
+  const member = lab.add();
+  emit();
+  transmit();
+  member.announce({ names: null });
+  lab.add();
+  lab.pass(0);
+  member.send('groupRefused', member.inbox.pop().id);
+  lab.pass(0);
+  expect(transmit()).toEqual([0, 1]);
+});
+
+it('the vacant group of an idle service is remembered, however many others there are', () => {
+  const members = [lab.add(), lab.add(WORKER)];
+  emit();
+  transmit();
+  members.forEach(each => finish(each));
+  members[1].become('left');
+  times(256, i => emit({ service: `s${i}` }));
+  emit();
+  expect(lab.delivery.pending).toBe(258);
+});
+
+it('an emit does not wait for a replica that has just fallen silent', () => {
+  const member = lab.add();
+  emit();
+  transmit();
+  const wait = emit({ bytes: 2 ** 22 });
+  member.path = 'silent';
+  member.send('groupDone', member.inbox[0].id);
+  return expect(isPending(wait)).resolves.toBe(false);
+});
+
+const returnAfter = (member, act) => {
+  member.become('down');
+  act?.();
+  member.become('up');
+  return member.take('eventsSkipped').length;
+};
+
+describe('a replica that was down', () => {
+  it.each([
+    [{}, 1],
+    [{ pattern: 'b' }, 0],
+    [{ zones: ['eu'] }, 0],
+    [{ service: 'mail' }, 0],
+  ])('during an event with %j gets %i notices', (target, count) => {
+    lab.add({ names: ['a', 'b'] });
+    lab.add({}, { service: 'mail' });
+    expect(returnAfter(lab.add({}, { zone: 'us' }), () => emit(target))).toBe(count);
+  });
+
+  it('gets no notice of an event that has waited for it', () => {
+    expect([returnAfter(lab.add(), emit), transmit()]).toEqual([0, [1]]);
+  });
+
+  it('gets the notice again until it has answered', () => {
+    const [member] = [lab.add(), lab.add()];
+    const answer = () => member.send('eventsSkippedAck');
+    expect([returnAfter(member, emit), returnAfter(member, answer)]).toEqual([1, 1]);
+    answer();
+    expect([returnAfter(member), returnAfter(member, emit)]).toEqual([0, 1]);
+  });
+});
