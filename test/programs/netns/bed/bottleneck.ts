@@ -36,8 +36,7 @@ export class Bottleneck {
     SENDERS.forEach((sender, i) => this.attach(sender, i + 1, `wide-${i}`));
     namespaces.ip('behind-relay', 'route replace unreachable default');
     namespaces.ip('receiver', `route add unreachable ${Bottleneck.addressOf('behind-relay')}/32`);
-    const shape = `rate ${options.rateMbits}mbit burst ${burstBytes(options.rateMbits)} latency ${options.bufferMs}ms`;
-    namespaces.exec('router', 'tc', ...`qdisc add dev ${NARROW} root tbf ${shape}`.split(' '));
+    this.setBuffer(options.bufferMs);
   }
 
   /** Address of a sender. */
@@ -48,6 +47,12 @@ export class Bottleneck {
   /** Address of the router as a sender sees it. */
   static routerAddressOf(sender: Sender): string {
     return `10.77.${SENDERS.indexOf(sender) + 1}.1`;
+  }
+
+  setBuffer(bufferMs: number): void {
+    const { rateMbits } = this.options;
+    const shape = `rate ${rateMbits}mbit burst ${burstBytes(rateMbits)} latency ${bufferMs}ms`;
+    this.namespaces.exec('router', 'tc', ...`qdisc replace dev ${NARROW} root tbf ${shape}`.split(' '));
   }
 
   sampleQueue(): QueueSampler {

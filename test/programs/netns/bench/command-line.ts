@@ -2,8 +2,11 @@ import { parseArgs } from 'node:util';
 import type { GwyhNodeOptions } from 'nestjs-gwyh';
 import { UsageError } from '../../../support/processes/program.js';
 
-export const CASES = ['alone', 'two', 'tcp', 'relay', 'loss'] as const;
+export const CASES = ['alone', 'two', 'tcp', 'shallow', 'relay', 'loss'] as const;
 export type Case = (typeof CASES)[number];
+
+/** The buffer of the case `shallow`, ms. It overflows before its delay counts as a standing queue. */
+export const SHALLOW_BUFFER_MS = 8;
 
 export interface BenchOptions {
   readonly ratesMbits: readonly number[];
@@ -37,6 +40,7 @@ Cases:
   alone                 one node pushes large messages to another, awaiting each; tiny ones beside them
   two                   two such pairs at once, each a cluster of its own
   tcp                   one such pair beside one TCP flow
+  shallow               the same with a buffer of ${SHALLOW_BUFFER_MS} ms, whatever --buffer says
   relay                 one such pair, all of it through a relay on the router that adds --delay
   loss                  the same through a relay that also loses --loss at random, either way
 

@@ -7,7 +7,7 @@ import { Bottleneck } from '../bed/bottleneck.js';
 import { missingRequirements } from '../bed/requirements.js';
 import { calibrate } from './calibration.js';
 import { measure, type Measured, type Setup } from './cases.js';
-import { type BenchOptions, type Case, HELP, parseCommandLine } from './command-line.js';
+import { type BenchOptions, type Case, HELP, parseCommandLine, SHALLOW_BUFFER_MS } from './command-line.js';
 import { type BenchResult, type CaseResult, caseResult, type RateResult } from './result.js';
 import { bedLines, caseTable } from './table.js';
 
@@ -21,6 +21,7 @@ function setupOf(name: Case, { tcp, delayMs, loss, seed }: Options): Pick<Setup,
     case 'two':
       return { senders: ['sender-a', 'sender-b'] };
     case 'tcp':
+    case 'shallow':
       return { senders: ['sender-a'], tcp };
     case 'relay':
       return { senders: ['behind-relay'], relay: { loss: 0, delayMs, seed } };
@@ -63,6 +64,7 @@ async function measureRate(options: Options, rateMbits: number): Promise<RateRes
     const calibration = await calibrate(bed, rateMbits, tcp);
     const cases: Partial<Record<Case, CaseResult>> = {};
     for (const name of options.cases) {
+      bed.setBuffer(name === 'shallow' ? SHALLOW_BUFFER_MS : bufferMs);
       const runs: Measured[] = [];
       for (let i = 1; i <= repeats; i++) {
         tell(`${rateMbits} Mbit/s: ${name}, run ${i} of ${repeats}`);

@@ -1,4 +1,4 @@
-import type { Case } from '../../netns/bench/command-line.js';
+import { type Case, SHALLOW_BUFFER_MS } from '../../netns/bench/command-line.js';
 import type { BenchResult } from '../../netns/bench/result.js';
 import { numberText, spreadTable } from '../text.js';
 import type { Section } from './section.js';
@@ -8,6 +8,7 @@ function titleOf(name: Case, { tcp, loss, delayMs }: BenchResult['options']): st
     alone: 'alone',
     two: 'two gwyh flows, together',
     tcp: `beside one TCP flow (${tcp})`,
+    shallow: `beside one TCP flow (${tcp}), with a buffer of only ${SHALLOW_BUFFER_MS} ms`,
     relay: `${delayMs} ms of delay`,
     loss: `${delayMs} ms of delay, ${numberText(100 * loss)} % loss`,
   }[name];
