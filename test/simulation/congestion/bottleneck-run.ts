@@ -1,12 +1,15 @@
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { Bottleneck, Clock } from './bottleneck/bottleneck.js';
 import { OurSender } from './bottleneck/our-sender.js';
+import { RateLimiter } from './bottleneck/rate-limiter.js';
 import { TcpSender } from './bottleneck/tcp-sender.js';
 
 interface Setting {
   readonly mbits: number;
   readonly bufferMs?: number;
   readonly bufferDatagrams?: number;
+  /** Replaces the buffer with a rate limiter that has this bucket. */
+  readonly bucketBytes?: number;
   readonly latencyMs?: number;
   readonly jitterMs?: number;
   readonly loss?: number;
@@ -25,6 +28,7 @@ export function run(setting: Setting) {
     mbits,
     bufferMs = 50,
     bufferDatagrams,
+    bucketBytes,
     latencyMs = 0.1,
     jitterMs = 0,
     loss = 0,
@@ -33,7 +37,9 @@ export function run(setting: Setting) {
   } = setting;
   const { deafUntil = 0, seed = 1, warmUpMs = 0, ms = 10_000 } = setting;
   const clock = new Clock();
-  const link = new Bottleneck(clock, mbits * 125, bufferMs, bufferDatagrams);
+  const link = bucketBytes
+    ? new RateLimiter(clock, mbits * 125, bucketBytes)
+    : new Bottleneck(clock, mbits * 125, bufferMs, bufferDatagrams);
   const random = new SeededRandom(seed);
   const path = { latencyMs, jitterMs, loss, deafUntil };
   const senders = ours.map(startAt => new OurSender(clock, link, random, { ...path, startAt }));

@@ -27,7 +27,7 @@ function runsAt(stalls: Stalls, at: number): number {
 }
 
 /** The network as a stalling process sees it: timers and datagrams wait until it runs again. */
-function withStalls(network: VirtualNetwork, stalls: Stalls): DatagramNetwork {
+export function withStalls(network: VirtualNetwork, stalls: Stalls): DatagramNetwork {
   return {
     now: () => network.now(),
     wallClock: () => network.wallClock(),

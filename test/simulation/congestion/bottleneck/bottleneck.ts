@@ -29,7 +29,7 @@ export class Bottleneck {
 
   /** @param bufferDatagrams how many datagrams fit the buffer, however long: many routers count so. */
   constructor(
-    private readonly clock: Clock,
+    protected readonly clock: Clock,
     public rate: number,
     private readonly bufferMs: number,
     private readonly bufferDatagrams = Infinity,

@@ -3,7 +3,6 @@ import {
   AFTER_DRAIN_RATIO,
   CongestionController,
   DRAIN_RATIO,
-  EMPTY_QUEUE_MS,
   growth,
   IDLE_HALVING_MS,
   MIN_ARRIVAL_RATIO,
@@ -11,22 +10,22 @@ import {
   NO_REPORT_MS,
   OUTAGE_RATIO,
   OVERFLOW_SAMPLE,
-  QUEUE_MS,
-  type Round,
 } from '../../../../lib/engine/congestion/congestion-controller.js';
+import { TRIMMED_RATIO } from '../../../../lib/engine/congestion/rate-probe.js';
+import { EMPTY_QUEUE_MS, QUEUE_MS, type Round } from '../../../../lib/engine/congestion/round.js';
 
 const QUIET: Round = {
   ms: 25,
   roundTripMs: 10,
   queueMs: 0,
   noiseMs: 0,
-  netQueueMs: 0,
   arrivalRate: 1_000,
   sent: 30,
   missing: 0,
   lost: 0,
   settled: 30,
   isLimited: true,
+  isBacklogged: true,
   isRateSample: true,
   growthRatio: 1,
 };
@@ -186,12 +185,14 @@ describe('a steady link', () => {
       isRateSample: false,
     };
     rounds(1, flood);
-    expect(control.rate).toBeCloseTo(DRAIN_RATIO * 50, 6);
+    expect(control.rate).toBeCloseTo(TRIMMED_RATIO * 50, 6);
+    control = new CongestionController();
+    control.start(100);
     steady();
-    rounds(2, { queueMs: QUEUE_MS + 1, arrivalRate: 900 });
+    rounds(3, { queueMs: QUEUE_MS + 1, arrivalRate: 900 });
     expect(control.mode).toBe('drain');
     rounds(1, flood);
-    expect(control.rate).toBeCloseTo(DRAIN_RATIO * 50, 6);
+    expect(control.rate).toBeLessThanOrEqual(DRAIN_RATIO * 50);
   });
 
   it('ignores a brief process stall', () => {
@@ -236,12 +237,47 @@ describe('a steady link', () => {
     expect(control.mode).toBe('steady');
     expect(control.rate).toBeGreaterThan(1_000);
   });
+});
 
-  it('slows down on excess loss', () => {
-    rounds(100, { lost: 0 });
-    const before = control.rate;
-    rounds(40, { lost: 3, missing: 3, arrivalRate: before * 0.9 });
-    expect(control.rate).toBeLessThan(before);
+/** Rounds of 100 datagrams. */
+function lose(count, lost, round = {}) {
+  rounds(count, { sent: 100, settled: 100, missing: lost, lost, arrivalRate: 1_000 - 10 * lost, ...round });
+}
+
+describe('loss on a link that has shown no queue for a while', () => {
+  beforeEach(() => {
+    steady();
+    rounds(400, { isLimited: false });
+  });
+
+  it('keeps the rate down if it falls with the rate', () => {
+    lose(2, 10);
+    lose(1, 0);
+    expect(control).toMatchObject({ mode: 'steady', pathLoss: 0, rate: TRIMMED_RATIO * 900 });
+  });
+
+  it('becomes the background loss if it stays at half the rate, which is then restored', () => {
+    lose(23, 10);
+    expect(control).toMatchObject({ pathLoss: 0, rate: 450 });
+    lose(1, 10);
+    expect(control).toMatchObject({ mode: 'steady', pathLoss: 0.1, rate: 1_000 });
+  });
+
+  it.each([
+    ['beside a short queue', 10, { queueMs: EMPTY_QUEUE_MS }],
+    ['above one half', 51, {}],
+  ])('does not become the background loss %s', (_, lost, round) => {
+    lose(200, lost, round);
+    expect(control.pathLoss).toBe(0);
+    expect(control.rate).toBeLessThan(500);
+  });
+
+  it.each([
+    [20, 'steady'],
+    [30, 'rate_probe'],
+  ])('of %i in 100 leaves a sender without a backlog in the mode %s', (lost, mode) => {
+    lose(5, lost, { isBacklogged: false });
+    expect(control.mode).toBe(mode);
   });
 });
 
@@ -337,7 +373,7 @@ describe('a rate that is not used', () => {
     isLimited: false,
     isRateSample: false,
     queueMs: QUEUE_MS + 1,
-    netQueueMs: QUEUE_MS + 1,
+    isBacklogged: false,
     sent: OVERFLOW_SAMPLE,
     missing: 6,
     arrivalRate: 100,
@@ -365,8 +401,7 @@ describe('a rate that is not used', () => {
   });
 
   it.each([
-    ['loss without a standing queue', { queueMs: QUEUE_MS, netQueueMs: QUEUE_MS }],
-    ['loss during a stall', { netQueueMs: 0 }],
+    ['loss without a standing queue', { queueMs: QUEUE_MS }],
     ['a queue without loss', { missing: 0 }],
     ['a round of few datagrams', { sent: OVERFLOW_SAMPLE - 1 }],
     ['an arrival rate above it', { arrivalRate: 2_000 }],

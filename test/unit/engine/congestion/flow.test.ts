@@ -116,7 +116,7 @@ describe('a delay of 60 ms', () => {
     ['both stalled', { lateMs: 25, peerWaitMs: 35 }, 0, 'start'],
     ['the peer stalled for a part of it', { peerWaitMs: 20 }, 40, 'drain'],
     ['the sender stalled only before it read the report', { ownWaitMs: 60 }, 60, 'drain'],
-    ['the peer stalled, but datagrams were lost', { peerWaitMs: 60, lost: 2 }, 0, 'drain'],
+    ['the peer stalled, and datagrams were lost', { peerWaitMs: 60, lost: 2 }, 0, 'start'],
   ])('on the way out, when %s', (_when, waits, queueMs, mode) => {
     delayedRound('outbound', { ...NONE, ...waits });
     expect([flow.path.queueMs, flow.control.mode]).toEqual([queueMs, mode]);

@@ -1,5 +1,5 @@
 /** IPv4 and UDP. */
-const HEADER_BYTES = 28;
+export const HEADER_BYTES = 28;
 
 /** One direction of a slow link, with a drop-tail queue. */
 export class Bottleneck {

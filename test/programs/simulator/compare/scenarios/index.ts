@@ -1,3 +1,4 @@
+import { LOSSY_LINKS } from './lossy-links.js';
 import { PAIRS } from './pairs.js';
 import { PRESSURE } from './pressure.js';
 import { PROMISE } from './promise.js';
@@ -5,4 +6,4 @@ import { SITUATIONS } from './situations.js';
 import { TOGETHER } from './together.js';
 import { TWO_SITES } from './two-sites.js';
 
-export const SCENARIOS = [...PAIRS, ...SITUATIONS, ...TWO_SITES, ...PRESSURE, ...TOGETHER, ...PROMISE];
+export const SCENARIOS = [...PAIRS, ...SITUATIONS, ...TWO_SITES, ...PRESSURE, ...LOSSY_LINKS, ...TOGETHER, ...PROMISE];

@@ -30,7 +30,7 @@ export class Links implements PathModel {
   /** Overrides the one-way delay of a datagram, in ms. `Infinity` drops it. */
   route: ((from: number, to: number, now: number) => number | undefined) | undefined;
   /** The slow link that a datagram has to cross, if any. */
-  bottleneckOf: ((from: number, to: number) => Bottleneck | undefined) | undefined;
+  bottleneckOf: ((from: number, to: number) => Pick<Bottleneck, 'cross'> | undefined) | undefined;
   /** UDP payload that was sent from one zone to another. */
   zoneBytes = 0;
   private readonly links: Link[] = [];
