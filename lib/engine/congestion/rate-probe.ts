@@ -1,6 +1,6 @@
 import { EXCESS_LOSS, MAX_PATH_LOSS, MIN_LOSSES } from './loss-classifier.js';
 import { LossSample } from './loss-sample.js';
-import { isEmpty, type Round } from './round.js';
+import { isEmpty, reorderedIn, type Round } from './round.js';
 
 /** Loss starts no probe below this rate, bytes per ms, at which counting the losses would take many seconds. */
 export const MIN_PROBED_RATE = 48;
@@ -58,16 +58,17 @@ export class RateProbe {
     }
     this.sample.add(round);
     if (!isEmpty(round)) this.queued += round.sent;
+    const doubt = this.evidenceOf({ sent: 0, missing: reorderedIn(round) });
     // The cap lets a late fall outweigh the losses before it.
-    this.evidence = Math.min(this.evidence, STAYED_EVIDENCE) + this.evidenceOf(round);
-    if (this.evidence <= FALLEN_EVIDENCE) return 'congestion';
+    this.evidence = Math.min(this.evidence, STAYED_EVIDENCE + doubt) + this.evidenceOf(round);
+    if (this.evidence <= FALLEN_EVIDENCE - doubt) return 'congestion';
     if (this.evidence < STAYED_EVIDENCE) return 'unknown';
     if (this.step === 'halved') return this.causeOfRemainingLoss();
     this.halve();
     return 'unknown';
   }
 
-  private evidenceOf({ sent, missing }: Round): number {
+  private evidenceOf({ sent, missing }: Pick<Round, 'sent' | 'missing'>): number {
     const fallen = this.pathLoss + EXCESS_LOSS / 2;
     const stayed = Math.min(this.loss, this.pathLoss + MAX_TESTED_EXCESS);
     return missing * Math.log(stayed / fallen) + (sent - missing) * Math.log((1 - stayed) / (1 - fallen));

@@ -55,3 +55,11 @@ export function isStanding({ queueMs, noiseMs }: Round): boolean {
 export function isLonger(ms: number, queueMs: number, noiseMs: number): boolean {
   return queueMs > ms + QUEUE_DEVIATIONS * noiseMs;
 }
+
+/** Delay variation above which a path counts as jittery, ms. */
+export const JITTER_MS = 5;
+
+/** By how many datagrams `missing` may be wrong, because jitter reorders them. */
+export function reorderedIn({ noiseMs, sent, ms }: Round): number {
+  return noiseMs > JITTER_MS ? (QUEUE_DEVIATIONS * noiseMs * sent) / ms : 0;
+}
