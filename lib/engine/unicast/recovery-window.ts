@@ -7,16 +7,12 @@ const MAX_FRAMES = 16;
 /** A link counts as paced for this long after it has last held data back, ms. */
 const PACED_MS = 2_000;
 
-/** An older report may have missed a new queue, ms. */
-const FRESH_REPORT_MS = 500;
-
 /** Whether a stream on this link has to slow down by itself when its acks suggest congestion. */
 export function needsRecoveryWindow({ limitedAt, path }: Flow, now: number): boolean {
   // A stream that its link has had to pace is not light. The link's controller copes better with random loss.
   if (now - limitedAt < PACED_MS) return false;
-  // Acks cannot tell a queue from a stall or from the loss of earlier acks, but the link's reports can.
-  const hasReports = now - path.reportedAt < FRESH_REPORT_MS || path.hasRecentStall(now);
-  return !hasReports || path.queueMs > marginOf(path.shortestRoundTripMs);
+  // Acks cannot tell a stall from a queue, but the link's reports can.
+  return !path.hasRecentStall(now) || path.queueMs > marginOf(path.shortestRoundTripMs);
 }
 
 /**
