@@ -21,7 +21,7 @@ export interface Stored extends History {
   isShared: boolean;
   failure?: Failure;
   /** If the session came from another server, the history points into that server's log. */
-  source?: Source;
+  source?: AdoptedLog;
   /** Of the server that the client had before this one. */
   readonly previousLog?: LogPeriod | undefined;
 }
@@ -32,7 +32,7 @@ export interface LogPeriod {
   readonly takenAt: number;
 }
 
-export interface Source extends LogPeriod {
+export interface AdoptedLog extends LogPeriod {
   /** The other server's entries, and then those that this server had beyond the vector. */
   readonly log: PacketIndex;
   readonly vector: Vector;
@@ -186,7 +186,7 @@ export class SessionStore {
 }
 
 /** Whether an entry of this server's log applies to sessions from the source. Local packets do not, but local gaps do. */
-export function continuesSource({ origin, namespace, key }: Entry, { vector }: Source): boolean {
+export function continuesSource({ origin, namespace, key }: Entry, { vector }: AdoptedLog): boolean {
   return origin === undefined ? namespace === undefined : !covers(vector, key);
 }
 

@@ -1,5 +1,5 @@
 /** Translates between ids, and the names by which an operator knows keys and tags. */
-import { idOf, type Invalidation, pathOf, type Topic } from './invalidation.js';
+import { idOf, type Invalidation, pathOf, type CacheTopic } from './invalidation.js';
 
 /** What Keyv 5 uses if the application gives it no namespace. */
 const KEYV_NAMESPACE = 'keyv';
@@ -13,13 +13,13 @@ export interface CacheName {
 }
 
 export interface Target {
-  readonly topic: Topic;
+  readonly topic: CacheTopic;
   readonly invalidation: Invalidation;
 }
 
 /** Every id that the name can have. Depending on its version and options, Keyv puts its namespace before a key. */
 export function targetsOf({ kind, name, namespace }: CacheName): Target[] {
-  const target = (topic: Topic, path: string, text: string): Target => ({
+  const target = (topic: CacheTopic, path: string, text: string): Target => ({
     topic,
     invalidation: { kind, id: idOf(path, text) },
   });
@@ -33,7 +33,7 @@ export function targetsOf({ kind, name, namespace }: CacheName): Target[] {
 }
 
 /** The tag of a whole namespace has no name. The name of a hashed id is that id. */
-export function parseId(topic: Topic, id: string): { namespace: string[]; name?: string } {
+export function parseId(topic: CacheTopic, id: string): { namespace: string[]; name?: string } {
   const namespace: string[] = [];
   let rest = id;
   for (let prefix = /^(\d+):/.exec(rest); prefix !== null; prefix = /^(\d+):/.exec(rest)) {

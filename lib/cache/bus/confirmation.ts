@@ -7,7 +7,7 @@ import {
   type MemberResult,
 } from '../../runtime/index.js';
 import { internalsOf } from '../../runtime/node-internals.js';
-import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
+import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
 import { Departures } from './departures.js';
 import { encode } from './invalidation-codec.js';
 import { GwyhUnconfirmedError } from './unconfirmed-error.js';
@@ -38,7 +38,7 @@ export class Confirmation {
   }
 
   /** Asks every member, since the advertisement of a new cache could still be in flight. */
-  async confirm(topic: Topic, invalidation: Invalidation, timeoutMs: number): Promise<void> {
+  async confirm(topic: CacheTopic, invalidation: Invalidation, timeoutMs: number): Promise<void> {
     await this.node.start();
     const deadline = this.node.clock.now() + timeoutMs;
     const payload = encode(topic, invalidation);

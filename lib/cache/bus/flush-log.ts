@@ -1,6 +1,6 @@
 import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
 import { LogThrottle } from '../../runtime/base/log-throttle.js';
-import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 const CAUSES = {
   join: 'The node has joined the cluster, and lacks earlier invalidations. Warm the cache again on its "ready" event.',
@@ -38,7 +38,7 @@ export class FlushLog {
 
   constructor(
     private readonly node: GwyhNode,
-    private readonly topic: Topic,
+    private readonly topic: CacheTopic,
   ) {}
 
   /** @param settings of the cache, which has its own logger and so its own throttle. */

@@ -10,7 +10,7 @@ import { Confirmation } from './confirmation.js';
 import type { FlushReason } from './flush-log.js';
 import { Freshness } from './freshness.js';
 import { decode, encode } from './invalidation-codec.js';
-import { CACHE_NAMESPACE, type Invalidation, type MemberId, type Topic } from '../base/invalidation.js';
+import { CACHE_NAMESPACE, type Invalidation, type MemberId, type CacheTopic } from '../base/invalidation.js';
 import { collectKeys, serveKeys } from './key-listing.js';
 import { lookUp } from './lookup.js';
 import type { Subscriber } from './subscriber.js';
@@ -28,7 +28,7 @@ export class InvalidationBus {
   readonly confirmation: Confirmation;
   readonly freshness: Freshness;
   readonly joinState: NodeInternals['joinState'];
-  readonly totals: Readonly<Record<Topic, Totals>>;
+  readonly totals: Readonly<Record<CacheTopic, Totals>>;
   private readonly channel: GwyhChannel;
   private readonly gaps: GapTracking | undefined;
   private readonly sentWhileIsolated: Uint8Array[] = [];
@@ -82,11 +82,11 @@ export class InvalidationBus {
   }
 
   /** Applies an invalidation to the caches of this node. */
-  deliver(topic: Topic, invalidation: Invalidation, from: MemberId, except?: Subscriber): void {
+  deliver(topic: CacheTopic, invalidation: Invalidation, from: MemberId, except?: Subscriber): void {
     for (const each of this.subscribers) if (each.topic === topic && each !== except) each.apply(invalidation, from);
   }
 
-  broadcast(topic: Topic, invalidation: Invalidation): Promise<void> {
+  broadcast(topic: CacheTopic, invalidation: Invalidation): Promise<void> {
     const payload = encode(topic, invalidation);
     // Those with a digest are mostly fills, and would evict newer values.
     const isRepeated = this.joinState.isAlone && invalidation.digest === undefined;

@@ -2,7 +2,7 @@ import type { GwyhNode } from '../../runtime/index.js';
 import { LogThrottle } from '../../runtime/base/log-throttle.js';
 import { parseId } from '../base/cache-name.js';
 import type { StoreSettings } from '../base/cache-options.js';
-import { quoteKey, type Topic } from '../base/invalidation.js';
+import { quoteKey, type CacheTopic } from '../base/invalidation.js';
 import { prefixOf } from '../base/key-prefix.js';
 
 /** Of each subject and interval. Keys that begin with a token have a prefix each. */
@@ -24,7 +24,7 @@ export class KeyWarnings {
   constructor(
     private readonly clock: GwyhNode['clock'],
     private readonly settings: StoreSettings,
-    private readonly topic: Topic,
+    private readonly topic: CacheTopic,
   ) {}
 
   /** @param predicate continues "The value of the cache key …". */

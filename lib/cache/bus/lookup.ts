@@ -1,6 +1,6 @@
 import type { CacheStatus } from '../../runtime/index.js';
 import { type CacheName, parseId, targetsOf } from '../base/cache-name.js';
-import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 import type { EntryFacts, Subscriber } from './subscriber.js';
 
 const MAX_ENTRIES = 10;
@@ -51,7 +51,7 @@ export function lookUp(caches: readonly Subscriber[], wanted: CacheName, now: nu
   return { count, entries, otherNamespaces: findOtherNamespaces(caches, wanted) };
 }
 
-function describe(topic: Topic, { since, expiresInMs, ...ids }: EntryFacts, now: number): FoundEntry {
+function describe(topic: CacheTopic, { since, expiresInMs, ...ids }: EntryFacts, now: number): FoundEntry {
   const namesOf = (list: readonly string[]): string[] => [
     ...new Set(list.flatMap(id => parseId(topic, id).name ?? [])),
   ];

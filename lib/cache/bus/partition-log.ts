@@ -1,11 +1,11 @@
 import type { GwyhLogger, GwyhNode } from '../../runtime/index.js';
 import { internalsOf } from '../../runtime/node-internals.js';
-import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 
 /** Logs when a cache becomes partitioned, why, and when that ends. Returns a function that stops it. */
 export function logPartitions(
   node: GwyhNode,
-  topic: Topic,
+  topic: CacheTopic,
   { logger, partitionTtlMs }: { readonly logger: Pick<GwyhLogger, 'warn'>; readonly partitionTtlMs: number },
 ): () => void {
   const type = CACHE_TYPES[topic];

@@ -1,5 +1,5 @@
 import type { GwyhCacheStats } from '../base/cache-stats.js';
-import type { Invalidation, MemberId, Topic } from '../base/invalidation.js';
+import type { Invalidation, MemberId, CacheTopic } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
 import type { FlushReason } from './flush-log.js';
 
@@ -15,7 +15,7 @@ export interface EntryFacts {
 
 /** A cache, as the bus sees it. */
 export interface Subscriber {
-  readonly topic: Topic;
+  readonly topic: CacheTopic;
   /** @param from undefined for the subscriber's own invalidation. */
   apply(invalidation: Invalidation, from?: MemberId): void;
   /**

@@ -1,7 +1,7 @@
 import type { GwyhCacheStats } from '../base/cache-stats.js';
 import { FlushLog } from './flush-log.js';
 import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
-import { CACHE_TYPES, type Topic } from '../base/invalidation.js';
+import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
 import type { FreshnessReport } from './freshness.js';
 import type { Subscriber } from './subscriber.js';
 import type { UncachedCounts } from './uncached-log.js';
@@ -19,7 +19,7 @@ export class Totals {
 
   constructor(
     private readonly node: GwyhNode,
-    readonly topic: Topic,
+    readonly topic: CacheTopic,
     private readonly subscribers: ReadonlySet<Subscriber>,
   ) {
     this.flushes = new FlushLog(node, topic);

@@ -1,6 +1,6 @@
 import type { Invalidation } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
-import type { Outcome } from './outcome.js';
+import type { LoadOutcome } from './outcome.js';
 
 /** No id begins with this character. */
 const KEY_PREFIX = '=';
@@ -59,7 +59,7 @@ export class Dependencies {
     this.state = 'overflowed';
   }
 
-  addOutcome({ tags, recheckAt, commitRecheckAt, since }: Outcome, sequence: number): void {
+  addOutcome({ tags, recheckAt, commitRecheckAt, since }: LoadOutcome, sequence: number): void {
     this.add(tags, sequence);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
     this.commitRecheckAt = Math.min(this.commitRecheckAt, commitRecheckAt);

@@ -9,7 +9,7 @@ import type { DropReason, UnstoredReason } from '../bus/uncached-log.js';
 import type { Counters } from '../base/cache-stats.js';
 import { keyTag } from './dependencies.js';
 import { dropReasonOf, type Entry, EntryTable, idOfSlot, slotOfId } from './entry-table.js';
-import type { Outcome } from './outcome.js';
+import type { LoadOutcome } from './outcome.js';
 import type { Read } from './read.js';
 import type { RecentInvalidations } from './recent-invalidations.js';
 
@@ -87,7 +87,7 @@ export class EntryStore {
   }
 
   /** Discards a value that cannot be stored, and returns undefined. Throws if a function among the options fails. */
-  createEntry(read: Read, outcome: Outcome): Entry | undefined {
+  createEntry(read: Read, outcome: LoadOutcome): Entry | undefined {
     const { settings } = read;
     const { kind, value, tags, ownTagCount, since, recheckAt, commitRecheckAt, isPrivate, copy } = outcome;
     if (kind === 'single-use') return this.discard('single-use', read);
@@ -122,7 +122,7 @@ export class EntryStore {
     };
   }
 
-  private isTrusted({ since, recheckAt }: Outcome): boolean {
+  private isTrusted({ since, recheckAt }: LoadOutcome): boolean {
     if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
     return (recheckAt === Infinity || this.node.clock.now() < recheckAt) && !this.client.isBypassing;
   }

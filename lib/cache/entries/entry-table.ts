@@ -2,7 +2,7 @@ import { idOf, type Invalidation, MAX_ID_LENGTH, nameOf } from '../base/invalida
 import { ExpiringTable } from '../base/expiring-table.js';
 import type { DropReason } from '../bus/uncached-log.js';
 import { ANY_KEY, ANYTHING, isKeyTag, tagsCoveredBy } from './dependencies.js';
-import type { Outcome } from './outcome.js';
+import type { LoadOutcome } from './outcome.js';
 
 /** Begins each slot that is not a plain key. */
 const ESCAPE = '\0';
@@ -12,7 +12,7 @@ const TAGS_PER_ENTRY = 25;
 const MIN_TAG_BUDGET = 250_000;
 
 /** A value that a `GwyhCache` has stored. */
-export interface Entry extends Outcome {
+export interface Entry extends LoadOutcome {
   readonly bytes: number;
   /** The end of the load, on the node's clock. */
   readonly loadedAt: number;

@@ -2,7 +2,7 @@ import type { ValueFunction } from '../base/cache-options.js';
 import type { Moment } from '../base/moment.js';
 
 /** What a load has produced. */
-export interface Outcome {
+export interface LoadOutcome {
   /** `single-use` is a value that can be read only once, such as a stream. */
   readonly kind: 'value' | 'single-use' | 'error';
   /** The error, if that is the kind. */
@@ -23,7 +23,7 @@ export interface Outcome {
 }
 
 /** What a reader gets. Throws the error of a failed load. */
-export function valueOf(outcome: Outcome, ownCopy: ValueFunction | undefined): unknown {
+export function valueOf(outcome: LoadOutcome, ownCopy: ValueFunction | undefined): unknown {
   const { kind, value, isPrivate } = outcome;
   if (kind === 'error') throw value;
   const copy = ownCopy ?? outcome.copy;
@@ -33,7 +33,11 @@ export function valueOf(outcome: Outcome, ownCopy: ValueFunction | undefined): u
 }
 
 /** A loader runs in the application's time, so this uses its timers and not the node's. */
-export function withTimeout(running: Promise<Outcome>, timeoutMs: number, timeOut: () => Outcome): Promise<Outcome> {
+export function withTimeout(
+  running: Promise<LoadOutcome>,
+  timeoutMs: number,
+  timeOut: () => LoadOutcome,
+): Promise<LoadOutcome> {
   if (timeoutMs === Infinity) return running;
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => resolve(timeOut()), timeoutMs);

@@ -2,7 +2,7 @@ import { momentOf } from '../base/moment.js';
 import { ANY_TAG } from '../entries/dependencies.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import type { LoadParts } from './load.js';
-import { type Outcome, withTimeout } from '../entries/outcome.js';
+import { type LoadOutcome, withTimeout } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Scope } from '../writing/scope.js';
 
@@ -16,7 +16,7 @@ const QUICK_RETRIES_MS = 1_000;
 /** A read that has missed. It may wait for several loads in turn, and this limits the whole wait. */
 export class Reader {
   /** Set once the caller has stopped waiting. Its loader must not be called after that. */
-  timeout: Outcome | undefined;
+  timeout: LoadOutcome | undefined;
   private aborts = 0;
   private firstAbortAt: number | undefined;
 
@@ -27,7 +27,7 @@ export class Reader {
   ) {}
 
   /** Waits for what is left of `loadTimeoutMs` after `waitedMs`. */
-  waitFor(outcome: Promise<Outcome>, waitedMs: number): Promise<Outcome> {
+  waitFor(outcome: Promise<LoadOutcome>, waitedMs: number): Promise<LoadOutcome> {
     const leftMs = Math.max(0, this.read.settings.loadTimeoutMs - waitedMs);
     return withTimeout(outcome, leftMs, () => this.timeOut());
   }
@@ -40,7 +40,7 @@ export class Reader {
     return this.aborts <= (now - this.firstAbortAt < QUICK_RETRIES_MS ? MAX_QUICK_RETRIES : MAX_RETRIES);
   }
 
-  private timeOut(): Outcome {
+  private timeOut(): LoadOutcome {
     const { key, settings, tags, computeTags } = this.read;
     const error = new GwyhLoadTimeoutError(key, settings.loadTimeoutMs);
     this.parts.client.warn('timeout', error.message);

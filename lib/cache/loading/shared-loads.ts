@@ -11,7 +11,7 @@ import { HangWarning } from './hang-warning.js';
 import { LoadLimit } from './load-limit.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { Load, loadAlone, type LoadParts } from './load.js';
-import type { Outcome } from '../entries/outcome.js';
+import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Reader } from './reader.js';
 import { RefreshPauses } from './refresh-pauses.js';
@@ -48,7 +48,7 @@ export class SharedLoads {
   }
 
   /** Joins the key's load, or starts one. For `readSequence`, see `Freshness.hides()`. */
-  load(reader: Reader, readSequence: number | undefined): Promise<Outcome> {
+  load(reader: Reader, readSequence: number | undefined): Promise<LoadOutcome> {
     const { read } = reader;
     const since = this.sinceOf(read.id);
     // A missing invalidation may have overtaken that load.
@@ -58,7 +58,7 @@ export class SharedLoads {
   }
 
   /** Runs the reader's own loader at once. Its value is stored if it would have started a load anyway. */
-  loadOwn(read: Read, scope: Scope): Promise<Outcome> {
+  loadOwn(read: Read, scope: Scope): Promise<LoadOutcome> {
     if (this.findRunning(read.id) === undefined && this.limit.allows(read)) return this.start(read, scope);
     return loadAlone(this.parts, read, scope, 'duplicate');
   }
@@ -81,7 +81,7 @@ export class SharedLoads {
    * Only the end of a load shows all its tags, and so whether its value or error was already invalid when this reader
    * came. The reader then takes the next load.
    */
-  private async join(load: Load, reader: Reader): Promise<Outcome> {
+  private async join(load: Load, reader: Reader): Promise<LoadOutcome> {
     const joinedAt = this.parts.node.clock.now();
     const input = this.parts.client.whenInputHandled();
     if (input !== undefined) {
@@ -98,14 +98,14 @@ export class SharedLoads {
   }
 
   /** For a reader that has waited. A load that runs now began after that reader came. */
-  private async loadNext(reader: Reader): Promise<Outcome> {
+  private async loadNext(reader: Reader): Promise<LoadOutcome> {
     if (reader.timeout !== undefined) return reader.timeout;
     const running = this.findRunning(reader.read.id);
     return running === undefined ? this.startInTurn(reader) : this.share(await running.outcome!, reader);
   }
 
   /** If the key has too many invalidated loads running, its readers wait, and then share one load. */
-  private startInTurn(reader: Reader): Promise<Outcome> {
+  private startInTurn(reader: Reader): Promise<LoadOutcome> {
     const { read, scope } = reader;
     const waiting = this.limit.wait(read);
     if (waiting === undefined) return this.start(read, scope);
@@ -116,7 +116,7 @@ export class SharedLoads {
   }
 
   /** Gives a reader the outcome of another reader's load, unless it was aborted or one of them needs its own value. */
-  private share(outcome: Outcome, reader: Reader): Outcome | Promise<Outcome> {
+  private share(outcome: LoadOutcome, reader: Reader): LoadOutcome | Promise<LoadOutcome> {
     if (reader.timeout !== undefined) return reader.timeout;
     const { read, scope } = reader;
     const isWriter = isChanging(scope, read.id, outcome.tags);
@@ -141,7 +141,7 @@ export class SharedLoads {
     return undefined;
   }
 
-  private start(read: Read, scope: Scope): Promise<Outcome> {
+  private start(read: Read, scope: Scope): Promise<LoadOutcome> {
     const { id, tags } = read;
     const previous = this.rows.peek(id);
     // The table watches only the tags of the newest load.
@@ -155,7 +155,7 @@ export class SharedLoads {
     return outcome;
   }
 
-  private store(row: Row, outcome: Outcome): void {
+  private store(row: Row, outcome: LoadOutcome): void {
     const { read, invalidatedTag } = row.load;
     if (!this.isCurrent(row)) return this.entries.discard('overtaken', read);
     // A stale entry is older than this value, whether or not the value is stored.

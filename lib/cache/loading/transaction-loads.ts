@@ -4,7 +4,7 @@ import { isAbortError } from './abort-error.js';
 import { keyTag } from '../entries/dependencies.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import { Load, type LoadParts } from './load.js';
-import type { Outcome } from '../entries/outcome.js';
+import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Reader } from './reader.js';
 import { isChanging } from '../writing/scope.js';
@@ -28,7 +28,7 @@ export class TransactionLoads {
     private readonly entries: EntryStore,
   ) {}
 
-  load(reader: Reader, transaction: Transaction): Promise<Outcome> {
+  load(reader: Reader, transaction: Transaction): Promise<LoadOutcome> {
     const running = this.findRunning(reader.read, transaction);
     return running === undefined ? this.start(reader, transaction) : this.join(running, reader, transaction);
   }
@@ -39,7 +39,7 @@ export class TransactionLoads {
     return this.isOvertaken(running, running.load.read.tags) ? undefined : running;
   }
 
-  private async join(running: Running, reader: Reader, transaction: Transaction): Promise<Outcome> {
+  private async join(running: Running, reader: Reader, transaction: Transaction): Promise<LoadOutcome> {
     const { read, scope } = reader;
     const { client, recent } = this.parts;
     await client.whenInputHandled();
@@ -60,7 +60,7 @@ export class TransactionLoads {
   }
 
   /** Runs the reader's own loader. */
-  start({ read, scope }: Reader, transaction: Transaction): Promise<Outcome> {
+  start({ read, scope }: Reader, transaction: Transaction): Promise<LoadOutcome> {
     const loads = this.loadsOf(transaction);
     const running = { load: new Load(this.parts, read, scope), start: momentOf(this.parts.node.clock) };
     if (loads !== undefined && loads.size < maxLoads(this.entries.settings)) loads.set(read.id, running);
@@ -78,7 +78,7 @@ export class TransactionLoads {
     return this.byAttempt.get(attempt);
   }
 
-  private storeAtCommit(transaction: Transaction, read: Read, outcome: Outcome): void {
+  private storeAtCommit(transaction: Transaction, read: Read, outcome: LoadOutcome): void {
     const { client, node } = this.parts;
     if (outcome.value === undefined) return client.uncached.recordUnstored('undefined', read);
     const pending = transaction.pendingFor(this.entries);

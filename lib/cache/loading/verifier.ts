@@ -3,7 +3,7 @@ import { keyTag } from '../entries/dependencies.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import type { Entry } from '../entries/entry-table.js';
 import { Load, type LoadParts } from './load.js';
-import { type Outcome, withTimeout } from '../entries/outcome.js';
+import { type LoadOutcome, withTimeout } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { Scope } from '../writing/scope.js';
 import { type Suspect, Suspects } from './suspects.js';
@@ -22,7 +22,7 @@ export class Verifier {
   }
 
   /** Returns the loader's outcome. That is neither stored nor shared, since it may be right only for this caller. */
-  async check(entry: Entry, read: Read, scope: Scope): Promise<Outcome> {
+  async check(entry: Entry, read: Read, scope: Scope): Promise<LoadOutcome> {
     const { counters, recent } = this.parts;
     const { flushes } = counters;
     recent.sequences.rememberIds();
@@ -55,7 +55,12 @@ export class Verifier {
   }
 
   /** Only a second load tells a wrong entry from a value with a timestamp. It needs the caller's context, so the caller waits. */
-  private async differsAgain({ read, startedAt }: Load, scope: Scope, first: Outcome, entry: Entry): Promise<boolean> {
+  private async differsAgain(
+    { read, startedAt }: Load,
+    scope: Scope,
+    first: LoadOutcome,
+    entry: Entry,
+  ): Promise<boolean> {
     const leftMs = Math.max(0, startedAt + read.settings.loadTimeoutMs - performance.now());
     const second = await withTimeout(new Load(this.parts, read, scope).start(), leftMs, () => first);
     return second.kind === 'value' && differ(() => [asStored(first, entry), asStored(second, entry)]);
@@ -63,12 +68,12 @@ export class Verifier {
 }
 
 /** A value that awaits a recheck is known to be doubtful. */
-function isFinal({ kind, isPrivate, recheckAt, commitRecheckAt }: Outcome): boolean {
+function isFinal({ kind, isPrivate, recheckAt, commitRecheckAt }: LoadOutcome): boolean {
   return kind === 'value' && !isPrivate && recheckAt === Infinity && commitRecheckAt === Infinity;
 }
 
 /** A copy may have lost its class. */
-function asStored({ value }: Outcome, { copy }: Entry): unknown {
+function asStored({ value }: LoadOutcome, { copy }: Entry): unknown {
   return copy === undefined || value === undefined ? value : copy(value);
 }
 

@@ -11,7 +11,7 @@ import type { Topic } from '../delivery/log/topic.js';
 import { ProfilesAtClose } from './profiles-at-close.js';
 import { ProfilesAtJoin } from './profiles-at-join.js';
 import type { GroupSender } from './owner/group-sender.js';
-import { FORGET_MS, type Gap, groupsOf, type KnownGroups, type Subscription } from './base/known-groups.js';
+import { FORGET_MS, type Arrears, groupsOf, type KnownGroups, type Subscription } from './base/known-groups.js';
 import type { LostEvents } from './base/lost-events.js';
 import { RestartWarning } from './restart-warning.js';
 import type { MessagingParts } from '../routing/load-balancing/messaging-parts.js';
@@ -254,7 +254,7 @@ export class GroupEmitter {
     const behind = subscriptions.filter(each => each.since >= joinedBy);
     if (behind.length === 0) return;
     const now = this.parts.scheduler.now();
-    const gapsOf = (pattern: string, zones?: readonly string[]): Gap[] =>
+    const gapsOf = (pattern: string, zones?: readonly string[]): Arrears[] =>
       known.findGaps(behind, pattern, zones).filter(({ until }) => until >= joinedBy);
     const skipped = new Set<string>();
     const skip = (pattern: string, zones?: readonly string[]): void => {

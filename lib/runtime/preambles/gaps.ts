@@ -19,7 +19,7 @@ export interface GapListener {
 }
 
 /** The numbers that a preamble was the first to name. At least one of them is not settled. */
-interface Gap {
+interface PreambleGap {
   readonly first: number;
   last: number;
   readonly openedAt: number;
@@ -31,7 +31,7 @@ interface Gap {
  */
 export class Gaps {
   /** Oldest first. No list is empty. */
-  private readonly bySender = new Map<ReceivedMessages, Gap[]>();
+  private readonly bySender = new Map<ReceivedMessages, PreambleGap[]>();
   /** Stands for the gossip that a joining node may lack. No message closes it. */
   private readonly beforeJoin = {};
   private cancelJoinTimer: (() => void) | undefined;
@@ -67,7 +67,7 @@ export class Gaps {
   /** Call once the listeners have got the sender's messages from `first` to `last`. */
   closeSettled(sender: ReceivedMessages, first: number, last: number): void {
     if (!this.bySender.has(sender)) return;
-    const isAffected = (gap: Gap): boolean =>
+    const isAffected = (gap: PreambleGap): boolean =>
       gap.first <= sender.settledUpTo || (gap.first <= last && first <= gap.last);
     const closed = this.take(sender, gap => isAffected(gap) && sender.areSettled(gap.first, gap.last));
     for (const gap of closed) this.listener.closed(gap);
@@ -100,7 +100,7 @@ export class Gaps {
     return oldest + MAX_OPEN_MS;
   }
 
-  private settleOpenedBy(time: number): Gap[] {
+  private settleOpenedBy(time: number): PreambleGap[] {
     return [...this.bySender.keys()].flatMap(sender => {
       const gaps = this.take(sender, ({ openedAt }) => openedAt <= time);
       sender.settleUpTo(gaps.at(-1)?.last ?? 0);
@@ -108,7 +108,7 @@ export class Gaps {
     });
   }
 
-  private take(sender: ReceivedMessages, matches: (gap: Gap) => boolean): Gap[] {
+  private take(sender: ReceivedMessages, matches: (gap: PreambleGap) => boolean): PreambleGap[] {
     const gaps = this.bySender.get(sender)!;
     const taken = gaps.filter(matches);
     for (const gap of taken) gaps.splice(gaps.indexOf(gap), 1);

@@ -1,7 +1,7 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../engine/index.js';
 import type { Attempt, Call } from './call.js';
 import { Attempts } from '../routing/load-balancing/attempts.js';
-import type { Outcome } from '../routing/load-balancing/candidate.js';
+import type { AttemptOutcome } from '../routing/load-balancing/candidate.js';
 import { Kind } from '../messaging/messages.js';
 import type { Target } from '../routing/load-balancing/router.js';
 
@@ -41,7 +41,7 @@ export class RequestAttempts extends Attempts<Call> {
   }
 
   /** The call's other attempt, if any, becomes its only one. */
-  override end(attempt: Attempt, outcome: Outcome): void {
+  override end(attempt: Attempt, outcome: AttemptOutcome): void {
     const { call } = attempt;
     super.end(attempt, outcome);
     if (call.attempt === attempt) call.attempt = call.hedge;

@@ -4,7 +4,7 @@ import { Priority } from '../../peers/outbox.js';
 import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
 import { Capability } from '../../wire/hello-payload.js';
-import { type Scope, writeMarker } from '../../wire/marker-frame.js';
+import { type ZonedRange, writeMarker } from '../../wire/marker-frame.js';
 import type { MessagePackReader } from '../../wire/message-pack-reader.js';
 import { fittingRanges, readNack, REPAIR_SEGMENTS, writeNack } from '../../wire/nack-frame.js';
 import { MAX_MARKER_SPAN, segmentOf } from '../../wire/segment-frame.js';
@@ -106,7 +106,7 @@ export class CacheServer {
   }
 
   /** Covers as much of the scope as possible, so that a long outage takes few round trips. Returns the last sequence. */
-  private sendMarker(stream: OriginStream, peer: Peer, scope: Scope, first: number): number {
+  private sendMarker(stream: OriginStream, peer: Peer, scope: ZonedRange, first: number): number {
     const last = Math.min(scope.last, first + MAX_MARKER_SPAN - 1);
     if (peer.supports(Capability.markers)) {
       const frame = writeMarker(this.context.writer, stream, { first, last, zones: scope.zones }, 1);

@@ -1,5 +1,5 @@
 import { Fifo } from '../../base/fifo.js';
-import type { Scope } from '../../wire/marker-frame.js';
+import type { ZonedRange } from '../../wire/marker-frame.js';
 import { sameZones } from '../../wire/segment-frame.js';
 
 /** Max scopes of all streams together, at about 100 bytes each. Enough to describe every cached segment. */
@@ -49,13 +49,13 @@ export class ScopeLog {
   }
 
   /** Undefined if the sequence is not known to be restricted. */
-  find(sequence: number): Scope | undefined {
+  find(sequence: number): ZonedRange | undefined {
     const scope = this.scopes[this.indexOf(sequence)];
     return scope !== undefined && scope.first <= sequence ? scope : undefined;
   }
 
   /** The first scope that overlaps the range and passes the test. */
-  findIn(first: number, last: number, test: (scope: Scope) => boolean): Scope | undefined {
+  findIn(first: number, last: number, test: (scope: ZonedRange) => boolean): ZonedRange | undefined {
     for (let i = this.indexOf(first); i < this.scopes.length && this.scopes[i]!.first <= last; i++) {
       if (test(this.scopes[i]!)) return this.scopes[i];
     }

@@ -5,7 +5,7 @@ import type { PeerTable } from '../../peers/peer-table.js';
 import type { Peer } from '../../peers/peer.js';
 import { ForwardingMode } from '../../wire/frame.js';
 import { Capability } from '../../wire/hello-payload.js';
-import { type Scope, writeMarker } from '../../wire/marker-frame.js';
+import { type ZonedRange, writeMarker } from '../../wire/marker-frame.js';
 import {
   MAX_BATCH_SPAN,
   MAX_HOPS,
@@ -116,7 +116,7 @@ export class Markers {
     return true;
   }
 
-  private originated(scope: Scope, now: number): void {
+  private originated(scope: ZonedRange, now: number): void {
     const { own } = this.streams;
     const links = this.peers.broadcastLinks;
     // A job that has just joined may have no link to its own zone or to those addressed.
@@ -131,21 +131,21 @@ export class Markers {
     }
   }
 
-  private staysInZone({ zones }: Scope): boolean {
+  private staysInZone({ zones }: ZonedRange): boolean {
     return zones.every(zone => zone === this.context.options.zone);
   }
 
-  private hasAudience(scope: Scope): boolean {
+  private hasAudience(scope: ZonedRange): boolean {
     return !this.peers.isAloneInZone || !this.staysInZone(scope);
   }
 
-  private isNeeded({ isLocal, position, gap }: OriginStream, { first, zones }: Scope, now: number): boolean {
+  private isNeeded({ isLocal, position, gap }: OriginStream, { first, zones }: ZonedRange, now: number): boolean {
     if (zones.includes(this.context.options.zone)) return true;
     return isLocal && first > position.expired && now - (gap?.requests[0]?.knownAt ?? now) < CARRY_MS;
   }
 
   /** Marks the missing sequences as arrived. Returns whether there were any. */
-  private skip(stream: OriginStream, peer: Peer, scope: Scope, now: number): boolean {
+  private skip(stream: OriginStream, peer: Peer, scope: ZonedRange, now: number): boolean {
     const { window } = stream;
     const { lost } = window;
     // A later message may have begun the stream here, and waits to learn what precedes it.
@@ -175,7 +175,7 @@ export class Markers {
   }
 
   /** A marker takes the paths of a small message, so that it arrives ahead of the next one. */
-  private forward(stream: OriginStream, scope: Scope, hops: number, from: Peer | undefined, now: number): void {
+  private forward(stream: OriginStream, scope: ZonedRange, hops: number, from: Peer | undefined, now: number): void {
     const { writer, options } = this.context;
     const frame = writeMarker(writer, stream, scope, hops);
     for (const peer of this.peers.broadcastLinks) {

@@ -6,7 +6,7 @@ import { NO_BYTES } from '../../messaging/messages.js';
 const OUTCOMES = ['done', 'failed', 'dropped', 'refused'] as const;
 
 /** What became of an event for one service at a replica. */
-export type Outcome = (typeof OUTCOMES)[number];
+export type HandlerOutcome = (typeof OUTCOMES)[number];
 
 const SEQUENCE_BYTES = 6;
 
@@ -19,13 +19,13 @@ export interface Status {
 }
 
 /** A failure is encoded as in `groupDone`, whose first byte is the code of `failed`. */
-export function encodeOutcome(outcome: Outcome | HandlerFailure): Uint8Array {
+export function encodeOutcome(outcome: HandlerOutcome | HandlerFailure): Uint8Array {
   if (typeof outcome !== 'string') return encodeFailure(outcome);
   return outcome === 'done' ? NO_BYTES : Uint8Array.of(OUTCOMES.indexOf(outcome));
 }
 
 /** A code of a later release counts as a failure. */
-export function decodeOutcome(body = NO_BYTES): Outcome {
+export function decodeOutcome(body = NO_BYTES): HandlerOutcome {
   return OUTCOMES[body[0] ?? 0] ?? 'failed';
 }
 

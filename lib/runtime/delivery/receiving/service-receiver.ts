@@ -4,7 +4,7 @@ import type { IncomingGroupEvent } from '../../routing/directory/own-groups.js';
 import { ANSWER_LANE, decodeGroupMessage, type HandlerFailure, NO_GROUP } from '../../messaging/group-messages.js';
 import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
-import { encodeOutcome, encodeStatus, type Outcome } from '../messages/outcome-messages.js';
+import { encodeOutcome, encodeStatus, type HandlerOutcome } from '../messages/outcome-messages.js';
 
 /** A member that has sent events for this node's service. */
 interface Emitter {
@@ -73,7 +73,7 @@ export class ServiceReceiver {
     if (listener === undefined) return this.refuse(from, id);
     const emitter = this.emitterOf(from);
     const { events } = emitter;
-    const end = (outcome: Outcome | HandlerFailure): void => {
+    const end = (outcome: HandlerOutcome | HandlerFailure): void => {
       if (events.get(id) === 'running') this.running--;
       if (!events.delete(id)) return;
       if (!emitter.isGone) this.answer(from, id, outcome);
@@ -132,7 +132,7 @@ export class ServiceReceiver {
     return this.parts.messenger.isLive(id) || this.parts.engine.peer(id) !== undefined;
   }
 
-  private answer(to: NodeId, id: number, outcome: Outcome | HandlerFailure): void {
+  private answer(to: NodeId, id: number, outcome: HandlerOutcome | HandlerFailure): void {
     if (!this.isReachable(to)) return;
     this.parts.messenger.send(to, Kind.eventOutcome, id, encodeOutcome(outcome), ANSWER_LANE);
     this.emitterOf(to).answeredAt = this.parts.engine.now;

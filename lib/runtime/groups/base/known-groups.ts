@@ -46,7 +46,7 @@ export interface Destination extends Omit<RouteQuery, 'handler' | 'startedAt' | 
 }
 
 /** The earlier events that a group has not got. */
-export interface Gap {
+export interface Arrears {
   readonly destination: Destination;
   /** It has those from this time on, through any of its subscriptions. */
   readonly until: number;
@@ -175,7 +175,7 @@ export class KnownGroups {
   }
 
   /** Like `find()`, but only the groups that take the event through one of the `chosen` subscriptions. */
-  findGaps(chosen: readonly Subscription[], pattern: string, zones: readonly string[] | undefined): readonly Gap[] {
+  findGaps(chosen: readonly Subscription[], pattern: string, zones: readonly string[] | undefined): readonly Arrears[] {
     const groups = new Set(chosen.filter(each => takes(each, pattern, zones)).map(each => each.group));
     if (groups.size === 0) return NONE;
     const subscribed = [...this.subscriptions.values()].filter(each => takes(each, pattern, zones));

@@ -1,6 +1,6 @@
 import { type NodeId, Timer } from '../../../engine/index.js';
 import { type Attempt, isWritten } from '../../routing/load-balancing/attempts.js';
-import type { Outcome } from '../../routing/load-balancing/candidate.js';
+import type { AttemptOutcome } from '../../routing/load-balancing/candidate.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import { DeadLetterHold } from './dead-letter-hold.js';
@@ -16,7 +16,7 @@ import type { Rebalancer } from './rebalancer.js';
 interface Sender {
   all(): Iterable<Attempt<OutgoingEvent>>;
   takeId(): number;
-  end(attempt: Attempt<OutgoingEvent>, outcome: Outcome): void;
+  end(attempt: Attempt<OutgoingEvent>, outcome: AttemptOutcome): void;
   move(attempt: Attempt<OutgoingEvent>): boolean;
   sendAbout(attempt: Attempt<OutgoingEvent>, kind: number): void;
   countAttempts(event: OutgoingEvent, member: NodeId): number;

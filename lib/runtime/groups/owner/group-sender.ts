@@ -2,7 +2,7 @@ import type { NodeId, QueuedMessage, UnicastEvent } from '../../../engine/index.
 import { Supports } from '../../routing/directory/features.js';
 import { type Backoff, backoffOf, countAttempts, type Handling } from '../../routing/directory/handling.js';
 import { type Attempt, Attempts, isWritten } from '../../routing/load-balancing/attempts.js';
-import type { Outcome } from '../../routing/load-balancing/candidate.js';
+import type { AttemptOutcome } from '../../routing/load-balancing/candidate.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 import type { Target } from '../../routing/load-balancing/router.js';
 import {
@@ -335,7 +335,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     return attempt;
   }
 
-  override end(attempt: Attempt<OutgoingEvent>, outcome: Outcome, isFull = false): void {
+  override end(attempt: Attempt<OutgoingEvent>, outcome: AttemptOutcome, isFull = false): void {
     const event = attempt.call;
     super.end(attempt, outcome);
     this.rebalancer.forget(event);

@@ -5,7 +5,12 @@ import { KEEP_ALIVE_MS, Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { GwyhUndeliveredReason } from '../base/delivery-error.js';
 import type { ServiceEntry } from '../../delivery/log/service-entry.js';
 import type { DeliveryParts } from '../../delivery/messages/delivery-parts.js';
-import { decodeOutcome, decodeStatus, type Outcome, type Status } from '../../delivery/messages/outcome-messages.js';
+import {
+  decodeOutcome,
+  decodeStatus,
+  type HandlerOutcome,
+  type Status,
+} from '../../delivery/messages/outcome-messages.js';
 import type { Consumer } from '../../delivery/pacing/consumer.js';
 import type { Pacer } from '../../delivery/pacing/pacer.js';
 import type { ServiceReceiver } from '../../delivery/receiving/service-receiver.js';
@@ -15,7 +20,7 @@ import { WindowedConsumer } from '../base/windowed-consumer.js';
 const CLOSING_CHECK_MS = 10;
 
 /** `refused`: the replica has stopped its handlers, and needs no event. */
-export type ReplicaOutcome = Outcome | GwyhUndeliveredReason;
+export type ReplicaOutcome = HandlerOutcome | GwyhUndeliveredReason;
 
 /** An event in the log whose outcome at some replicas is awaited. */
 export interface LoggedEvent {
@@ -172,7 +177,7 @@ export class ReplicaOutcomes {
     this.check();
   }
 
-  private receiveOutcome(from: NodeId, id: number, outcome: Outcome, error?: HandlerError): void {
+  private receiveOutcome(from: NodeId, id: number, outcome: HandlerOutcome, error?: HandlerError): void {
     const replica = this.replicas.get(from);
     const event = replica?.events.get(id);
     if (replica === undefined || event === undefined) return;

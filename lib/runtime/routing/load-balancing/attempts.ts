@@ -1,7 +1,7 @@
 import { type NodeId, type QueuedMessage, Timer } from '../../../engine/index.js';
 import { KEEP_ALIVE_MS } from '../../messaging/messages.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';
-import type { Outcome } from './candidate.js';
+import type { AttemptOutcome } from './candidate.js';
 import type { Target } from './router.js';
 import type { MessagingParts } from './messaging-parts.js';
 
@@ -64,14 +64,14 @@ export abstract class Attempts<Call> {
   }
 
   /** Ends the attempt if none of it was transmitted. Returns whether it did. */
-  withdraw(attempt: Attempt<Call>, outcome: Outcome = 'withdrawn'): boolean {
+  withdraw(attempt: Attempt<Call>, outcome: AttemptOutcome = 'withdrawn'): boolean {
     const { member, queued } = attempt;
     if (queued === undefined || !this.parts.engine.unicast.withdraw(member.id, queued)) return false;
     this.end(attempt, outcome);
     return true;
   }
 
-  end(attempt: Attempt<Call>, outcome: Outcome): void {
+  end(attempt: Attempt<Call>, outcome: AttemptOutcome): void {
     this.settle(attempt, outcome);
     this.byId.delete(attempt.id);
   }
@@ -82,7 +82,7 @@ export abstract class Attempts<Call> {
   protected abstract confirm(attempts: readonly Attempt<Call>[]): void;
 
   /** The attempt no longer awaits its first reply. */
-  protected settle(attempt: Attempt<Call>, outcome: Outcome): void {
+  protected settle(attempt: Attempt<Call>, outcome: AttemptOutcome): void {
     const { target, sentAt, depth } = attempt;
     attempt.target = undefined;
     target?.balancer?.record(target.candidate, outcome, sentAt, depth, this.parts.scheduler.now());

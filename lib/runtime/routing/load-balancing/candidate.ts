@@ -26,7 +26,7 @@ const MIN_SUCCESS_RATE = 0.001;
  * - `unanswered`: it was cancelled, timed out or lost. Its latency is at least the time that has passed.
  * - `withdrawn`: it was never transmitted.
  */
-export type Outcome = 'replied' | 'failed' | 'unanswered' | 'withdrawn';
+export type AttemptOutcome = 'replied' | 'failed' | 'unanswered' | 'withdrawn';
 
 /** A member that serves a name, with what this node's requests for that name have measured. Times are monotonic ms. */
 export class Candidate {
@@ -100,7 +100,7 @@ export class Candidate {
     return this.open;
   }
 
-  end(outcome: Outcome, sentAt: number, depth: number, now: number): void {
+  end(outcome: AttemptOutcome, sentAt: number, depth: number, now: number): void {
     this.open--;
     this.health.open--;
     if (outcome === 'withdrawn') return;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { AvoidedMember } from '../../monitoring/statistics/statistics-types.js';
-import { blend, Candidate, type Outcome, SLACK_MS } from './candidate.js';
+import { blend, Candidate, type AttemptOutcome, SLACK_MS } from './candidate.js';
 import type { MemberHealth } from './reachability.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';
 
@@ -99,7 +99,7 @@ export class Balancer {
   }
 
   /** @param depth what `candidate.begin()` returned. */
-  record(candidate: Candidate, outcome: Outcome, sentAt: number, depth: number, now: number): void {
+  record(candidate: Candidate, outcome: AttemptOutcome, sentAt: number, depth: number, now: number): void {
     candidate.end(outcome, sentAt, depth, now);
     if (outcome !== 'replied' || this.remote.candidates.length === 0) return;
     const ms = now - sentAt + SLACK_MS;
