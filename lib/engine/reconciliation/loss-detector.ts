@@ -3,6 +3,7 @@ import { isQueuedForUs } from '../broadcast/stream/queued-segments.js';
 import type { OriginStream } from '../broadcast/stream/origin-stream.js';
 import type { StreamPosition } from '../broadcast/stream/stream-position.js';
 import type { Streams } from '../broadcast/stream/streams.js';
+import type { MemberTable } from '../membership/member-table.js';
 import type { PeerTable } from '../peers/peer-table.js';
 import { type Peer, RESPONSIVE_MS } from '../peers/peer.js';
 
@@ -38,6 +39,7 @@ export class LossDetector {
 
   constructor(
     private readonly peers: PeerTable,
+    private readonly members: MemberTable,
     private readonly streams: Streams,
     private readonly dissemination: Dissemination,
   ) {}
@@ -131,12 +133,17 @@ export class LossDetector {
     stream.window.accountFor(highest);
   }
 
-  /** Time does not count against a segment while all that hold it are cut off: a short cut is repaired in full. */
+  /**
+   * Time does not count against a segment while all that hold it are cut off: a short cut is repaired in full. An origin
+   * that is up counts even if it is no link, because behind its slow uplink all links lack the same segments.
+   */
   private isSourceReachable(position: StreamPosition, { sources }: Watch, now: number): boolean {
     const settled = this.settledOf(position);
+    const isOriginUp = this.members.get(position.id)?.state === 'up';
     return this.peers.broadcastLinks.some(
       peer =>
-        now - peer.lastReceivedAt < RESPONSIVE_MS && (peer.id === position.id || (sources?.get(peer) ?? 0) > settled),
+        now - peer.lastReceivedAt < RESPONSIVE_MS &&
+        (isOriginUp || peer.id === position.id || (sources?.get(peer) ?? 0) > settled),
     );
   }
 }

@@ -56,7 +56,7 @@ export class Reconciliation implements PositionSource {
     private readonly streams: Streams,
     private readonly dissemination: Dissemination,
   ) {
-    this.detector = new LossDetector(peers, streams, dissemination);
+    this.detector = new LossDetector(peers, members, streams, dissemination);
     this.streams.positions.watch(now => this.tickSoon(now));
   }
 
