@@ -35,19 +35,82 @@ it('listeners that share a slow link raise missed in time, although their stream
   expect(bystander.missed).toEqual([]);
 });
 
-it('a slow listener raises missed in time if its emitter freezes just before the warning', async () => {
-  const links = new SlowLinks(1, 62_500);
-  const deployment = createDeployment(1, {}, {}, links);
+it('listeners raise missed in time although all their links lack the gossiped event too', async () => {
+  const links = new SlowLinks(1, 5_000);
+  const deployment = createDeployment(1, {}, { subscriptions: 2 }, links);
   const oracle = new Oracle(deployment);
-  const [emitter, slow] = await startInstances(deployment, 3);
+  const [emitter] = await startInstances(deployment, 18);
   await deployment.pass(3_000);
-  links.limit(deployment, slow);
-  emitEvents(deployment, emitter, 250, 4_000);
-  await links.load(deployment, emitter, { ratio: 0.5, ms: 8_700 });
-  emitter.stall();
-  await deployment.pass(12_000);
-  expect(slow.handled.length).toBeLessThan(250);
+  links.limit(deployment, emitter);
+  emitEvents(deployment, emitter, 1, 100_000);
+  await deployment.pass(16_000);
+  expect(unhandledIn(deployment)).toHaveLength(17);
   expect(oracle.violations()).toEqual([]);
+});
+
+describe('a listener behind a slow link', () => {
+  async function startSlowListener(bytesPerSecond: number) {
+    const links = new SlowLinks(1, bytesPerSecond);
+    const deployment = createDeployment(1, {}, {}, links);
+    const oracle = new Oracle(deployment);
+    const [emitter, slow] = await startInstances(deployment, 3);
+    await deployment.pass(3_000);
+    links.limit(deployment, slow);
+    async function expectReportInTime(ms: number) {
+      await deployment.pass(ms);
+      expect(slow.handled.length).toBeLessThan(deployment.nextNumber);
+      expect(oracle.violations()).toEqual([]);
+    }
+    return { deployment, emitter, slow, expectReportInTime, load: load => links.load(deployment, emitter, load) };
+  }
+
+  it('raises missed in time if its emitter freezes just before the warning', async () => {
+    const { deployment, emitter, slow, load, expectReportInTime } = await startSlowListener(62_500);
+    emitEvents(deployment, emitter, 250, 4_000);
+    await load({ ratio: 0.5, ms: 8_700 });
+    emitter.stall();
+    await expectReportInTime(12_000);
+    expect(slow.handled.length).toBeLessThan(250);
+  });
+
+  it.each([3_900, 8_000, 8_900])('raises missed in time if its emitter crashes %i ms after a burst', async ms => {
+    const { deployment, emitter, expectReportInTime } = await startSlowListener(15_000);
+    emitEvents(deployment, emitter, 50, 4_000);
+    await deployment.pass(ms);
+    emitter.crash();
+    await expectReportInTime(14_000);
+  });
+
+  it('raises missed in time if its emitter crashes with a growing backlog', async () => {
+    const { emitter, load, expectReportInTime } = await startSlowListener(15_000);
+    await load({ ratio: 3, ms: 10_900, bytes: 1_000 });
+    emitter.crash();
+    await expectReportInTime(14_000);
+  });
+
+  it('raises missed in time while a repair by another listener still arrives', async () => {
+    const { emitter, load, expectReportInTime } = await startSlowListener(3_000);
+    await load({ ratio: 0.1, ms: 1_000, bytes: 100 });
+    await load({ ratio: 10, ms: 1_400, bytes: 500 });
+    emitter.crash();
+    await expectReportInTime(16_000);
+  });
+
+  it.each([
+    { backlogMs: 1_000, freezeMs: 6_000 },
+    { backlogMs: 4_500, freezeMs: 1_500 },
+  ])('raises no missed if its emitter resumes in time: %o', async ({ backlogMs, freezeMs }) => {
+    const { deployment, emitter, slow } = await startSlowListener(62_500);
+    emitEvents(deployment, emitter, Math.round(backlogMs / 70), 4_000);
+    await deployment.pass(backlogMs);
+    expect(unhandledIn(deployment).length).toBeGreaterThan(0);
+    emitter.stall();
+    await deployment.pass(freezeMs);
+    emitter.resume();
+    await deployment.pass(15_000);
+    expect(unhandledIn(deployment)).toEqual([]);
+    expect(slow.missed).toEqual([]);
+  });
 });
 
 describe.each([

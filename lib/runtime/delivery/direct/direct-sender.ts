@@ -15,7 +15,7 @@ import { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
 import { Farewell } from './farewell.js';
-import { FALLBACK_MS, type ListenerHost, type ListenerSender } from './listener-sender.js';
+import { FALLBACK_MS, type LateStage, type ListenerHost, type ListenerSender } from './listener-sender.js';
 import { type FenceOptions, Reminders } from './reminders.js';
 import type { Notices } from '../messages/notices.js';
 
@@ -194,8 +194,8 @@ export class DirectSender {
     this.pacer.release(listener, this.parts.scheduler.now());
   }
 
-  gossipOverdue(lane: Lane, positions: readonly Position[]): void {
-    this.reminders.addOverdue(lane, positions);
+  gossipLate(stage: LateStage, lane: Lane, positions: readonly Position[]): void {
+    this.reminders.addLate(stage, lane, positions);
   }
 
   canGossip(to: NodeId, since: number): boolean {
@@ -270,9 +270,9 @@ export class DirectSender {
     { name, offset, last }: Lane,
     positions: readonly Position[],
     now: number,
-    { to, isOverdue }: FenceOptions = {},
+    { to, stage }: FenceOptions = {},
   ): void {
-    const late = isOverdue ? last : undefined;
+    const late = stage && { forewarning: 0, warning: last }[stage];
     const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset, late }, now);
     this.notices.send(to, Kind.eventPositions, 0, body, name);
   }

@@ -2,7 +2,7 @@ import { type NodeId, put } from '../../../engine/index.js';
 import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
 import { isShort, shortenPositions } from '../messages/positions-messages.js';
-import type { ListenerSender } from './listener-sender.js';
+import type { LateStage, ListenerSender } from './listener-sender.js';
 
 /**
  * A listener that nothing else reaches is reminded after this many ms, and then at this interval. It raises `missed` 9 s
@@ -13,8 +13,8 @@ const UNTOLD_MS = 4_000;
 export interface FenceOptions {
   /** By default, it is for all members. */
   readonly to?: NodeId;
-  /** Whether a listener that lacks its events raises `missed` at once. */
-  readonly isOverdue?: boolean;
+  /** Set if its events are late. */
+  readonly stage?: LateStage;
 }
 
 /**
@@ -26,29 +26,37 @@ export class Reminders {
   private readonly sentAt = new WeakMap<Lane, number>();
   /** The events that reminders have last named for each listener. */
   private readonly named = new WeakMap<ListenerSender, readonly Position[]>();
-  private readonly overdue = new Map<Lane, Map<number, Position>>();
+  private readonly late: Record<LateStage, Map<Lane, Map<number, Position>>> = {
+    forewarning: new Map(),
+    warning: new Map(),
+  };
 
   constructor(
     private readonly gossip: (lane: Lane, positions: Position[], now: number, options?: FenceOptions) => void,
   ) {}
 
   /** The next review names these events in one reminder for the lane. */
-  addOverdue(lane: Lane, positions: readonly Position[]): void {
-    const bySequence = this.overdue.get(lane) ?? put(this.overdue, lane, new Map<number, Position>());
+  addLate(stage: LateStage, lane: Lane, positions: readonly Position[]): void {
+    const lanes = this.late[stage];
+    const bySequence = lanes.get(lane) ?? put(lanes, lane, new Map<number, Position>());
     for (const position of positions) bySequence.set(position.sequence, position);
   }
 
   /** @param listeners all that have something to confirm. */
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
-    for (const [lane, bySequence] of this.overdue)
-      this.gossip(lane, [...bySequence.values()], now, { isOverdue: true });
-    this.overdue.clear();
+    this.gossipLate('warning', now);
+    this.gossipLate('forewarning', now);
     for (const listener of listeners) {
       const { lane } = listener;
       if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || this.willNoticeGap(listener)) continue;
       if (listener.needsReminder(UNTOLD_MS, now) && this.newsFor(listener).length > 0)
         this.remind(lane, listeners, now);
     }
+  }
+
+  private gossipLate(stage: LateStage, now: number): void {
+    for (const [lane, bySequence] of this.late[stage]) this.gossip(lane, [...bySequence.values()], now, { stage });
+    this.late[stage].clear();
   }
 
   /** Covers the lane's other listeners too. One that has just fallen silent could not wait for the next reminder. */

@@ -17,7 +17,10 @@ export const Flag = {
   behind: 8,
   /** The event exceeds the listener's limit, and is left out. */
   tooLarge: 16,
-  /** The events up to `previous` are overdue, and those up to `last` were emitted. The message says nothing else. */
+  /**
+   * The events up to `previous` are overdue, and those up to `last` were emitted. With a `previous` of 0, it forewarns of
+   * the latter. The message says nothing else.
+   */
   late: 32,
   /** A closing emitter repeats these events for all members. A member takes those that it wants and lacks. */
   farewell: 64,

@@ -32,7 +32,7 @@ export interface Fence extends LanePositions {
   readonly type: 'fence';
   /** How many events of the lane were sent directly. */
   readonly offset: number;
-  /** Set if the events at the positions are overdue: the lane's last sequence. */
+  /** Set if the events at the positions are overdue: the lane's last sequence. 0 forewarns of them. */
   readonly late?: number | undefined;
 }
 

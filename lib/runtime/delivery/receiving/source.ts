@@ -29,6 +29,9 @@ const FAILED_TICKS = 3_000 / TICK_MS;
 /** The same if the emitter only may be holding events back. If it is cut off, it may return with them. */
 const OPEN_TICKS = 25_000 / TICK_MS;
 
+/** A forewarned listener that gets no message for this long cannot count on the warning, and raises `missed`. */
+const SILENT_TICKS = 4_000 / TICK_MS;
+
 export interface SourceHost {
   readonly parts: DeliveryParts;
   readonly notices: Notices;
@@ -64,8 +67,9 @@ export class Source {
   private expectedForService = 0;
   /** What had arrived before the first repair from another service. Such a repair leaves out the events for this one. */
   private beforeForeignRepair = Infinity;
-  /** Whether the emitter had a backlog for this node when it sent the last events by unicast. */
-  private isBehind = false;
+  /** The last event that the emitter has forewarned of, and the ticks since its last message. */
+  private forewarned = 0;
+  private silentTicks = 0;
   /** How long the inbox has waited without a delivery, and its count of deliveries at the last tick. */
   private stalledTicks = 0;
   private deliveriesAtTick = 0;
@@ -104,7 +108,8 @@ export class Source {
   receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
     const { flags, previous, last, count } = message;
-    if (flags & Flag.late) return inbox.reportOverdue(previous, last);
+    this.silentTicks = 0;
+    if (flags & Flag.late) return this.receiveWarning(message);
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.way = isByNotice ? 'notice' : 'unicast';
     if (flags & Flag.behind) this.host.parts.leftBehind.leftBehind(inbox.id);
@@ -119,7 +124,6 @@ export class Source {
       reports.requestRetransmission(isPoll);
     } else {
       inbox.isOpen = (flags & Flag.more) !== 0;
-      if (!isPoll) this.isBehind = inbox.isOpen && !isByNotice;
       if (last > inbox.received || isPoll) inbox.addBatch(message, arrival, now);
       if (isPoll) reports.watchHandlers();
       if (flags & Flag.report) reports.answer();
@@ -135,7 +139,10 @@ export class Source {
       if (this.expectedForService > inbox.received) return;
       this.beforeForeignRepair = Math.min(this.beforeForeignRepair, inbox.received);
     }
+    const { deliveries } = inbox;
     inbox.addBatch(message, { hops: 2, receivedFrom: from }, now);
+    // Nobody warns of a slow repair, so its progress does not extend the wait.
+    this.deliveriesAtTick += inbox.deliveries - deliveries;
     this.update();
   }
 
@@ -154,7 +161,8 @@ export class Source {
     const expected = this.readPositions(positions, followsGossip);
     this.beginWait(expected);
     inbox.setFence(offset, expected);
-    if (late !== undefined) inbox.reportOverdue(expected, late);
+    if (late === 0) this.forewarn(expected);
+    else if (late !== undefined) inbox.reportOverdue(expected, late);
     this.update();
   }
 
@@ -175,8 +183,6 @@ export class Source {
     const expected = this.readPositions(positions, false);
     this.beginWait(expected);
     if (from !== origin && expected > inbox.received) {
-      // A backlog may have been almost overdue when its emitter failed, which leaves no time for a repair.
-      if (this.isBehind) inbox.reportOverdue(expected, expected);
       this.expectedBySummary = inbox.expected;
       const request = encodePositions(
         { type: 'repairRequest', origin, lane, positions: [], received: inbox.received },
@@ -196,6 +202,7 @@ export class Source {
     this.stalledTicks = isStalled ? this.stalledTicks + 1 : 0;
     this.deliveriesAtTick = inbox.deliveries;
     reports.countTick();
+    if (this.isForewarned) this.countSilence();
     const isLive = this.host.parts.messenger.isLive(inbox.id);
     if (this.stalledTicks >= this.maxStalledTicks(isLive)) {
       inbox.giveUp(isLive ? 'delayed' : 'lost');
@@ -212,6 +219,10 @@ export class Source {
 
   private get isWaiting(): boolean {
     return this.inbox.state !== 'complete' || this.greeting !== undefined;
+  }
+
+  private get isForewarned(): boolean {
+    return this.forewarned > this.inbox.received;
   }
 
   private get ownService(): string | undefined {
@@ -237,7 +248,7 @@ export class Source {
     if (greeting !== undefined && inbox.isDue(greeting)) this.answerGreeting(greeting);
     reports.completeAnswer();
     if (!this.holdsRequests) requests.serveAll();
-    if (this.isWaiting || reports.isWatchingHandlers) {
+    if (this.isWaiting || this.isForewarned || reports.isWatchingHandlers) {
       host.watch(this);
       if (inbox.heldBytes > 0) host.limitHeldBytes();
     } else {
@@ -245,6 +256,25 @@ export class Source {
       requests.resetWait();
       host.unwatch(this);
     }
+  }
+
+  /** A warning that calls no event overdue is a forewarning. */
+  private receiveWarning({ previous, last }: EventsMessage): void {
+    if (previous > 0) return this.inbox.reportOverdue(previous, last);
+    this.forewarn(last);
+    this.update();
+  }
+
+  private forewarn(sequence: number): void {
+    if (!this.isForewarned) this.silentTicks = 0;
+    this.forewarned = Math.max(this.forewarned, sequence);
+  }
+
+  private countSilence(): void {
+    this.silentTicks++;
+    if (this.silentTicks < SILENT_TICKS) return;
+    this.inbox.reportOverdue(this.forewarned, this.forewarned);
+    this.forewarned = 0;
   }
 
   /** The message does not continue what has arrived, and is discarded. */

@@ -254,7 +254,7 @@ export class Delivery {
       case Kind.events: {
         const message = this.decoder.decode(id, body);
         if (message === undefined) return this.dropMalformed();
-        if (!(message.flags & Flag.farewell)) this.failedEmitters.heard(from, message.count > 0, now);
+        if (!(message.flags & (Flag.farewell | Flag.late))) this.failedEmitters.heard(from, message.count > 0, now);
         return this.receiver.receiveEvents(from, message, arrival, isByNotice, now);
       }
       case Kind.eventProgress: {
