@@ -48,52 +48,52 @@ it('listeners raise missed in time although all their links lack the gossiped ev
   expect(oracle.violations()).toEqual([]);
 });
 
-describe('a listener behind a slow link', () => {
-  async function startSlowListener(bytesPerSecond: number) {
-    const links = new SlowLinks(1, bytesPerSecond);
-    const deployment = createDeployment(1, {}, {}, links);
-    const oracle = new Oracle(deployment);
-    const [emitter, slow] = await startInstances(deployment, 3);
-    await deployment.pass(3_000);
-    links.limit(deployment, slow);
-    async function expectReportInTime(ms: number) {
-      await deployment.pass(ms);
-      expect(slow.handled.length).toBeLessThan(deployment.nextNumber);
-      expect(oracle.violations()).toEqual([]);
-    }
-    return { deployment, emitter, slow, expectReportInTime, load: load => links.load(deployment, emitter, load) };
+async function startSlowListener(bytesPerSecond: number) {
+  const links = new SlowLinks(1, bytesPerSecond);
+  const deployment = createDeployment(1, {}, {}, links);
+  const oracle = new Oracle(deployment);
+  const [emitter, slow] = await startInstances(deployment, 3);
+  await deployment.pass(3_000);
+  links.limit(deployment, slow);
+  async function violationsAfter(ms: number) {
+    await deployment.pass(ms);
+    expect(slow.handled.length).toBeLessThan(deployment.nextNumber);
+    return oracle.violations();
   }
+  return { deployment, emitter, slow, violationsAfter, load: load => links.load(deployment, emitter, load) };
+}
 
+describe('a listener behind a slow link', () => {
   it('raises missed in time if its emitter freezes just before the warning', async () => {
-    const { deployment, emitter, slow, load, expectReportInTime } = await startSlowListener(62_500);
+    const { deployment, emitter, slow, load, violationsAfter } = await startSlowListener(62_500);
     emitEvents(deployment, emitter, 250, 4_000);
     await load({ ratio: 0.5, ms: 8_700 });
     emitter.stall();
-    await expectReportInTime(12_000);
+    expect(await violationsAfter(12_000)).toEqual([]);
     expect(slow.handled.length).toBeLessThan(250);
   });
 
   it.each([3_900, 8_000, 8_900])('raises missed in time if its emitter crashes %i ms after a burst', async ms => {
-    const { deployment, emitter, expectReportInTime } = await startSlowListener(15_000);
+    const { deployment, emitter, violationsAfter } = await startSlowListener(15_000);
     emitEvents(deployment, emitter, 50, 4_000);
     await deployment.pass(ms);
     emitter.crash();
-    await expectReportInTime(14_000);
+    expect(await violationsAfter(14_000)).toEqual([]);
   });
 
   it('raises missed in time if its emitter crashes with a growing backlog', async () => {
-    const { emitter, load, expectReportInTime } = await startSlowListener(15_000);
+    const { emitter, load, violationsAfter } = await startSlowListener(15_000);
     await load({ ratio: 3, ms: 10_900, bytes: 1_000 });
     emitter.crash();
-    await expectReportInTime(14_000);
+    expect(await violationsAfter(14_000)).toEqual([]);
   });
 
   it('raises missed in time while a repair by another listener still arrives', async () => {
-    const { emitter, load, expectReportInTime } = await startSlowListener(3_000);
+    const { emitter, load, violationsAfter } = await startSlowListener(3_000);
     await load({ ratio: 0.1, ms: 1_000, bytes: 100 });
     await load({ ratio: 10, ms: 1_400, bytes: 500 });
     emitter.crash();
-    await expectReportInTime(16_000);
+    expect(await violationsAfter(16_000)).toEqual([]);
   });
 
   it.each([

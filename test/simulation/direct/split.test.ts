@@ -45,6 +45,20 @@ describe('an emitter that crashes during a split', () => {
     expect(bystanders.flatMap(({ missed }) => missed)).toEqual([]);
   });
 
+  it('leaves word of events that expired while it reached nobody', async () => {
+    const { deployment, emitter, listeners, bystanders, split, emitFor, heal } = await start();
+    await split([...listeners, ...bystanders]);
+    await emitFor(1);
+    await deployment.pass(40_000);
+    deployment.network.heal();
+    await split();
+    expect(await deployment.until(() => emitter.members.size === bystanders.length)).toBe(true);
+    await deployment.pass(5_000);
+    emitter.crash();
+    await heal();
+    expect(listeners.map(({ missed }) => missed.length > 0)).toEqual([true, true]);
+  });
+
   it('has its events passed on by a listener on its side', async () => {
     const { deployment, emitter, listeners, split, emitFor, heal } = await start(3);
     await emitFor(1);

@@ -260,7 +260,7 @@ export class DirectSender {
   }
 
   private drop(listener: ListenerSender, test: (batch: Batch) => boolean, now: number): void {
-    listener.backlog.removeWhile(test, listener.member.isVisitor ? 'unwanted' : 'dropped');
+    listener.dropWhile(test);
     if (!listener.member.isDown) listener.leaveBehind(listener.isUnreachable(FALLBACK_MS, now) ? 'silent' : 'slow');
     this.pacer.release(listener, now);
     listener.transmit(now);
@@ -285,9 +285,9 @@ export class DirectSender {
       // Drops the older half at once, because each separate gap raises `missed`.
       if (isExpired && listener.isAbandoned(now)) this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
       listener.review(now);
-      if (listener.isAtRest) this.active.delete(listener);
     }
     this.reminders.review(this.active, now);
+    for (const listener of this.active) if (listener.isAtRest) this.active.delete(listener);
     if (this.active.size > 0) this.parts.scheduler.after(this.reviewTimer, REVIEW_MS);
   }
 

@@ -13,6 +13,9 @@ beforeEach(() => start());
 /** Three of these events fill the first window, and an emit waits from the fourth on. */
 const burst = (count, pattern = 'a') => times(count, () => lab.emit(pattern, 100_000)).at(-1);
 const flagged = flag => listener.take().filter(({ flags }) => flags & flag);
+const takeWarnings = () => flagged(Flag.late).filter(({ previous }) => previous > 0);
+const takeReminders = () =>
+  listener.take('eventPositions').map(({ positions }) => positions.map(({ sequence }) => sequence));
 
 describe('the window', () => {
   it('starts at 256 KiB, and follows what was confirmed in the last second', () => {
@@ -79,12 +82,14 @@ describe('a listener', () => {
     expect(listener.take()).toMatchObject([{ count: 0, last: 4, after: 0, flags: Flag.report | Flag.more }]);
   });
 
-  it('is told every 4 s of events that have waited for 9 s, ahead of them', () => {
+  it('is forewarned of events that have waited 4 s, and warned every 4 s from 9 s on, ahead of them', () => {
     lab.emit();
-    lab.pass(8_999);
+    lab.pass(3_999);
     expect(listener.take().filter(({ lane }) => lane === 0)).toEqual([]);
+    lab.pass(5_000);
+    expect(flagged(Flag.late)).toMatchObject(times(5, () => ({ previous: 0, last: 1, lane: 0 })));
     lab.pass(8_000);
-    expect(flagged(Flag.late)).toMatchObject(times(2, () => ({ previous: 1, lane: 0 })));
+    expect(takeWarnings()).toMatchObject(times(2, () => ({ previous: 1, lane: 0 })));
   });
 
   it('gets only the notice of an event above its limit', () => {
@@ -378,9 +383,8 @@ describe('around a silent path', () => {
     expect([9_500, 1_000].map(ms => (lab.pass(ms), takeNotices()))).toEqual([[], [1, 'poll']]);
   });
 
-  it.each(['up', 'down'])('gossip carries nothing for a minute after congestion, to a member that is %s', state => {
+  it('gossip carries no events for a minute after congestion', () => {
     lab.congestedAt = lab.now() - 50_000;
-    if (state === 'down') listener.become('down');
     expect([9_000, 1_500].map(ms => (lab.pass(ms), takeNotices()))).toEqual([[], [1, 'poll']]);
   });
 
@@ -424,17 +428,19 @@ describe('around a silent path', () => {
     listener.setPath('responsive');
     expect(listener.take()).toMatchObject([{ count: 0, isGossiped: false }]);
     lab.pass(8_000);
-    expect(flagged(Flag.late)).toEqual([]);
+    expect(takeWarnings()).toEqual([]);
   });
 
-  it('a member that is down is probed once', () => {
+  it('a member that is down is reminded once, and not probed', () => {
+    listener.take();
     listener.become('down');
     lab.pass(500);
-    expect(takeNotices()).toEqual([1, 'poll']);
+    expect(listener.inbox).toHaveLength(1);
+    expect(takeReminders()).toEqual([[3]]);
     listener.confirm(0);
     listener.setPath('responsive');
     lab.pass(60_000);
-    expect([listener.take(), lab.isIdle, lab.counters.broadcastsUndelivered]).toEqual([[], true, 3]);
+    expect([listener.inbox, lab.isIdle, lab.counters.broadcastsUndelivered]).toEqual([[], true, 3]);
   });
 
   it('nothing is gossiped until a second after another instance is heard', () => {
@@ -480,6 +486,7 @@ describe('a new listener', () => {
   ])('that began to listen %i ms after an expired event sees a gap of %i', (ms, previous) => {
     const since = lab.time + ms;
     lab.emit();
+    listener.confirm(1);
     lab.pass(30_000);
     lab.emit();
     const late = lab.add();
@@ -558,7 +565,7 @@ describe('a backlog', () => {
     lab.pass(40_000);
     bystander.setPath('responsive');
     lab.pass(5_000);
-    expect(listener.take()).toMatchObject([{ count: 0, previous: 1, isGossiped: true }]);
+    expect([takeReminders(), lab.isIdle]).toEqual([[[1]], true]);
   });
 
   it('is not copied for the stream, even if a batch needs fragments', () => {

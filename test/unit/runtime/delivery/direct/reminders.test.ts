@@ -10,10 +10,10 @@ beforeEach(() => {
   bystander = lab.add({ names: ['other'] });
 });
 
-/** The patterns of each reminder within the next 5 s. */
+/** The patterns of each reminder within the next 5 s, without the warnings of late events. */
 function takeReminders() {
   lab.pass(5_000);
-  const fences = bystander.take('eventPositions').filter(({ type }) => type === 'fence');
+  const fences = bystander.take('eventPositions').filter(({ type, late }) => type === 'fence' && late === undefined);
   return fences.map(({ positions }) => positions.map(({ topic }) => topic.pattern));
 }
 
