@@ -21,7 +21,7 @@ export class Verifier {
     this.suspects = new Suspects(parts, entries);
   }
 
-  /** Returns the loader's outcome. That is neither stored nor shared, since it may be right only for this caller. */
+  /** Returns the loader's outcome. One that differs is neither stored nor shared, since it may be right only for this caller. */
   async check(entry: Entry, read: Read, scope: Scope): Promise<LoadOutcome> {
     const { counters, recent } = this.parts;
     const { flushes } = counters;
@@ -35,6 +35,8 @@ export class Verifier {
     if (this.suspects.includes(entry)) return outcome;
     if (!differ(() => [entry.value, asStored(outcome, entry)])) {
       this.matched.add(entry);
+      // As after a plain hit, the entry holds this caller's object, so the next check sees if the caller modifies it.
+      if (entry.copy === undefined && outcome.copy === undefined) entry.value = outcome.value;
       return outcome;
     }
     const suspect: Suspect = { id: read.id, key: read.key, entry, checked: load.since, flushes };

@@ -184,3 +184,16 @@ it('verify must be a number from 0 to 1', async () => {
     await expect(a.wrap('k', () => 1, { verify })).rejects.toThrow('from 0 to 1');
   }
 });
+
+it.each([
+  [1, undefined],
+  [0, structuredClone],
+])('a later caller that modifies its value causes %i findings with copy: %o', async (findings, copy) => {
+  const { a, pass } = await start({ copy });
+  const read = () => a.wrap('k', () => [1, 2]);
+  const first = await read();
+  (await read()).pop();
+  expect([...first, ...(await read())]).toEqual([1, 2, 1, 2]);
+  await pass();
+  expect(a.stats().findings).toBe(findings);
+});
