@@ -52,7 +52,7 @@ async function startSlowListener(bytesPerSecond: number) {
   const links = new SlowLinks(1, bytesPerSecond);
   const deployment = createDeployment(1, {}, {}, links);
   const oracle = new Oracle(deployment);
-  const [emitter, slow] = await startInstances(deployment, 3);
+  const [emitter, slow, other] = await startInstances(deployment, 3);
   await deployment.pass(3_000);
   links.limit(deployment, slow);
   async function violationsAfter(ms: number) {
@@ -60,7 +60,7 @@ async function startSlowListener(bytesPerSecond: number) {
     expect(slow.handled.length).toBeLessThan(deployment.nextNumber);
     return oracle.violations();
   }
-  return { deployment, emitter, slow, violationsAfter, load: load => links.load(deployment, emitter, load) };
+  return { deployment, emitter, slow, other, violationsAfter, load: load => links.load(deployment, emitter, load) };
 }
 
 describe('a listener behind a slow link', () => {
@@ -94,6 +94,17 @@ describe('a listener behind a slow link', () => {
     await load({ ratio: 10, ms: 1_400, bytes: 500 });
     emitter.crash();
     expect(await violationsAfter(16_000)).toEqual([]);
+  });
+
+  it('raises missed in time although the summary of a crashed emitter waits in a full stream', async () => {
+    const { deployment, emitter, slow, other, violationsAfter } = await startSlowListener(2_000);
+    deployment.network.block(emitter.endpoint, slow.endpoint);
+    emitEvents(deployment, emitter);
+    await deployment.pass(15);
+    emitter.crash();
+    await deployment.pass(4_500);
+    emitEvents(deployment, other, 20, 4_000);
+    expect(await violationsAfter(12_000)).toEqual([]);
   });
 
   it.each([

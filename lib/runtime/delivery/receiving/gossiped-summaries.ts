@@ -9,6 +9,10 @@ import type { Inbox } from './inbox.js';
 /** Long enough for gossip to cross a zone, ms. Nine turns must end before a listener gives up on a repair. */
 const TURN_MS = 200;
 
+/** A summary is held up if it follows so many bytes in a stream, which has not drained after so many ms. */
+const BUSY_BYTES = 8_192;
+const HELD_UP_MS = 500;
+
 /** So many listeners in each zone go on telling members that join or return. */
 const SPEAKERS = 4;
 
@@ -47,11 +51,23 @@ export class GossipedSummaries {
 
   /** The lowest id goes first, and each further turn has twice as many listeners, in case only a few have an event. */
   takeTurn(inbox: Inbox, listeners: readonly Member[]): void {
-    const { self } = this.parts.messenger;
-    const rank = listeners.filter(({ id, zone }) => zone === self.zone && id < self.id).length;
+    const rank = this.rankAmong(listeners);
     if (rank >= SPEAKERS) this.silent.add(inbox);
     const timer = new Timer(now => this.gossipIfAhead(inbox, now));
-    this.parts.scheduler.after(timer, TURN_MS * Math.ceil(Math.log2(rank + 1)));
+    this.parts.scheduler.after(timer, turnMsOf(rank));
+  }
+
+  /** Call before sending each listener a summary. Gossips it too if it then waits behind other data in a stream. */
+  gossipIfHeldUp(inbox: Inbox, listeners: readonly Member[]): void {
+    const { engine, scheduler, messenger } = this.parts;
+    const busy = listeners.filter(({ id }) => engine.unicast.queuedFor(id) > BUSY_BYTES);
+    if (busy.length === 0) return;
+    const sentAt = scheduler.now();
+    const timer = new Timer(now => {
+      const isHeldUp = busy.some(({ id }) => messenger.isLive(id) && engine.unicast.busySince(id) <= sentAt);
+      if (isHeldUp) this.gossipIfAhead(inbox, now);
+    });
+    scheduler.after(timer, HELD_UP_MS + turnMsOf(this.rankAmong(listeners)));
   }
 
   heard(from: NodeId, inbox: Inbox, positions: readonly Position[]): void {
@@ -61,6 +77,11 @@ export class GossipedSummaries {
     for (const { topic, sequence } of positions)
       put(announced, topic.id, Math.max(sequence, announced.get(topic.id) ?? 0), MAX_ANNOUNCED);
     this.announced.set(inbox, announced);
+  }
+
+  private rankAmong(listeners: readonly Member[]): number {
+    const { self } = this.parts.messenger;
+    return listeners.filter(({ id, zone }) => zone === self.zone && id < self.id).length;
   }
 
   private gossipIfAhead(inbox: Inbox, now: number): void {
@@ -95,4 +116,8 @@ export class GossipedSummaries {
     const announced = this.announced.get(inbox);
     return positions.every(({ topic, sequence }) => sequence <= (announced?.get(topic.id) ?? 0));
   }
+}
+
+function turnMsOf(rank: number): number {
+  return TURN_MS * Math.ceil(Math.log2(rank + 1));
 }
