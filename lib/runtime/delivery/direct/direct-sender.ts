@@ -283,7 +283,7 @@ export class DirectSender {
     for (const listener of this.active) {
       const isExpired = now - (listener.backlog.oldest?.at ?? now) >= maxAgeMs;
       // Drops the older half at once, because each separate gap raises `missed`.
-      if (isExpired && listener.isAbandoned(now)) this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
+      if (isExpired && listener.mayExpire(now)) this.drop(listener, ({ at }) => now - at >= maxAgeMs / 2, now);
       listener.review(now);
     }
     this.reminders.review(this.active, now);

@@ -44,6 +44,10 @@ export class Reminders {
 
   /** @param listeners all that have something to confirm. */
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
+    for (const listener of listeners) {
+      const warning = this.late.warning.get(listener.lane);
+      if (warning !== undefined) listener.recordGossipedWarning(warning, now);
+    }
     this.gossipLate('warning', now);
     this.gossipLate('forewarning', now);
     for (const listener of listeners) {

@@ -159,10 +159,11 @@ export class Source {
     const { inbox } = this;
     const followsGossip = inbox.firstGossiped !== undefined && this.host.parts.isOrdered(inbox.lane);
     const expected = this.readPositions(positions, followsGossip);
+    // Expecting overdue events would make this node ask for them, over a link that is full already.
+    if (late !== undefined && late > 0) return inbox.reportOverdue(expected, late);
     this.beginWait(expected);
     inbox.setFence(offset, expected);
     if (late === 0) this.forewarn(expected);
-    else if (late !== undefined) inbox.reportOverdue(expected, late);
     this.update();
   }
 
