@@ -11,7 +11,8 @@ const PACED_MS = 2_000;
 export function needsRecoveryWindow({ limitedAt, path }: Flow, now: number): boolean {
   // A stream that its link has had to pace is not light. The link's controller copes better with random loss.
   if (now - limitedAt < PACED_MS) return false;
-  // Acks cannot tell a stall from a queue, but the link's reports can.
+  // Acks cannot tell a lost ack or a stall from a queue, but the link's reports can.
+  if (path.isFree(now)) return false;
   return !path.hasRecentStall(now) || path.queueMs > marginOf(path.shortestRoundTripMs);
 }
 
