@@ -79,9 +79,10 @@ it('a long bottleneck starts no gossip but a few fences, and its backlog drains'
   const segments = await mesh.total('segmentsSent', () => load(mesh, link, 9, 500));
   const types = notices.mock.calls.map(([, , , body]) => ('offset' in parseObject(body) ? 'fence' : 'other'));
   notices.mockRestore();
-  // Each of the four emitters may send a fence every 4 s, which crosses each link at most once in each direction.
+  // Each of the four emitters may send a fence every 4 s, and one that warns of late events. A fence crosses each link
+  // at most once in each direction.
   expect(types).not.toContain('other');
-  expect(types.length).toBeLessThanOrEqual(4 * 2);
+  expect(types.length).toBeLessThanOrEqual(4 * 3);
   expect(segments).toBeLessThanOrEqual(types.length * 8 * 7);
   link.rate = 3 * calm;
   await load(mesh, link, 10, 500);
