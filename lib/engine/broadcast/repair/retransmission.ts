@@ -30,6 +30,9 @@ const COMING_SEGMENTS = 8;
 const BACKLOGGED_MS = 500;
 const BACKLOGGED_ROUND_TRIPS = 8;
 
+/** A peer that fills a long gap but not its oldest part for this long may lack that part, ms. */
+const CATCH_UP_MS = 2_000;
+
 /** A gap with progress within this time is still being filled, ms. */
 const PROGRESS_MS = 5_000;
 
@@ -66,6 +69,7 @@ export class Retransmission {
     const { gap } = stream;
     let isAnswer = false;
     if (gap !== undefined && wasKnown && peer === stream.upstream) gap.filledAt = now;
+    if (gap !== undefined && wasKnown && peer === gap.requests[0]?.peer) gap.servedAt = now;
     if (gap !== undefined && wasKnown && sequence <= Math.max(gap.knownUpTo, gap.requestedUpTo)) {
       const request = requestFor(stream, sequence);
       isAnswer = request !== undefined && couldAnswer(request, peer, now);
@@ -257,10 +261,19 @@ function soleHolderOf(stream: OriginStream, request: Nack, zones: Wanted['zones'
   if (now < routing.backloggedUntil && isUsable(peer)) {
     if (now - peerSince < BACKLOGGED_MS - BACKLOGGED_ROUND_TRIPS * peer.roundTrip.minimumMs) return peer;
   }
+  if (!isQueuedForUs(stream, now)) return zones === undefined ? catchUpHolderOf(gap!, request, now) : undefined;
   // Only the oldest request is judged by its own progress, because the others wait behind it.
   const since = request === gap!.requests[0] ? Math.min(progressAt, gap!.filledAt) : gap!.filledAt;
-  if (now - since >= BACKLOGGED_MS || !isQueuedForUs(stream, now)) return undefined;
+  if (now - since >= BACKLOGGED_MS) return undefined;
   return isUsable(upstream) && (zones === undefined || mayHold(stream, upstream, zones)) ? upstream : undefined;
+}
+
+/** A gap that exceeds one answer fills the way here too, so its NACKs follow the oldest while that peer delivers. */
+function catchUpHolderOf(gap: Gap, request: Nack, now: number): Peer | undefined {
+  const oldest = gap.requests[0]!;
+  if (now - gap.servedAt >= BACKLOGGED_MS || gap.left <= REPAIR_SEGMENTS) return undefined;
+  if (request === oldest && now - Math.max(oldest.progressAt, oldest.peerSince) >= CATCH_UP_MS) return undefined;
+  return isUsable(oldest.peer) ? oldest.peer : undefined;
 }
 
 function isUsable(peer: Peer | undefined): peer is Peer {

@@ -98,6 +98,8 @@ export class Gap {
   knownUpTo: number;
   /** When the stream's upstream last brought a missing segment, or else when the gap opened. */
   filledAt: number;
+  /** When the peer of the oldest NACK last brought a missing segment. */
+  servedAt = -Infinity;
   /** Outstanding NACKs in sequence order. */
   readonly requests: Nack[] = [];
   requestedUpTo = 0;
@@ -110,6 +112,11 @@ export class Gap {
     this.knownUpTo = knownUpTo;
     this.knownAt = now;
     this.filledAt = now;
+  }
+
+  /** Missing segments, as the NACKs last counted them. */
+  get left(): number {
+    return this.requests.reduce((sum, { left }) => (left === Infinity ? sum : sum + left), 0);
   }
 
   /** Adds a NACK, merging the two oldest beyond `MAX_REQUESTS`. */
