@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../cluster.mjs';
-import { CURRENT, runCommand } from '../installations.mjs';
+import { CURRENT, isAtLeast, runCommand } from '../installations.mjs';
 
 /** The `kind` names an entry of app/cache.mjs. */
 export const INVALIDATIONS = [
@@ -63,11 +63,11 @@ async function checkCommands(cluster, nodes) {
   const entries = ['hashedKey', 'keyvDelete'].flatMap(kind => [key, 'bystander'].map(id => [kind, id]));
   for (const node of nodes) for (const entry of entries) await node.call('fill', ...entry);
   const [stats, found] = await Promise.all([run('stats'), run('find', key)]);
-  const expected = new Map(nodes.map(({ id, version }) => [id, version === CURRENT ? 'ok' : 'unsupported']));
+  const expected = new Map(nodes.map(({ id, version }) => [id, isAtLeast(version, '0.8.0') ? 'ok' : 'unsupported']));
   for (const rows of [stats, found.instances])
     assert.deepEqual(new Map(rows.map(row => [row.id, row.answer])), expected);
   const { confirmed, held } = await run('invalidate', key);
-  assert.deepEqual([confirmed, held], [nodes.length, 1]);
+  assert.deepEqual([confirmed, held], [nodes.length, [...expected.values()].filter(answer => answer === 'ok').length]);
   for (const node of nodes) {
     for (const [kind, id] of entries)
       assert.equal(await node.call('has', kind, id), id !== key, `${node.name}, ${kind}`);
