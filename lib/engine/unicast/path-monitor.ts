@@ -77,12 +77,13 @@ export class PathMonitor {
     if (this.state !== 'responsive') return;
     this.cutAfterMs = hasSession ? CUT_MS : CUT_WITHOUT_SESSION_MS;
     this.confirmedAliveSince = Infinity;
+    this.excusedUntil = -Infinity;
     this.change('silent');
   }
 
-  /** A silence during or soon after starvation is no sign of a cut path. */
+  /** A silence during which this node was starved is no sign of a cut path. */
   excuse(starvedAt: number): void {
-    this.excusedUntil = starvedAt + EXCUSED_MS;
+    if (starvedAt >= this.progressAt) this.excusedUntil = starvedAt + EXCUSED_MS;
   }
 
   /** Whether to ask other members to probe this one now. */
