@@ -1,3 +1,4 @@
+import type { RoundTrip } from '../congestion/round-trip.js';
 import type { PathState } from '../context/engine-event.js';
 
 /** Retransmission timeouts in a row after which a member is silent. One may only mean that this node was stalled. */
@@ -82,8 +83,13 @@ export class PathMonitor {
   }
 
   /** A silence during which this node was starved is no sign of a cut path. */
-  excuse(starvedAt: number): void {
-    if (starvedAt >= this.progressAt) this.excusedUntil = starvedAt + EXCUSED_MS;
+  excuseStarvation(starvedAt: number): void {
+    if (starvedAt >= this.progressAt) this.excuseUntil(starvedAt + EXCUSED_MS);
+  }
+
+  /** Nor is a silence that the member's last round trip explains. Its backlog of input may still be growing. */
+  excuseSlowAnswer({ lastAt, lastMs }: RoundTrip): void {
+    if (lastMs < Infinity) this.excuseUntil(lastAt + 2 * lastMs);
   }
 
   /** Whether to ask other members to probe this one now. */
@@ -103,6 +109,10 @@ export class PathMonitor {
   /** Ends the monitoring of a member that has departed, or has no unicast. */
   reset(): void {
     this.change('responsive');
+  }
+
+  private excuseUntil(at: number): void {
+    this.excusedUntil = Math.max(this.excusedUntil, at);
   }
 
   private isInDoubt(now: number): boolean {

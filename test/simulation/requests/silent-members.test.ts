@@ -77,6 +77,25 @@ describe('a cut path', () => {
   });
 
   it.each([
+    [500, 1],
+    [7_000, 0],
+  ])('after a round trip of %i ms is reported %i times within 12 s', async (roundTripMs, reports) => {
+    disableRelays();
+    const { network, caller, servers, send, cut } = await startLab(4);
+    const { id } = servers[0].node;
+    cut(servers[0]);
+    network.advance(10);
+    caller.node.running.engine.links.find(link => link.id === id).roundTrip.sample(roundTripMs, network.now());
+    send({ member: id });
+    network.advance(12_000);
+    expect(cutLogs([caller])).toHaveLength(reports);
+    network.advance(30_000);
+    send({ member: id });
+    network.advance(15_000);
+    expect(cutLogs([caller])).toHaveLength(1);
+  });
+
+  it.each([
     ['with a session', 4, 5_000],
     ['without a session', 12, 12_000],
   ])('is logged once, and requestAll() names the member if there is no relay (%s)', async (title, size, limitMs) => {
