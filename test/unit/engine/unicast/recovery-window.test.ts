@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { RecoveryWindow } from '../../../../lib/engine/unicast/recovery-window.js';
+import { Flow } from '../../../../lib/engine/congestion/flow.js';
+import { RoundTrip } from '../../../../lib/engine/congestion/round-trip.js';
+import { needsRecoveryWindow, RecoveryWindow } from '../../../../lib/engine/unicast/recovery-window.js';
 
 describe('the recovery window', () => {
   it.each([
@@ -32,4 +34,27 @@ describe('the recovery window', () => {
     window.acknowledge();
     expect(window.frames).toBe(Infinity);
   });
+});
+
+const SESSION = 7;
+const free = (reports: number) => Array.from({ length: reports }, () => 0);
+
+it.each([
+  ['15 reports without a queue', free(15), 0, true],
+  ['16 reports without a queue', free(16), 0, false],
+  ['16 reports without a queue, the last 999 ms ago', free(16), 999, false],
+  ['16 reports without a queue, the last a second ago', free(16), 1_000, true],
+  ['one report with a queue among the last 16', [...free(20), 30, ...free(15)], 0, true],
+])('a light stream needs a window unless its link has just shown a free path: %s', (_, queuesMs, ageMs, isNeeded) => {
+  const heartbeats = new RoundTrip();
+  heartbeats.sample(40, 0);
+  const flow = new Flow(true, heartbeats);
+  let now = 0;
+  for (const [counter, queueMs] of queuesMs.entries()) {
+    flow.sent(SESSION, counter, 200, true, now);
+    const report = { counter, received: counter + 1, arrivedAt: now + 20 + queueMs, window: 1_000_000 };
+    now += 40 + queueMs;
+    flow.onReport(SESSION, report, 1, now);
+  }
+  expect(needsRecoveryWindow(flow, now + ageMs)).toBe(isNeeded);
 });
