@@ -13,7 +13,7 @@ import {
 } from './base/errors.js';
 import type { GwyhNodeOptionsInput, WithStrings } from './config/gwyh-node-options.js';
 import { parseKeys } from './config/key-sources.js';
-import { describeKeys, fingerprintsOf, makeKeyring } from './config/keys.js';
+import { describeKeys, fingerprintsOf, makeKeyring } from './config/cluster-keys.js';
 import { type NodeSettings, resolveSettings } from './config/node-settings.js';
 import { delay } from './config/scalars.js';
 import { Secret } from './config/secret.js';

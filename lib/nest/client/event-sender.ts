@@ -14,7 +14,7 @@ import { GwyhRecord } from './gwyh.record.js';
 import { ThrottledWarning } from '../monitoring/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
-import { withKey } from '../codec/key-header.js';
+import { withKey } from '../codec/ordering-key-header.js';
 import { keyOf, mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
 
 interface EmitOptions extends BroadcastOptions {

@@ -2,8 +2,8 @@ import { BaseRpcContext } from '@nestjs/microservices';
 import type { BroadcastMeta, NodeId } from '../../runtime/index.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import type { EventMetadata } from '../codec/event-codec.js';
-import { KEY_HEADER } from '../../runtime/messaging/event-key.js';
-import { withoutKey } from '../codec/key-header.js';
+import { KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
+import { withoutKey } from '../codec/ordering-key-header.js';
 
 /**
  * What `GwyhContext.getArgs()` returns.

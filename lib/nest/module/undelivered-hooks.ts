@@ -6,8 +6,8 @@ import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
-import { withoutKey } from '../codec/key-header.js';
-import { KEY_HEADER } from '../../runtime/messaging/event-key.js';
+import { withoutKey } from '../codec/ordering-key-header.js';
+import { KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 

@@ -1,5 +1,5 @@
 import { reloadKeyFile } from './key-sources.js';
-import { rawBytes } from './keys.js';
+import { rawBytes } from './cluster-keys.js';
 import type { NodeSettings } from './node-settings.js';
 import { KEYS_FILE_VARIABLE } from './option-table.js';
 import { Secret } from './secret.js';

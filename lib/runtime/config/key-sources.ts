@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { MAX_KEYS } from '../../engine/index.js';
 import { GwyhOptionsError, REDACTED } from '../base/errors.js';
 import type { GwyhLogger } from '../base/logger.js';
-import { MIN_PASSPHRASE, rawBytes } from './keys.js';
+import { MIN_PASSPHRASE, rawBytes } from './cluster-keys.js';
 import type { Environment } from './option-reader.js';
 import { KEYS_FILE_VARIABLE } from './option-table.js';
 import { Secret } from './secret.js';

@@ -13,7 +13,7 @@ import { EnginePump } from '../messaging/pump/engine-pump.js';
 import { VACANT_MS } from '../network/fallback-socket.js';
 import { FreezeDetector } from './freeze-detector.js';
 import { leaveGracefully } from './graceful-leave.js';
-import { describeKeys, fingerprintsOf } from '../config/keys.js';
+import { describeKeys, fingerprintsOf } from '../config/cluster-keys.js';
 import { KeyFileWatcher } from '../config/key-file-watcher.js';
 import { LeftBehindWarnings } from '../monitoring/warnings/left-behind-warnings.js';
 import type { MemberInfo } from '../members/member-info.js';

@@ -4,7 +4,7 @@ import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
-import { patternOfKey } from '../monitoring/statistics/pattern-of-key.js';
+import { patternOfKey } from '../monitoring/statistics/pattern-of-name.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { encodeRequest, isBytes, type HandlerName, handlerName } from '../messaging/messages.js';
 import type { RequestOptions } from '../messaging/request-types.js';

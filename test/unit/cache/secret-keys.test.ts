@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { expect, it, vi } from 'vitest';
 import { GwyhLoadTimeoutError } from '../../../lib/cache/index.js';
-import { parseKey } from '../../../lib/runtime/messaging/event-key.js';
+import { parseKey } from '../../../lib/runtime/messaging/ordering-key.js';
 import { startPair } from '../../support/nodes/cache-cluster.js';
 
 const random = (seed, encoding) => createHash('sha256').update(String(seed)).digest(encoding);

@@ -1,6 +1,6 @@
 import { type MessageHandler, RpcException } from '@nestjs/microservices';
-import { KEY_HEADER } from '../../../runtime/messaging/event-key.js';
-import { withKey } from '../../codec/key-header.js';
+import { KEY_HEADER } from '../../../runtime/messaging/ordering-key.js';
+import { withKey } from '../../codec/ordering-key-header.js';
 import { isObservable, type Observable } from 'rxjs';
 import type { GwyhNode, IncomingRequest } from '../../../runtime/index.js';
 import type { ServedRequest } from '../../../runtime/requests/served-request.js';

@@ -2,7 +2,7 @@ import { type NodeId, put, type UnicastEvent } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import { Supports } from '../../routing/directory/features.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
-import { readKey } from '../../messaging/event-key.js';
+import { readKey } from '../../messaging/ordering-key.js';
 import {
   ANSWER_LANE,
   decodeGroupMessage,

@@ -1,5 +1,5 @@
 import { put } from '../../../engine/index.js';
-import { readKey } from '../../messaging/event-key.js';
+import { readKey } from '../../messaging/ordering-key.js';
 import type { GroupMessage } from '../../messaging/group-messages.js';
 import type { Predecessor } from '../member/successors.js';
 import type { KeyLine } from './outgoing-event.js';

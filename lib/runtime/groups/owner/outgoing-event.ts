@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { Attempt } from '../../routing/load-balancing/attempts.js';
-import { readKey } from '../../messaging/event-key.js';
+import { readKey } from '../../messaging/ordering-key.js';
 import {
   decodeGroupMessage,
   encodeGroupMessage,

@@ -1,7 +1,7 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { groupHandlerName } from '../../messaging/group-messages.js';
 import type { Account } from '../../messaging/memory-budget.js';
-import { readKey } from '../../messaging/event-key.js';
+import { readKey } from '../../messaging/ordering-key.js';
 import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
 import type { GroupEmitter } from '../group-emitter.js';
 import { JOIN_POLL_MS } from '../profiles-at-join.js';

@@ -5,7 +5,7 @@ import { GwyhArgumentError } from '../../base/errors.js';
 import { DRAINING_KEY } from '../../base/reserved-names.js';
 import type { Meter } from '../../monitoring/statistics/meter.js';
 import type { Meters } from '../../monitoring/statistics/meters.js';
-import { patternOfKey } from '../../monitoring/statistics/pattern-of-key.js';
+import { patternOfKey } from '../../monitoring/statistics/pattern-of-name.js';
 import type { Handling } from './handling.js';
 import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
 import { OwnGroups } from './own-groups.js';

@@ -9,7 +9,7 @@ import {
   GwyhRecordBuilder,
 } from '../../../../lib/index.js';
 import { resolveModuleSettings } from '../../../../lib/nest/options/gwyh.module-options.js';
-import { makeKeyring } from '../../../../lib/runtime/config/keys.js';
+import { makeKeyring } from '../../../../lib/runtime/config/cluster-keys.js';
 import { MemoryLogger } from '../memory-logger.js';
 
 const DIGITS = 'c7'.repeat(32);

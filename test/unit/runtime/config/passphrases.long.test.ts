@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { makeKeyring } from '../../../../lib/runtime/config/keys.js';
+import { makeKeyring } from '../../../../lib/runtime/config/cluster-keys.js';
 
 const idsOf = async (cluster: string, keys: string[] | undefined) =>
   (await makeKeyring(cluster, keys)).keys.map(key => key.id);

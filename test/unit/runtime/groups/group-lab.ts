@@ -2,7 +2,7 @@ import { encodeGroupMessage, encodeNumber, HANDS_OVER } from '../../../../lib/ru
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { WaitingLine } from '../../../../lib/runtime/messaging/waiting-line.js';
 import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
-import { KEY_HEADER } from '../../../../lib/runtime/messaging/event-key.js';
+import { KEY_HEADER } from '../../../../lib/runtime/messaging/ordering-key.js';
 import { Lab } from '../delivery/lab.js';
 
 export const worker = (handling, groups = ['g a', 'g b']) => ({ names: null, groups, handling });

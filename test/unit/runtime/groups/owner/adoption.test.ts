@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { encodeEvent } from '../../../../../lib/nest/codec/event-codec.js';
-import { KEY_HEADER } from '../../../../../lib/runtime/messaging/event-key.js';
+import { KEY_HEADER } from '../../../../../lib/runtime/messaging/ordering-key.js';
 import { encodeHandOver } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { NO_BYTES } from '../../../../../lib/runtime/messaging/messages.js';
 import {

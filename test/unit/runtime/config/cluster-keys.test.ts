@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { makeKeyring } from '../../../../lib/runtime/config/keys.js';
+import { makeKeyring } from '../../../../lib/runtime/config/cluster-keys.js';
 
 const RAW = Buffer.alloc(32, 0xab);
 

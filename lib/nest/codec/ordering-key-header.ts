@@ -1,4 +1,4 @@
-import { KEY_HEADER } from '../../runtime/messaging/event-key.js';
+import { KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import type { EventMetadata } from './event-codec.js';
 import { isSequence } from '../../runtime/base/is-sequence.js';
 
