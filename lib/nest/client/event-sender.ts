@@ -14,7 +14,7 @@ import { GwyhRecord } from './gwyh.record.js';
 import { ThrottledWarning } from '../monitoring/throttled-warning.js';
 import { inspect } from 'node:util';
 import type { ClientConnection } from './client-connection.js';
-import { withKey } from '../codec/ordering-key-header.js';
+import { withOrderingKey } from '../codec/ordering-key-header.js';
 import { keyOf, mergeMetadata, type MessageEncoder, type Packet } from './message-encoder.js';
 
 interface EmitOptions extends BroadcastOptions {
@@ -66,7 +66,7 @@ export class EventSender {
       return this.serialize(serializer, { pattern, data: plainData, ...(metadata && { metadata }) }, key, options);
     }
     const route = this.encoder.routeOf(pattern, 'emit');
-    return this.transmit(route, this.encoder.encode(route, plainData, withKey(metadata, key)), options);
+    return this.transmit(route, this.encoder.encode(route, plainData, withOrderingKey(metadata, key)), options);
   }
 
   /** Separate from `send`, where the closure would allocate a context for every event. */
@@ -82,7 +82,7 @@ export class EventSender {
     const transmit = ({ pattern, data, metadata }: Packet) =>
       this.transmit(
         route,
-        this.encoder.encode(pattern, data, withKey(metadata, key)),
+        this.encoder.encode(pattern, data, withOrderingKey(metadata, key)),
         options,
         this.encoder.routeOf(pattern, 'emit'),
       );

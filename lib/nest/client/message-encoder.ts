@@ -5,8 +5,8 @@ import { GwyhEncodeError } from '../errors/gwyh.errors.js';
 import type { ClientConnection } from './client-connection.js';
 import { isPromise } from '../../runtime/base/is-promise.js';
 import { isSequence } from '../../runtime/base/is-sequence.js';
-import { parseKey } from '../../runtime/messaging/ordering-key.js';
-import { withKey } from '../codec/ordering-key-header.js';
+import { parseOrderingKey } from '../../runtime/messaging/ordering-key.js';
+import { withOrderingKey } from '../codec/ordering-key-header.js';
 import { GwyhRecord } from './gwyh.record.js';
 import type { EncodedRequest, GwyhSendOptions } from './request-calls.js';
 import { isErrorReply, NAMESPACE } from '../codec/request-codec.js';
@@ -63,7 +63,7 @@ export class MessageEncoder {
       overheadBytes: CALL_OVERHEAD_BYTES,
     };
     if (this.connection.isConnected && this.serializer === undefined) {
-      return { node, name, options, payload: this.encode(name, data, withKey(metadata, key), 'send') };
+      return { node, name, options, payload: this.encode(name, data, withOrderingKey(metadata, key), 'send') };
     }
     const plain = { pattern: packet.pattern, data, ...(metadata && { metadata }) };
     return this.serializeAndConnect(plain, key).then(payload => ({ node, name, options, payload }));
@@ -74,7 +74,7 @@ export class MessageEncoder {
     try {
       const serialized = (this.serializer?.serialize(plain) ?? plain) as Packet | Promise<Packet>;
       const { pattern, data, metadata } = isPromise(serialized) ? await serialized : serialized;
-      const payload = this.encode(pattern, data, withKey(metadata, key), 'send').slice();
+      const payload = this.encode(pattern, data, withOrderingKey(metadata, key), 'send').slice();
       if (!this.connection.isConnected) await this.connection.connect();
       return payload;
     } finally {
@@ -85,7 +85,7 @@ export class MessageEncoder {
 
 /** Throws a GwyhOptionsError for an invalid key. */
 export function keyOf(record: GwyhRecord | undefined): string | undefined {
-  return record?.orderingKey === undefined ? undefined : parseKey(record.orderingKey);
+  return record?.orderingKey === undefined ? undefined : parseOrderingKey(record.orderingKey);
 }
 
 export function mergeMetadata(

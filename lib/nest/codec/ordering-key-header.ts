@@ -1,16 +1,21 @@
-import { KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
+import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import type { EventMetadata } from './event-codec.js';
 import { isSequence } from '../../runtime/base/is-sequence.js';
 
 /** Makes the key the last header. Leaves a sequence for the encoder to refuse. */
-export function withKey(metadata: EventMetadata | undefined, key: string | undefined): EventMetadata | undefined {
+export function withOrderingKey(
+  metadata: EventMetadata | undefined,
+  key: string | undefined,
+): EventMetadata | undefined {
   if (key === undefined || isSequence(metadata)) return metadata;
-  return metadata === undefined ? { [KEY_HEADER]: key } : { ...withoutKey(metadata), [KEY_HEADER]: key };
+  return metadata === undefined
+    ? { [ORDERING_KEY_HEADER]: key }
+    : { ...withoutOrderingKey(metadata), [ORDERING_KEY_HEADER]: key };
 }
 
 /** The application's own headers. If it passed the key on with them, its next event would get that key. */
-export function withoutKey(metadata: EventMetadata): EventMetadata {
-  if (metadata[KEY_HEADER] === undefined) return metadata;
-  const { [KEY_HEADER]: _key, ...others } = metadata;
+export function withoutOrderingKey(metadata: EventMetadata): EventMetadata {
+  if (metadata[ORDERING_KEY_HEADER] === undefined) return metadata;
+  const { [ORDERING_KEY_HEADER]: _key, ...others } = metadata;
   return others;
 }

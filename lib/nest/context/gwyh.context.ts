@@ -2,8 +2,8 @@ import { BaseRpcContext } from '@nestjs/microservices';
 import type { BroadcastMeta, NodeId } from '../../runtime/index.js';
 import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import type { EventMetadata } from '../codec/event-codec.js';
-import { KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
-import { withoutKey } from '../codec/ordering-key-header.js';
+import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
+import { withoutOrderingKey } from '../codec/ordering-key-header.js';
 
 /**
  * What `GwyhContext.getArgs()` returns.
@@ -39,7 +39,7 @@ export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
   }
 
   override getArgs(): GwyhContextArgs {
-    return [this.pattern, this.meta, withoutKey(this.metadata)];
+    return [this.pattern, this.meta, withoutOrderingKey(this.metadata)];
   }
 
   override getArgByIndex(index: number): GwyhContextArgs[number] | undefined {
@@ -84,16 +84,16 @@ export class GwyhContext extends BaseRpcContext<GwyhContextArgs> {
 
   /** The key from `GwyhRecordBuilder.setKey()`, a number as its text. Undefined if there is none. */
   getKey(): string | undefined {
-    return this.metadata[KEY_HEADER];
+    return this.metadata[ORDERING_KEY_HEADER];
   }
 
   /** Headers of the {@link GwyhRecord} and metadata of the dispatch hook; an empty object when there are none. */
   getHeaders(): EventMetadata {
-    return withoutKey(this.metadata);
+    return withoutOrderingKey(this.metadata);
   }
 
   /** The same as {@link getHeaders}, under the name that Nest's own contexts use. */
   getMetadata(): EventMetadata {
-    return withoutKey(this.metadata);
+    return withoutOrderingKey(this.metadata);
   }
 }

@@ -6,8 +6,8 @@ import { groupEventId } from '../../runtime/messaging/group-messages.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 import { nodeScope } from '../../runtime/node-scope.js';
 import { decodeEvent } from '../codec/event-codec.js';
-import { withoutKey } from '../codec/ordering-key-header.js';
-import { KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
+import { withoutOrderingKey } from '../codec/ordering-key-header.js';
+import { ORDERING_KEY_HEADER } from '../../runtime/messaging/ordering-key.js';
 import type { ModuleSettings } from '../options/gwyh.module-options.js';
 import { type GwyhUndeliveredEvent, ON_UNDELIVERED } from './on-gwyh-undelivered.decorator.js';
 
@@ -93,7 +93,7 @@ function decode({ payload }: Loss): Pick<GwyhUndeliveredEvent, 'data' | 'headers
   try {
     const event = payload && decodeEvent(payload);
     const metadata = event?.metadata ?? {};
-    return { data: event?.data, headers: withoutKey(metadata), key: metadata[KEY_HEADER] };
+    return { data: event?.data, headers: withoutOrderingKey(metadata), key: metadata[ORDERING_KEY_HEADER] };
   } catch {
     // An override of broadcast() may have changed the bytes.
     return { data: payload, headers: {} };

@@ -12,7 +12,7 @@ import type { GapTracking } from '../preambles/preambles.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
 import { ACCEPTED } from '../messaging/pump/broadcast-queue.js';
 import type { Meters } from '../monitoring/statistics/meters.js';
-import { patternOfKey } from '../monitoring/statistics/pattern-of-name.js';
+import { patternOfName } from '../monitoring/statistics/pattern-of-name.js';
 import type { PatternInfo } from '../monitoring/statistics/statistics-types.js';
 import type { MemberLabels } from '../monitoring/warnings/member-labels.js';
 import type { NodeInternals } from './internals.js';
@@ -146,8 +146,8 @@ export class OwnInternals implements NodeInternals {
   }
 
   advertisedBy(id: NodeId): PatternInfo[] {
-    const keys = this.#host.started()?.messaging.directory.profileOf(id).catalog.keysIn('') ?? [];
-    return keys.flatMap(({ key, isPattern }) => patternOfKey(key, isPattern) ?? []);
+    const names = this.#host.started()?.messaging.directory.profileOf(id).catalog.namesIn('') ?? [];
+    return names.flatMap(({ fullName, isPattern }) => patternOfName(fullName, isPattern) ?? []);
   }
 
   explainFailedJoin(): string | undefined {

@@ -86,7 +86,7 @@ export function describeError({ name, message }: HandlerError): string {
 /** The name that a member must advertise to get an event. Unlike that of a request, it can have any length. */
 export function groupHandlerName(group: string, pattern: string): HandlerName {
   const namespace = GROUP_NAMESPACE + group;
-  return { namespace, name: pattern, key: `${namespace}\0${pattern}`, prefix: NO_BYTES };
+  return { namespace, name: pattern, fullName: `${namespace}\0${pattern}`, prefix: NO_BYTES };
 }
 
 /** With a header, the body of `groupEventWithHeader` and `groupOffer`. Otherwise that of `groupEvent`. */

@@ -80,8 +80,8 @@ export interface HandlerName {
   readonly namespace: string;
   readonly name: string;
   /** Both, separated by NUL. */
-  readonly key: string;
-  /** The start of a request's body: the key's length in two bytes, then the key. */
+  readonly fullName: string;
+  /** The start of a request's body: the length of the full name in two bytes, then that name. */
   readonly prefix: Uint8Array;
 }
 
@@ -93,10 +93,10 @@ export function handlerName(namespace: string, name: string): HandlerName {
   if (!isName(namespace) || namespace.includes('\0')) {
     throw new GwyhOptionsError('namespace', namespace, `use at most ${MAX_NAME_BYTES} bytes of UTF-8, without NUL.`);
   }
-  const key = `${namespace}\0${name}`;
-  const prefix = Buffer.from(`\0\0${key}`);
+  const fullName = `${namespace}\0${name}`;
+  const prefix = Buffer.from(`\0\0${fullName}`);
   prefix.writeUInt16BE(prefix.length - 2);
-  return { namespace, name, key, prefix };
+  return { namespace, name, fullName, prefix };
 }
 
 function isName(value: unknown): boolean {
@@ -116,9 +116,11 @@ export function decodeHandlerName(body: Uint8Array, previous?: HandlerName): Han
   const end = 2 + 256 * (body[0] ?? 0) + (body[1] ?? 0);
   if (end > body.length) return undefined;
   const prefix = Buffer.from(body.subarray(0, end));
-  const key = prefix.toString('utf8', 2);
-  const split = key.indexOf('\0');
-  return split < 0 ? undefined : { namespace: key.slice(0, split), name: key.slice(split + 1), key, prefix };
+  const fullName = prefix.toString('utf8', 2);
+  const split = fullName.indexOf('\0');
+  return split < 0
+    ? undefined
+    : { namespace: fullName.slice(0, split), name: fullName.slice(split + 1), fullName, prefix };
 }
 
 function startsWith(bytes: Uint8Array, prefix: Uint8Array): boolean {

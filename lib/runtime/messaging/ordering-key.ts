@@ -3,10 +3,10 @@ import { maskKey } from '../base/mask-key.js';
 import { fitsBytes, fitsDigits } from '../base/text-size.js';
 
 /** A key travels as an event's last header, so that earlier releases deliver it and every carrier keeps it. */
-export const KEY_HEADER = 'gwyh-key';
+export const ORDERING_KEY_HEADER = 'gwyh-key';
 
 /** Up to this size, the key's MessagePack head is no valid UTF-8. So no other header's text can pass for a key. */
-export const MAX_KEY_BYTES = 127;
+export const MAX_ORDERING_KEY_BYTES = 127;
 
 const FIXSTR = 0xa0;
 const MAX_FIXSTR_BYTES = 31;
@@ -20,14 +20,15 @@ const MAX_LOOPED_BYTES = 12;
 /** An event with headers has this many elements. */
 const ELEMENTS = 3;
 
-const NAME = Buffer.concat([Uint8Array.of(FIXSTR + KEY_HEADER.length), Buffer.from(KEY_HEADER)]);
+const NAME = Buffer.concat([Uint8Array.of(FIXSTR + ORDERING_KEY_HEADER.length), Buffer.from(ORDERING_KEY_HEADER)]);
 
 /** A number stands for its text. Throws a GwyhOptionsError. */
-export function parseKey(value: unknown): string {
+export function parseOrderingKey(value: unknown): string {
   if (Number.isFinite(value)) return String(value);
-  const text = typeof value === 'bigint' && fitsDigits(value, MAX_KEY_BYTES) ? String(value) : value;
-  if (typeof text === 'string' && text !== '' && fitsBytes(text, MAX_KEY_BYTES) && !/\p{Cs}/u.test(text)) return text;
-  const fix = `use a number, or a string of 1 to ${MAX_KEY_BYTES} bytes. ${remedyFor(value)}`;
+  const text = typeof value === 'bigint' && fitsDigits(value, MAX_ORDERING_KEY_BYTES) ? String(value) : value;
+  if (typeof text === 'string' && text !== '' && fitsBytes(text, MAX_ORDERING_KEY_BYTES) && !/\p{Cs}/u.test(text))
+    return text;
+  const fix = `use a number, or a string of 1 to ${MAX_ORDERING_KEY_BYTES} bytes. ${remedyFor(value)}`;
   throw new GwyhOptionsError('key', typeof value === 'string' ? maskKey(value) : value, fix);
 }
 
@@ -38,10 +39,10 @@ function remedyFor(key: unknown): string {
 }
 
 /** Reads the key from the end of an encoded event, without decoding its data. */
-export function readKey(bytes: Uint8Array, start = 0, end = bytes.length): string | undefined {
+export function readOrderingKey(bytes: Uint8Array, start = 0, end = bytes.length): string | undefined {
   const elements = bytes[start] === ARRAY_16 ? bytes[start + 2]! : bytes[start]! - FIXARRAY;
   if (elements !== ELEMENTS) return undefined;
-  for (let length = 1; length <= MAX_KEY_BYTES && end - length - NAME.length > start; length++) {
+  for (let length = 1; length <= MAX_ORDERING_KEY_BYTES && end - length - NAME.length > start; length++) {
     const textAt = end - length;
     const isShort = length <= MAX_FIXSTR_BYTES;
     const hasHead = isShort

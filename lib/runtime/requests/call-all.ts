@@ -9,7 +9,7 @@ import type { RequestClient } from './request-client.js';
 import { GwyhBusyError, GwyhNoHandlerError } from './request-errors.js';
 import type { FindMembersOptions, MemberResult, ReplyObserver, RequestAllOptions } from '../messaging/request-types.js';
 
-/** The wait list's keys for calls that need the member list, and the profiles too. Those of single calls contain NUL. */
+/** The wait list's queues for calls that need the member list, and the profiles too. Those of single calls contain NUL. */
 const ALL_MEMBERS = 'all';
 const ALL_PROFILES = 'profiles';
 
@@ -48,7 +48,7 @@ export class AllCaller {
   }
 
   private async whenKnown<T>(
-    key: string,
+    queueId: string,
     query: Query,
     signal: AbortSignal | undefined,
     calls: number,
@@ -57,32 +57,32 @@ export class AllCaller {
     signal?.throwIfAborted();
     this.client.reserve(query, calls);
     try {
-      return await this.wait(key, query, signal, action);
+      return await this.wait(queueId, query, signal, action);
     } finally {
       this.client.release(query, calls);
     }
   }
 
   /** When to look again, or undefined if nothing is missing. */
-  private unknownUntil(key: string, now: number): number | undefined {
+  private unknownUntil(queueId: string, now: number): number | undefined {
     if (!this.parts.join.knowsAllMembers(now)) return Infinity;
-    if (key === ALL_MEMBERS) return undefined;
+    if (queueId === ALL_MEMBERS) return undefined;
     const awaited = this.parts.engine.members.filter(
       ({ id, changedAt }) => now < changedAt + PROFILE_MS && this.parts.directory.fetchIfUnknown(id, now),
     );
     return awaited.length === 0 ? undefined : awaited[0]!.changedAt + PROFILE_MS;
   }
 
-  private wait<T>(key: string, query: Query, signal: AbortSignal | undefined, action: Action<T>): Promise<T> {
+  private wait<T>(queueId: string, query: Query, signal: AbortSignal | undefined, action: Action<T>): Promise<T> {
     const { scheduler, join } = this.parts;
     const { waitList } = this.client;
     const checkedAt = scheduler.now();
-    const retryAt = this.unknownUntil(key, checkedAt);
+    const retryAt = this.unknownUntil(queueId, checkedAt);
     if (retryAt === undefined) return action(checkedAt);
     return new Promise((resolve, reject) => {
       const stopWaiting = (): void => {
         this.waiting.delete(fail);
-        waitList.delete(key, waiter);
+        waitList.delete(queueId, waiter);
         scheduler.cancel(timer);
         signal?.removeEventListener('abort', abort);
       };
@@ -96,13 +96,13 @@ export class AllCaller {
         resolve(action(now));
       };
       const timer = new Timer(now =>
-        key === ALL_PROFILES && join.knowsAllMembers(now)
+        queueId === ALL_PROFILES && join.knowsAllMembers(now)
           ? proceed(now)
           : fail(failureError(this.parts, query, 'unjoined')),
       );
-      const waiter = { retry: (now: number): number | undefined => this.unknownUntil(key, now) ?? proceed(now) };
+      const waiter = { retry: (now: number): number | undefined => this.unknownUntil(queueId, now) ?? proceed(now) };
       this.waiting.add(fail);
-      waitList.add(key, waiter, retryAt, checkedAt);
+      waitList.add(queueId, waiter, retryAt, checkedAt);
       scheduler.at(timer, query.startedAt + query.timeoutMs);
       signal?.addEventListener('abort', abort);
     });

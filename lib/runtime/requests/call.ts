@@ -83,7 +83,7 @@ export class Call implements Waiter {
   /** Attempts that have ended, and whose handler may have run. */
   lostAttempts = 0;
   /** Set while the call is on the wait list. */
-  waitKey: string | undefined;
+  queueId: string | undefined;
   /** Where the call is counted, and whether as backlog. */
   meter: Meter | undefined;
   private isWaiting = false;

@@ -44,7 +44,7 @@ function isRunning({ directory, reachability, router, scheduler }: MessagingPart
 /** Until a Nest server knows its handlers, it advertises no name and listens to every event. */
 function hasRegisteredHandlers(catalog: Catalog): boolean {
   const { interest, handling } = catalog;
-  if (handling.plain !== undefined || catalog.keysIn('').length > 0) return true;
+  if (handling.plain !== undefined || catalog.namesIn('').length > 0) return true;
   const lane = interest?.lanes.get(APPLICATION_LANE);
   return interest !== undefined && (lane === undefined || lane.patterns !== undefined);
 }

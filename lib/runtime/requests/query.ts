@@ -4,7 +4,7 @@ import { delay } from '../config/scalars.js';
 import { parseTags } from '../config/tags.js';
 import { parseZones } from '../config/zones.js';
 import { GwyhMessageTooLargeError, GwyhArgumentError, GwyhOptionsError } from '../base/errors.js';
-import { patternOfKey } from '../monitoring/statistics/pattern-of-name.js';
+import { patternOfName } from '../monitoring/statistics/pattern-of-name.js';
 import type { Account } from '../messaging/memory-budget.js';
 import { encodeRequest, isBytes, type HandlerName, handlerName } from '../messaging/messages.js';
 import type { RequestOptions } from '../messaging/request-types.js';
@@ -77,7 +77,7 @@ export class QueryParser {
       overheadBytes: options.overheadBytes ?? 0,
       key: options.key,
       account: handler,
-      routeKey: isPlain ? handler.key : JSON.stringify([handler.key, advertised, zones, tags, service]),
+      routeId: isPlain ? handler.fullName : JSON.stringify([handler.fullName, advertised, zones, tags, service]),
     };
   }
 
@@ -85,7 +85,7 @@ export class QueryParser {
     let handler = this.names.get(name);
     if (handler?.namespace === namespace) return handler;
     const parsed = handlerName(namespace, name);
-    handler = { ...parsed, bytes: 0, pattern: patternOfKey(parsed.key)?.pattern };
+    handler = { ...parsed, bytes: 0, pattern: patternOfName(parsed.fullName)?.pattern };
     if (this.names.size >= MAX_CACHED_NAMES) this.names.clear();
     this.names.set(name, handler);
     return handler;

@@ -195,7 +195,7 @@ export class RequestClient implements CallHost {
     if (typeof choice === 'string')
       return void this.finish(call, call.errorOf(choice === 'none' ? call.refusal : choice));
     // Older calls go first.
-    if (call.waitKey === undefined && this.waiting.size > 0 && this.waitList.has(waitKeyOf(call)))
+    if (call.queueId === undefined && this.waiting.size > 0 && this.waitList.has(queueIdOf(call)))
       return this.wait(call, now, now);
     this.stopWaiting(call);
     call.countAt(choice.member.id);
@@ -244,20 +244,20 @@ export class RequestClient implements CallHost {
   }
 
   private wait(call: Call, retryAt: number, now: number): number {
-    if (call.waitKey !== undefined) return retryAt;
+    if (call.queueId !== undefined) return retryAt;
     this.waiting.add(call);
     // A call that a member has refused or lost still counts for that member's service.
     if (call.meter === undefined) call.countAt(undefined);
-    call.waitKey = waitKeyOf(call);
-    this.waitList.add(call.waitKey, call, retryAt, now);
+    call.queueId = queueIdOf(call);
+    this.waitList.add(call.queueId, call, retryAt, now);
     return retryAt;
   }
 
   private stopWaiting(call: Call): void {
-    if (call.waitKey === undefined) return;
+    if (call.queueId === undefined) return;
     this.waiting.delete(call);
-    this.waitList.delete(call.waitKey, call);
-    call.waitKey = undefined;
+    this.waitList.delete(call.queueId, call);
+    call.queueId = undefined;
   }
 
   private refused(attempt: Attempt, refusal: Failure): void {
@@ -292,12 +292,12 @@ export class RequestClient implements CallHost {
     let hopeless: string | undefined;
     for (const { call } of this.attempts.to(id)) {
       const { query, excluded } = call;
-      if (call.hedge !== undefined || !call.mayRepeat || query.routeKey === hopeless) continue;
+      if (call.hedge !== undefined || !call.mayRepeat || query.routeId === hopeless) continue;
       const choice = this.parts.router.choose(query, excluded, now);
       if (typeof choice !== 'string') {
         this.counters.requestsRerouted++;
         this.attempts.begin(call, choice, now);
-      } else if (excluded === undefined) hopeless = query.routeKey;
+      } else if (excluded === undefined) hopeless = query.routeId;
     }
   }
 
@@ -325,6 +325,6 @@ function bytesOf({ body, overheadBytes }: Query, calls: number): number {
   return body.length + overheadBytes + calls * REQUEST_OVERHEAD_BYTES;
 }
 
-function waitKeyOf({ query, excluded }: Call): string {
-  return `${query.routeKey}\0${query.member ?? ''}\0${excluded?.join() ?? ''}`;
+function queueIdOf({ query, excluded }: Call): string {
+  return `${query.routeId}\0${query.member ?? ''}\0${excluded?.join() ?? ''}`;
 }

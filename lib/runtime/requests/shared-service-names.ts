@@ -62,13 +62,15 @@ export class SharedServiceNames {
 }
 
 function listHandlers(catalog: Catalog): Handlers {
-  const keysIn = (prefix: string): string[] => catalog.keysIn(prefix).map(({ key }) => key);
-  const grouped = keysIn(GROUP_NAMESPACE);
-  const served = [...grouped, ...keysIn(`${NEST_NAMESPACE}\0`)].map(key => key.slice(key.indexOf('\0') + 1));
+  const namesIn = (prefix: string): string[] => catalog.namesIn(prefix).map(({ fullName }) => fullName);
+  const grouped = namesIn(GROUP_NAMESPACE);
+  const served = [...grouped, ...namesIn(`${NEST_NAMESPACE}\0`)].map(fullName =>
+    fullName.slice(fullName.indexOf('\0') + 1),
+  );
   const plain = catalog.handling.plain ?? catalog.interest?.lanes.get(APPLICATION_LANE)?.patterns;
   return {
     patterns: new Set([...served, ...(plain?.names ?? []), ...(plain?.wildcards ?? [])]),
-    groups: new Set(grouped.map(key => key.slice(0, key.indexOf('\0')))),
+    groups: new Set(grouped.map(fullName => fullName.slice(0, fullName.indexOf('\0')))),
   };
 }
 

@@ -14,7 +14,7 @@ interface Queue {
   readonly timer: Timer;
 }
 
-/** Calls that have no target yet. Those of one key wait for the same thing, so only the oldest of them is retried. */
+/** Calls that have no target yet. Those of one queue wait for the same thing, so only the oldest of them is retried. */
 export class WaitList {
   private readonly queues = new Map<string, Queue>();
   private phase: unknown;
@@ -30,26 +30,29 @@ export class WaitList {
     private readonly readPhase: (now: number) => unknown,
   ) {}
 
-  has(key: string): boolean {
-    return this.queues.size > 0 && this.queues.has(key);
+  has(queueId: string): boolean {
+    return this.queues.size > 0 && this.queues.has(queueId);
   }
 
   /** @param checkedAt the time at which the caller found that it must wait. The phase may have changed since. */
-  add(key: string, waiter: Waiter, retryAt: number, checkedAt: number): void {
+  add(queueId: string, waiter: Waiter, retryAt: number, checkedAt: number): void {
     const { scheduler } = this;
     if (this.queues.size === 0) this.phase = this.readPhase(checkedAt);
-    const queue: Queue = this.queues.get(key) ?? { waiters: new Set(), timer: new Timer(at => this.retry(queue, at)) };
-    this.queues.set(key, queue);
+    const queue: Queue = this.queues.get(queueId) ?? {
+      waiters: new Set(),
+      timer: new Timer(at => this.retry(queue, at)),
+    };
+    this.queues.set(queueId, queue);
     queue.waiters.add(waiter);
     if (retryAt < Infinity) scheduler.at(queue.timer, retryAt);
     scheduler.after(this.phaseTimer, PHASE_POLL_MS);
   }
 
-  delete(key: string, waiter: Waiter): void {
-    const queue = this.queues.get(key);
+  delete(queueId: string, waiter: Waiter): void {
+    const queue = this.queues.get(queueId);
     if (!queue?.waiters.delete(waiter) || queue.waiters.size > 0) return;
     this.scheduler.cancel(queue.timer);
-    this.queues.delete(key);
+    this.queues.delete(queueId);
   }
 
   /** Retries soon. Must be called when anything changes that a call may wait for. */

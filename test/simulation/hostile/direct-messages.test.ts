@@ -65,7 +65,7 @@ class FaultyMember {
     if (kind === Kind.events) return this.events();
     if (kind === Kind.eventsRepair) return Buffer.concat([Buffer.from(this.origin(), 'hex'), this.events()]);
     const number = () => this.pick([undefined, -1, 1e308, this.sequence()]);
-    const position = () => [this.topic().key, this.sequence(), number() ?? 0].map(value => this.orOdd(value));
+    const position = () => [this.topic().wireForm, this.sequence(), number() ?? 0].map(value => this.orOdd(value));
     const fields =
       kind === Kind.eventProgress
         ? {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { expect, it, vi } from 'vitest';
 import { GwyhLoadTimeoutError } from '../../../lib/cache/index.js';
-import { parseKey } from '../../../lib/runtime/messaging/ordering-key.js';
+import { parseOrderingKey } from '../../../lib/runtime/messaging/ordering-key.js';
 import { startPair } from '../../support/nodes/cache-cluster.js';
 
 const random = (seed, encoding) => createHash('sha256').update(String(seed)).digest(encoding);
@@ -53,5 +53,5 @@ it('the warning of a failed refresh masks a token in its cause', async () => {
 it('the error for an invalid tag or ordering key masks its token', async () => {
   const { a } = await startPair();
   await expect(a.wrap('k', () => 1, { tags: TOKEN })).rejects.toThrow(shown(TOKEN));
-  expect(() => parseKey(TOKEN.repeat(5))).toThrow(shown(TOKEN.repeat(5)));
+  expect(() => parseOrderingKey(TOKEN.repeat(5))).toThrow(shown(TOKEN.repeat(5)));
 });

@@ -26,8 +26,8 @@ import type { HandlerQueue } from './handler-queue.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
 import { GroupHandlers } from './group-handlers.js';
 import { KeyLocks } from './key-locks.js';
-import { KEY_HEADER, readKey } from '../../../runtime/messaging/ordering-key.js';
-import { withKey } from '../../codec/ordering-key-header.js';
+import { ORDERING_KEY_HEADER, readOrderingKey } from '../../../runtime/messaging/ordering-key.js';
+import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import type { Retries } from './retries.js';
 import { ThrottledWarning } from '../../monitoring/throttled-warning.js';
 import { internalsOf, type NodeInternals } from '../../../runtime/node-internals.js';
@@ -218,7 +218,7 @@ export class EventDispatcher implements EventRouteHost {
 
   /** An event holds its key from here until it ends, so that no later one passes it in a handler's queue. */
   private lockKey(broadcast: BroadcastEvent): void {
-    const key = readKey(broadcast.bytes, broadcast.start, broadcast.end);
+    const key = readOrderingKey(broadcast.bytes, broadcast.start, broadcast.end);
     if (key === undefined) return this.decode(broadcast, undefined, undefined);
     const queue = this.locks.queueOf(key);
     const proceed = (event: BroadcastEvent): void => this.decode(event, undefined, this.locks.lock(key));
@@ -232,7 +232,7 @@ export class EventDispatcher implements EventRouteHost {
     if (routes === undefined) return false;
     if (!event.isLogged) return this.groups.take(routes[0]!.queue, routes, message, event, this.backlog, this.inHooks);
     // It takes the same steps as a broadcast, since each queue may hold an earlier one.
-    const key = readKey(message.payload);
+    const key = readOrderingKey(message.payload);
     const { queue } = routes[0]!;
     this.waitIn(this.startupQueue, event, undefined, () =>
       this.waitIn(key === undefined ? undefined : this.locks.queueOf(key), event, undefined, () => {
@@ -313,7 +313,14 @@ export class EventDispatcher implements EventRouteHost {
       if (routes === undefined) return this.skip(wanted, meta, unlock);
       const { queue } = routes[0]!;
       const run = () =>
-        this.dispatch(wanted, routes, data, withKey(metadata, event.metadata?.[KEY_HEADER]), meta, unlock);
+        this.dispatch(
+          wanted,
+          routes,
+          data,
+          withOrderingKey(metadata, event.metadata?.[ORDERING_KEY_HEADER]),
+          meta,
+          unlock,
+        );
       if (queue.isBusy) this.backlog.add(queue, meta, bytes, run, unlock);
       else run();
     };

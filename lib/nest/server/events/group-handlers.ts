@@ -9,8 +9,8 @@ import { reportFailedAttempt, type Thrown } from './failed-attempt.js';
 import { HandlerBacklog } from './handler-backlog.js';
 import type { HandlerQueue } from './handler-queue.js';
 import { KeyLocks } from './key-locks.js';
-import { KEY_HEADER, readKey } from '../../../runtime/messaging/ordering-key.js';
-import { withKey } from '../../codec/ordering-key-header.js';
+import { ORDERING_KEY_HEADER, readOrderingKey } from '../../../runtime/messaging/ordering-key.js';
+import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import { longerBackoff, type Retries } from './retries.js';
 import { StuckWarnings } from './stuck-warnings.js';
 import { InFlight } from '../../../runtime/lifecycle/in-flight.js';
@@ -123,7 +123,7 @@ export class GroupHandlers {
     backlog: HandlerBacklog,
     running: InFlight,
   ): boolean {
-    const key = readKey(message.payload);
+    const key = readOrderingKey(message.payload);
     const lock = key && `${message.group}\0${key}`;
     const bytes = message.payload.length + message.pattern.length;
     const waitIn = (line: HandlerQueue, next: () => boolean): boolean =>
@@ -225,7 +225,7 @@ export class GroupHandlers {
       context = new GwyhContext(
         pattern,
         meta,
-        withKey(event.metadata ?? sent.metadata, sent.metadata?.[KEY_HEADER]) ?? {},
+        withOrderingKey(event.metadata ?? sent.metadata, sent.metadata?.[ORDERING_KEY_HEADER]) ?? {},
       );
     } catch (error) {
       host.dropUndecodable(error, meta);

@@ -1,6 +1,6 @@
 import { type MessageHandler, RpcException } from '@nestjs/microservices';
-import { KEY_HEADER } from '../../../runtime/messaging/ordering-key.js';
-import { withKey } from '../../codec/ordering-key-header.js';
+import { ORDERING_KEY_HEADER } from '../../../runtime/messaging/ordering-key.js';
+import { withOrderingKey } from '../../codec/ordering-key-header.js';
 import { isObservable, type Observable } from 'rxjs';
 import type { GwyhNode, IncomingRequest } from '../../../runtime/index.js';
 import type { ServedRequest } from '../../../runtime/requests/served-request.js';
@@ -159,7 +159,7 @@ export class RequestHandlers {
       const context = new GwyhRequestContext(
         request,
         request.from.id === this.node.id ? 0 : 1,
-        withKey(metadata, sent.metadata?.[KEY_HEADER]) ?? {},
+        withOrderingKey(metadata, sent.metadata?.[ORDERING_KEY_HEADER]) ?? {},
       );
       await host.withHooks(context, () => this.respond(handler, data, context, request));
     } catch (error) {

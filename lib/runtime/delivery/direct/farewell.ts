@@ -8,9 +8,9 @@ import { encodeEvents, Flag } from '../messages/direct-messages.js';
 import { encodeOrigin, encodePart, type FarewellPart, UNNOTICED_MS } from '../messages/farewell-messages.js';
 import {
   encodePositions,
-  MAX_KEY_BYTES,
+  MAX_ORDERING_KEY_BYTES,
   type Referral,
-  settledKeyOf,
+  settledIdOf,
   shortIdOf,
 } from '../messages/positions-messages.js';
 import type { Audiences, Standing } from './audiences.js';
@@ -180,7 +180,8 @@ function canRefer(standings: readonly Standing[]): boolean {
 function findMisled({ positions, last }: Lane, standings: readonly Standing[]): Standing[] {
   // Too many topics become one position, which concerns every member.
   const isMerged =
-    positions.isMerged || positions.all.reduce((sum, { topic }) => sum + topic.bytes.length, 0) > MAX_KEY_BYTES;
+    positions.isMerged ||
+    positions.all.reduce((sum, { topic }) => sum + topic.bytes.length, 0) > MAX_ORDERING_KEY_BYTES;
   return standings.filter(({ member, interest, isSettled, confirmed }) => {
     if (!isSettled || confirmed >= last) return false;
     return isMerged || positions.for(interest, member).some(({ sequence }) => sequence > confirmed);
@@ -188,5 +189,5 @@ function findMisled({ positions, last }: Lane, standings: readonly Standing[]): 
 }
 
 function keysOf(standings: readonly Standing[]): string[] {
-  return standings.slice(0, MAX_SETTLED).map(({ member, interest }) => settledKeyOf(member.id, interest.epoch));
+  return standings.slice(0, MAX_SETTLED).map(({ member, interest }) => settledIdOf(member.id, interest.epoch));
 }

@@ -53,9 +53,9 @@ export class Topic {
   }
 
   /** Undefined if malformed. */
-  static parse(key: string): Topic | undefined {
-    if (key.length > 8 * MAX_PATTERN_LENGTH) return undefined;
-    const fields = parseJson(key);
+  static parse(wireForm: string): Topic | undefined {
+    if (wireForm.length > 8 * MAX_PATTERN_LENGTH) return undefined;
+    const fields = parseJson(wireForm);
     const [lane, pattern, anyZones, service, serviceZones] = Array.isArray(fields) ? (fields as unknown[]) : [];
     if (service !== undefined && typeof service !== 'string') return undefined;
     const zones = service === undefined ? anyZones : serviceZones;
@@ -64,7 +64,7 @@ export class Topic {
   }
 
   /** The form on the wire. A service's topic has an empty list where older releases read the zones, so they ignore it. */
-  get key(): string {
+  get wireForm(): string {
     if (this.json !== undefined) return this.json;
     const { lane, pattern, zones, service } = this;
     const fields = service === undefined ? [lane, pattern, zones] : [lane, pattern, [], service, zones];
@@ -73,11 +73,11 @@ export class Topic {
     return this.json;
   }
 
-  /** Tells the topics of one lane apart, and is cheaper than `key` if patterns contain ids. */
+  /** Tells the topics of one lane apart, and is cheaper than `wireForm` if patterns contain ids. */
   get id(): string {
     const { pattern, zones, service } = this;
     const isPlain = zones === undefined && service === undefined && pattern !== undefined && pattern[0] !== '[';
-    return isPlain ? pattern : this.key;
+    return isPlain ? pattern : this.wireForm;
   }
 
   describe(): string {
@@ -91,7 +91,7 @@ export class Topic {
   }
 
   get bytes(): Buffer {
-    this.encoded ??= Buffer.from(this.key);
+    this.encoded ??= Buffer.from(this.wireForm);
     return this.encoded;
   }
 

@@ -4,7 +4,7 @@ import { type Position, Topic } from '../log/topic.js';
 import { isSequence, parseObject } from './direct-messages.js';
 
 /** Of the topics in one message, so that it fits any member's limit. */
-export const MAX_KEY_BYTES = 32_768;
+export const MAX_ORDERING_KEY_BYTES = 32_768;
 
 /** A list of so many positions is short. With ids of usual length, it fits one datagram. */
 const SHORT_POSITIONS = 8;
@@ -39,7 +39,7 @@ export interface Fence extends LanePositions {
 /** Gossiped by a closing emitter, before it repeats its last events. The positions are those of the earlier events. */
 export interface Farewell extends LanePositions {
   readonly type: 'farewell';
-  /** The members that have confirmed everything, each as `settledKeyOf()` gives it. */
+  /** The members that have confirmed everything, each as `settledIdOf()` gives it. */
   readonly settled: readonly string[];
 }
 
@@ -90,7 +90,7 @@ export function shortIdOf(member: NodeId): string {
   return member.slice(0, 12);
 }
 
-export function settledKeyOf(member: NodeId, epoch: number): string {
+export function settledIdOf(member: NodeId, epoch: number): string {
   return shortIdOf(member) + (epoch || '');
 }
 
@@ -155,7 +155,7 @@ export function fitPositions(positions: readonly Position[]): Position[] {
   let bytes = 0;
   for (const position of positions.toSorted((a, b) => b.sequence - a.sequence)) {
     bytes += position.topic.bytes.length;
-    if (bytes > MAX_KEY_BYTES) return [...fitted, { ...position, topic: new Topic(position.topic.lane) }];
+    if (bytes > MAX_ORDERING_KEY_BYTES) return [...fitted, { ...position, topic: new Topic(position.topic.lane) }];
     fitted.push(position);
   }
   return fitted;
@@ -187,7 +187,7 @@ function mergeOlder(positions: readonly Position[]): readonly Position[] {
 }
 
 function writePositions(positions: readonly Position[], now: number): unknown[] {
-  return fitPositions(positions).map(({ topic, sequence, at }) => [topic.key, sequence, Math.floor(now - at)]);
+  return fitPositions(positions).map(({ topic, sequence, at }) => [topic.wireForm, sequence, Math.floor(now - at)]);
 }
 
 /** Undefined if malformed. */
@@ -195,8 +195,8 @@ function readPositions(entries: unknown, now: number): Position[] | undefined {
   if (!Array.isArray(entries)) return undefined;
   const positions: Position[] = [];
   for (const entry of entries as unknown[]) {
-    const [key, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
-    const topic = typeof key === 'string' ? Topic.parse(key) : undefined;
+    const [wireForm, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
+    const topic = typeof wireForm === 'string' ? Topic.parse(wireForm) : undefined;
     if (topic === undefined || !isSequence(sequence) || typeof ageMs !== 'number') return undefined;
     positions.push({ topic, sequence, at: now - ageMs });
   }

@@ -5,7 +5,7 @@ import { Kind } from '../../messaging/messages.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { EventsDecoder, Flag } from '../messages/direct-messages.js';
 import { decodeOrigin, decodePart, encodeOrigin, UNNOTICED_MS } from '../messages/farewell-messages.js';
-import { decodePositions, type Referral, settledKeyOf, shortIdOf } from '../messages/positions-messages.js';
+import { decodePositions, type Referral, settledIdOf, shortIdOf } from '../messages/positions-messages.js';
 import type { DirectReceiver } from './direct-receiver.js';
 import type { FarewellKeeper } from './farewell-keeper.js';
 
@@ -81,7 +81,7 @@ export class FarewellFetcher {
     // The emitter holds nothing back for the listeners that it knows. A running fetch may have brought the real positions.
     if (running === undefined)
       this.receiver.receivePositions(origin, { type: 'farewell', origin, lane, positions: [], settled }, true, now);
-    const isKnown = settled.includes(settledKeyOf(messenger.self.id, epoch)) || !this.mayBeUnknownTo(origin, now);
+    const isKnown = settled.includes(settledIdOf(messenger.self.id, epoch)) || !this.mayBeUnknownTo(origin, now);
     if (isKnown && !owed.includes(shortIdOf(messenger.self.id))) return;
     if (running !== undefined) return void running.lanes.add(lane);
     const fetch = put(this.fetches, origin, {

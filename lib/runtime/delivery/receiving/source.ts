@@ -9,7 +9,7 @@ import {
   type Farewell,
   type Fence,
   type Greeting,
-  settledKeyOf,
+  settledIdOf,
   type Summary,
 } from '../messages/positions-messages.js';
 import { HeldRequests } from './held-requests.js';
@@ -170,7 +170,7 @@ export class Source {
   /** @param epoch of this node's present interest in the lane. */
   receiveFarewell({ positions, settled }: Farewell, epoch: number): void {
     const lastWanted = this.readPositions(positions, false);
-    const hasConfirmedAll = settled.includes(settledKeyOf(this.host.parts.messenger.self.id, epoch));
+    const hasConfirmedAll = settled.includes(settledIdOf(this.host.parts.messenger.self.id, epoch));
     // The emitter holds nothing back that it does not name or repeat.
     this.inbox.isOpen = false;
     this.inbox.hasFarewell = true;

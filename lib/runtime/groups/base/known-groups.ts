@@ -20,7 +20,7 @@ const NONE: readonly never[] = [];
 
 /** A pattern that a group handles in a zone: with any of its members, or with those of one service. */
 export interface Subscription {
-  readonly key: string;
+  readonly id: string;
   readonly group: string;
   readonly pattern: string;
   readonly zone: string;
@@ -80,7 +80,9 @@ export class KnownGroups {
 
   /** Whether `update()` would add a subscription. */
   isNew(zone: string, catalog: Catalog): boolean {
-    return catalog.keysIn(GROUP_NAMESPACE).some(each => !this.subscriptions.has(keyOf(each.key, each.isPattern, zone)));
+    return catalog
+      .namesIn(GROUP_NAMESPACE)
+      .some(each => !this.subscriptions.has(subscriptionIdOf(each.fullName, each.isPattern, zone)));
   }
 
   /** @param since the group has the matching events from this time on. */
@@ -114,8 +116,8 @@ export class KnownGroups {
     const members = service === undefined ? this.byMember : this.byReplica;
     const before = members.get(id);
     if (before?.catalog === catalog) return false;
-    const subscriptions = catalog.keysIn(GROUP_NAMESPACE).map(({ key, isPattern }) => {
-      const subscription = this.subscriptionOf(key, isPattern, zone, service);
+    const subscriptions = catalog.namesIn(GROUP_NAMESPACE).map(({ fullName, isPattern }) => {
+      const subscription = this.subscriptionOf(fullName, isPattern, zone, service);
       subscription.members++;
       this.vacant.delete(subscription);
       return subscription;
@@ -132,9 +134,9 @@ export class KnownGroups {
   /** Those that began before that time. */
   listVacancies(before: number, now: number): Vacancy[] {
     const earlier = [...this.vacant].filter(([, since]) => since < before);
-    return earlier.map(([{ key, service }, at]) => {
-      const [serviceKey, isPattern, zone] = JSON.parse(key) as [string, boolean, string];
-      const vacancy = [serviceKey, isPattern, zone, Math.ceil(now - at)] as const;
+    return earlier.map(([{ id, service }, at]) => {
+      const [fullName, isPattern, zone] = JSON.parse(id) as [string, boolean, string];
+      const vacancy = [fullName, isPattern, zone, Math.ceil(now - at)] as const;
       return service === undefined ? vacancy : [...vacancy, service];
     });
   }
@@ -142,10 +144,13 @@ export class KnownGroups {
   /** Returns the subscriptions without a service that were not known. */
   addVacancies(vacancies: readonly Vacancy[], now: number): Subscription[] {
     const added = vacancies
-      .filter(([key, isPattern, zone, , service]) => !this.subscriptions.has(keyOf(key, isPattern, zone, service)))
+      .filter(
+        ([fullName, isPattern, zone, , service]) =>
+          !this.subscriptions.has(subscriptionIdOf(fullName, isPattern, zone, service)),
+      )
       .map(
-        ([key, isPattern, zone, ms, service]) =>
-          [this.subscriptionOf(key, isPattern, zone, service), now - ms] as const,
+        ([fullName, isPattern, zone, ms, service]) =>
+          [this.subscriptionOf(fullName, isPattern, zone, service), now - ms] as const,
       );
     this.vacant = new Map([...this.vacant, ...added].sort((a, b) => a[1] - b[1]));
     return added.map(([subscription]) => subscription).filter(isGeneral);
@@ -157,7 +162,7 @@ export class KnownGroups {
     for (const [subscription, since] of this.vacant) {
       if (since > vacantSince && this.vacant.size <= MAX_VACANT) break;
       this.vacant.delete(subscription);
-      this.subscriptions.delete(subscription.key);
+      this.subscriptions.delete(subscription.id);
       forgotten.push(subscription);
     }
     if (forgotten.length > 0) this.cached.clear();
@@ -199,8 +204,8 @@ export class KnownGroups {
     return [...groups].map(group => {
       const patterns = [...(patternsByGroup.get(group) ?? NONE)];
       const timeoutMs = longestWait(expected.filter(each => each.group === group));
-      const routeKey = JSON.stringify([GROUP_NAMESPACE + group, patterns, zones, timeoutMs]);
-      const destination = { routeKey, group, pattern, zones, timeoutMs };
+      const routeId = JSON.stringify([GROUP_NAMESPACE + group, patterns, zones, timeoutMs]);
+      const destination = { routeId, group, pattern, zones, timeoutMs };
       return patterns.length > 0 ? destination : { ...destination, isProvisional: true, accepts: () => false };
     });
   }
@@ -210,33 +215,33 @@ export class KnownGroups {
   }
 
   private subscriptionOf(
-    serviceKey: string,
+    fullName: string,
     isPattern: boolean,
     zone: string,
     service: string | undefined,
   ): Subscription {
-    const key = keyOf(serviceKey, isPattern, zone, service);
-    const known = this.subscriptions.get(key);
+    const id = subscriptionIdOf(fullName, isPattern, zone, service);
+    const known = this.subscriptions.get(id);
     if (known !== undefined) return known;
-    const group = groupOf(serviceKey);
-    const pattern = serviceKey.slice(GROUP_NAMESPACE.length + group.length + 1);
+    const group = groupOf(fullName);
+    const pattern = fullName.slice(GROUP_NAMESPACE.length + group.length + 1);
     const matches = matcherOf(pattern, isPattern);
-    const subscription = { key, group, pattern, zone, service, matches, members: 0, since: Infinity };
-    this.subscriptions.set(key, subscription);
+    const subscription = { id, group, pattern, zone, service, matches, members: 0, since: Infinity };
+    this.subscriptions.set(id, subscription);
     this.version++;
     this.cached.clear();
     return subscription;
   }
 }
 
-/** The names of a catalog's groups, as one key. */
+/** The names of a catalog's groups, as one string. */
 export function groupsOf(catalog: Catalog): string {
-  return [...new Set(catalog.keysIn(GROUP_NAMESPACE).map(({ key }) => groupOf(key)))].sort().join('\0');
+  return [...new Set(catalog.namesIn(GROUP_NAMESPACE).map(({ fullName }) => groupOf(fullName)))].sort().join('\0');
 }
 
 /** The destination for events that only the members of one service may take. */
 export function restrictToService(to: Destination, service: string, timeoutMs: number | undefined): Destination {
-  return { ...to, routeKey: JSON.stringify([service, timeoutMs, to.routeKey]), service, timeoutMs };
+  return { ...to, routeId: JSON.stringify([service, timeoutMs, to.routeId]), service, timeoutMs };
 }
 
 function matcherOf(pattern: string, hasWildcards: boolean): (name: string) => boolean {
@@ -263,10 +268,10 @@ function takes(
   );
 }
 
-function groupOf(serviceKey: string): string {
-  return serviceKey.slice(GROUP_NAMESPACE.length, serviceKey.indexOf('\0'));
+function groupOf(fullName: string): string {
+  return fullName.slice(GROUP_NAMESPACE.length, fullName.indexOf('\0'));
 }
 
-function keyOf(serviceKey: string, isPattern: boolean, zone: string, service?: string): string {
-  return JSON.stringify([serviceKey, isPattern, zone, service]);
+function subscriptionIdOf(fullName: string, isPattern: boolean, zone: string, service?: string): string {
+  return JSON.stringify([fullName, isPattern, zone, service]);
 }

@@ -2,7 +2,7 @@ import { type NodeId, put, type UnicastEvent } from '../../../engine/index.js';
 import { runInCleanContext } from '../../base/async-context.js';
 import { Supports } from '../../routing/directory/features.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
-import { readKey } from '../../messaging/ordering-key.js';
+import { readOrderingKey } from '../../messaging/ordering-key.js';
 import {
   ANSWER_LANE,
   decodeGroupMessage,
@@ -174,7 +174,7 @@ export class GroupReceiver implements HeldEventHost {
   private isAwaited({ owner, message }: HeldEvent): boolean {
     if (!owner.handsOver || this.drainAcks !== undefined) return true;
     // Only an event with a header can be confirmed, so all those count as awaited.
-    return message.header !== undefined || message.group === NO_GROUP || readKey(message.payload) !== undefined;
+    return message.header !== undefined || message.group === NO_GROUP || readOrderingKey(message.payload) !== undefined;
   }
 
   /** False for this node itself. */

@@ -1,5 +1,5 @@
 import { put } from '../../../engine/index.js';
-import { readKey } from '../../messaging/ordering-key.js';
+import { readOrderingKey } from '../../messaging/ordering-key.js';
 import type { GroupMessage } from '../../messaging/group-messages.js';
 import type { Predecessor } from '../member/successors.js';
 import type { KeyLine } from './outgoing-event.js';
@@ -31,7 +31,7 @@ export class AdoptedKeys {
    * @param isOwn whether this node owns the event.
    */
   findPredecessors({ group, payload, header }: GroupMessage, isOwn: boolean): Predecessor[] {
-    const key = this.keys.size === 0 ? undefined : readKey(payload);
+    const key = this.keys.size === 0 ? undefined : readOrderingKey(payload);
     const lines = key === undefined ? undefined : this.keys.get(idOf(group, key));
     if (lines === undefined) return [];
     const origin = header?.origin?.id;

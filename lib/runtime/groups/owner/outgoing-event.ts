@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../engine/index.js';
 import type { Attempt } from '../../routing/load-balancing/attempts.js';
-import { readKey } from '../../messaging/ordering-key.js';
+import { readOrderingKey } from '../../messaging/ordering-key.js';
 import {
   decodeGroupMessage,
   encodeGroupMessage,
@@ -121,7 +121,7 @@ export class OutgoingEvent {
     this.sequence = message.sequence;
     this.pattern = message.pattern;
     this.header = message.header;
-    this.key = readKey(message.payload);
+    this.key = readOrderingKey(message.payload);
     this.body = encodeGroupMessage(message);
     this.waitingSince = admittedAt;
     this.runs = message.attempt - 1;

@@ -33,13 +33,13 @@ export class RouteTable {
 
   of(destination: Destination): OutgoingRoute {
     const { routes } = this;
-    const route = routes.get(destination.routeKey);
+    const route = routes.get(destination.routeId);
     if (route !== undefined) return route;
     if (routes.size >= this.sweepAt) {
       for (const [key, { bytes }] of routes) if (bytes === 0) routes.delete(key);
       this.sweepAt = Math.max(MAX_ROUTES, 2 * routes.size);
     }
-    return put(routes, destination.routeKey, new GroupRoute(destination, this.parts, this.budget, this.receiver));
+    return put(routes, destination.routeId, new GroupRoute(destination, this.parts, this.budget, this.receiver));
   }
 
   /**
@@ -48,10 +48,10 @@ export class RouteTable {
    */
   forRetries(route: OutgoingRoute): OutgoingRoute {
     const to = route.destination;
-    if (to.routeKey.startsWith(RETRY)) return route;
+    if (to.routeId.startsWith(RETRY)) return route;
     const accepts: Destination['accepts'] = catalog =>
       to.accepts?.(catalog) !== false && countAttempts(catalog.handling, to.group, to.pattern) > 1;
-    return this.of({ ...to, routeKey: RETRY + to.routeKey, accepts });
+    return this.of({ ...to, routeId: RETRY + to.routeId, accepts });
   }
 
   /** Whether subscriptions were learned since the last call, which events in a provisional route may wait for. */
@@ -73,9 +73,9 @@ export class RouteTable {
     const { group, pattern, header: { zones, service } = {} } = message;
     const known = this.known.find(pattern, zones, service).find(each => each.group === group);
     // The patterns of a provisional destination may have different members.
-    const sharedKey = known?.isProvisional ? undefined : known?.routeKey;
-    const routeKey = `adopted ${JSON.stringify([service, sharedKey ?? [group, pattern, zones]])}`;
-    return this.of({ routeKey, group, pattern, zones, service, accepts: adopts });
+    const sharedId = known?.isProvisional ? undefined : known?.routeId;
+    const routeId = `adopted ${JSON.stringify([service, sharedId ?? [group, pattern, zones]])}`;
+    return this.of({ routeId, group, pattern, zones, service, accepts: adopts });
   }
 }
 

@@ -1,7 +1,7 @@
 import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { groupHandlerName } from '../../messaging/group-messages.js';
 import type { Account } from '../../messaging/memory-budget.js';
-import { readKey } from '../../messaging/ordering-key.js';
+import { readOrderingKey } from '../../messaging/ordering-key.js';
 import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
 import type { GroupEmitter } from '../group-emitter.js';
 import { JOIN_POLL_MS } from '../profiles-at-join.js';
@@ -76,7 +76,7 @@ export class ServiceEmitter implements ServiceEventHost {
     return [...this.services].flatMap(([service, { events }]) => {
       const keys = new Set<string | undefined>();
       return [...events].map(({ address, emittedAt, payload }) => {
-        const key = readKey(payload);
+        const key = readOrderingKey(payload);
         const blockedBy = keys.has(key) ? key : undefined;
         keys.add(key);
         return { pattern: address.pattern, service, waitedMs: now - emittedAt, blockedBy };

@@ -155,8 +155,8 @@ export class ServiceRecipients {
     const reachedBy = (carrier: Replica['carrier']): Replica[] => handlers.filter(each => each.carrier === carrier);
     const copies = reachedBy('copy').map(({ id, plain }) => {
       // Patterns that a wildcard matches may contain ids, so they share a route.
-      const routeKey = JSON.stringify([id, plain!.patterns!.names.includes(pattern) ? pattern : '>', zones]);
-      return { routeKey, group: NO_GROUP, pattern, zones, member: id };
+      const routeId = JSON.stringify([id, plain!.patterns!.names.includes(pattern) ? pattern : '>', zones]);
+      return { routeId, group: NO_GROUP, pattern, zones, member: id };
     });
     return {
       topic: new Topic(APPLICATION_LANE, pattern),

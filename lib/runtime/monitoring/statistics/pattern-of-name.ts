@@ -2,10 +2,10 @@ import type { PatternInfo } from './statistics-types.js';
 import { GROUP_NAMESPACE, NEST_NAMESPACE, STATUS_NAMESPACE } from '../../base/reserved-names.js';
 
 /** How a served or requested name is listed. Undefined for the built-in handlers, which are not listed. */
-export function patternOfKey(key: string, hasWildcards = false): PatternInfo | undefined {
-  const split = key.indexOf('\0');
-  const namespace = key.slice(0, split);
-  const name = key.slice(split + 1);
+export function patternOfName(fullName: string, hasWildcards = false): PatternInfo | undefined {
+  const split = fullName.indexOf('\0');
+  const namespace = fullName.slice(0, split);
+  const name = fullName.slice(split + 1);
   const wildcards = hasWildcards || undefined;
   if (namespace === STATUS_NAMESPACE) return undefined;
   if (namespace.startsWith(GROUP_NAMESPACE)) {

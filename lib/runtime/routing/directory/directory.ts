@@ -157,7 +157,7 @@ export class Directory {
 
   /** Whether a live member, or this node, serves the name. */
   isServed(namespace: string, name: string): boolean {
-    const service = { namespace, name, key: `${namespace}\0${name}`, prefix: NO_BYTES };
+    const service = { namespace, name, fullName: `${namespace}\0${name}`, prefix: NO_BYTES };
     return [this.messenger.self, ...this.engine.members].some(({ id }) => this.profileOf(id).catalog.serves(service));
   }
 

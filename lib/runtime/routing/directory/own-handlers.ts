@@ -5,13 +5,13 @@ import { GwyhArgumentError } from '../../base/errors.js';
 import { DRAINING_KEY } from '../../base/reserved-names.js';
 import type { Meter } from '../../monitoring/statistics/meter.js';
 import type { Meters } from '../../monitoring/statistics/meters.js';
-import { patternOfKey } from '../../monitoring/statistics/pattern-of-name.js';
+import { patternOfName } from '../../monitoring/statistics/pattern-of-name.js';
 import type { Handling } from './handling.js';
 import { APPLICATION_LANE, type Interest, OwnInterest } from './interest.js';
 import { OwnGroups } from './own-groups.js';
 import type { Account } from '../../messaging/memory-budget.js';
 import { type HandlerName, handlerName } from '../../messaging/messages.js';
-import { Catalog, compileKey, type Profile } from './profile.js';
+import { Catalog, compileName, type Profile } from './profile.js';
 import type { RequestHandler, ServeOptions } from '../../messaging/request-types.js';
 import { hasWildcards } from '../../messaging/wildcards.js';
 import type { MemberName } from '../../members/member-info.js';
@@ -36,7 +36,7 @@ export class OwnHandlers {
   readonly groups = new OwnGroups(this);
   readonly interest: OwnInterest;
   tags: Tags;
-  private readonly byKey = new Map<string, Registration>();
+  private readonly byFullName = new Map<string, Registration>();
   private advertisedBytes = 0;
   private cachedProfile: Profile | undefined;
 
@@ -63,9 +63,9 @@ export class OwnHandlers {
     if (this.cachedProfile !== undefined) return this.cachedProfile;
     const names: string[] = [];
     const patterns: string[] = [];
-    for (const [key, { isAdvertised, isListedWhileDraining, matches }] of this.byKey) {
+    for (const [fullName, { isAdvertised, isListedWhileDraining, matches }] of this.byFullName) {
       if (isAdvertised && (isListedWhileDraining || !this.isDraining))
-        (matches === undefined ? names : patterns).push(key);
+        (matches === undefined ? names : patterns).push(fullName);
     }
     if (this.isDraining && this.advertisesNames) names.push(DRAINING_KEY);
     const interest = this.settings.observer ? undefined : this.interest.current;
@@ -77,18 +77,18 @@ export class OwnHandlers {
 
   add(name: string, handler: RequestHandler, options: ServeOptions, extraBytes = 0): () => void {
     const { namespace = '', wildcards, advertise = true, listWhileDraining = false } = options;
-    const { key } = handlerName(namespace, name);
+    const { fullName } = handlerName(namespace, name);
     if (typeof handler !== 'function') throw new GwyhArgumentError('handler', handler, 'use a function.');
-    if (this.byKey.has(key)) {
+    if (this.byFullName.has(fullName)) {
       throw new GwyhArgumentError('name', name, 'this node already serves it. Remove the other handler first.');
     }
-    const bytes = advertise ? Buffer.byteLength(JSON.stringify(key)) + 1 + extraBytes : 0;
+    const bytes = advertise ? Buffer.byteLength(JSON.stringify(fullName)) + 1 + extraBytes : 0;
     if (this.advertisedBytes + bytes > MAX_ADVERTISED_BYTES) {
       const fix = `a node advertises at most ${MAX_ADVERTISED_BYTES} bytes of names. Serve a wildcard pattern instead.`;
       throw new GwyhArgumentError('name', name, fix);
     }
-    const matches = wildcards && hasWildcards(name) ? compileKey(key) : undefined;
-    const pattern = patternOfKey(key, matches !== undefined);
+    const matches = wildcards && hasWildcards(name) ? compileName(fullName) : undefined;
+    const pattern = patternOfName(fullName, matches !== undefined);
     // The handlers of a queue group are listed by the layer that runs them.
     const listing = pattern?.kind === 'request' ? this.meters.addHandler(pattern) : undefined;
     const registration = {
@@ -101,12 +101,12 @@ export class OwnHandlers {
       bytes: 0,
       replyBytes: 0,
     };
-    this.byKey.set(key, registration);
+    this.byFullName.set(fullName, registration);
     this.advertisedBytes += bytes;
     this.changed();
     return () => {
-      if (this.byKey.get(key) !== registration) return;
-      this.byKey.delete(key);
+      if (this.byFullName.get(fullName) !== registration) return;
+      this.byFullName.delete(fullName);
       listing?.remove();
       this.advertisedBytes -= bytes;
       this.changed();
@@ -114,9 +114,9 @@ export class OwnHandlers {
   }
 
   find(name: HandlerName): Registration | undefined {
-    const exact = this.byKey.get(name.key);
+    const exact = this.byFullName.get(name.fullName);
     if (exact !== undefined) return exact;
-    for (const registration of this.byKey.values()) if (registration.matches?.(name)) return registration;
+    for (const registration of this.byFullName.values()) if (registration.matches?.(name)) return registration;
     return undefined;
   }
 

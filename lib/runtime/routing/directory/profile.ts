@@ -22,7 +22,7 @@ export const WHOLE = 256 ** VERSION_BYTES - 1;
 const SWEEP_CATALOGS = 64;
 const NEWLINE = 10;
 
-/** The names that a member advertises, as `HandlerName` keys. Replicas share one catalog. */
+/** The names that a member advertises, each with its namespace. Replicas share one catalog. */
 export class Catalog {
   private readonly names: ReadonlySet<string>;
   private readonly patterns: readonly ((handler: HandlerName) => boolean)[];
@@ -30,14 +30,14 @@ export class Catalog {
   /** @param json The encoded form. Members pass it on unchanged, with any fields of a later version. */
   constructor(
     names: readonly string[],
-    private readonly patternKeys: readonly string[],
+    private readonly patternNames: readonly string[],
     /** Undefined for a member that gets events by gossip only. */
     readonly interest?: Interest,
     readonly handling: Handling = {},
-    readonly json = JSON.stringify({ names, patterns: patternKeys, interest, ...handling }),
+    readonly json = JSON.stringify({ names, patterns: patternNames, interest, ...handling }),
   ) {
     this.names = new Set(names);
-    this.patterns = patternKeys.map(compileKey);
+    this.patterns = patternNames.map(compileName);
   }
 
   /** Whether the member has withdrawn its names or groups. Up to release 0.5.0, it says so only of groups. */
@@ -46,14 +46,16 @@ export class Catalog {
   }
 
   serves(handler: HandlerName): boolean {
-    return this.names.has(handler.key) || this.patterns.some(matches => matches(handler));
+    return this.names.has(handler.fullName) || this.patterns.some(matches => matches(handler));
   }
 
-  /** The keys whose namespace starts with the prefix. */
-  keysIn(prefix: string): { key: string; isPattern: boolean }[] {
-    const find = (keys: readonly string[], isPattern: boolean) =>
-      keys.filter(key => key.startsWith(prefix) && key.includes('\0')).map(key => ({ key, isPattern }));
-    return [...find([...this.names], false), ...find(this.patternKeys, true)];
+  /** The full names whose namespace starts with the prefix. */
+  namesIn(prefix: string): { fullName: string; isPattern: boolean }[] {
+    const find = (fullNames: readonly string[], isPattern: boolean) =>
+      fullNames
+        .filter(fullName => fullName.startsWith(prefix) && fullName.includes('\0'))
+        .map(fullName => ({ fullName, isPattern }));
+    return [...find([...this.names], false), ...find(this.patternNames, true)];
   }
 }
 
@@ -95,10 +97,10 @@ export function profileRecord(
 }
 
 /** Returns a test for the names that a pattern matches within its namespace. */
-export function compileKey(key: string): (handler: HandlerName) => boolean {
-  const split = key.indexOf('\0');
-  const namespace = key.slice(0, split);
-  const matches = compilePattern(key.slice(split + 1));
+export function compileName(fullName: string): (handler: HandlerName) => boolean {
+  const split = fullName.indexOf('\0');
+  const namespace = fullName.slice(0, split);
+  const matches = compilePattern(fullName.slice(split + 1));
   return handler => handler.namespace === namespace && matches(handler.name);
 }
 

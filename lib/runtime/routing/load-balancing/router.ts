@@ -40,7 +40,7 @@ export interface RouteQuery {
   /** Only members whose catalog passes. */
   readonly accepts?: ((catalog: Catalog) => boolean) | undefined;
   /** Equal for queries with the same candidates. */
-  readonly routeKey: string;
+  readonly routeId: string;
 }
 
 /** A member to ask. A balancer that chose it must be told the outcome. */
@@ -180,8 +180,7 @@ export class Router {
 
   private routeOf(query: RouteQuery): Route {
     const { routes, self } = this;
-    const key = query.routeKey;
-    const route = routes.get(key) ?? put(routes, key, this.createRoute(query), MAX_ROUTES);
+    const route = routes.get(query.routeId) ?? put(routes, query.routeId, this.createRoute(query), MAX_ROUTES);
     if (route.version !== this.version) {
       route.version = this.version;
       const members = [self, ...this.engine.members].filter(member => this.matches(query, member));
@@ -191,8 +190,8 @@ export class Router {
     return route;
   }
 
-  private createRoute({ handler: { key } }: RouteQuery): Route {
-    const known = this.measurements.get(key) ?? put(this.measurements, key, new WeakMap(), MAX_ROUTES);
+  private createRoute({ handler: { fullName } }: RouteQuery): Route {
+    const known = this.measurements.get(fullName) ?? put(this.measurements, fullName, new WeakMap(), MAX_ROUTES);
     const balancer = new Balancer(this.self.zone, this.rotation, known);
     this.rotation++;
     return { balancer, version: -1, starting: [] };

@@ -134,7 +134,9 @@ class Member {
         ? []
         : lanes.map(lane => [lane, new LaneInterest(epoch, names === 'all' ? undefined : { names, wildcards })]);
     const keys = isPattern =>
-      groups.filter(each => each.includes('*') === isPattern).map(each => groupHandlerName(...each.split(' ')).key);
+      groups
+        .filter(each => each.includes('*') === isPattern)
+        .map(each => groupHandlerName(...each.split(' ')).fullName);
     this.catalog = new Catalog(
       keys(false),
       keys(true),
@@ -189,7 +191,7 @@ class Member {
   /** @param byPattern the last sequence of each pattern. Further fields are as on the wire. */
   sendPositions(byPattern, { at = this.lab.time, zones, ...more } = {}) {
     const positions = Object.entries(byPattern)
-      .map(([pattern, sequence]) => [new Topic('', pattern, zones).key, sequence, this.lab.time - at])
+      .map(([pattern, sequence]) => [new Topic('', pattern, zones).wireForm, sequence, this.lab.time - at])
       .sort((a, b) => b[1] - a[1]);
     this.send('eventPositions', 0, Buffer.from(JSON.stringify({ origin: this.id, lane: '', positions, ...more })));
   }

@@ -2,7 +2,7 @@ import { encodeGroupMessage, encodeNumber, HANDS_OVER } from '../../../../lib/ru
 import { Kind, NO_BYTES } from '../../../../lib/runtime/messaging/messages.js';
 import { WaitingLine } from '../../../../lib/runtime/messaging/waiting-line.js';
 import { encodeEvent } from '../../../../lib/nest/codec/event-codec.js';
-import { KEY_HEADER } from '../../../../lib/runtime/messaging/ordering-key.js';
+import { ORDERING_KEY_HEADER } from '../../../../lib/runtime/messaging/ordering-key.js';
 import { Lab } from '../delivery/lab.js';
 
 export const worker = (handling, groups = ['g a', 'g b']) => ({ names: null, groups, handling });
@@ -53,13 +53,13 @@ export class GroupLab extends Lab {
   }
 
   emitToGroup({ key, tracker, pattern = 'a', group = 'g', ...more } = {}) {
-    const destination = { routeKey: JSON.stringify([group, pattern, more]), group, pattern, ...more };
+    const destination = { routeId: JSON.stringify([group, pattern, more]), group, pattern, ...more };
     this.lastSequence++;
     this.owner.send(
       [destination],
       {
         sequence: this.lastSequence,
-        payload: key === undefined ? NO_BYTES : encodeEvent(pattern, 0, { [KEY_HEADER]: key }),
+        payload: key === undefined ? NO_BYTES : encodeEvent(pattern, 0, { [ORDERING_KEY_HEADER]: key }),
         tracker,
       },
       undefined,

@@ -31,7 +31,9 @@ it('reads names and profiles as written', () => {
     (space, served, payload, tags) => {
       const service = handlerName(space, served);
       expect(decodeHandlerName(encodeRequest(service, payload), handlerName(space, `${served}x`))).toEqual(service);
-      const [body] = encodeProfiles([profileRecord(OWNER, 7, { tags, catalog: new Catalog([service.key], []) }, NAME)]);
+      const [body] = encodeProfiles([
+        profileRecord(OWNER, 7, { tags, catalog: new Catalog([service.fullName], []) }, NAME),
+      ]);
       const [record] = new ProfileDecoder().decode(body);
       expect([record.author, record.version, record.tags, record.catalog.serves(service)]).toEqual([
         OWNER,

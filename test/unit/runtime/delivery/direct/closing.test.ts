@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Flag } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
-import { settledKeyOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
+import { settledIdOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { CHANNEL, Lab, times, TOOL } from '../lab.js';
 
 let lab, listener, bystander;
@@ -103,7 +103,7 @@ describe('a farewell', () => {
     const newcomer = lab.add();
     newcomer.confirm(0, { epoch: 0, since: lab.time + 1 });
     sayFarewell();
-    expect(listener.take('eventPositions')[0].settled).toEqual([settledKeyOf(newcomer.id, 0)]);
+    expect(listener.take('eventPositions')[0].settled).toEqual([settledIdOf(newcomer.id, 0)]);
   });
 
   it.each([

@@ -190,7 +190,7 @@ describe('positions', () => {
   it('tell similar topics apart, and never go back', () => {
     const positions = new Positions();
     for (const sequence of [2, 1])
-      for (const topic of [A, new Topic('', 'a', ['eu']), new Topic(''), new Topic('', new Topic('').key)])
+      for (const topic of [A, new Topic('', 'a', ['eu']), new Topic(''), new Topic('', new Topic('').wireForm)])
         positions.record(topic, sequence, 0);
     expect(positions.all.map(({ sequence }) => sequence)).toEqual([2, 2, 2, 2]);
   });

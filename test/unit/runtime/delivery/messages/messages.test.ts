@@ -21,7 +21,7 @@ describe('a topic', () => {
   });
 
   it('keeps its zones, and a pattern of up to 1,024 characters', () => {
-    expect(Topic.parse(new Topic('', undefined, ['eu']).key)).toMatchObject({ pattern: undefined, zones: ['eu'] });
+    expect(Topic.parse(new Topic('', undefined, ['eu']).wireForm)).toMatchObject({ pattern: undefined, zones: ['eu'] });
     expect([1_024, 1_025].map(length => new Topic('', 'x'.repeat(length)).pattern?.length)).toEqual([1_024, undefined]);
   });
 

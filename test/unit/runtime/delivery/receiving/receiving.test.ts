@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Flag, QUEUED } from '../../../../../lib/runtime/delivery/messages/direct-messages.js';
-import { settledKeyOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
+import { settledIdOf } from '../../../../../lib/runtime/delivery/messages/positions-messages.js';
 import { Kind } from '../../../../../lib/runtime/messaging/messages.js';
 import { CHANNEL, encodeEvent, Lab, times } from '../lab.js';
 
@@ -145,7 +145,7 @@ describe('missed', () => {
     [
       'a farewell for another epoch',
       'delayed after 9 s',
-      () => emitter.sendPositions({ a: 1 }, { settled: [settledKeyOf(lab.self.id, 1)] }),
+      () => emitter.sendPositions({ a: 1 }, { settled: [settledIdOf(lab.self.id, 1)] }),
     ],
   ])('for %s is raised as %s', (_, expected, act) => {
     act();
@@ -161,7 +161,7 @@ describe('missed', () => {
     ['its own events', () => emitter.sendPositions({ a: 1 }, { origin: lab.self.id })],
     [
       'a farewell that names this node',
-      () => [poll(1), emitter.sendPositions({ a: 1 }, { settled: [settledKeyOf(lab.self.id, 0)] })],
+      () => [poll(1), emitter.sendPositions({ a: 1 }, { settled: [settledIdOf(lab.self.id, 0)] })],
     ],
   ])('is not raised for %s', (_, act) => {
     act();

@@ -11,7 +11,7 @@ beforeEach(() => {
 
 const join = (groups = ['g a'], fields) => lab.add({ names: null, groups }, fields);
 const emitEachSecond = count => times(count, () => [lab.emit(), lab.pass(1_000)]);
-const vacancy = (ms, pattern = 'a') => [groupHandlerName('g', pattern).key, false, 'eu', ms];
+const vacancy = (ms, pattern = 'a') => [groupHandlerName('g', pattern).fullName, false, 'eu', ms];
 
 /** Has a member tell its age, if it was asked. Returns the events that the members then get. */
 function answer(member, ageMs) {

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { encodeEvent } from '../../../../../lib/nest/codec/event-codec.js';
-import { KEY_HEADER } from '../../../../../lib/runtime/messaging/ordering-key.js';
+import { ORDERING_KEY_HEADER } from '../../../../../lib/runtime/messaging/ordering-key.js';
 import { encodeHandOver } from '../../../../../lib/runtime/messaging/group-messages.js';
 import { NO_BYTES } from '../../../../../lib/runtime/messaging/messages.js';
 import {
@@ -145,7 +145,7 @@ function endAdopted() {
 }
 
 describe('an event whose key this node has adopted', () => {
-  const payload = encodeEvent('a', 'x'.repeat(4_000), { [KEY_HEADER]: 'k' });
+  const payload = encodeEvent('a', 'x'.repeat(4_000), { [ORDERING_KEY_HEADER]: 'k' });
   let successor;
   beforeEach(() => {
     start({ maxSendQueueBytes: 10_000 });
