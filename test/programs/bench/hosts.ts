@@ -13,8 +13,6 @@ export interface Host {
 
 export interface Hosts {
   readonly path: NetworkPath;
-  /** Of the links, if it is not the usual 1,500. */
-  readonly mtu?: number;
   at(index: number): Host;
 }
 
@@ -23,7 +21,6 @@ export async function withHosts<T>(
   count: number,
   args: readonly string[],
   use: (hosts: Hosts) => Promise<T>,
-  mtu?: number,
 ): Promise<T> {
   if (args.includes('--loopback')) return use({ path: 'loopback', at: () => ({ address: '127.0.0.1', prefix: [] }) });
   const missing = missingRequirements(['ip', 'tc']);
@@ -32,8 +29,7 @@ export async function withHosts<T>(
   }
   const hosts = new SwitchedHosts(count);
   try {
-    if (mtu !== undefined) hosts.setMtu(mtu);
-    return await use({ path: 'veth', mtu, at: index => hostAt(hosts, index) });
+    return await use({ path: 'veth', at: index => hostAt(hosts, index) });
   } finally {
     await hosts.close();
   }

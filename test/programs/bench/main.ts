@@ -3,18 +3,18 @@ import { parseArgs } from 'node:util';
 import type { Bench } from './bench.js';
 import { environment } from './environment.js';
 import { runWithChildren } from './processes.js';
-import { bare, jumbo } from './bare/bare.js';
+import { bare } from './bare/bare.js';
 import { EVENT_ROWS, FAULT_SECONDS } from './faults/events/rows.js';
 import { faults } from './faults/faults.js';
 import { ROWS } from './faults/rows.js';
 import { guard } from './guard/guard.js';
 import { invalidation } from './invalidation/invalidation.js';
-import { confirm, requests } from './requests/requests.js';
+import { requests } from './requests/requests.js';
 import { ROWS as SERVICE_ROWS } from './services/rows.js';
 import { DEFAULTS, services } from './services/services.js';
 import { shop, SHOP_DEFAULTS } from './shop/shop.js';
 import { CONTENDERS as SHOP_CONTENDERS } from './shop/workload.js';
-import { keys, ordering, patterns } from './transports/variants.js';
+import { keys, patterns } from './transports/variants.js';
 import { transports } from './transports/transports.js';
 import { websockets } from './websockets/websockets.js';
 import { zones } from './zones/zones.js';
@@ -24,14 +24,11 @@ const BENCHES = {
   invalidation,
   services,
   transports,
-  ordering,
   patterns,
   keys,
   bare,
-  jumbo,
   zones,
   requests,
-  confirm,
   faults,
   websockets,
   guard,

@@ -17,31 +17,19 @@ export interface BareResult {
 
 export const bare: Bench<BareResult> = {
   summary: 'GwyhNode, nats.js and sealed datagrams without Nest: throughput, latency and bursts',
-  run: options => run(options, listOption(options.args, '--only')),
+  run,
   table: listenersTable,
 };
 
-export const JUMBO_MTU = 9_000;
-
-export const jumbo: Bench<BareResult> = {
-  summary: `GwyhNode and nats.js as in "bare", on links with an MTU of ${JUMBO_MTU}`,
-  run: options => run(options, ['gwyh', 'nats'], JUMBO_MTU),
-  table: listenersTable,
-};
-
-function run(options: BenchOptions, only: readonly string[] | undefined, mtu?: number): Promise<BareResult> {
-  return withHosts(
-    BARE_LISTENERS + 2,
-    options.args,
-    async hosts => {
-      const clusters: Cluster[] = [];
-      for (const name of BARE_TRANSPORTS.filter(each => only?.includes(each) ?? true)) {
-        const missing = name === 'nats' ? missingBroker(name) : undefined;
-        if (missing === undefined) clusters.push(await Cluster.start(name, BARE_LISTENERS, hosts, false));
-        else options.progress(missing);
-      }
-      return { path: hosts.path, listeners: BARE_LISTENERS, transports: await measureInRounds(clusters, options) };
-    },
-    mtu,
-  );
+function run(options: BenchOptions): Promise<BareResult> {
+  const only = listOption(options.args, '--only');
+  return withHosts(BARE_LISTENERS + 2, options.args, async hosts => {
+    const clusters: Cluster[] = [];
+    for (const name of BARE_TRANSPORTS.filter(each => only?.includes(each) ?? true)) {
+      const missing = name === 'nats' ? missingBroker(name) : undefined;
+      if (missing === undefined) clusters.push(await Cluster.start(name, BARE_LISTENERS, hosts, false));
+      else options.progress(missing);
+    }
+    return { path: hosts.path, listeners: BARE_LISTENERS, transports: await measureInRounds(clusters, options) };
+  });
 }

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { ClientProxyFactory, EventPattern, MessagePattern, Payload, Transport } from '@nestjs/microservices';
+import { ClientProxyFactory, MessagePattern, Payload, Transport } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import { GwyhClientProxy, GwyhServer } from '../../../../lib/index.js';
 import { serveQuestions } from '../processes.js';
@@ -30,16 +30,9 @@ class EchoController {
   }
 }
 
-@Controller()
-class WorkController {
-  @EventPattern(PATTERN, { queue: 'workers' })
-  work(@Payload() _data: object): void {}
-}
+const [role, transport, host, natsPort] = process.argv.slice(2);
 
-const [role, transport, host, natsPort, call] = process.argv.slice(2);
-const isConfirmed = transport === 'gwyh' && call === 'confirm';
-
-@Module({ controllers: [isConfirmed ? WorkController : EchoController] })
+@Module({ controllers: [EchoController] })
 class ServerModule {}
 
 const nats = { transport: Transport.NATS as const, options: { servers: [`nats://${host}:${natsPort}`] } };
@@ -64,19 +57,12 @@ if (role === 'server') {
     if (reply.id !== id) throw new Error(`Request ${id} got the reply to ${reply.id}.`);
     return performance.now() - sentAt;
   };
-  const service = isConfirmed ? (client as GwyhClientProxy).forService('server', { confirm: true }) : undefined;
-  const confirm = async (): Promise<number> => {
-    const [id, sentAt] = [nextId++, performance.now()];
-    await lastValueFrom(service!.emit(PATTERN, { id, text: TEXT }));
-    return performance.now() - sentAt;
-  };
-  const roundTrip = isConfirmed ? confirm : request;
-  await roundTrip();
+  await request();
   serveQuestions<Load>('ready', async ({ inFlight, ms }): Promise<Timing> => {
     const times: number[] = [];
     const start = performance.now();
     const loop = async (): Promise<void> => {
-      while (performance.now() - start < ms) times.push(await roundTrip());
+      while (performance.now() - start < ms) times.push(await request());
     };
     await Promise.all(Array.from({ length: inFlight }, loop));
     const perSecond = (1_000 * times.length) / (performance.now() - start);

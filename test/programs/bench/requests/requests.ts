@@ -9,8 +9,8 @@ import type { Rounds } from './rounds.js';
 
 const FIGURES: (keyof Timing)[] = ['p50Ms', 'p99Ms', 'perSecond'];
 
-const besideNats = (call: 'send' | 'confirm', summary: string): Bench<Rounds> => ({
-  summary,
+export const requests: Bench<Rounds> = {
+  summary: "send() beside Nest's NATS transport, on a non-loopback address",
 
   async run({ isQuick, progress }) {
     if (missingBroker('nats')) throw new Error('nats-server is not installed: apt-get install nats-server');
@@ -18,7 +18,7 @@ const besideNats = (call: 'send' | 'confirm', summary: string): Bench<Rounds> =>
     progress(`warm-up, then ${count} x 5 s`);
     const program = fileURLToPath(new URL('./rounds.js', import.meta.url));
     const flags = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
-    const { status, stdout } = spawnSync('unshare', [...flags, process.execPath, program, `${count}`, call], {
+    const { status, stdout } = spawnSync('unshare', [...flags, process.execPath, program, `${count}`], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -38,11 +38,8 @@ const besideNats = (call: 'send' | 'confirm', summary: string): Bench<Rounds> =>
         ['gwyh', ...FIGURES.map(figure => `${rounded(gwyh[figure])}`)],
         [`NATS ${natsVersion}`, ...FIGURES.map(figure => `${rounded(nats[figure])}`)],
         ['gwyh / NATS', ...FIGURES.map(ratio)],
-        ['target', 'at most 0.8x', '', call === 'send' ? 'at least 1.5x' : ''],
+        ['target', 'at most 0.8x', '', 'at least 1.5x'],
       ],
     );
   },
-});
-
-export const requests = besideNats('send', "send() beside Nest's NATS transport, on a non-loopback address");
-export const confirm = besideNats('confirm', "a confirmed emit() beside send() on Nest's NATS transport");
+};

@@ -21,7 +21,7 @@ await runWithChildren(async () => {
   const broker = await startBroker('nats', HOST);
   const clients: [string, Worker][] = [];
   for (const transport of ['gwyh', 'nats']) {
-    const args = [transport, HOST, `${broker.port}`, process.argv[3]];
+    const args = [transport, HOST, `${broker.port}`];
     await Worker.start(APPLICATION, ['server', ...args]);
     const [client] = await Worker.start(APPLICATION, ['client', ...args]);
     await client.ask({ inFlight: IN_FLIGHT, ms: 2_000 });

@@ -7,8 +7,6 @@ import {
   EventPattern,
   type MicroserviceOptions,
   Payload,
-  BaseRpcContext,
-  Server,
   Transport,
 } from '@nestjs/microservices';
 import { EMPTY, lastValueFrom, type Observable } from 'rxjs';
@@ -33,51 +31,13 @@ const NAMES = PATTERNS === 1 ? [BENCH_PATTERN] : Array.from({ length: 8 }, (_, i
 /** How many ordering keys take turns. */
 const KEYS = Number(process.env.BENCH_KEYS ?? 0);
 
-/** Options of Nest's own transports, as an application would write them: address and nothing else. */
-function nestOptions(transport: Exclude<TransportName, 'gwyh' | 'pipeline'>, { host, port }: Addresses) {
-  switch (transport) {
-    case 'redis':
-      return { transport: Transport.REDIS as const, options: { host, port } };
-    case 'nats':
-      return { transport: Transport.NATS as const, options: { servers: [`nats://${host}:${port}`] } };
-    case 'mqtt':
-      return { transport: Transport.MQTT as const, options: { url: `mqtt://${host}:${port}` } };
-    case 'tcp':
-      return { transport: Transport.TCP as const, options: { host, port } };
-  }
+/** As an application would write them: the address and nothing else. */
+function natsOptions({ host, port }: Addresses) {
+  return { transport: Transport.NATS as const, options: { servers: [`nats://${host}:${port}`] } };
 }
-
-/** A server without a transport. */
-class DirectServer extends Server {
-  listen(callback: () => void): void {
-    callback();
-  }
-  close(): void {}
-  on(): void {}
-  unwrap(): never {
-    throw new Error('There is no transport.');
-  }
-}
-
-const directServer = new DirectServer();
 
 function eventOf(run: number, version: number, sentAtUs: number): BenchEvent {
   return { run, version, key: `product:${version}`, sentAtUs };
-}
-
-/** Calls the handlers of this process, as a transport would after decoding an event. */
-function directEmitter(): Emitter {
-  const context = new BaseRpcContext([]);
-  const handler = directServer.getHandlers().get(BENCH_PATTERN)!;
-  let last: Promise<unknown> | undefined;
-  return {
-    port: 0,
-    reaches: () => true,
-    emit(run, version) {
-      last = handler(eventOf(run, version, 0), context);
-    },
-    accepted: () => last,
-  };
 }
 
 function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
@@ -94,7 +54,6 @@ function emitting(client: ClientProxy): Pick<Emitter, 'emit' | 'accepted'> {
 
 /** Starts a Nest application that emits. */
 export async function createEmitter(transport: TransportName, addresses: Addresses): Promise<Emitter> {
-  if (transport === 'pipeline') return directEmitter();
   if (transport === 'gwyh') {
     @Module({ imports: [GwyhModule.forRoot({ zone: 'bench', bind: `${addresses.local}:0`, peers: [] })] })
     class EmitterModule {}
@@ -106,7 +65,7 @@ export async function createEmitter(transport: TransportName, addresses: Address
       reaches: listeners => node.isReady && node.members().length === listeners,
     };
   }
-  @Module({ imports: [ClientsModule.register([{ name: CLIENT, ...nestOptions(transport, addresses) }])] })
+  @Module({ imports: [ClientsModule.register([{ name: CLIENT, ...natsOptions(addresses) }])] })
   class EmitterModule {}
   const app = await NestFactory.createApplicationContext(EmitterModule, LOGGING);
   const client = app.get<ClientProxy>(CLIENT);
@@ -137,10 +96,7 @@ export async function createListener(
   }
   @Module({ controllers: [BenchController] })
   class ListenerModule {}
-  const options = {
-    ...(transport === 'pipeline' ? { strategy: directServer } : nestOptions(transport, addresses)),
-    ...LOGGING,
-  };
+  const options = { ...natsOptions(addresses), ...LOGGING };
   const app = await NestFactory.createMicroservice<MicroserviceOptions>(ListenerModule, options);
   await app.listen();
   return () => ({});

@@ -1,11 +1,10 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { end, startProgram, until } from '../processes.js';
-import type { BrokerName } from './transport.js';
+
+export type BrokerName = 'redis' | 'nats';
 
 /** Longest start of a broker on a busy machine, ms. */
 const START_MS = 20_000;
@@ -14,36 +13,20 @@ const START_MS = 20_000;
 const SERVER_FOLDER = '/usr/sbin';
 
 interface BrokerProgram {
+  /** Also the name of its Debian package. */
   readonly command: string;
-  /** The Debian package that brings it. */
-  readonly debianPackage: string;
-  readonly versionArgs: readonly string[];
-  /** Default settings, except for the address and persistence. `folder` exists until the broker listens. */
-  readonly args: (address: string, port: number, folder: string) => readonly string[];
+  /** Default settings, except for the address and persistence. */
+  readonly args: (address: string, port: number) => readonly string[];
 }
 
 const PROGRAMS: Record<BrokerName, BrokerProgram> = {
   redis: {
     command: 'redis-server',
-    debianPackage: 'redis-server',
-    versionArgs: ['--version'],
     args: (address, port) => ['--port', `${port}`, '--bind', address, '--protected-mode', 'no', '--save', ''],
   },
   nats: {
     command: 'nats-server',
-    debianPackage: 'nats-server',
-    versionArgs: ['--version'],
     args: (address, port) => ['--addr', address, '--port', `${port}`],
-  },
-  mqtt: {
-    command: 'mosquitto',
-    debianPackage: 'mosquitto',
-    versionArgs: ['-h'],
-    args: (address, port, folder) => {
-      const file = join(folder, 'mosquitto.conf');
-      writeFileSync(file, `listener ${port} ${address}\nallow_anonymous true\n`);
-      return ['-c', file];
-    },
   },
 };
 
@@ -57,10 +40,10 @@ export interface Broker {
 
 /** How to get a broker that is not installed; undefined when it is. */
 export function missingBroker(name: BrokerName): string | undefined {
-  const { command, debianPackage } = PROGRAMS[name];
+  const { command } = PROGRAMS[name];
   if (existsSync(`${SERVER_FOLDER}/${command}`) || spawnSync(command, ['--version']).error === undefined)
     return undefined;
-  return `${command} is not installed, so ${name} is skipped: apt-get install ${debianPackage}`;
+  return `${command} is not installed, so ${name} is skipped: apt-get install ${command}`;
 }
 
 export async function startBroker(
@@ -72,15 +55,10 @@ export async function startBroker(
   const path = `${SERVER_FOLDER}/${program.command}`;
   const command = existsSync(path) ? path : program.command;
   const port = await freePort();
-  const folder = mkdtempSync(join(tmpdir(), 'gwyh-broker-'));
-  const [first, ...rest] = [...prefix, command, ...program.args(address, port, folder)];
+  const [first, ...rest] = [...prefix, command, ...program.args(address, port)];
   const child: ChildProcess = startProgram(first!, rest);
-  try {
-    await until(() => isListening(child.pid!, port), START_MS, `${program.command} to listen`);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-  return { pid: child.pid!, port, version: versionOf(command, program.versionArgs), end: () => end(child) };
+  await until(() => isListening(child.pid!, port), START_MS, `${program.command} to listen`);
+  return { pid: child.pid!, port, version: versionOf(command), end: () => end(child) };
 }
 
 /** A port of loopback that was free a moment ago. */
@@ -93,8 +71,8 @@ export async function freePort(): Promise<number> {
   return port;
 }
 
-function versionOf(command: string, args: readonly string[]): string {
-  const { stdout, stderr } = spawnSync(command, [...args], { encoding: 'utf8' });
+function versionOf(command: string): string {
+  const { stdout, stderr } = spawnSync(command, ['--version'], { encoding: 'utf8' });
   return /\d+\.\d+\.\d+/.exec(stdout + stderr)?.[0] ?? 'of unknown version';
 }
 

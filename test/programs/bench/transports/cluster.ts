@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import type { Host, Hosts } from '../hosts.js';
 import { cpuSeconds, pause, residentMib, until, Worker } from '../processes.js';
 import { percentile } from '../statistics.js';
-import { type Broker, freePort, startBroker } from './broker.js';
+import { type Broker, startBroker } from './broker.js';
 import type { EmitQuestion, EmitterReport } from './emit-run.js';
 import type { EmitterQuestion } from './emitter.js';
 import type { ListenerQuestion, ListenerReport } from './listener.js';
-import { type ClusterTransport, isBroker, type WorkerSetup } from './transport.js';
+import { type ClusterTransport, type WorkerSetup } from './transport.js';
 
 /** Longest forming of a cluster on a busy machine, ms. */
 const FORMING_MS = 60_000;
@@ -55,9 +55,8 @@ export class Cluster {
     variables: Record<string, string> = {},
   ): Promise<Cluster> {
     const [brokerHost, emitterHost] = [hosts.at(size + 1), hosts.at(size)];
-    const broker = isBroker(transport)
-      ? await startBroker(transport, brokerHost.address, brokerHost.prefix)
-      : undefined;
+    const broker =
+      transport === 'nats' ? await startBroker(transport, brokerHost.address, brokerHost.prefix) : undefined;
     const env = {
       ...process.env,
       ...variables,
@@ -68,8 +67,8 @@ export class Cluster {
       emitter: new URL('./emitter.js', import.meta.url),
       listener: new URL('./listener.js', import.meta.url),
     };
-    const host = (broker !== undefined ? brokerHost : transport === 'tcp' ? hosts.at(0) : emitterHost).address;
-    let port = broker?.port ?? (transport === 'tcp' ? await freePort() : 0);
+    const host = (broker !== undefined ? brokerHost : emitterHost).address;
+    let port = broker?.port ?? 0;
     const start = <Hello>(module: keyof typeof modules, { address, prefix }: Host) => {
       const setup: WorkerSetup = {
         transport: transport === 'dgram' ? 'gwyh' : transport,
@@ -86,8 +85,8 @@ export class Cluster {
         Array.from({ length: size }, async (_, i) => (await start('listener', hosts.at(i)))[0]),
       );
     };
-    // Without a broker the listeners look for the emitter; over TCP the emitter looks for the listener.
-    const looksForEmitter = ['gwyh', 'dgram', 'sealed'].includes(transport);
+    // Without a broker the listeners look for the emitter.
+    const looksForEmitter = broker === undefined;
     if (!looksForEmitter) await startListeners();
     const [emitter, hello] = await start<{ port: number }>('emitter', emitterHost);
     if (looksForEmitter) {
@@ -110,11 +109,7 @@ export class Cluster {
     await this.askAll({ kind: 'begin', run, events });
     const cpuBefore = cpuSeconds(this.pids);
     const question: EmitQuestion = { kind: 'emit', run, events, ...(perSecond !== undefined && { perSecond }) };
-    // Without a transport, each listener emits to itself.
-    const emitters = this.transport === 'pipeline' ? this.listeners : [this.emitter];
-    const emitted = await Promise.all(emitters.map(emitter => emitter.ask<EmitterReport>(question)));
-    const begunUs = Math.min(...emitted.map(report => report.begunUs));
-    const tookUs = Math.max(...emitted.map(report => report.tookUs));
+    const { begunUs, tookUs } = await this.emitter.ask<EmitterReport>(question);
     const reports = await this.untilSilent(events);
     const cpu = cpuSeconds(this.pids) - cpuBefore;
     const latenciesUs = reports.flatMap(report => report.latenciesUs);

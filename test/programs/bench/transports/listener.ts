@@ -1,11 +1,10 @@
 /** Counts and times events, in a process of its own. */
 import { nowUs } from '../clock.js';
 import { serveQuestions } from '../processes.js';
-import { type EmitQuestion, emitRun } from './emit-run.js';
 import type { BareTransport, TransportName, WorkerSetup } from './transport.js';
 
-/** `begin` starts a run of so many events; `report` asks how it goes; `emit` calls the handlers directly. */
-export type ListenerQuestion = { kind: 'begin'; run: number; events: number } | { kind: 'report' } | EmitQuestion;
+/** `begin` starts a run of so many events; `report` asks how it goes. */
+export type ListenerQuestion = { kind: 'begin'; run: number; events: number } | { kind: 'report' };
 
 export interface ListenerReport {
   readonly received: number;
@@ -38,13 +37,7 @@ const readMetrics = setup.hasNest
   ? await (await import('./applications.js')).createListener(setup.transport as TransportName, setup, onEvent)
   : await (await import('../bare/clients.js')).createListener(setup.transport as BareTransport, setup, onEvent);
 
-const direct =
-  setup.transport === 'pipeline'
-    ? await (await import('./applications.js')).createEmitter('pipeline', setup)
-    : undefined;
-
 serveQuestions<ListenerQuestion>('ready', question => {
-  if (question.kind === 'emit') return emitRun(direct!, question);
   if (question.kind === 'begin') {
     run = question.run;
     seen = new Uint8Array(question.events);

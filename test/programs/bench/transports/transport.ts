@@ -1,5 +1,4 @@
-/** What is compared: ours first, then what a Nest team would pick instead. `pipeline` is Nest's handlers without a transport. */
-export const TRANSPORTS = ['gwyh', 'redis', 'nats', 'mqtt', 'tcp', 'pipeline'] as const;
+export const TRANSPORTS = ['gwyh', 'nats'] as const;
 export type TransportName = (typeof TRANSPORTS)[number];
 
 /** Measured without Nest. `dgram` is gwyh without offload, and `sealed` is encrypted datagrams without a protocol. */
@@ -35,26 +34,6 @@ export type OnEvent = (run: number, version: number, sentAtUs: number) => void;
 
 /** Reads the metrics of a gwyh listener. Empty for other transports. */
 export type ReadMetrics = () => Record<string, number>;
-
-/** Those with a broker, which the best of is what ours is measured against. */
-export const BROKERS = ['redis', 'nats', 'mqtt'] as const;
-export type BrokerName = (typeof BROKERS)[number];
-
-export function isBroker(name: ClusterTransport): name is BrokerName {
-  return (BROKERS as readonly string[]).includes(name);
-}
-
-/** The npm package that a transport's client needs. */
-export const CLIENT_PACKAGES: Partial<Record<TransportName, string>> = {
-  redis: 'ioredis',
-  nats: '@nats-io/transport-node',
-  mqtt: 'mqtt',
-};
-
-/** Most listeners of a transport: a TCP client of Nest talks to one server, and is measured with that one everywhere. */
-export function mostListeners(name: TransportName): number {
-  return name === 'tcp' ? 1 : Infinity;
-}
 
 /** What emitters send. The key makes it as long as a cache invalidation is. */
 export interface BenchEvent {

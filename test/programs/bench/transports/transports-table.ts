@@ -1,5 +1,4 @@
 import { textTable } from '../text-table.js';
-import { mostListeners, type TransportName } from './transport.js';
 import type { ListenersFigures, TransportFigures, TransportsResult } from './transports.js';
 
 /** The result for people. */
@@ -14,16 +13,11 @@ export function transportsTable(result: TransportsResult): string {
 }
 
 export function listenersTable({ listeners, transports, ratio }: ListenersFigures): string {
-  const rows = Object.entries(transports).map(([name, figures]) => {
-    const isLess = listeners > mostListeners(name as TransportName);
-    return [isLess ? `${name} (${mostListeners(name as TransportName)} listener)` : name, ...cells(figures)];
-  });
+  const rows = Object.entries(transports).map(([name, figures]) => [name, ...cells(figures)]);
   const lines = [`\n${listeners} listeners\n`, textTable(HEAD, rows)];
   if (ratio !== undefined) {
     const { throughput, latencyP50, latencyP99, cpu } = ratio;
-    lines.push(
-      `gwyh / best broker: throughput ${throughput}, latency p50 ${latencyP50}, p99 ${latencyP99}, CPU ${cpu}\n`,
-    );
+    lines.push(`gwyh / NATS: throughput ${throughput}, latency p50 ${latencyP50}, p99 ${latencyP99}, CPU ${cpu}\n`);
   }
   return lines.join('');
 }

@@ -7,7 +7,7 @@ import { missingBroker } from './broker.js';
 import { Cluster } from './cluster.js';
 import { FLAT_OUT_SECONDS, measureInRounds, roundsOf, type TransportFigures } from './rounds.js';
 import { transportsTable } from './transports-table.js';
-import { BROKERS, CLIENT_PACKAGES, isBroker, mostListeners, type TransportName, TRANSPORTS } from './transport.js';
+import { type TransportName, TRANSPORTS } from './transport.js';
 
 export type { TransportFigures };
 
@@ -15,7 +15,7 @@ export type { TransportFigures };
 const LISTENERS = [3, 8];
 const MAIN_LISTENERS = 3;
 
-/** gwyh's figures divided by those of the best broker, each. Throughput is better above 1, the others below. */
+/** gwyh's figures divided by those of NATS. Throughput is better above 1, the others below. */
 export interface Ratio {
   readonly throughput: number;
   readonly latencyP50: number;
@@ -40,7 +40,7 @@ export interface TransportsResult extends ListenersFigures {
 }
 
 export const transports: Bench<TransportsResult> = {
-  summary: `Nest applications over ${TRANSPORTS.join(', ')}: throughput, latency and bursts`,
+  summary: `Nest applications over ${TRANSPORTS.join(' and ')}: throughput, latency and bursts`,
   run,
   table: transportsTable,
 };
@@ -49,22 +49,19 @@ async function run(options: BenchOptions): Promise<TransportsResult> {
   const only = listOption(options.args, '--only') ?? [...TRANSPORTS];
   const counts =
     listOption(options.args, '--listeners')?.map(Number) ?? (options.isQuick ? [MAIN_LISTENERS] : LISTENERS);
-  const missing = BROKERS.filter(name => only.includes(name)).flatMap(name => missingBroker(name) ?? []);
+  const missing = only.flatMap(name => (name === 'nats' ? (missingBroker(name) ?? []) : []));
   for (const line of missing) options.progress(line);
-  const names = TRANSPORTS.filter(
-    name => only.includes(name) && !(isBroker(name) && missingBroker(name) !== undefined),
-  );
+  const names = TRANSPORTS.filter(name => only.includes(name) && (name === 'gwyh' || missing.length === 0));
   const versions: Partial<Record<TransportName, string>> = {};
   const byListeners: ListenersFigures[] = [];
   return withHosts(Math.max(...counts) + 2, options.args, async hosts => {
     for (const listeners of counts) {
       const clusters: Cluster[] = [];
-      // A transport that is limited to fewer listeners is measured once.
-      for (const name of names.filter(each => listeners === counts[0] || listeners <= mostListeners(each))) {
+      for (const name of names) {
         options.progress(`starting ${name} with ${listeners} listeners`);
-        const cluster = await Cluster.start(name, Math.min(listeners, mostListeners(name)), hosts, true);
+        const cluster = await Cluster.start(name, listeners, hosts, true);
         clusters.push(cluster);
-        versions[name] = describe(name, cluster);
+        versions[name] = describe(cluster);
       }
       const figures = await measureInRounds(clusters, options);
       const ratio = ratioOf(figures);
@@ -83,23 +80,17 @@ async function run(options: BenchOptions): Promise<TransportsResult> {
   });
 }
 
-function ratioOf(figures: Partial<Record<TransportName, TransportFigures>>): Ratio | undefined {
-  const ours = figures.gwyh;
-  const brokers = BROKERS.flatMap(name => figures[name] ?? []);
-  if (ours === undefined || brokers.length === 0) return undefined;
-  const least = (figure: (of: TransportFigures) => number) => figure(ours) / Math.min(...brokers.map(figure));
+function ratioOf({ gwyh, nats }: Partial<Record<TransportName, TransportFigures>>): Ratio | undefined {
+  if (gwyh === undefined || nats === undefined) return undefined;
   return roundedAll({
-    throughput: ours.receivedPerSecond / Math.max(...brokers.map(({ receivedPerSecond }) => receivedPerSecond)),
-    latencyP50: least(({ latencyMs }) => latencyMs.p50),
-    latencyP99: least(({ latencyMs }) => latencyMs.p99),
-    cpu: least(({ cpuSecondsPerMillion }) => cpuSecondsPerMillion),
+    throughput: gwyh.receivedPerSecond / nats.receivedPerSecond,
+    latencyP50: gwyh.latencyMs.p50 / nats.latencyMs.p50,
+    latencyP99: gwyh.latencyMs.p99 / nats.latencyMs.p99,
+    cpu: gwyh.cpuSecondsPerMillion / nats.cpuSecondsPerMillion,
   });
 }
 
-function describe(name: TransportName, { broker }: Cluster): string {
-  const client = CLIENT_PACKAGES[name];
-  const parts = [broker && `${name} ${broker.version}`, client && `${client} ${versionOf(client)}`];
-  return (
-    parts.filter(part => part !== undefined).join(', ') || `@nestjs/microservices ${versionOf('@nestjs/microservices')}`
-  );
+function describe({ broker }: Cluster): string {
+  if (broker === undefined) return `@nestjs/microservices ${versionOf('@nestjs/microservices')}`;
+  return `nats ${broker.version}, @nats-io/transport-node ${versionOf('@nats-io/transport-node')}`;
 }

@@ -19,19 +19,6 @@ export interface Ratios {
   readonly latencyP50: number[];
 }
 
-export const ordering: Bench<Ratios> = {
-  summary: 'gwyh with and without "ordered": throughput and unloaded latency',
-  run: options =>
-    withHosts(LISTENERS + 2, options.args, hosts =>
-      run(hosts, options, { GWYH_ORDERED: 'true' }, { GWYH_ORDERED: 'false' }),
-    ),
-  table: ({ throughput, latencyP50 }) =>
-    textTable(
-      ['ordered / unordered', 'median', 'lowest', 'highest'],
-      [row('events/s', throughput), row('unloaded p50', latencyP50)],
-    ),
-};
-
 export type PatternsResult = Record<'eight' | 'ids', Ratios>;
 
 export const patterns: Bench<PatternsResult> = {

@@ -69,14 +69,6 @@ export class SwitchedHosts {
     this.namespaces.exec(nameOf(host), 'tc', 'qdisc', 'add', 'dev', 'eth0', ...shape);
   }
 
-  /** Sets the MTU of all hosts and of the switch. */
-  setMtu(mtu: number): void {
-    for (let host = 0; host < this.count; host++) {
-      this.narrow(host, mtu);
-      this.namespaces.ip(nameOf(host), `link set eth0 mtu ${mtu}`);
-    }
-  }
-
   close(): Promise<void> {
     return this.namespaces.close();
   }

@@ -2,7 +2,6 @@ import type { BareResult } from '../../bench/bare/bare.js';
 import { EVENT_BYTES } from '../../bench/bare/event-bytes.js';
 import { pathText } from '../../bench/hosts.js';
 import { BURST_EVENTS, IDLE_SECONDS, JIT_SECONDS, WARM_UP_SECONDS } from '../../bench/transports/rounds.js';
-import { mostListeners, type TransportName } from '../../bench/transports/transport.js';
 import type { TransportFigures, TransportsResult } from '../../bench/transports/transports.js';
 import { distinct, numberText, spreadTable } from '../text.js';
 import type { Section } from './section.js';
@@ -16,20 +15,13 @@ export interface EventSample extends Partial<TransportFigures> {
 
 export function eventSamples(results: readonly { listeners: number; transports: object }[]): EventSample[] {
   return results.flatMap(({ listeners, transports }) =>
-    Object.entries(transports).map(([transport, figures]) => ({
-      ...figures,
-      transport,
-      listeners: Math.min(listeners, mostListeners(transport as TransportName)),
-    })),
+    Object.entries(transports).map(([transport, figures]) => ({ ...figures, transport, listeners })),
   );
 }
 
 /** What the rows are whose names do not say it. */
 const LEGEND: Record<string, string> = {
   dgram: 'gwyh with `offload: false`. It uses `node:dgram`, as on systems other than Linux.',
-  tcp: "Nest's TCP transport. Its client connects to a single server, so it has one listener.",
-  pipeline:
-    "Nest's handlers, called directly in each listener's process, without an emitter or a transport. No transport can be faster.",
   sealed: 'the events packed into encrypted 1,200-byte datagrams on `node:dgram`, without gossip or retransmission.',
 };
 
@@ -77,7 +69,7 @@ export const events: Section<TransportsResult> = {
     return [
       `One Nest application emits small objects with a cache key, and every listener handles each of them. The emitter, the
 listeners and the broker are separate processes, ${pathText(path)}.
-All use their default options: gwyh encrypts, and the others do not.
+All use their default options: gwyh encrypts, and NATS does not.
 Versions: ${distinct(Object.values(versions)).join('; ')}.`,
       `Each transport warms up for ${JIT_SECONDS} s per listener, and for ${WARM_UP_SECONDS} s before each round, because a new or idle process is
 several times slower. The transports then take turns. A run gives the median of ${rounds} rounds of about ${flatOutSeconds} s.`,

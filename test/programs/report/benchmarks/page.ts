@@ -37,7 +37,7 @@ All processes of a benchmark share one machine and its cores, so compare figures
 const REPRODUCING = `## Running the benchmarks
 
 The benchmarks run in a checkout of the repository. Most need Linux and root, to create network namespaces, and these
-Debian packages: \`iproute2\`, \`nftables\`, \`iperf3\`, \`postgresql\`, \`redis-server\`, \`nats-server\` and \`mosquitto\`.
+Debian packages: \`iproute2\`, \`nftables\`, \`iperf3\`, \`postgresql\`, \`redis-server\` and \`nats-server\`.
 
 This page is generated from saved runs. To replace those of one benchmark:
 
