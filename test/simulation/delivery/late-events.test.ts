@@ -149,6 +149,20 @@ describe.each([
     expect(listener.missed).toHaveLength(reports);
   });
 
+  it('raise no missed for a split that follows congestion, although their emitter hears its own side', async () => {
+    // A small side takes long to declare the other side down.
+    const { deployment, emitter, listener, load, drain } = await start(3, { ...options, detectionTimeMs: 30_000 });
+    await load({ ratio: 1.5, ms: 2_000 });
+    await drain();
+    expect(listener.missed).toEqual([]);
+    deployment.network.partition([listener.host]);
+    emitEvents(deployment, emitter, 5, 4_000);
+    await deployment.pass(11_000);
+    deployment.network.heal();
+    await drain();
+    expect(listener.missed).toEqual([]);
+  });
+
   it('raise no missed for the time in which their emitter is cut off', async () => {
     const { deployment, emitter, listener, drain } = await start(2, options);
     deployment.network.partition([emitter.host]);
