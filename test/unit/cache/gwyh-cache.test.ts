@@ -132,7 +132,7 @@ describe('an invalidation', () => {
     ],
     [
       'refuses requests meanwhile, as up to release 0.5.0',
-      node => node.parts.handlers.byKey.forEach(each => (each.answersWhileLeaving = false)),
+      node => node.parts.handlers.byFullName.forEach(each => (each.answersWhileLeaving = false)),
     ],
   ])('is confirmed while a member closes and %s', async (_, prepare) => {
     const { a, b, network, instances } = await start();

@@ -184,6 +184,10 @@ export class ServiceRecipients {
 }
 
 function hasRequestHandler(replicas: readonly Replica[], pattern: string): boolean {
-  const request = { ...groupHandlerName('', pattern), namespace: NEST_NAMESPACE, key: `${NEST_NAMESPACE}\0${pattern}` };
+  const request = {
+    ...groupHandlerName('', pattern),
+    namespace: NEST_NAMESPACE,
+    fullName: `${NEST_NAMESPACE}\0${pattern}`,
+  };
   return replicas.some(({ catalog }) => catalog.serves(request));
 }
