@@ -110,5 +110,4 @@ export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin:$scratch/pos
 # Command prefixes. Node.js 24 starts processes sooner, thanks to its compile cache.
 newest=(env PATH="$scratch/newest:$PATH" NODE_COMPILE_CACHE="$scratch/compile-cache")
 with_redis=(env LD_LIBRARY_PATH="$scratch/debian/usr/lib/$(uname -m)-linux-gnu")
-vitest=(node_modules/.bin/vitest run --config test/vitest.config.ts)
-tools=(node_modules/.bin/vitest run --config test/system/tools/vitest.config.ts)
+project=(node_modules/.bin/vitest run --config test/vitest.config.ts --project)

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 const tsc = project => ['node', 'node_modules/@typescript/native/bin/tsc', '-p', project];
 const npm = script => ['npm', 'run', '--silent', script];
 const node = (...args) => ['node', ...args];
+const vitest = (...args) => node('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/vitest.config.ts', ...args);
 
 const LARGE_HEAP = ['--expose-gc', '--max-old-space-size=20000', '--max-semi-space-size=64'];
 const simulator = main => [
@@ -16,20 +17,17 @@ const netns = main => [npm('build'), tsc('test/programs/netns'), node(`dist/netn
 /** The commands of each program. The last one gets the arguments. `default` runs when no name matches. */
 const SCRIPTS = {
   'test:system': {
-    package: [node('test/system/package/main.mjs')],
+    package: [node('test/release/package/main.mjs')],
     compat: [node('test/system/compat/main.mjs')],
     callbacks: [npm('build'), node('test/system/callbacks/main.mjs')],
     conformance: [node('test/system/conformance/main.mjs')],
     nest: [node('test/system/nest/main.mjs')],
-    'nest-new': [npm('build'), node('test/system/nest-new/main.mjs')],
-    runtimes: [npm('build'), node('test/system/runtimes/main.mjs')],
+    'nest-new': [npm('build'), node('test/release/nest-new/main.mjs')],
+    runtimes: [npm('build'), node('test/release/runtimes/main.mjs')],
     orm: [npm('build'), node('test/system/orm/main.mjs')],
-    tools: [
-      npm('build'),
-      node('node_modules/vitest/vitest.mjs', 'run', '--config', 'test/system/tools/vitest.config.ts'),
-    ],
-    operations: [npm('build'), ['test/system/operations/run.sh']],
-    platforms: [npm('build'), ['test/system/platforms/run.sh']],
+    tools: [npm('build'), vitest('--project', 'tools', '--project', 'release/tools')],
+    operations: [npm('build'), ['test/release/operations/run.sh']],
+    platforms: [npm('build'), ['test/release/platforms/run.sh']],
     cluster: [npm('build'), tsc('test/programs/cluster'), node('dist/cluster/test/programs/cluster/main.js')],
     load: [npm('build'), tsc('test/programs/load'), node('dist/load/programs/load/main.js')],
     healing: netns('healing/main.js'),

@@ -1,4 +1,5 @@
-import { testNoFalseAlarm } from './no-false-alarm-suite.js';
 import { seedsUpTo } from '../../support/seeds.js';
+import { testNoFalseAlarm } from './no-false-alarm-suite.js';
 
-testNoFalseAlarm(seedsUpTo(1));
+// Seed 5 has the only cluster that is large enough to gossip.
+testNoFalseAlarm(seedsUpTo(5));

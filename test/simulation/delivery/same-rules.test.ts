@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { alwaysGossip } from '../../support/nodes/gossip-only.js';
 import { addHost, createSwitch, emitLoop, joinAll, upTo } from '../direct/switch.js';
-import { eachCase } from '../../support/release-cases.js';
+import { testScriptsUnderLoss } from './script-groups-suite.js';
 
 describe.each(['direct', 'gossip', 'group'])('on the %s path', path => {
   async function start(handlerMs: number, server = {}, options = {}) {
@@ -172,23 +172,7 @@ describe('an emitter that starts while a group has no member', () => {
   });
 });
 
-eachCase([20], [36])('scripts hand over or count their group events under loss, among %i members', async size => {
-  const hosts = createSwitch();
-  const workers = [];
-  for (const i of upTo(size))
-    workers.push(await addHost(hosts, { [`job.${i}`]: null }, { server: { queue: `group-${i}` } }));
-  await joinAll(hosts);
-  hosts.loss = 0.1;
-  for (const id of upTo(8)) {
-    const script = await addHost(hosts, {}, { peers: [workers[0].host] });
-    for (const i of upTo(size)) void script.emit(`job.${i}`, id);
-    script.close();
-    await hosts.until(() => script.isClosed);
-    const { groupEventsSent, groupEventsLost } = script.node.metrics();
-    expect(groupEventsSent).toBe(size);
-    expect(workers.filter(({ ids }) => !ids().includes(id)).length).toBeLessThanOrEqual(groupEventsLost);
-  }
-});
+testScriptsUnderLoss(20);
 
 it('refused events leave nothing in the send queue', async () => {
   const hosts = createSwitch();

@@ -1,4 +1,4 @@
 import { seedsUpTo } from '../../support/seeds.js';
 import { testBadMember } from './bad-member-suite.js';
 
-testBadMember(seedsUpTo(1));
+testBadMember(seedsUpTo(5));

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT, SUPPORTED, withNest } from '../nest/releases.mjs';
 
-const SUITE = 'test/system/conformance';
+const VITEST = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--config', 'test/vitest.config.ts'];
 const WITH_NATS = { CONFORMANCE_TRANSPORTS: 'GwyhModule,GwyhServer,nats' };
 const ENDS = { oldest: SUPPORTED[0], newest: SUPPORTED.at(-1) };
 
@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
 });
 
 function vitest(node, cwd, variables) {
-  const args = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--config', `${SUITE}/vitest.config.ts`, SUITE];
+  const args = [...VITEST, '--project', 'conformance'];
   execFileSync(node, args, { cwd, env: { ...process.env, ...variables }, stdio: 'inherit' });
 }
 

@@ -4,7 +4,7 @@
 //   npm run test:system -- nest [<version>...]
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../package/commands.mjs';
+import { run } from '../../support/package-commands.mjs';
 import { installedNest, ROOT, SUPPORTED, withNest } from './releases.mjs';
 
 const BUILD = 'dist/unbundled';

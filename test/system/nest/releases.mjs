@@ -1,7 +1,7 @@
 // Installs other releases of Nest, beside a copy of the tests.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { install } from '../package/commands.mjs';
+import { install } from '../../support/package-commands.mjs';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 

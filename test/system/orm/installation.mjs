@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { install, run } from '../package/commands.mjs';
+import { install, run } from '../../support/package-commands.mjs';
 
 const TSC = join(import.meta.dirname, '../../../node_modules/@typescript/native/bin/tsc');
 const COMPILER_OPTIONS = {

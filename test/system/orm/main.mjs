@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { killAll, pack } from '../package/commands.mjs';
+import { killAll, pack } from '../../support/package-commands.mjs';
 import { installProject } from './installation.mjs';
 import { startInstances } from './instances.mjs';
 import { startPostgres } from './postgres.mjs';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../package/commands.mjs';
+import { run } from '../../support/package-commands.mjs';
 
 const RUNNERS = {
   jest: {

@@ -229,6 +229,20 @@ describe('a NACK', () => {
 const pairs = (ranges: number[]) =>
   Array.from({ length: ranges.length / 2 }, (_, i) => [ranges[2 * i]!, ranges[2 * i + 1]!] as const);
 
+/** The links that get NACKs while the first link slowly fills a long gap, but not the older gap before it. */
+function askedWhileFilling(ms: number) {
+  lab.peers.remove(peer);
+  const links = [linkWith(2, 50), linkWith(3, 52), linkWith(4, 54)];
+  const newest = 4 * REPAIR_SEGMENTS;
+  for (const link of links) stream.link(link).provedToHold(newest);
+  arrive([1, 3, newest], 0, links[0]);
+  for (let now = 10, sequence = 4; now < ms; now += 10) {
+    lab.advanceTo(now);
+    arrive([sequence++], now, links[0]);
+  }
+  return links.flatMap((link, index) => (requestsTo(link).length > 0 ? [index] : []));
+}
+
 describe('choosing the peer for a NACK', () => {
   it('rotates through the fastest links', () => {
     const links = [peer, linkWith(2, 6), linkWith(3, 8), linkWith(4, 60)];
@@ -261,20 +275,6 @@ describe('choosing the peer for a NACK', () => {
     lab.advanceTo(120_000);
     expect(lab.context.counters.drops.segment_lost).toBe(newest - 1);
   });
-
-  /** The links that get NACKs while the first link slowly fills a long gap, but not the older gap before it. */
-  function askedWhileFilling(ms: number) {
-    lab.peers.remove(peer);
-    const links = [linkWith(2, 50), linkWith(3, 52), linkWith(4, 54)];
-    const newest = 4 * REPAIR_SEGMENTS;
-    for (const link of links) stream.link(link).provedToHold(newest);
-    arrive([1, 3, newest], 0, links[0]);
-    for (let now = 10, sequence = 4; now < ms; now += 10) {
-      lab.advanceTo(now);
-      arrive([sequence++], now, links[0]);
-    }
-    return links.flatMap((link, index) => (requestsTo(link).length > 0 ? [index] : []));
-  }
 
   it('keeps to the peer that is filling a gap of several answers', () => {
     expect(askedWhileFilling(1_900)).toEqual([0]);

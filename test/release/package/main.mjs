@@ -1,0 +1,164 @@
+// Installs the package into a fresh application outside the checkout and runs README.md's example there.
+// With --matrix, also tries pnpm, a git URL, and the oldest and newest peer dependencies.
+//
+//   npm run test:system -- package [--matrix] [<paths of the node executables to test, oldest first; default: this one>]
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { checkEntryPoints, createApplication } from './application.mjs';
+import { checkBundles } from './bundles.mjs';
+import { install, installWithPnpm, killAll, npx, run } from '../../support/package-commands.mjs';
+import { checkGossip } from './gossip-check.mjs';
+import { checkAdapters, checkKeyv6, checkPeers, selectPeers, specifiers } from './peers.mjs';
+import { checkJest, createStockApplication } from './stock-application.mjs';
+
+const ROOT = join(import.meta.dirname, '../../..');
+const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
+const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const { name, exports, devDependencies: own } = manifest;
+
+/** What README.md, the licence and the types are allowed to come with. */
+const PACKED =
+  /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|d\.c?ts)|dist\/cjs\/package\.json)$/;
+
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { matrix: { type: 'boolean' } } });
+const NODES = positionals.length > 0 ? positionals.map(path => resolve(path)) : [process.execPath];
+/** These need optional peers, which the other entry points must do without. */
+const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql'].map(entry => `${name}/${entry}`);
+const ENTRY_POINTS = Object.keys(exports)
+  .filter(path => !path.endsWith('.json'))
+  .map(path => name + path.slice(1))
+  .filter(entry => !WITH_PEERS.includes(entry));
+const NEWEST = { type: 'module', peers: selectPeers(manifest, 'newest'), typescript: own.typescript };
+const OLDEST = {
+  type: 'commonjs',
+  peers: selectPeers(manifest, 'oldest'),
+  typescript: '5.9.3',
+  // The exports of RxJS 7.1 omit its types, which "nodenext" then cannot find, for Nest either.
+  paths: { rxjs: ['./node_modules/rxjs/dist/types/index.d.ts'] },
+};
+/** What "npm install @nestjs/cache-manager cache-manager" gives on Node.js 24. */
+const CACHE_PACKAGES = ['@nestjs/cache-manager@12', 'cache-manager@7', 'keyv@6'];
+
+const installWithout = directory => install(directory, ['--omit=optional', '--ignore-scripts']);
+const DEFAULT_SOCKET = process.platform === 'linux' ? /offloaded socket/ : /plain socket/;
+
+const temporary = mkdtempSync(join(tmpdir(), 'gwyh-package-'));
+process.once('exit', () => {
+  killAll();
+  rmSync(temporary, { recursive: true, force: true });
+});
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
+
+try {
+  const example = readExample();
+  const tarball = await pack();
+  await npx(temporary, 'publint@0.3.25', 'run', '--strict', tarball);
+  await npx(temporary, '@arethetypeswrong/cli@0.18.5', '--no-definitely-typed', tarball);
+  console.log('  publint and attw find no problem');
+  if (values.matrix) await checkMatrix(tarball, example);
+
+  console.log('"nest new" of Nest 11: npm, tarball');
+  const stock = join(temporary, 'stock');
+  await createStockApplication(stock, { root: ROOT, packages: [tarball, ...readPackages('11')], example });
+  for (const node of NODES) {
+    await check(stock, node);
+    await checkJest(stock, node);
+    console.log('    Jest unit and e2e tests pass');
+  }
+  await checkBundles(stock, NODES[0], DEFAULT_SOCKET);
+  console.log('  CommonJS and ES module bundles use the default socket');
+  console.log('\nOK');
+} catch (error) {
+  console.error(`\nFAILED: ${error.message}`);
+  process.exit(1);
+}
+
+async function checkMatrix(tarball, example) {
+  const gitUrl = await commitSnapshot();
+  const common = { name, own, example, source: `file:${tarball}` };
+  const [modern, oldest] = ['modern', 'oldest'].map(folder => join(temporary, folder));
+
+  console.log('The newest peers, ES modules: pnpm, tarball');
+  const [, settings] = /```yaml\n(allowBuilds:.*?)```/s.exec(
+    readFileSync(join(ROOT, 'docs/guides/installation.md'), 'utf8'),
+  );
+  // The last line is for the GraphQL server of the adapters' check.
+  const workspace = `${settings.replace(/git\+file:[^"]+/, gitUrl)}  "@apollo/protobufjs": false\n`;
+  const installAsDocumented = (directory, packages) => {
+    writeFileSync(join(directory, 'pnpm-workspace.yaml'), workspace);
+    return installWithPnpm(directory, packages);
+  };
+  await createApplication(modern, { ...common, ...NEWEST, install: installAsDocumented });
+  for (const node of NODES) await check(modern, node);
+
+  console.log('The same with the optional peers and TypeScript 7: pnpm, git URL');
+  const additions = { ...NEWEST.peers.optional, [name]: gitUrl, typescript: own['@typescript/native'] };
+  await installWithPnpm(modern, [...specifiers(additions), ...CACHE_PACKAGES]);
+  await check(modern);
+  await checkPeers(modern, NODES.at(-1));
+  await checkKeyv6(modern, NODES.at(-1));
+  await checkAdapters(modern, installWithPnpm, 12, own);
+
+  console.log('The oldest peers, CommonJS: npm without optional dependencies and install scripts, tarball');
+  await createApplication(oldest, { ...common, ...OLDEST, install: installWithout });
+  await check(oldest, NODES[0], /plain socket \(no offload: .*"koffi"/);
+
+  console.log('The same with optional dependencies, still without install scripts');
+  await install(oldest, ['--ignore-scripts']);
+  await check(oldest);
+  await install(oldest, ['--save-exact', ...specifiers(OLDEST.peers.optional)]);
+  await checkPeers(oldest, NODES[0]);
+
+  console.log("The same after README.md's install line, which updates Nest");
+  await install(oldest, [tarball, ...readPackages('11')]);
+  await check(oldest);
+  await checkEntryPoints(oldest, NODES[0], WITH_PEERS);
+  await checkAdapters(oldest, install, 11, own);
+}
+
+async function check(directory, node = NODES[0], socket = DEFAULT_SOCKET) {
+  await checkEntryPoints(directory, node, ENTRY_POINTS);
+  await checkGossip(directory, node, socket);
+  console.log(`  Node.js ${(await run(node, ['--version'], {})).trim()}: the example's event was handled once`);
+}
+
+/** Commits the working tree, uncommitted changes included, to a temporary repository. Returns its URL. */
+async function commitSnapshot() {
+  const repository = join(temporary, 'snapshot.git');
+  await run('git', ['init', '--bare', repository], { cwd: temporary });
+  const git = ['--git-dir', repository, '--work-tree', ROOT, '-c', 'user.name=test', '-c', 'user.email=test@localhost'];
+  await run('git', [...git, 'add', '--all'], { cwd: ROOT });
+  await run('git', [...git, 'commit', '--no-gpg-sign', '--message', 'Snapshot'], { cwd: ROOT });
+  const commit = await run('git', [...git, 'rev-parse', 'HEAD'], { cwd: ROOT });
+  return `git+${pathToFileURL(repository)}#${commit.trim()}`;
+}
+
+/** The TypeScript block between the markers in README.md. */
+function readExample() {
+  const block = /<!-- example:start -->\s*```ts\n(.*?)```\s*<!-- example:end -->/s.exec(readme);
+  if (block === null)
+    throw new Error('README.md has no ```ts block between <!-- example:start --> and <!-- example:end -->.');
+  return block[1];
+}
+
+/** What README.md's install line installs beside the tarball, for a major version of Nest. */
+function readPackages(major) {
+  const line = /^npm install (?:\/path\/to\/\S+\.tgz|nestjs-gwyh) (.+)$/m.exec(readme);
+  if (line === null) throw new Error('README.md has no line "npm install /path/to/....tgz ...".');
+  return line[1].split(' ').map(name => name.replace(/@\d+$/, `@${major}`));
+}
+
+async function pack() {
+  console.log(`Building and packing ${name}`);
+  const output = await run('npm', ['pack', '--json', '--foreground-scripts=false', '--pack-destination', temporary], {
+    cwd: ROOT,
+  });
+  const [{ filename, files, size }] = JSON.parse(output);
+  const stray = files.map(({ path }) => path).filter(path => !PACKED.test(path));
+  if (stray.length > 0) throw new Error(`The tarball holds files that nobody needs: ${stray.join(', ')}.`);
+  console.log(`  ${files.length} files, ${Math.round(size / 1024)} KiB`);
+  return join(temporary, filename);
+}

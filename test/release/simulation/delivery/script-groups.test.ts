@@ -1,0 +1,3 @@
+import { testScriptsUnderLoss } from '../../../simulation/delivery/script-groups-suite.js';
+
+testScriptsUnderLoss(36);

@@ -1,0 +1,3 @@
+import { testCrossings } from '../../../simulation/zones/crossings-suite.js';
+
+testCrossings([9, 4, 2]);

@@ -1,0 +1,3 @@
+import { testBroadcastUnderLoss } from './heavy-loss-suite.js';
+
+testBroadcastUnderLoss([0.3], [1]);

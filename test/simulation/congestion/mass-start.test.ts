@@ -1,0 +1,3 @@
+import { testMassStart } from './mass-start-suite.js';
+
+testMassStart(40, 3);

@@ -1,4 +1,0 @@
-import { seedsUpTo } from '../../support/seeds.js';
-import { testPaths } from './paths-suite.js';
-
-testPaths(seedsUpTo(2));

@@ -1,0 +1,3 @@
+import { testBystanders } from './bystanders-suite.js';
+
+testBystanders(12);

@@ -1,4 +1,0 @@
-import { seedsUpTo } from '../../support/seeds.js';
-import { testBacklogs } from './backlog-suite.js';
-
-testBacklogs(seedsUpTo(2));

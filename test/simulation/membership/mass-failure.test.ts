@@ -1,0 +1,3 @@
+import { testMassFailure } from './mass-failure-suite.js';
+
+testMassFailure(30);

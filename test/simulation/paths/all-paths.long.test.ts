@@ -1,6 +1,0 @@
-// @module-tag release
-import { seedsUpTo } from '../../support/seeds.js';
-import { testPaths } from './paths-suite.js';
-
-// A seed takes minutes. After a change to the paths, run more of them with SEEDS=1-10.
-testPaths(seedsUpTo(1), true);

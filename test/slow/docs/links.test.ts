@@ -1,0 +1,80 @@
+import { execSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, normalize } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { flatten, type MarkdownNode, PAGES, parseMarkdown, parsePages, ROOT } from '../../repository/docs/pages.js';
+
+const pages = await parsePages();
+
+// The pages are read in node_modules too, so a link may only lead to a file of the package.
+const packed = listPackedDocuments();
+
+/** Packs a copy without scripts, so that no version of npm runs "prepare" and replaces the build under other tests. */
+function listPackedDocuments() {
+  const cwd = mkdtempSync(join(tmpdir(), 'gwyh-links-'));
+  try {
+    for (const path of ['README.md', 'LICENSE', 'docs']) cpSync(join(ROOT, path), join(cwd, path), { recursive: true });
+    const { name, version, files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ name, version, files }));
+    const [tarball] = JSON.parse(execSync('npm pack --dry-run --json', { cwd, encoding: 'utf8', stdio: 'pipe' }));
+    return new Set(tarball.files.map(({ path }) => normalize(path)));
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
+
+/** Heading anchors as GitHub generates them. */
+function anchorsOf(nodes: MarkdownNode[]) {
+  const anchors = new Set<string>();
+  for (const heading of nodes.filter(({ type }) => type === 'heading')) {
+    const text = flatten(heading)
+      .map(({ value }) => value ?? '')
+      .join('');
+    const slug = text
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N}_ -]/gu, '')
+      .replaceAll(' ', '-');
+    let anchor = slug;
+    for (let repeat = 1; anchors.has(anchor); repeat++) anchor = `${slug}-${repeat}`;
+    anchors.add(anchor);
+  }
+  return anchors;
+}
+
+function brokenLinks(page: string, nodes: MarkdownNode[]) {
+  return nodes
+    .flatMap(({ url }) => (url === undefined || URL.canParse(url) ? [] : url))
+    .filter(url => {
+      const [path, anchor] = url.split('#').map(decodeURIComponent);
+      const target = path === '' ? page : join(dirname(page), path);
+      if (!packed.has(target)) return true;
+      return anchor !== undefined && pages.has(target) && !anchorsOf(pages.get(target)!).has(anchor);
+    });
+}
+
+describe('relative links', () => {
+  it.each(PAGES)('in %s lead to packed files and their headings', page => {
+    expect(brokenLinks(page, pages.get(page)!)).toEqual([]);
+  });
+
+  it('are reported when the file or heading is missing', async () => {
+    const nodes = await parseMarkdown(
+      '[a](#license) [b](#none) ![c](none.svg) [d](docs/guides/events.md#none) `[e](code)`',
+    );
+    expect(brokenLinks('README.md', nodes)).toEqual(['#none', 'none.svg', 'docs/guides/events.md#none']);
+  });
+
+  it('are reported when the file exists, but is not packed', async () => {
+    const nodes = await parseMarkdown('[a](lib/index.ts) [b](package.json)');
+    expect(brokenLinks('README.md', nodes)).toEqual(['lib/index.ts']);
+  });
+
+  it('lead from the README to every page', () => {
+    const reached = new Set(['README.md']);
+    for (const page of reached) {
+      for (const { url } of pages.get(page) ?? []) if (url) reached.add(join(dirname(page), url.split('#')[0]));
+    }
+    expect(PAGES.filter(page => !reached.has(page))).toEqual([]);
+  });
+});
