@@ -7,7 +7,7 @@ import { render } from './render.js';
 import { RESULTS, SavedRuns } from './saved-runs.js';
 import { runSimulations } from './simulation/runner.js';
 
-const HELP = `Writes docs/performance and the README's table from the saved runs.
+const HELP = `Writes docs/performance, docs/internals/figures.md and the README's table from the saved runs.
 
   npm run report
   npm run report -- simulate    first do the simulations that have no saved run

@@ -21,12 +21,14 @@ beforeEach(async () => {
 });
 afterEach(() => network.until(Promise.all(nodes.map(each => each.close()))));
 
+const readPage = path => readFileSync(new URL(`../../../docs/${path}`, import.meta.url), 'utf8');
+
 it('every metric is typed, documented, and present before the start', () => {
   expect(new GwyhNode({ logger }).metrics()).toEqual(ZERO_METRICS);
   expect(Object.keys(node.metrics())).toEqual(Object.keys(ZERO_METRICS));
   expect(Object.keys(new GwyhServer(node).metrics()).sort()).toEqual(Object.keys(SERVER).sort());
   expect(Object.keys(new GwyhClientProxy(node).metrics()).sort()).toEqual(Object.keys(CLIENT).sort());
-  const page = readFileSync(new URL('../../../docs/reference/metrics.md', import.meta.url), 'utf8');
+  const page = readPage('reference/metrics.md') + readPage('internals/protocol-metrics.md');
   const names = Object.keys({ ...ZERO_METRICS, ...CLIENT, ...SERVER }).map(name => name.replace('drop.', ''));
   expect(names.filter(name => !name.startsWith('handshake.') && !page.includes(`\`${name}\``))).toEqual([]);
 });
@@ -164,7 +166,7 @@ it.each(['passed', 'other'])('counts each miss once after the %s cache has close
 
 it('every metric of the caches is documented', () => {
   registerGwyhMetrics({ node }, { registry });
-  const page = readFileSync(new URL('../../../docs/reference/metrics.md', import.meta.url), 'utf8');
+  const page = readPage('reference/metrics.md');
   const names = registry.getMetricsAsArray().map(({ name }) => name);
   expect(names.filter(name => name.startsWith('gwyh_cache_') && !page.includes(`\`${name}\``))).toEqual([]);
 });

@@ -9,8 +9,8 @@ export const patterns: Section<PatternsResult> = {
   body(results) {
     const shareOf = (name: keyof PatternsResult) => spreadText(results.flatMap(result => result[name].throughput));
     return [
-      `One Nest application emits at full speed to three listeners, as above, but changes the pattern with every event. The listeners
-have a wildcard handler. A second set of processes uses a single pattern, and the two take turns.`,
+      `One Nest application emits at full speed to three listeners, as in the [benchmark of events](../performance/benchmarks.md#events),
+but changes the pattern with every event. The listeners have a wildcard handler. A second set of processes uses a single pattern, and the two take turns.`,
       markdownTable(
         ['Patterns', 'Events/s, as a share of the rate with one pattern'],
         [

@@ -13,7 +13,7 @@ import {
   SMALL_SERVICES,
 } from '../../simulator/system/system.js';
 import { RECEIVING_MICROSECONDS, SENDING_MICROSECONDS } from '../../simulator/world.js';
-import { provenance, RESULTS, type SavedRuns } from '../saved-runs.js';
+import { provenance, type SavedRuns } from '../saved-runs.js';
 import { numberText, paragraphs, spreadTable } from '../text.js';
 import type { SavedSimulation } from './runner.js';
 import { BUSY_EVENTS, MAX_AT_ONCE, SCALE_ZONES, WAVE } from './runs.js';
@@ -22,7 +22,7 @@ const INTRODUCTION = `# Simulation
 
 The simulator runs whole nodes, each with its Nest client, server and cache, on a
 [model of a worldwide network](#network-model). Most runs have services of up to ${REPLICAS} replicas with ${PATTERNS} patterns each, and use
-encryption and default limits. Only the [largest clusters](#bare-engines) consist of bare engines.
+encryption and default limits. [Gossip alone](../internals/figures.md#bare-engines) is simulated at larger sizes.
 
 All times are virtual, and bytes are UDP payload. A cell such as "12 (9 to 30)" gives the median and the range over the
 random seeds.`;
@@ -35,19 +35,6 @@ const NETWORK_MODEL = `## Network model
 - **Loss**: datagrams of all kinds are dropped independently, also while the cluster forms.
 - **Hosts**: each node handles one datagram at a time, and takes ${RECEIVING_MICROSECONDS} µs to receive and ${SENDING_MICROSECONDS} µs to send one. Datagrams queue
   on an uplink of ${numberText(CLUSTER_DEFAULTS.uplinkMbits)} Mbit/s. Nest, handlers and garbage collection take no time.`;
-
-const REPRODUCING = `## Running the simulations
-
-In a checkout of the repository:
-
-\`\`\`sh
-npm run simulate -- system --nodes 100 --loss 0.02  # one run of whole nodes
-npm run simulate -- system --scale --zones ${SCALE_ZONES} --nodes 200  # the cost of a large service
-npm run simulate -- --help                          # the scenarios for bare engines
-rm ${RESULTS}/simulation.jsonl
-npm run report -- simulate --max-nodes 100          # the small clusters, four to ten minutes
-npm run report -- simulate                          # also up to 2,000 whole nodes, and 5,000 engines: hours, and up to 20 GB
-\`\`\``;
 
 type Result = SimulationResult | SystemResult | ScaleResult;
 
@@ -207,30 +194,34 @@ many that let the broadcast tree form.`,
   }),
 ];
 
+function sections<R extends Result>(
+  saved: SavedRuns,
+  scenario: R['scenario'],
+  bodies: ((results: readonly R[]) => string[])[],
+): string[] {
+  const runs = saved.read<SavedSimulation>('simulation').filter(({ result }) => result.scenario === scenario);
+  if (runs.length === 0) return ['There are no saved runs.'];
+  const results = runs.map(({ result }) => result as R).toSorted((a, b) => a.nodes - b.nodes || a.loss - b.loss);
+  const failures = runs.flatMap(({ args, result }) =>
+    'failures' in result ? result.failures.map(failure => `The run \`${args}\` failed: ${failure}.`) : [],
+  );
+  return [provenance(runs, { hasProcessor: false }), ...failures, ...bodies.flatMap(body => body(results))];
+}
+
 export function simulationPage(saved: SavedRuns): string {
-  const all = saved.read<SavedSimulation>('simulation');
-
-  function sections<R extends Result>(
-    scenario: R['scenario'],
-    bodies: ((results: readonly R[]) => string[])[],
-  ): string[] {
-    const runs = all.filter(({ result }) => result.scenario === scenario);
-    if (runs.length === 0) return ['There are no saved runs.'];
-    const results = runs.map(({ result }) => result as R).toSorted((a, b) => a.nodes - b.nodes || a.loss - b.loss);
-    const failures = runs.flatMap(({ args, result }) =>
-      'failures' in result ? result.failures.map(failure => `The run \`${args}\` failed: ${failure}.`) : [],
-    );
-    return [provenance(runs, { hasProcessor: false }), ...failures, ...bodies.flatMap(body => body(results))];
-  }
-
   return paragraphs([
     INTRODUCTION,
-    ...sections<SystemResult>('system', [messages, deploy, cost, joining, detection]),
+    ...sections<SystemResult>(saved, 'system', [messages, deploy, cost, joining, detection]),
     '## A large service',
-    ...sections<ScaleResult>('scale', [scale]),
-    '## Bare engines',
-    ...sections<SimulationResult>('growth', [engines]),
+    ...sections<ScaleResult>(saved, 'scale', [scale]),
     NETWORK_MODEL,
-    REPRODUCING,
   ]);
+}
+
+export function enginesSection(saved: SavedRuns): string[] {
+  return [
+    '## Bare engines',
+    'These runs use the [network model](../performance/simulation.md#network-model) of the simulation of whole nodes.',
+    ...sections<SimulationResult>(saved, 'growth', [engines]),
+  ];
 }
