@@ -30,7 +30,8 @@ const since = release => ALL.slice(ALL.indexOf(release));
 
 /**
  * `options` are the module options of the scenario's instances. A scenario that `blocks` this process runs before the
- * clusters, whose steps it would delay. `--quick` skips one that `isSlow`.
+ * clusters, whose steps it would delay. One that `needsMachine` runs last, with nothing beside it. `--quick` skips one
+ * that `isSlow`.
  * The longest scenarios come first.
  */
 const SCENARIOS = [
@@ -81,6 +82,7 @@ const SCENARIOS = [
     run: mixedCluster,
     options: { subscriptions: 1 },
     isIsolated: true,
+    needsMachine: true,
     isSlow: true,
   },
   ...since('0.3.0').map(release => ({
@@ -134,10 +136,11 @@ console.log(`Installing ${versions.join(', ')}`);
 await installVersions(versions);
 
 // Two at a time: one uses the processor while the other waits for its cluster.
-const queue = selected.filter(({ blocks, run }) => !blocks && run !== sampleApp);
+const queue = selected.filter(({ blocks, needsMachine, run }) => !blocks && !needsMachine && run !== sampleApp);
 const blocking = runEach(selected.filter(({ blocks }) => blocks));
 const samples = runEach(selected.filter(({ run }) => run === sampleApp));
 await Promise.all([blocking, Promise.all([blocking, samples])].map(start => start.then(() => runEach(queue))));
+await runEach(selected.filter(({ needsMachine }) => needsMachine));
 
 async function runEach(scenarios) {
   while (scenarios.length > 0) await runScenario(scenarios.shift());
