@@ -47,7 +47,7 @@ Module({
 const app = await NestFactory.create(AppModule, { logger: ['error'] });
 const [node, client, server] = [GwyhNode, GwyhClientProxy, GwyhServer].map(token => app.get(token));
 traceGwyh({ client, server });
-registerGwyhMetrics({ node, client, server, cache: new GwyhCache(node) });
+registerGwyhMetrics({ node, client, server, cache: new GwyhCache(node, { verify: 0.01 }) });
 for (const event of ['down', 'left']) node.on(event, () => log(event));
 
 const tick = () => client.emit('tick', `${node.id}:${sent++}`);
