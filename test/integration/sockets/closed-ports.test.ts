@@ -52,6 +52,8 @@ describe.each([true, false])('with offload %s,', offload => {
     const total = () => lastValueFrom(gateway.client.send('total', {}));
     const pay = (id, options?) => lastValueFrom(gateway.client.emit('paid', id, options));
     const billing = await startBilling({});
+    // A request waits only 250 ms for an unknown member, and a slow machine takes longer to join.
+    await until(() => gateway.node.members().length === 1 && billing.node.isReady, SOON_MS);
     expect(await total()).toBe(42);
     await until(() => gateway.node.metrics().unicastQueueBytes === 0);
     await pause(300);
