@@ -12,6 +12,9 @@ const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0,
 /** There a single call takes longer than `QUIET_MS`, so the node sees no burst that it could batch. */
 const isEmulated = process.env.PLATFORM === 'arm64';
 
+/** Under emulation, a dozen datagrams use up `MAX_CATCH_UP_MS`, after which a reader stops waiting. */
+const EMULATED_READER = { network: { ...udpNetwork, cpuTime: () => udpNetwork.cpuTime() / 10 } };
+
 describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
   const cluster = new LoopbackCluster(offloads);
   let writer, reader, writerSocket;
@@ -47,7 +50,7 @@ describe.each(SOCKETS.slice(0, 2))('on %s', (_, offloads) => {
 
   beforeAll(async () => {
     writer = await add({ network: { ...udpNetwork, bind } });
-    reader = await add();
+    reader = await add(isEmulated ? EMULATED_READER : {});
     await cluster.ready();
     await writer.cache.invalidate('first', { confirm: true });
     await writer.node.broadcast(Uint8Array.of(0));
