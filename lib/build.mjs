@@ -10,7 +10,7 @@ const TSC = 'node_modules/@typescript/native/bin/tsc';
 const UNBUNDLED = 'dist/unbundled/lib';
 const PAGE = 'dist/lib/dashboard/page';
 const INPUTS = ['lib', 'sample-app', 'package.json', 'package-lock.json', 'tsconfig.json'];
-const OUTPUTS = ['dist/lib', 'dist/cjs', 'dist/unbundled', 'dist/sample-app'];
+const OUTPUTS = ['dist/lib', 'dist/cjs', UNBUNDLED, 'dist/sample-app'];
 /** The digests of the last build's inputs and outputs. */
 const STAMP = 'dist/build.sha256';
 
