@@ -23,7 +23,9 @@ async function startServer(options) {
 function useServers(getOptions) {
   beforeAll(async () => {
     const options = await getOptions();
-    for (servers = []; servers.length < 3;) servers.push(await startServer(options));
+    servers = [];
+    servers.push(await startServer(options));
+    servers.push(...(await Promise.all([startServer(options), startServer(options)])));
     for (const server of servers) await until(() => server.run(io => io.sockets.adapter.serverCount()), 3);
   });
   afterEach(async () => {
