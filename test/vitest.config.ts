@@ -1,6 +1,7 @@
 import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { heapFlags } from './support/heap-flags.js';
 
 /** With forward slashes on Windows too, like Vite's module ids. */
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url)).replaceAll('\\', '/');
@@ -17,6 +18,7 @@ const FAST_SIMULATIONS = 'registerHooks' in nodeModule && {
     '--min-semi-space-size=32',
     '--max-semi-space-size=64',
     '--single-threaded-gc',
+    ...heapFlags(1_000),
   ],
 };
 

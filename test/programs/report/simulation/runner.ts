@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { heapFlags } from '../../../support/heap-flags.js';
 import { environment } from '../../bench/environment.js';
 import type { SimulationResult } from '../../simulator/result.js';
 import type { ScaleResult, SystemResult } from '../../simulator/system/result.js';
@@ -14,17 +15,12 @@ export interface SavedSimulation extends SavedRun {
 const SYSTEM = fileURLToPath(new URL('../../simulator/system/main.js', import.meta.url));
 const ENGINES = fileURLToPath(new URL('../../simulator/main.js', import.meta.url));
 
-/** Without these, the simulator's buffers make V8 mark a large heap all the time, which takes half of the CPU. */
-const NODE_24_FLAGS = [
-  '--external-memory-accounted-in-global-limit',
-  '--initial-old-space-size=4000',
-  '--heap-growing-percent=20',
-];
 const NODE_FLAGS = [
   '--expose-gc',
   '--max-old-space-size=17000',
   '--max-semi-space-size=64',
-  ...(process.version.startsWith('v24.') ? NODE_24_FLAGS : []),
+  '--heap-growing-percent=20',
+  ...heapFlags(4_000),
 ];
 
 /** Does the runs that are not saved yet, each in a new process so that its memory can be measured. Returns how many failed. */

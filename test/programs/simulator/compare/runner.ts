@@ -2,12 +2,13 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { heapFlags } from '../../../support/heap-flags.js';
 import { buildOf } from './builds.js';
 import type { Figures } from './figures.js';
 import type { Run } from './scenarios/measure.js';
 
 /** The library's memory budgets follow the heap limit, so it is the same on every machine. */
-const NODE_FLAGS = ['--max-old-space-size=4096', '--max-semi-space-size=64'];
+const NODE_FLAGS = ['--max-old-space-size=4096', '--max-semi-space-size=64', '--single-threaded-gc', ...heapFlags(1_000)];
 
 /** Runs rows on one commit, or on the working tree, and keeps the results on disk. */
 export class Runner {
