@@ -6,7 +6,12 @@ import type { Progress } from '../wire/flow-frames.js';
 
 /** Events that the engine reports to its host, in order. */
 export type EngineEvent =
-  BroadcastEvent | ChannelEvent | UnicastEvent | MissedEvent | MemberEvent | Readonly<PlainEvent>;
+  | BroadcastEvent
+  | ChannelEvent
+  | UnicastEvent
+  | MissedEvent
+  | MemberEvent
+  | Readonly<PlainEvent>;
 
 type PlainEvent =
   /** A partly received message was discarded. */

@@ -34,7 +34,8 @@ export const SEND_ALL_OPTIONS = [...SEND_OPTIONS, 'includeSelf'];
  * @publicApi
  */
 export type GwyhMemberResult<Value = unknown> =
-  { readonly member: MemberInfo; readonly value: Value } | { readonly member: MemberInfo; readonly error: unknown };
+  | { readonly member: MemberInfo; readonly value: Value }
+  | { readonly member: MemberInfo; readonly error: unknown };
 
 export interface EncodedRequest {
   readonly node: GwyhNode;

@@ -84,7 +84,14 @@ export interface JoinAnswer extends LanePositions {
 
 /** The messages of the kind `eventPositions`. See docs/internals/protocol/direct-events.md. */
 export type PositionsMessage =
-  Greeting | Fence | Farewell | Referral | Summary | RepairRequest | JoinQuery | JoinAnswer;
+  | Greeting
+  | Fence
+  | Farewell
+  | Referral
+  | Summary
+  | RepairRequest
+  | JoinQuery
+  | JoinAnswer;
 
 export function shortIdOf(member: NodeId): string {
   return member.slice(0, 12);

@@ -7,7 +7,15 @@ import { describeValue, GwyhError } from '../../base/errors.js';
  * @publicApi
  */
 export type GwyhUndeliveredReason =
-  'failed' | 'memberLost' | 'noMember' | 'timeout' | 'full' | 'dropped' | 'discarded' | 'unsupported' | 'closed';
+  | 'failed'
+  | 'memberLost'
+  | 'noMember'
+  | 'timeout'
+  | 'full'
+  | 'dropped'
+  | 'discarded'
+  | 'unsupported'
+  | 'closed';
 
 /**
  * A queue group, replica or whole service that has not handled an event.

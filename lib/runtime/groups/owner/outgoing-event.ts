@@ -33,7 +33,16 @@ const NO_MEMBERS: readonly NodeId[] = [];
  * - `ended`: has run, was given up, or has a new owner.
  */
 export type EventState =
-  'new' | 'blocked' | 'queued' | 'assigned' | 'sent' | 'waiting' | 'recalled' | 'paused' | 'offered' | 'ended';
+  | 'new'
+  | 'blocked'
+  | 'queued'
+  | 'assigned'
+  | 'sent'
+  | 'waiting'
+  | 'recalled'
+  | 'paused'
+  | 'offered'
+  | 'ended';
 
 const NEXT_STATES: Record<EventState, readonly EventState[]> = {
   new: ['assigned', 'blocked', 'queued', 'sent', 'paused'],

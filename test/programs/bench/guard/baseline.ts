@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
-import { format } from 'prettier';
+import { format } from 'oxfmt';
 import type { Figures } from './comparison.js';
 import type { Measurement } from './measure.js';
 
@@ -50,10 +50,9 @@ export async function writeBaseline(measurements: readonly Measurement[]): Promi
     processor: processor(),
     operations: Object.fromEntries(operations) as Record<string, Figures>,
   };
-  writeFileSync(
-    FILE,
-    await format(JSON.stringify({ ...read(), [platform()]: baseline }), { parser: 'json', printWidth: 120 }),
-  );
+  const text = JSON.stringify({ ...read(), [platform()]: baseline });
+  const { code } = await format('baseline.json', text, { printWidth: 120 });
+  writeFileSync(FILE, code);
 }
 
 function read(): Baselines {

@@ -8,7 +8,12 @@ import type { Figures } from './figures.js';
 import type { Run } from './scenarios/measure.js';
 
 /** The library's memory budgets follow the heap limit, so it is the same on every machine. */
-const NODE_FLAGS = ['--max-old-space-size=4096', '--max-semi-space-size=64', '--single-threaded-gc', ...heapFlags(1_000)];
+const NODE_FLAGS = [
+  '--max-old-space-size=4096',
+  '--max-semi-space-size=64',
+  '--single-threaded-gc',
+  ...heapFlags(1_000),
+];
 
 /** Runs rows on one commit, or on the working tree, and keeps the results on disk. */
 export class Runner {
