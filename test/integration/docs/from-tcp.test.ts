@@ -6,7 +6,7 @@ import { lastValueFrom, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { GwyhClientProxy, GwyhModule } from '../../../lib/index.js';
 import { moduleOf, startCluster } from '../../unit/nest/applications.js';
-import { importExamples } from './import-examples.js';
+import { importExamples } from '../../slow/docs/import-examples.js';
 
 const { registerFilters } = await importExamples('docs/guides/from-tcp-or-rabbitmq.md');
 
