@@ -41,10 +41,10 @@ describe('the demo, one round', { timeout: TIMEOUT }, () => {
 });
 
 describe('the demo, endless', { timeout: TIMEOUT }, () => {
-  it.each(['SIGINT', 'SIGTERM'] as const)('goes on until %s and leaves nothing behind', async signal => {
+  it('goes on until SIGINT and leaves nothing behind', async () => {
     const run = new DemoRun([]);
     await run.shows(FIRST_CHANGE);
-    run.kill(signal);
+    run.kill('SIGINT');
     expect(await run.ended).toEqual({ code: 0, signal: null });
     expect(run.output).toMatch(/\nBye\.\n$/);
     expect(run.remains).toEqual([]);

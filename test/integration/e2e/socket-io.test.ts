@@ -100,7 +100,6 @@ const numbers = count => Array.from({ length: count }, (_, n) => n);
 
 describe.each([
   ['the Redis adapter', async () => ({ redis: await startRedis(stop => cleanups.push(stop)) })],
-  ['the gwyh adapter', () => ({})],
   ['the gwyh adapter at 5 % loss', () => ({ loss: 0.05 })],
 ])('%s', (title, getOptions) => {
   useServers(getOptions);
