@@ -27,6 +27,9 @@ const SHARED_NAME_WARNING = /Different applications seem to share the service na
 /** True whenever this many processes share two cores, and one of them has just been killed. */
 const CPU_WARNING = /logged: This process is short of CPU/;
 
+/** Most of an instance's work is loading modules, which these flags spare many collections. */
+const QUICK_START = ['--min-semi-space-size=16', '--single-threaded-gc'];
+
 /** Retries until the assertions in `check` hold. */
 export async function eventually(check) {
   const deadline = performance.now() + TIMEOUT_MS;
@@ -55,7 +58,7 @@ class Instance {
 
   /** `prefix` is a command that runs Node.js in a namespace. */
   constructor(version, name, prefix) {
-    const [execPath, ...execArgv] = [...prefix, process.execPath];
+    const [execPath, ...execArgv] = [...prefix, process.execPath, ...QUICK_START];
     this.version = version;
     this.name = name;
     this.child = fork(join(appDirectory(version), 'instance.mjs'), {
