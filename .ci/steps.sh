@@ -109,5 +109,7 @@ export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin:$scratch/pos
 
 # Command prefixes. Node.js 24 starts processes sooner, thanks to its compile cache.
 newest=(env PATH="$scratch/newest:$PATH" NODE_COMPILE_CACHE="$scratch/compile-cache")
+# For steps that download nothing. Loading extra certificates can cost each process a tenth of a second.
+offline=(env --unset NODE_EXTRA_CA_CERTS)
 with_redis=(env LD_LIBRARY_PATH="$scratch/debian/usr/lib/$(uname -m)-linux-gnu")
 project=(node_modules/.bin/vitest run --config test/vitest.config.ts --project)

@@ -69,14 +69,12 @@ export function configOf(folders: string[], settings = {}) {
 
 /** A file's folder decides its project, and so when it runs: see docs/contributing.md. */
 export default defineConfig(({ mode }) => {
+  const library = mode === 'compiled' ? COMPILED_LIBRARY : {};
   const projects = {
-    quick: configOf(['unit', 'smoke', 'repository', 'programs', 'support'], {
-      ...SHORT_RUNS,
-      ...(mode === 'compiled' && COMPILED_LIBRARY),
-    }),
-    slow: configOf(['slow'], UNTIMED),
+    quick: configOf(['unit', 'smoke', 'repository', 'programs', 'support'], { ...SHORT_RUNS, ...library }),
+    slow: configOf(['slow'], { ...UNTIMED, ...library, maxWorkers: 1 }),
     simulation: configOf(['simulation'], { ...UNTIMED, ...FAST_SIMULATIONS }),
-    integration: configOf(['integration'], REAL_TIME),
+    integration: configOf(['integration'], { ...REAL_TIME, ...library }),
     conformance: configOf(['system/conformance']),
     tools: configOf(['system/tools'], TOOLS),
     'release/simulation': configOf(['release/simulation'], { ...UNTIMED, ...FAST_SIMULATIONS }),
