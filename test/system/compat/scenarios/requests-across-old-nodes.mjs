@@ -6,10 +6,9 @@ import { CURRENT } from '../installations.mjs';
 export async function requestsAcrossOldNodes(cluster, [oldest, ...later]) {
   const versions = [CURRENT, ...later];
   const old = await cluster.add(...Array.from({ length: 4 }, () => ({ version: oldest })));
-  const current = await cluster.add(...versions.map(version => ({ version })));
-  for (const node of current) await node.call('serve', { name: node.name });
+  const current = [];
   // Ids are random, so add nodes until old ones separate the new ones on the ring.
-  while (countRunsOfNewNodes(cluster, oldest) < 2) {
+  while (current.length < versions.length || countRunsOfNewNodes(cluster, oldest) < 2) {
     const [node] = await cluster.add({ version: versions[current.length % versions.length] });
     await node.call('serve', { name: node.name });
     current.push(node);
