@@ -1,5 +1,5 @@
 /**
- * Flags of Node.js for a process that simulates. Without them, each 64 MB of datagrams makes V8 mark the whole heap.
+ * Flags of Node.js for a process that simulates. Without them, datagram buffers cause frequent full collections.
  * They are specific to the V8 of Node.js 24.
  *
  * @param megabytes how far the heap grows before its first full collection.

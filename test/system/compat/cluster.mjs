@@ -27,7 +27,7 @@ const SHARED_NAME_WARNING = /Different applications seem to share the service na
 /** True whenever this many processes share two cores, and one of them has just been killed. */
 const CPU_WARNING = /logged: This process is short of CPU/;
 
-/** Most of an instance's work is loading modules, which these flags spare many collections. */
+/** An instance mostly loads modules. These flags reduce the garbage collection during that. */
 const QUICK_START = ['--min-semi-space-size=16', '--single-threaded-gc'];
 
 /** Retries until the assertions in `check` hold. */
