@@ -1,3 +1,4 @@
+import { bareEvents } from './benchmarks/events.js';
 import { benchmarkSections } from './benchmarks/page.js';
 import { patterns } from './benchmarks/patterns.js';
 import type { SavedRuns } from './saved-runs.js';
@@ -10,5 +11,5 @@ These figures each describe one mechanism. [Benchmarks](../performance/benchmark
 [Simulation](../performance/simulation.md) have those for users.`;
 
 export function maintainersPage(saved: SavedRuns): string {
-  return paragraphs([INTRODUCTION, ...benchmarkSections(saved, [patterns]), ...enginesSection(saved)]);
+  return paragraphs([INTRODUCTION, ...benchmarkSections(saved, [bareEvents, patterns]), ...enginesSection(saved)]);
 }

@@ -79,6 +79,7 @@ several times slower. The transports then take turns. A run gives the median of 
 - **Latency** is the time from \`emit()\` to the handler. Half load is half of that transport's own full rate.
 - **Burst** is the time until every listener has ${numberText(BURST_EVENTS)} events that were sent after ${IDLE_SECONDS} s of silence.`,
       ...tables(samples),
+      '[Without Nest](../internals/figures.md#without-nest) compares the libraries alone, and gwyh without offload.',
     ];
   },
 };
@@ -88,7 +89,7 @@ export const bareEvents: Section<BareResult> = {
   title: 'Without Nest',
   body: runs => [
     `\`GwyhNode\` and unencrypted nats.js carry events of ${EVENT_BYTES} bytes, with no Nest on either side. They are separate processes,
-${pathText(runs[0]!.path)}. The method is that of the benchmark of events with Nest.`,
+${pathText(runs[0]!.path)}. The method is that of the [benchmark of events with Nest](../performance/benchmarks.md#events).`,
     ...tables(eventSamples(runs)),
   ],
 };

@@ -1,7 +1,7 @@
 import { provenance, type SavedRuns } from '../saved-runs.js';
 import { paragraphs } from '../text.js';
 import { bottleneck } from './bottleneck.js';
-import { bareEvents, events } from './events.js';
+import { events } from './events.js';
 import { eventFaults, requestFaults } from './faults.js';
 import { invalidation } from './invalidation.js';
 import { keys } from './keys.js';
@@ -18,7 +18,6 @@ const SECTIONS: readonly Section<unknown>[] = [
   services,
   events,
   keys,
-  bareEvents,
   eventFaults,
   requests,
   requestFaults,

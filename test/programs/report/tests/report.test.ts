@@ -13,16 +13,16 @@ const ROOT = join(import.meta.dirname, '../../../..');
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const README = '<!-- benchmarks:start -->\n<!-- benchmarks:end -->\n';
 
-function renderRuns(linesByName: Record<string, string[]>) {
+function renderRuns(linesByName: Record<string, string[]>, pagePath = 'docs/performance/benchmarks.md') {
   const directory = mkdtempSync(join(tmpdir(), 'gwyh-report-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const [name, lines] of Object.entries(linesByName))
     writeFileSync(join(directory, `${name}.jsonl`), lines.join('\n'));
   const files = render(new SavedRuns(directory), README);
-  return { page: files['docs/performance/benchmarks.md']!, readme: files['README.md']! };
+  return { page: files[pagePath]!, readme: files['README.md']! };
 }
 
-const renderBare = (...lines: string[]) => renderRuns({ bare: lines });
+const renderBare = (...lines: string[]) => renderRuns({ bare: lines }, 'docs/internals/figures.md');
 
 function servicesLine(...cpuMs: number[]): string {
   const runs = cpuMs.map(ms => ({
