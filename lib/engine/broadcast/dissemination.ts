@@ -303,16 +303,17 @@ export class Dissemination {
       return this.receiveEachSegment(stream, peer, plaintext.subarray(start, end), now);
     }
     const verdict = window.addRange(sequence, last, now);
+    // A skipped segment may be fetched for another zone after the dedupe window has moved past it.
+    if (verdict !== 'new' && stream.scopes !== undefined && this.cache.isSkipped(stream, sequence)) {
+      const frame = plaintext.slice(start, end);
+      this.cache.add(stream, sequence, now, frame, 0, frame.length, span);
+      return this.forwarder.forwardInTransit(frame, segment, peer, stream, now);
+    }
     if (verdict === 'old') {
       stream.staleSegmentArrived();
       return counters.drop('old_segment', span);
     }
     if (verdict === 'duplicate') {
-      if (stream.scopes !== undefined && this.cache.isSkipped(stream, sequence)) {
-        const frame = plaintext.slice(start, end);
-        this.cache.add(stream, sequence, now, frame, 0, frame.length, span);
-        return this.forwarder.forwardInTransit(frame, segment, peer, stream, now);
-      }
       counters.segmentsDuplicate += span;
       if (peer.isBorder || (!isLarge && link.isOrigin)) link.brought(last);
       this.retransmission.duplicateReceived(stream, peer, sequence, now);

@@ -73,6 +73,18 @@ describe.each([
     expect(worstLatencyMs(deployment)).toBeLessThan(20);
   });
 
+  // The dedupe window of a quiet origin holds 1,024 sequences.
+  it.each([900, 1_200])('a third zone relays an event after it has received %i later ones', async events => {
+    const deployment = await startZones([2, 2, 2], options);
+    sever(deployment, inZone(deployment, 'a'), inZone(deployment, 'b'));
+    const [origin] = inZone(deployment, 'a');
+    await streamEvents(deployment, origin, { events: 1, intervalMs: 5_000 });
+    emitEvents(deployment, origin, 1, 3_000, ['b']);
+    emitEvents(deployment, origin, events, 40, ['c']);
+    await deployment.pass(8_000);
+    expect(faultsIn(deployment)).toEqual([]);
+  });
+
   it('a third zone stops relaying soon after a short cut', async () => {
     const deployment = await startZones([3, 3, 3], options);
     const stream = (events: number) => streamEvents(deployment, inZone(deployment, 'a')[0], { events, zones: ['b'] });
