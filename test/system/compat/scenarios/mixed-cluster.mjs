@@ -18,6 +18,9 @@ export async function mixedCluster(cluster, releases) {
   }
 
   const expected = new Map(nodes.map(node => [node, []]));
+  const awaitDelivery = async () => {
+    for (const [receiver, events] of expected) await receiver.receives(events.map(({ id }) => id));
+  };
   for (const sender of nodes) {
     const scoped = zones.flatMap(zone => ['objects', 'large'].map(name => [name, zone]));
     const unscoped = Object.keys(PAYLOADS).map(name => [name]);
@@ -33,9 +36,11 @@ export async function mixedCluster(cluster, releases) {
         if (zone === undefined || zone === receiver.zone)
           expected.get(receiver).push(...ids.map(id => ({ id, arrives, sender })));
       }
+      // Releases 0.3.0 to 0.8.0 can fail to relay for another zone once 1,024 later segments have arrived.
+      if (isRing && zone !== undefined && name === 'large') await awaitDelivery();
     }
     // Older releases do not wait for listeners, and the events of all nodes together exceed the repair cache.
-    for (const [receiver, events] of expected) await receiver.receives(events.map(({ id }) => id));
+    await awaitDelivery();
   }
   await cluster.stopAndCheck();
 
