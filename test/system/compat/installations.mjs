@@ -15,6 +15,7 @@ export const RELEASES = {
   '0.6.0': '57d6bcd9e5afe04ad4dd88fd574b27e0c1d68df2',
   '0.7.0': '1672e59b96c1d571fbfa765fa41a0c3b6de22f74',
   '0.8.0': '22681cc9a3c84820f7cd36fb7712f9983172a918',
+  '0.9.0': 'ef197339d2ee46b14afc446e7c3e9f7b4f30a6cc',
 };
 
 /** The version name of the working tree. */
