@@ -6,17 +6,7 @@ import compiler from '@typescript/native';
 import ts from 'typescript';
 
 /** The commit of each release, oldest first. */
-export const RELEASES = {
-  '0.1.0': 'f4497850ab79caf45bbdd8ac83b551b155c0e0ed',
-  '0.2.0': '9846bd2824fd750b3d53fdc6004e83db2d68caac',
-  '0.3.0': 'beb77035abc5382c046e93deee8e93162c884715',
-  '0.4.0': '08ade15b38fffc71ffd535551b270054f278d6f4',
-  '0.5.0': '524668a902904730d8b6053b7e4c7a34df84a1af',
-  '0.6.0': '57d6bcd9e5afe04ad4dd88fd574b27e0c1d68df2',
-  '0.7.0': '1672e59b96c1d571fbfa765fa41a0c3b6de22f74',
-  '0.8.0': '22681cc9a3c84820f7cd36fb7712f9983172a918',
-  '0.9.0': 'ef197339d2ee46b14afc446e7c3e9f7b4f30a6cc',
-};
+export const RELEASES = JSON.parse(readFileSync(join(import.meta.dirname, 'releases.json')));
 
 /** The version name of the working tree. */
 export const CURRENT = 'current';

@@ -1,19 +1,21 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { UsageError } from '../../../support/processes/program.js';
 
 /** Inside the checkout, so that every build finds its dependencies in node_modules. */
 const BUILDS = resolve('dist/compare');
+const RELEASES = 'test/system/compat/releases.json';
+const COMMITS = new Map<string, string>(Object.entries(JSON.parse(readFileSync(RELEASES, 'utf8'))));
 
 function git(args: string[], env = process.env): string {
   return execFileSync('git', args, { env, encoding: 'utf8', stdio: 'pipe' }).trim();
 }
 
-/** The folder for the build and figures of a commit, or of the working tree. Equal sources share one. */
+/** The folder for the build and figures of a release, a commit or the working tree. Equal sources share one. */
 export function buildOf(commit: string | undefined): string {
   mkdirSync(BUILDS, { recursive: true });
-  const tree = commit === undefined ? workingTree() : treeOf(commit);
+  const tree = commit === undefined ? workingTree() : treeOf(COMMITS.get(commit) ?? commit);
   const folder = join(BUILDS, tree);
   if (existsSync(folder)) return folder;
 
@@ -35,7 +37,9 @@ function treeOf(commit: string): string {
     git(['rev-parse', '--verify', `${commit}:docs/guides/queue-groups.md`]);
     return git(['rev-parse', '--verify', `${commit}:lib`]);
   } catch {
-    throw new UsageError(`Cannot compare "${commit}". Name a commit of this clone, from release 0.3.0 on.`);
+    throw new UsageError(
+      `Cannot compare "${commit}". Name a release or a commit of this clone, from release 0.3.0 on.`,
+    );
   }
 }
 

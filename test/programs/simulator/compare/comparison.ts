@@ -43,12 +43,13 @@ const text = (value: number | undefined): string => value?.toLocaleString('en-US
 
 /** Two lines for each row, and then lists of the rows that are worse or have a known fault. */
 export function comparisonText(rows: readonly Row[], beforeLabel: string, afterLabel: string): string {
-  const head = ['', 'seeds', '', ...COLUMN_NAMES.map(column => COLUMNS[column].title)];
+  const columns = COLUMN_NAMES.filter(column => rows.some(({ after }) => column in after));
+  const head = ['', 'seeds', '', ...columns.map(column => COLUMNS[column].title)];
   const lines = rows.flatMap(({ name, seeds, before, after }) => {
     const marked = worseColumns(before, after);
     return [
-      [name, String(seeds), beforeLabel, ...COLUMN_NAMES.map(column => text(before[column]))],
-      ['', '', afterLabel, ...COLUMN_NAMES.map(column => (marked.includes(column) ? '!' : '') + text(after[column]))],
+      [name, String(seeds), beforeLabel, ...columns.map(column => text(before[column]))],
+      ['', '', afterLabel, ...columns.map(column => (marked.includes(column) ? '!' : '') + text(after[column]))],
     ];
   });
   const worse = rows.filter(isWorse).map(row => `  ${row.name}: ${changesOf(row)}\n`);

@@ -4,6 +4,7 @@ import { runProgram, UsageError } from '../../../support/processes/program.js';
 import { teller } from '../program.js';
 import { compareOnAllSeeds, compareRow, comparisonText, isWorse, type Row, type Source } from './comparison.js';
 import { typicalOf, worstOf } from './figures.js';
+import { compareGenerated, planText } from './generate.js';
 import { KNOWN_FAULTS } from './known-faults.js';
 import { Runner } from './runner.js';
 import { readSavedFigures, SAVED_FIGURES, saveFigures } from './saved-figures.js';
@@ -25,15 +26,26 @@ Options:
   --warnings      print what the newer side logged on the first seed
   --help
 
+Generated scenarios:
+  npm run simulate -- compare --generate <n> <commit>...    the working tree against each of these commits
+
+  --seed <n>             the number of the first scenario (1)
+  --candidate <commit>   judge this commit instead of the working tree
+  --list                 print the scenarios without running them
+  --warnings             print what each side logged on the first seed of a finding
+
+A release such as 0.9.0 can stand for a commit.
 Builds and results are kept in dist/compare, so a repeated run takes no time.
 `;
 
 const OPTIONS = {
   only: { type: 'string', multiple: true },
+  generate: { type: 'string' },
+  candidate: { type: 'string' },
   list: { type: 'boolean' },
   update: { type: 'boolean' },
   seed: { type: 'string', default: '1' },
-  seeds: { type: 'string', default: '3' },
+  seeds: { type: 'string' },
   'all-seeds': { type: 'boolean' },
   warnings: { type: 'boolean' },
   help: { type: 'boolean' },
@@ -61,16 +73,38 @@ function measuredBy(runner: Runner): Source {
   return async (name, seeds) => typicalOf(await runner.figures(name, seeds));
 }
 
+type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
+
+async function generate(count: number, releases: string[], values: Values): Promise<number> {
+  const misplaced = ['only', 'update', 'seeds', 'all-seeds'].find(option => option in values);
+  if (misplaced !== undefined) throw new UsageError(`--${misplaced} is for the table's rows. Omit it or --generate.`);
+  const numbers = Array.from({ length: count }, (_, i) => positive('seed', values.seed) + i);
+  if (values.list) {
+    for (const number of numbers) process.stdout.write(`Scenario ${number}\n${planText(number)}\n`);
+    return 0;
+  }
+  if (releases.length === 0)
+    throw new UsageError('--generate needs a release or commit to compare with, such as 0.9.0.');
+  const { candidate, warnings: printsWarnings = false } = values;
+  return (await compareGenerated({ numbers, releases, candidate, printsWarnings })) ? 0 : 1;
+}
+
 await runProgram(async () => {
   const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS });
+  if (values.generate !== undefined && !values.help)
+    return generate(positive('generate', values.generate), positionals, values);
   const names = selectRows(values.only);
   if (values.help || values.list) {
     process.stdout.write(values.help ? HELP : `${names.join('\n')}\n`);
     return 0;
   }
+  if (values.candidate !== undefined) throw new UsageError('--candidate needs --generate. For rows, name two commits.');
   const [oldCommit, newCommit, ...rest] = values.update ? [undefined, ...positionals] : positionals;
   if (rest.length > 0) throw new UsageError('Name at most two commits, or one with --update.');
-  const seeds = Array.from({ length: positive('seeds', values.seeds) }, (_, i) => positive('seed', values.seed) + i);
+  const seeds = Array.from(
+    { length: positive('seeds', values.seeds ?? '3') },
+    (_, i) => positive('seed', values.seed) + i,
+  );
 
   const older = oldCommit === undefined ? undefined : new Runner(oldCommit);
   const newer = new Runner(newCommit);

@@ -15,27 +15,34 @@ const NODE_FLAGS = [
   ...heapFlags(1_000),
 ];
 
-/** Runs rows on one commit, or on the working tree, and keeps the results on disk. */
+/** The name of a row, or the number of a generated scenario. */
+export type ScenarioId = string | number;
+
+export class RunError extends Error {}
+
+/** Runs scenarios on one commit, or on the working tree, and keeps the results on disk. */
 export class Runner {
+  readonly label: string;
   private readonly build: string;
   private readonly results: string;
   private worker: ChildProcess | undefined;
 
   constructor(commit: string | undefined) {
+    this.label = commit ?? 'checkout';
     this.build = buildOf(commit);
     this.results = join(this.build, `figures-${scenarioDigest()}`);
     mkdirSync(this.results, { recursive: true });
   }
 
-  async figures(name: string, seeds: readonly number[]): Promise<Figures[]> {
+  async figures(id: ScenarioId, seeds: readonly number[]): Promise<Figures[]> {
     const figures: Figures[] = [];
-    for (const seed of seeds) figures.push((await this.run(name, seed)).figures);
+    for (const seed of seeds) figures.push((await this.run(id, seed)).figures);
     return figures;
   }
 
-  async run(name: string, seed: number): Promise<Run> {
-    const file = join(this.results, `${encodeURIComponent(name)}-${seed}.json`);
-    if (!existsSync(file)) writeFileSync(file, JSON.stringify(await this.runInWorker(name, seed)));
+  async run(id: ScenarioId, seed: number): Promise<Run> {
+    const file = join(this.results, `${encodeURIComponent(id)}-${seed}.json`);
+    if (!existsSync(file)) writeFileSync(file, JSON.stringify(await this.runInWorker(id, seed)));
     return JSON.parse(readFileSync(file, 'utf8')) as Run;
   }
 
@@ -43,23 +50,26 @@ export class Runner {
     if (this.worker?.connected) this.worker.disconnect();
   }
 
-  private runInWorker(name: string, seed: number): Promise<unknown> {
+  private runInWorker(id: ScenarioId, seed: number): Promise<unknown> {
     const program = join(import.meta.dirname, 'scenarios/worker.js');
     const worker = (this.worker ??= fork(program, [join(this.build, 'lib')], { execArgv: NODE_FLAGS }));
     return new Promise((resolve, reject) => {
-      const fail = (): void => reject(new Error(`The row "${name}" failed on seed ${seed}, with the error above.`));
+      const fail = (): void => {
+        this.worker = undefined;
+        reject(new RunError(`Scenario "${id}" failed on ${this.label} with seed ${seed}. The error is above.`));
+      };
       worker.once('exit', fail).once('message', run => {
         worker.off('exit', fail);
         resolve(run);
       });
-      worker.send({ name, seed });
+      worker.send({ id, seed });
     });
   }
 }
 
 function scenarioDigest(): string {
   const hash = createHash('sha256');
-  for (const folder of ['scenarios', '../nodes'].map(each => join(import.meta.dirname, each))) {
+  for (const folder of ['scenarios', 'generated', '../nodes'].map(each => join(import.meta.dirname, each))) {
     for (const file of readdirSync(folder).toSorted()) hash.update(readFileSync(join(folder, file)));
   }
   return hash.digest('hex').slice(0, 12);

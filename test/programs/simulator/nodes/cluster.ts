@@ -38,6 +38,8 @@ export interface Instance {
   readonly eventLoop: EventLoop | undefined;
   hasJoined: boolean;
   hasCrashed?: boolean;
+  /** Whether its Nest application has closed. */
+  hasExited?: boolean;
   /** When it last raised `missed`. */
   missedAt: number;
   /** When it began to close, or `Infinity`. */
@@ -58,6 +60,7 @@ export class Cluster {
   readonly warnings: string[] = [];
   /** Instances that start while this is set run only when it lets them. */
   cpu: Cpu | undefined;
+  private readonly crashed = new Set<string>();
   private readonly sent: Traffic = { bytes: 0, datagrams: 0 };
 
   constructor(
@@ -66,7 +69,8 @@ export class Cluster {
     seed: number,
   ) {
     this.network = new library.VirtualNetwork({ seed, paths });
-    this.network.onDatagram = (_from, _to, { length }) => {
+    this.network.onDatagram = (from, _to, { length }) => {
+      if (this.crashed.has(from.address)) return;
       this.sent.bytes += length;
       this.sent.datagrams++;
     };
@@ -93,12 +97,23 @@ export class Cluster {
     );
   }
 
+  /** The sum of a metric over the instances that have not crashed. */
+  total(metric: 'groupEventsLost' | 'broadcastsUndelivered'): number {
+    return this.instances
+      .filter(each => !each.hasCrashed)
+      .reduce((sum, { node }) => sum + (node.metrics()[metric] ?? 0), 0);
+  }
+
+  hostOf(address: string): number {
+    return this.network.numberOf({ address, port: PORT });
+  }
+
   /** The options with which a node joins this cluster. */
   nodeOptions(service: string, address: string): GwyhNodeOptions & { logger: GwyhLogger } {
     const { network } = this;
-    const host = network.numberOf({ address, port: PORT });
+    const host = this.hostOf(address);
     const warn = (text: unknown): void => {
-      if (!this.instances[host]?.hasCrashed) this.warnings.push(String(text));
+      if (!this.crashed.has(address)) this.warnings.push(String(text));
     };
     return {
       network,
@@ -115,7 +130,7 @@ export class Cluster {
   async start(service: Service): Promise<Instance> {
     const { library, network } = this;
     const address = network.newAddress();
-    const host = network.numberOf({ address, port: PORT });
+    const host = this.hostOf(address);
     const options = this.nodeOptions(service.name, address);
     const { logger } = options;
     const eventLoop = this.cpu && new EventLoop(network, this.cpu, host);
@@ -138,15 +153,20 @@ export class Cluster {
       missedAt: -Infinity,
       stoppedAt: Infinity,
     };
-    node.on('ready', () => (instance.hasJoined = true));
-    node.on('missed', () => (instance.missedAt = this.now));
     for (const { pattern, queue, isRequest, handle } of service.handlers ?? []) {
       instance.server.addHandler(pattern, async data => handle(data, instance), !isRequest, { queue });
     }
-    this.instances.push(instance);
-    this.publishSeeds();
+    this.add(instance);
     await new Promise<void>((resolve, reject) => instance.server.listen(error => (error ? reject(error) : resolve())));
     return instance;
+  }
+
+  /** Adds an instance that has not joined yet. */
+  add(instance: Instance): void {
+    instance.node.on('ready', () => (instance.hasJoined = true));
+    instance.node.on('missed', () => (instance.missedAt = this.now));
+    this.instances.push(instance);
+    this.publishSeeds();
   }
 
   /** Closes in the order of `GwyhModule`. */
@@ -160,8 +180,9 @@ export class Cluster {
 
   /** Cuts an instance off for good. Nobody sees its log or its metrics any more. */
   crash(instance: Instance): void {
-    instance.stoppedAt = this.now;
+    instance.stoppedAt = Math.min(instance.stoppedAt, this.now);
     instance.hasCrashed = true;
+    this.crashed.add(instance.address);
     this.network.partition(...this.instances.filter(each => each.hasCrashed).map(each => [each.address]));
   }
 

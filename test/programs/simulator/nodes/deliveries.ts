@@ -57,6 +57,15 @@ export class Deliveries {
     if (message !== undefined) message.hasFailed = true;
   }
 
+  /** How many running listeners have neither got a message nor raised `missed` since, although its call did not fail. */
+  countUnaware(id: number): number {
+    const message = this.open.get(id);
+    if (message === undefined || message.hasFailed) return 0;
+    return [...message.awaited].filter(
+      each => each !== ANY && each.stoppedAt === Infinity && each.missedAt < message.sentAt,
+    ).length;
+  }
+
   /** @param counted How many messages the emitters' metrics report as lost. */
   figures(counted: number): DeliveryFigures {
     let lost = 0;

@@ -7,6 +7,23 @@ const GIVE_UP_MS = 40_000;
 
 export type Kind = 'plain' | 'group' | 'cache' | 'request';
 
+/** Waits until everything has arrived, or nothing arrives any more. Calls `onProgress` soon after arrivals. */
+export async function drain(
+  cluster: Cluster,
+  deliveries: Pick<Deliveries, 'count' | 'isComplete'>,
+  onProgress?: () => void,
+): Promise<void> {
+  let count = -1;
+  let progressAt = cluster.now;
+  do {
+    await cluster.sleep(1_000);
+    if (deliveries.count === count) continue;
+    count = deliveries.count;
+    progressAt = cluster.now;
+    onProgress?.();
+  } while (!deliveries.isComplete && cluster.now < progressAt + GIVE_UP_MS);
+}
+
 /** Sends and handles messages of one kind, and measures their delivery. */
 export class Workload {
   readonly deliveries: Deliveries;
@@ -54,26 +71,14 @@ export class Workload {
     if (kind !== 'request') this.waitedMs += cluster.now - calledAt;
   }
 
-  /** Waits until everything has arrived, or nothing arrives any more. Calls `onProgress` soon after arrivals. */
-  async drain(onProgress?: () => void): Promise<void> {
-    const { cluster, deliveries } = this;
-    let count = -1;
-    let progressAt = cluster.now;
-    do {
-      await cluster.sleep(1_000);
-      if (deliveries.count === count) continue;
-      count = deliveries.count;
-      progressAt = cluster.now;
-      onProgress?.();
-    } while (!deliveries.isComplete && cluster.now < progressAt + GIVE_UP_MS);
+  drain(onProgress?: () => void): Promise<void> {
+    return drain(this.cluster, this.deliveries, onProgress);
   }
 
   /** `emitMs` is the mean time in `emit()` or `invalidate()`. */
   figures(): DeliveryFigures & { readonly emitMs: number } {
     const metric = this.kind === 'group' ? 'groupEventsLost' : 'broadcastsUndelivered';
-    const counted = this.cluster.instances
-      .filter(each => !each.hasCrashed)
-      .reduce((sum, { node }) => sum + (node.metrics()[metric] ?? 0), 0);
+    const counted = this.cluster.total(metric);
     return { ...this.deliveries.figures(counted), emitMs: this.waitedMs / Math.max(1, this.calls) };
   }
 

@@ -3,7 +3,6 @@ import { compareOnAllSeeds, compareRow, comparisonText, isWorse } from '../compa
 import { typicalOf, worseColumns, worstOf } from '../compare/figures.js';
 import { readSavedFigures } from '../compare/saved-figures.js';
 import { SCENARIOS } from '../compare/scenarios/index.js';
-import { DIMENSIONS, PAIRS } from '../compare/scenarios/pairs.js';
 import { CPUS, KINDS, LINK_DIMENSIONS, PRESSURE } from '../compare/scenarios/pressure.js';
 import { ANY, Deliveries } from '../nodes/deliveries.js';
 
@@ -42,18 +41,6 @@ function missingPairs(dimensions, scenarios) {
 }
 
 describe('the table of scenarios', () => {
-  it('covers every pair of values that the API allows', () => {
-    expect(missingPairs(DIMENSIONS, PAIRS)).toEqual([
-      'cache 20kB',
-      'cache 500kB',
-      'cache one',
-      'cache several',
-      'cache slow',
-      'request ids',
-    ]);
-    expect(PAIRS.flatMap(row => wordsOf(row).filter((word, i) => !(word in DIMENSIONS[i])))).toEqual([]);
-  });
-
   it('covers every pair of values under pressure', () => {
     expect(missingPairs([KINDS, ...LINK_DIMENSIONS], PRESSURE)).toEqual([]);
     expect(missingPairs([KINDS, CPUS], PRESSURE)).toEqual([]);

@@ -1,9 +1,8 @@
 import { LOSSY_LINKS } from './lossy-links.js';
-import { PAIRS } from './pairs.js';
 import { PRESSURE } from './pressure.js';
 import { PROMISE } from './promise.js';
 import { SITUATIONS } from './situations.js';
 import { TOGETHER } from './together.js';
 import { TWO_SITES } from './two-sites.js';
 
-export const SCENARIOS = [...PAIRS, ...SITUATIONS, ...TWO_SITES, ...PRESSURE, ...LOSSY_LINKS, ...TOGETHER, ...PROMISE];
+export const SCENARIOS = [...SITUATIONS, ...TWO_SITES, ...PRESSURE, ...LOSSY_LINKS, ...TOGETHER, ...PROMISE];

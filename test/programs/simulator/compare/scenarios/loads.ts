@@ -1,7 +1,5 @@
 import type { Trial } from './trial.js';
 
-export const EVENTS_PER_SCRIPT = 5;
-
 /** Calls `send` at the scenario's rate, like HTTP routes: no call waits for an earlier one. */
 export async function atSteadyRate({ cluster, scenario }: Trial, send: (index: number) => unknown): Promise<void> {
   const calls: unknown[] = [];
@@ -29,16 +27,5 @@ export const LOADS = {
 
   async burst(trial: Trial): Promise<void> {
     await Promise.all(Array.from({ length: trial.scenario.events }, () => trial.send()));
-  },
-
-  /** Each script starts, sends without waiting to join, and closes. */
-  async script(trial: Trial): Promise<void> {
-    const { cluster, scenario, services } = trial;
-    for (let left = scenario.events; left > 0; left -= EVENTS_PER_SCRIPT) {
-      const script = await cluster.start(services.emitter);
-      await Promise.all(Array.from({ length: Math.min(left, EVENTS_PER_SCRIPT) }, () => trial.send(script)));
-      await cluster.stop(script);
-      await cluster.sleep(500);
-    }
   },
 };

@@ -35,7 +35,7 @@ export interface Scenario {
   readonly bytes: number;
   /** How many patterns are used in turn, or `ids` for a new one in each event. */
   readonly patterns: number | 'ids';
-  readonly load: 'idle' | 'steady' | 'loop' | 'burst' | 'script' | Load;
+  readonly load: 'idle' | 'steady' | 'loop' | 'burst' | Load;
   /** If `load` includes a disturbance, the same load without it. */
   readonly undisturbedLoad?: Load;
   readonly events: number;

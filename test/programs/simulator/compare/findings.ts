@@ -1,0 +1,91 @@
+import { textTable } from '../../bench/text-table.js';
+import { type Column, COLUMN_NAMES, COLUMNS, type Figures } from './figures.js';
+import { averageOf, MAX_SEEDS, type Verdict, verdictOf } from './verdict.js';
+
+/** One build in one generated scenario. */
+export interface Side {
+  readonly label: string;
+  /** The figures of the first `seeds` seeds. */
+  runs(seeds: number): Promise<Figures[]>;
+}
+
+/** How the candidate differs from one release. */
+interface Difference {
+  readonly release: string;
+  readonly seeds: number;
+  readonly confirmed: readonly Column[];
+  readonly suspected: readonly Column[];
+  readonly better: readonly Column[];
+}
+
+export type Outcome = 'fine' | 'unconfirmed' | 'trade' | 'worse';
+
+export interface Finding {
+  readonly outcome: Outcome;
+  readonly differences: readonly Difference[];
+}
+
+/** Tests the candidate against each release by itself, because the best of several runs is partly luck. */
+export async function examine(releases: readonly Side[], candidate: Side): Promise<Finding> {
+  const differences: Difference[] = [];
+  for (const release of releases) differences.push(await differenceOf(release, candidate));
+  return { outcome: outcomeOf(differences), differences };
+}
+
+async function differenceOf(release: Side, candidate: Side): Promise<Difference> {
+  const confirmed: Column[] = [];
+  let suspected = COLUMN_NAMES;
+  for (let seeds = 1; ; seeds++) {
+    const [before = [], after = []] = await runsOf([release, candidate], seeds);
+    const judged = (verdict: Verdict): Column[] =>
+      COLUMN_NAMES.filter(column => !confirmed.includes(column) && verdictOf(before, after, column) === verdict);
+    confirmed.push(...judged('confirmed'));
+    const stillSuspected = judged('suspected');
+    suspected = suspected.filter(column => stillSuspected.includes(column));
+    // Once a scenario is known to be worse, only a loss is worth more seeds.
+    const needsSeeds = confirmed.length === 0 ? suspected.length > 0 : suspected.some(isLoss);
+    if (needsSeeds && seeds < MAX_SEEDS) continue;
+    const better = COLUMN_NAMES.filter(column => verdictOf(after, before, column) === 'confirmed');
+    return { release: release.label, seeds, confirmed, suspected, better };
+  }
+}
+
+/** Waits for all sides even if one fails, because a runner takes one scenario at a time. */
+async function runsOf(sides: readonly Side[], seeds: number): Promise<Figures[][]> {
+  const runs = sides.map(side => side.runs(seeds));
+  await Promise.allSettled(runs);
+  return Promise.all(runs);
+}
+
+function outcomeOf(differences: readonly Difference[]): Outcome {
+  const worse = differences.filter(({ confirmed }) => confirmed.length > 0);
+  if (worse.length === 0) return differences.some(({ suspected }) => suspected.length > 0) ? 'unconfirmed' : 'fine';
+  return worse.length < differences.length && worse.every(isPaidFor) ? 'trade' : 'worse';
+}
+
+/** Only fewer losses make up for a loss. */
+function isPaidFor({ confirmed, better }: Difference): boolean {
+  return confirmed.some(isLoss) ? better.some(isLoss) : better.length > 0;
+}
+
+function isLoss(column: Column): boolean {
+  return COLUMNS[column].countsEverySeed === true;
+}
+
+/** The averages of all sides over the same seeds, with a line for each column that is not zero everywhere. */
+export async function findingTable({ differences }: Finding, sides: readonly Side[]): Promise<string> {
+  const seeds = Math.max(...differences.map(each => each.seeds));
+  const runs = await runsOf(sides, seeds);
+  const lines = COLUMN_NAMES.filter(column => runs.some(each => averageOf(each, column))).map(column => [
+    COLUMNS[column].title,
+    ...runs.map(each => averageOf(each, column)?.toLocaleString('en-US', { maximumSignificantDigits: 3 }) ?? '-'),
+    differences.flatMap(each => remarkOn(each, column) ?? []).join(', '),
+  ]);
+  return textTable([seeds === 1 ? '1 seed' : `${seeds} seeds`, ...sides.map(side => side.label), ''], lines);
+}
+
+function remarkOn({ release, confirmed, suspected, better }: Difference, column: Column): string | undefined {
+  if (confirmed.includes(column)) return `WORSE than ${release}`;
+  if (suspected.includes(column)) return `perhaps worse than ${release}`;
+  return better.includes(column) ? `better than ${release}` : undefined;
+}

@@ -1,0 +1,32 @@
+import { Bottleneck } from '../scenarios/bottleneck.js';
+import type { Links } from '../scenarios/links.js';
+import { RateLimiter } from '../scenarios/rate-limiter.js';
+import type { LimitPlan, NetworkPlan } from './plan.js';
+
+/** The most by which a reordered datagram falls behind. */
+const REORDERING_MS = 5;
+
+/** Returns a function that draws the one-way delay of each datagram. */
+export function delaysOf(links: Links, plan: NetworkPlan): (from: number, to: number, now: number) => number {
+  const { random } = links;
+  const lastArrivals: number[][] = [];
+  return (from, to, now) => {
+    const pathMs = plan.localMs + (links.zoneOf(from) === links.zoneOf(to) ? 0 : plan.apartMs);
+    const arrivals = (lastArrivals[from] ??= []);
+    arrivals[to] = Math.max(arrivals[to] ?? 0, now + pathMs + plan.jitterMs * random.unit());
+    const behindMs = random.unit() < plan.reordering ? REORDERING_MS * random.unit() : 0;
+    return arrivals[to] - now + behindMs;
+  };
+}
+
+export function limitEmitters(links: Links, plan: LimitPlan, isEmitter: (host: number) => boolean): void {
+  const { place, type, bytesPerSecond, bufferBytes } = plan;
+  const limits: Pick<Bottleneck, 'cross'>[] = [];
+  links.bottleneckOf = (from, to) => {
+    if (!isEmitter(from) || (place === 'shared' && isEmitter(to))) return undefined;
+    return (limits[place === 'shared' ? 0 : from] ??=
+      type === 'policer'
+        ? new RateLimiter(bytesPerSecond, bufferBytes)
+        : new Bottleneck(bytesPerSecond, (1_000 * bufferBytes) / bytesPerSecond));
+  };
+}

@@ -1,0 +1,169 @@
+import type { Kind } from '../../nodes/workload.js';
+import { Dice } from './dice.js';
+import type {
+  CachePlan,
+  CallsPlan,
+  ClusterPlan,
+  DeployPlan,
+  HandlersPlan,
+  LimitPlan,
+  NetworkPlan,
+  Period,
+  Plan,
+} from './plan.js';
+
+/** These bound the CPU time of a run. A message counts as at least `MESSAGE_BYTES`. */
+const MAX_DELIVERED_BYTES = 8_000_000;
+const MESSAGE_BYTES = 4_000;
+const MAX_INSTANCE_MS = 600_000;
+const MAX_BACKLOG_MS = 40_000;
+const MAX_SCRIPTS = 6;
+
+/** The same number always gives the same plan. */
+export function drawPlan(number: number): Plan {
+  const dice = new Dice(number);
+  const cluster = drawCluster(dice.fork());
+  const calls = drawCalls(dice.fork(), cluster);
+  return {
+    cluster,
+    calls,
+    network: drawNetwork(dice.fork()),
+    handlers: drawHandlers(dice.fork(), cluster, calls),
+    limit: dice.chance(0.25) ? drawLimit(dice.fork(), cluster, calls) : undefined,
+    partition: dice.chance(calls.durationMs > 20_000 ? 0.4 : 0.05) ? drawPeriod(dice, calls) : undefined,
+    cache: calls.kinds.includes('cache') ? drawCache(dice.fork(), calls) : undefined,
+    deploy: dice.chance(calls.kinds.includes('group') ? 0.5 : 0.2) ? drawDeploy(dice.fork(), calls) : undefined,
+  };
+}
+
+function drawCluster(dice: Dice): ClusterPlan {
+  // Large clusters are rare, because they cost the most.
+  const isLarge = dice.chance(0.1);
+  return {
+    emitters: dice.count(1, 5),
+    listeners: isLarge ? dice.count(12, dice.chance(0.25) ? 70 : 24) : dice.count(1, 11),
+    bystanders: dice.chance(0.3) ? dice.count(1, 8) : 0,
+    isOneService: dice.chance(0.35),
+    zones: dice.count(1, 4),
+    strategy: dice.chance(0.6) ? 'nearest' : dice.pick(['uniform', 'hub-and-spoke', 'prefer-local', 'prefer-remote']),
+    isDnsSampled: dice.chance(0.3),
+    idleMs: !isLarge && dice.chance(0.1) ? dice.between(20_000, 120_000) : dice.between(3_000, 10_000),
+  };
+}
+
+function drawNetwork(dice: Dice): NetworkPlan {
+  return {
+    localMs: dice.between(0.2, 3),
+    apartMs: dice.between(1, 100),
+    jitterMs: dice.chance(0.5) ? dice.between(0.2, 10) : 0,
+    reordering: dice.chance(0.4) ? dice.between(0.005, 0.3) : 0,
+    loss: dice.chance(0.6) ? (1 + dice.below(150)) / 1_000 : 0,
+  };
+}
+
+function drawCalls(dice: Dice, cluster: ClusterPlan): CallsPlan {
+  const kinds = dice.sample<Kind>(['plain', 'plain', 'group', 'cache', 'request'], dice.count(1, 5)).toSorted();
+  const largest = dice.chance(0.25)
+    ? dice.between(50, 5_000)
+    : dice.between(5_000, dice.chance(0.3) ? 500_000 : 100_000);
+  const smaller = Array.from({ length: dice.below(7) }, () => dice.between(20, largest));
+  const sizes = [...smaller, largest].toSorted((a, b) => a - b);
+  const affordable = Math.ceil(MAX_DELIVERED_BYTES / bytesPerCall(cluster, { kinds, sizes }, MESSAGE_BYTES));
+  const count = Math.min(affordable, dice.chance(0.25) ? dice.count(15, 200) : dice.count(200, 1_000));
+  const longestMs = MAX_INSTANCE_MS / (cluster.emitters + cluster.listeners + cluster.bystanders);
+  const isLong = dice.chance(kinds.includes('cache') ? 0.5 : 0.1);
+  const style = dice.chance(0.08) ? 'script' : dice.pick(['burst', 'burst', 'loop'] as const);
+  const batch = dice.count(1, dice.chance(0.2) ? count : 4);
+  return {
+    kinds,
+    sizes,
+    patterns: dice.chance(0.2) ? 'ids' : dice.count(1, 8),
+    count,
+    durationMs: isLong ? dice.between(longestMs / 4, longestMs) : dice.between(1_000, 10_000),
+    batch: style === 'script' ? Math.max(batch, Math.ceil(count / MAX_SCRIPTS)) : batch,
+    style,
+    keys: kinds.includes('group') && dice.chance(0.5) ? dice.count(1, 20) : 0,
+  };
+}
+
+/** The mean of what a call delivers to all its recipients. */
+function bytesPerCall(
+  cluster: ClusterPlan,
+  { kinds, sizes }: Pick<CallsPlan, 'kinds' | 'sizes'>,
+  minBytes: number,
+): number {
+  const others = cluster.listeners + cluster.emitters - 1;
+  const bytes = meanOf(sizes.map(size => Math.max(size, minBytes)));
+  const plain = bytes * (cluster.isOneService ? others : cluster.listeners);
+  const byKind = { plain, cache: minBytes * others, group: bytes + minBytes, request: bytes + minBytes };
+  return meanOf(kinds.map(kind => byKind[kind]));
+}
+
+function meanOf(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value) / values.length;
+}
+
+function drawHandlers(dice: Dice, { listeners }: ClusterPlan, { kinds, count, keys }: CallsPlan): HandlersPlan {
+  const concurrency = dice.chance(0.4) ? dice.count(1, 16) : undefined;
+  const longestMs = (atOnce: number): number => Math.ceil((MAX_BACKLOG_MS * atOnce * kinds.length) / count);
+  const jobsAtOnce = Math.min(keys || Infinity, listeners * (concurrency ?? Infinity));
+  const slowListeners = kinds.includes('plain') && dice.chance(0.3) ? dice.count(1, listeners) : 0;
+  return {
+    slowListeners,
+    slowMs: slowListeners > 0 ? Math.min(dice.between(5, 2_000), longestMs(concurrency ?? Infinity)) : 0,
+    jobMs: kinds.includes('group') && dice.chance(0.7) ? Math.min(dice.between(100, 5_000), longestMs(jobsAtOnce)) : 0,
+    requestMs: kinds.includes('request') && dice.chance(0.3) ? dice.between(1, 50) : 0,
+    concurrency,
+  };
+}
+
+function drawLimit(dice: Dice, cluster: ClusterPlan, calls: CallsPlan): LimitPlan {
+  const place = dice.pick(['uplink', 'shared'] as const);
+  const links = place === 'uplink' ? cluster.emitters : 1;
+  const offered = (1_000 * calls.count * bytesPerCall(cluster, calls, 200)) / calls.durationMs / links;
+  const bytesPerSecond = Math.max(30_000, Math.round(offered / dice.between(0.2, 2)));
+  return {
+    place,
+    type: dice.pick(['queue', 'queue', 'policer']),
+    bytesPerSecond,
+    bufferBytes: dice.between(4_000, Math.min(256_000, bytesPerSecond / 2)),
+  };
+}
+
+function drawPeriod(dice: Dice, { durationMs }: CallsPlan): Period {
+  return { atMs: dice.below(durationMs / 3), forMs: dice.between(durationMs / 5, durationMs) };
+}
+
+function drawCache(dice: Dice, calls: CallsPlan): CachePlan {
+  const options = {
+    ...(dice.chance(0.3) && { ttlMs: dice.between(2_000, 60_000) }),
+    ...(dice.chance(0.4) && { staleMs: dice.between(1_000, 300_000) }),
+    ...(dice.chance(0.5) && { partitionTtlMs: dice.between(1_000, 20_000) }),
+    ...(dice.chance(0.2) && { commitLagMs: dice.between(500, 16_000) }),
+    ...(dice.chance(0.3) && { verify: dice.between(0.01, 1) }),
+  };
+  const listsOrm = dice.chance(0.3);
+  return {
+    options,
+    listsOrm,
+    rows: dice.count(2, 30),
+    loadMs: dice.between(1, 50),
+    commitMs: (listsOrm || 'commitLagMs' in options) && dice.chance(0.5) ? dice.between(10, 2_000) : 0,
+    readsAfterWrite: dice.chance(0.4) ? dice.count(1, 50) : 0,
+    hasMistake: 'verify' in options && dice.chance(0.5),
+    outage: dice.chance(0.25) ? drawPeriod(dice, calls) : undefined,
+  };
+}
+
+function drawDeploy(dice: Dice, { durationMs }: CallsPlan): DeployPlan {
+  const roles = ['emitter', 'listener'] as const;
+  return {
+    atMs: dice.below(durationMs),
+    order: dice.sample(roles, 1 + dice.below(2)),
+    gapMs: dice.between(20, 3_000),
+    surges: dice.chance(0.5),
+    killAfterMs: dice.chance(0.1) ? 0 : dice.between(3_000, 40_000),
+    lateWorkMs: dice.chance(0.3) ? dice.between(2_000, 25_000) : 0,
+    deadLettersAt: roles.filter(() => dice.chance(0.5)),
+  };
+}

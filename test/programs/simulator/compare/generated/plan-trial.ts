@@ -1,0 +1,173 @@
+import { isIP } from 'node:net';
+import { runInVirtualTime } from '../../nodes/clock.js';
+import { Cluster } from '../../nodes/cluster.js';
+import type { Library } from '../../nodes/library.js';
+import { drain } from '../../nodes/workload.js';
+import type { Column, Figures } from '../figures.js';
+import { Links } from '../scenarios/links.js';
+import type { Run } from '../scenarios/measure.js';
+import type { Application, ApplicationService } from './application.js';
+import { delaysOf, limitEmitters } from './conditions.js';
+import { Database, FORGOTTEN_KEY } from './database.js';
+import { Dice } from './dice.js';
+import { Fleet } from './fleet.js';
+import { type Call, Messages } from './messages.js';
+import { isWithin, type Plan, type Role } from './plan.js';
+
+const DNS_SAMPLE = 3;
+const LATE_CALLS = 5;
+/** A build that lacks a cache option does not pay for it, and so sets no standard in these columns. */
+const OPTION_COSTS: readonly Column[] = ['loads', 'failedReads', 'bytes', 'zoneBytes', 'datagrams', 'warnings'];
+
+/** One run of a generated scenario. The seed decides the calls and the fate of each datagram. */
+export class PlanTrial {
+  private readonly dice: Dice;
+  private readonly links: Links;
+  private readonly cluster: Cluster;
+  private readonly fleet: Fleet;
+  private readonly messages: Messages;
+  private readonly database: Database | undefined;
+  private readonly lateCalls: Call[];
+  private startedAt = Infinity;
+  private isOver = false;
+  private missed = 0;
+
+  constructor(
+    library: Library,
+    private readonly plan: Plan,
+    seed: number,
+  ) {
+    this.dice = new Dice(seed).fork();
+    this.links = new Links({ zoneOf: host => host % plan.cluster.zones, apartMs: plan.network.apartMs }, seed);
+    this.cluster = new Cluster(library, this.links, seed);
+    this.messages = new Messages(this.cluster, plan);
+    this.database = plan.cache && new Database(this.cluster, plan.cache, this.dice.fork());
+    this.fleet = new Fleet(
+      this.cluster,
+      role => this.serviceOf(role),
+      application => this.countMissed(application),
+    );
+    this.lateCalls = Array.from({ length: LATE_CALLS }, () => this.messages.draw(this.dice));
+  }
+
+  run(): Promise<Run> {
+    const { cluster, links, fleet, plan, dice } = this;
+    return runInVirtualTime(cluster.network, async () => {
+      this.connect(dice.fork());
+      await fleet.form(plan.cluster);
+      links.loss = plan.network.loss;
+      if (plan.limit) limitEmitters(links, plan.limit, host => fleet.roles[host] === 'emitter');
+
+      this.startedAt = cluster.now;
+      cluster.warnings.length = 0;
+      links.zoneBytes = 0;
+      const meter = cluster.meterTraffic();
+      await Promise.all([
+        this.makeCalls(dice.fork()),
+        this.useDatabase(dice.fork()),
+        plan.deploy && fleet.deploy(plan.deploy),
+      ]);
+      let traffic: Figures = {};
+      await drain(cluster, this.messages, () => (traffic = { ...meter(), zoneBytes: links.zoneBytes }));
+      const run = { figures: this.figures(traffic), warnings: [...cluster.warnings] };
+      this.isOver = true;
+      await fleet.dispose();
+      return run;
+    });
+  }
+
+  private connect(dice: Dice): void {
+    const { cluster, links, plan } = this;
+    const delayOf = delaysOf(links, plan.network);
+    const cutOff = plan.cluster.listeners - 1;
+    links.route = (from, to, now) => {
+      const isCut = (from === cutOff) !== (to === cutOff) && isWithin(plan.partition, now - this.startedAt);
+      return isCut ? Infinity : delayOf(from, to, now);
+    };
+    cluster.network.resolve = async name => {
+      if (isIP(name)) return [name];
+      const addresses = [...this.fleet.listed];
+      return plan.cluster.isDnsSampled ? dice.sample(addresses, DNS_SAMPLE) : addresses;
+    };
+  }
+
+  private serviceOf(role: Role): ApplicationService {
+    const { plan, messages } = this;
+    const options = { strategy: plan.cluster.strategy };
+    if (role === 'bystander') return { name: 'mail', options, handlers: [{ pattern: 'mail.send', handle() {} }] };
+    const listens = role === 'listener' || plan.cluster.isOneService;
+    return {
+      name: listens ? 'billing' : 'orders',
+      options,
+      handlers: listens ? messages.handlers() : [],
+      concurrency: plan.handlers.concurrency,
+      cacheOptions: this.database?.cacheOptions(),
+      onDeadLetter: plan.deploy?.deadLettersAt.includes(role) ? data => messages.recordFailure(data) : undefined,
+      onShutdown: role === 'emitter' && plan.deploy?.lateWorkMs ? emitter => this.workLate(emitter) : undefined,
+    };
+  }
+
+  private async makeCalls(dice: Dice): Promise<void> {
+    const { count, batch, durationMs } = this.plan.calls;
+    const batches = Array.from({ length: Math.ceil(count / batch) }, (): Call[] => []);
+    for (let i = 0; i < count; i++) dice.pick(batches).push(this.messages.draw(dice));
+    const sending = batches.map(async calls => {
+      const place = dice.below(this.plan.cluster.emitters);
+      await this.cluster.sleep(durationMs * dice.unit());
+      await this.sendBatch(this.fleet.places.emitter[place], calls);
+    });
+    await Promise.all(sending);
+  }
+
+  private async sendBatch(emitter: Application | undefined, calls: readonly Call[]): Promise<void> {
+    const { style } = this.plan.calls;
+    if (style === 'script') return this.runScript(calls);
+    if (emitter === undefined) return;
+    // A loop that a stop cuts short would give a faster build more calls to lose.
+    const awaitsEach = style === 'loop' && !this.plan.deploy?.order.includes('emitter');
+    for (const call of calls) {
+      const sent = this.messages.send(emitter, call);
+      if (awaitsEach) await sent;
+    }
+  }
+
+  private async runScript(calls: readonly Call[]): Promise<void> {
+    const { options, cacheOptions } = this.serviceOf('emitter');
+    const script = await this.fleet.start('emitter', { name: 'script', options, cacheOptions });
+    await Promise.all(calls.map(call => this.messages.send(script, call)));
+    await this.fleet.close(script);
+  }
+
+  private async workLate(emitter: Application): Promise<void> {
+    if (this.isOver) return;
+    for (const call of this.lateCalls) {
+      await this.cluster.sleep(this.plan.deploy!.lateWorkMs / LATE_CALLS);
+      void this.messages.send(emitter, call);
+    }
+  }
+
+  private async useDatabase(dice: Dice): Promise<void> {
+    const { emitter, listener } = this.fleet.places;
+    await this.database?.use(dice, this.plan.calls.durationMs, () => dice.pick([...emitter, ...listener]));
+  }
+
+  private countMissed(application: Application): void {
+    const keepsUp = application.stoppedAt === Infinity && !this.messages.isSlow(application);
+    if (keepsUp && this.cluster.now >= this.startedAt) this.missed++;
+  }
+
+  private figures(traffic: Figures): Figures {
+    const { cluster, database, plan, missed } = this;
+    const findings = cluster.warnings.filter(text => text.includes(`"${FORGOTTEN_KEY}"`)).length;
+    const figures = {
+      ...this.messages.figures(),
+      ...database?.figures,
+      ...traffic,
+      ...(plan.cache?.hasMistake && { hiddenMistakes: findings === 0 ? 1 : 0 }),
+      missed,
+      warnings: cluster.warnings.length - findings,
+    };
+    if (database?.unknownOptions.length) for (const column of OPTION_COSTS) delete figures[column];
+    return figures;
+  }
+}
