@@ -3,6 +3,8 @@ import { type Column, COLUMNS, type Figures } from './figures.js';
 /** By the number of further seeds, the value of Student's t that chance exceeds once in 1,000 times. */
 const CRITICAL_T: Readonly<Record<number, number>> = { 5: 7.17, 8: 4.79, 12: 4.02, 16: 3.73 };
 export const MAX_SEEDS = 17;
+/** A further warning on a few seeds is not worth confirming. */
+const MIN_DIFFERENCE = 0.5;
 
 /** A suspected column needs more seeds. */
 export type Verdict = 'fine' | 'suspected' | 'confirmed';
@@ -17,6 +19,7 @@ function looksWorse(before: readonly Figures[], after: readonly Figures[], colum
   const was = averageOf(before, column);
   const is = averageOf(after, column);
   if (was === undefined || is === undefined) return false;
+  if (!COLUMNS[column].countsEverySeed && Math.abs(is - was) < MIN_DIFFERENCE) return false;
   return !COLUMNS[column].allows(is, was) && meanOf(setbacksOf(before, after, column)) > 1e-9;
 }
 

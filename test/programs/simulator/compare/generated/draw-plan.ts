@@ -68,11 +68,14 @@ function drawCalls(dice: Dice, cluster: ClusterPlan): CallsPlan {
     : dice.between(5_000, dice.chance(0.3) ? 500_000 : 100_000);
   const smaller = Array.from({ length: dice.below(7) }, () => dice.between(20, largest));
   const sizes = [...smaller, largest].toSorted((a, b) => a - b);
-  const affordable = Math.ceil(MAX_DELIVERED_BYTES / bytesPerCall(cluster, { kinds, sizes }, MESSAGE_BYTES));
-  const count = Math.min(affordable, dice.chance(0.25) ? dice.count(15, 200) : dice.count(200, 1_000));
-  const longestMs = MAX_INSTANCE_MS / (cluster.emitters + cluster.listeners + cluster.bystanders);
-  const isLong = dice.chance(kinds.includes('cache') ? 0.5 : 0.1);
   const style = dice.chance(0.08) ? 'script' : dice.pick(['burst', 'burst', 'loop'] as const);
+  const instances = cluster.emitters + cluster.listeners + cluster.bystanders;
+  // A script gossips its events to every instance.
+  const callBytes = bytesPerCall(cluster, { kinds, sizes }, MESSAGE_BYTES) * (style === 'script' ? instances : 1);
+  const affordable = Math.ceil(MAX_DELIVERED_BYTES / callBytes);
+  const count = Math.min(affordable, dice.chance(0.25) ? dice.count(15, 200) : dice.count(200, 1_000));
+  const longestMs = MAX_INSTANCE_MS / instances;
+  const isLong = dice.chance(kinds.includes('cache') ? 0.5 : 0.1);
   const batch = dice.count(1, dice.chance(0.2) ? count : 4);
   return {
     kinds,
