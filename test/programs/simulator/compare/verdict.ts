@@ -1,8 +1,8 @@
 import { type Column, COLUMNS, type Figures } from './figures.js';
 
 /** By the number of further seeds, the value of Student's t that chance exceeds once in 1,000 times. */
-const CRITICAL_T: Readonly<Record<number, number>> = { 5: 7.17, 8: 4.79, 12: 4.02, 16: 3.73 };
-export const MAX_SEEDS = 17;
+const CRITICAL_T: Readonly<Record<number, number>> = { 5: 7.17, 8: 4.79, 12: 4.02, 16: 3.73, 24: 3.48 };
+export const MAX_SEEDS = 25;
 /** A further warning on a few seeds is not worth confirming. */
 const MIN_DIFFERENCE = 0.5;
 

@@ -3,9 +3,6 @@ import type { Links } from '../scenarios/links.js';
 import { RateLimiter } from '../scenarios/rate-limiter.js';
 import type { LimitPlan, NetworkPlan } from './plan.js';
 
-/** The most by which a reordered datagram falls behind. */
-const REORDERING_MS = 5;
-
 /** Returns a function that draws the one-way delay of each datagram. */
 export function delaysOf(links: Links, plan: NetworkPlan): (from: number, to: number, now: number) => number {
   const { random } = links;
@@ -13,8 +10,9 @@ export function delaysOf(links: Links, plan: NetworkPlan): (from: number, to: nu
   return (from, to, now) => {
     const pathMs = plan.localMs + (links.zoneOf(from) === links.zoneOf(to) ? 0 : plan.apartMs);
     const arrivals = (lastArrivals[from] ??= []);
-    arrivals[to] = Math.max(arrivals[to] ?? 0, now + pathMs + plan.jitterMs * random.unit());
-    const behindMs = random.unit() < plan.reordering ? REORDERING_MS * random.unit() : 0;
+    const earliest = plan.isJitterQueued ? (arrivals[to] ?? 0) : 0;
+    arrivals[to] = Math.max(earliest, now + pathMs + plan.jitterMs * random.unit());
+    const behindMs = random.unit() < plan.reordering ? plan.reorderingMs : 0;
     return arrivals[to] - now + behindMs;
   };
 }

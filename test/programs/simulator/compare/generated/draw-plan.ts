@@ -55,8 +55,10 @@ function drawNetwork(dice: Dice): NetworkPlan {
   return {
     localMs: dice.between(0.2, 3),
     apartMs: dice.between(1, 100),
-    jitterMs: dice.chance(0.5) ? dice.between(0.2, 10) : 0,
-    reordering: dice.chance(0.4) ? dice.between(0.005, 0.3) : 0,
+    jitterMs: dice.chance(0.7) ? dice.between(0.5, 10) : 0,
+    isJitterQueued: dice.chance(0.3),
+    reordering: dice.chance(0.4) ? dice.between(0.005, 0.2) : 0,
+    reorderingMs: dice.between(1, 20),
     loss: dice.chance(0.6) ? (1 + dice.below(150)) / 1_000 : 0,
   };
 }
@@ -82,7 +84,7 @@ function drawCalls(dice: Dice, cluster: ClusterPlan): CallsPlan {
     sizes,
     patterns: dice.chance(0.2) ? 'ids' : dice.count(1, 8),
     count,
-    durationMs: isLong ? dice.between(longestMs / 4, longestMs) : dice.between(1_000, 10_000),
+    durationMs: isLong ? dice.between(longestMs / 4, longestMs) : dice.between(2_000, 12_000),
     batch: style === 'script' ? Math.max(batch, Math.ceil(count / MAX_SCRIPTS)) : batch,
     style,
     keys: kinds.includes('group') && dice.chance(0.5) ? dice.count(1, 20) : 0,

@@ -40,10 +40,13 @@ export interface NetworkPlan {
   readonly localMs: number;
   /** The further delay between zones. */
   readonly apartMs: number;
-  /** The most by which a queue delays a datagram, and those behind it. */
+  /** Each datagram takes up to this much longer. */
   readonly jitterMs: number;
-  /** The share of datagrams that later ones can overtake. */
+  /** Whether jitter also delays the datagrams behind, as a queue does. Otherwise, they overtake. */
+  readonly isJitterQueued: boolean;
+  /** The share of datagrams that fall behind by `reorderingMs`. */
   readonly reordering: number;
+  readonly reorderingMs: number;
   readonly loss: number;
 }
 
