@@ -24,7 +24,7 @@ export function drawPlan(number: number): Plan {
   const dice = new Dice(number);
   const cluster = drawCluster(dice.fork());
   const calls = drawCalls(dice.fork(), cluster);
-  return {
+  const plan = {
     cluster,
     calls,
     network: drawNetwork(dice.fork()),
@@ -33,6 +33,36 @@ export function drawPlan(number: number): Plan {
     partition: dice.chance(calls.durationMs > 20_000 ? 0.4 : 0.05) ? drawPeriod(dice, calls) : undefined,
     cache: calls.kinds.includes('cache') ? drawCache(dice.fork(), calls) : undefined,
     deploy: dice.chance(calls.kinds.includes('group') ? 0.5 : 0.2) ? drawDeploy(dice.fork(), calls) : undefined,
+  };
+  const isCalm = !plan.limit && !plan.partition && !plan.cache;
+  return isCalm && calls.kinds.includes('group') && dice.chance(0.6) ? withOpenJobs(dice.fork(), plan) : plan;
+}
+
+/** Independent draws would rarely let a deploy meet a backlog of jobs that outlasts the time until the kill. */
+function withOpenJobs(dice: Dice, plan: Plan): Plan {
+  const jobMs = dice.between(500, 5_000);
+  const atOnce = dice.count(1, 4);
+  const hasKeys = dice.chance(0.75);
+  const durationMs = dice.between(500, 3_000);
+  const count = Math.ceil((atOnce * dice.between(10_000, MAX_BACKLOG_MS)) / jobMs);
+  return {
+    ...plan,
+    cluster: { ...plan.cluster, emitters: dice.count(1, 2), listeners: dice.count(1, 4) },
+    calls: {
+      ...plan.calls,
+      kinds: ['group'],
+      sizes: [200],
+      count,
+      durationMs,
+      style: 'burst',
+      keys: hasKeys ? atOnce : 0,
+    },
+    handlers: { slowListeners: 0, slowMs: 0, requestMs: 0, jobMs, concurrency: hasKeys ? undefined : atOnce },
+    deploy: {
+      ...drawDeploy(dice, plan.calls),
+      atMs: durationMs,
+      ...(dice.chance(0.5) && { deadLettersAt: ['emitter'] }),
+    },
   };
 }
 
