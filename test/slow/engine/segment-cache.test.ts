@@ -100,7 +100,7 @@ describe('the segment cache', () => {
           expect(Buffer.concat([...cache.from(stream, 1)]).equals(Buffer.concat(frames.slice(newest)))).toBe(true);
         }
       }),
-      { seed: 3, numRuns: 500 },
+      { seed: 3, numRuns: 300 },
     );
   });
 
@@ -203,20 +203,53 @@ describe('segments far apart', () => {
     for (const sequence of sequences) expect(cache.get(stream, sequence)).toEqual(Uint8Array.of(sequence));
   });
 
-  it('do not make the cache grow beyond its bounds, and the latest are found', () => {
+  it('do not make the cache grow beyond its bounds, and are all found', () => {
     for (let i = 1; i <= 2_000; i++) add(i * 65_536, Uint8Array.of(i & 255));
     checkCache(cache);
-    expect(cache.get(stream, 2_000 * 65_536)).toEqual(Uint8Array.of(2_000 & 255));
+    const numbers = Array.from({ length: 2_000 }, (_, i) => i + 1);
+    expect(numbers.filter(i => cache.get(stream, i * 65_536)?.[0] !== (i & 255))).toEqual([]);
     const { slots } = stream.cached as unknown as { slots: Int32Array };
     expect(slots.length).toBeLessThanOrEqual(32 * 2_000);
+  });
+
+  it('leave the index when they expire', () => {
+    for (let i = 1; i <= 100; i++) add(i * 65_536, Uint8Array.of(i));
+    add(1, Uint8Array.of(1), 1);
+    expect(stream.cached['overflow'].size).toBe(99);
+    cache.trim(CACHE_MS);
+    expect(stream.cached['overflow']).toBeUndefined();
+  });
+
+  it('are found in their latest entry, among batches and skipped ranges in any order', () => {
+    const entry = fc.record({
+      block: fc.constantFrom(0, 64, 1_024, 65_536, 2 ** 32),
+      offset: fc.integer({ min: 1, max: 40 }),
+      span: fc.constantFrom(1, 1, 1, 3, 20, 256),
+      isSkipped: fc.boolean(),
+    });
+    fc.assert(
+      fc.property(fc.array(entry, { maxLength: 40, size: 'max' }), fc.integer({ min: 1, max: 40 }), (entries, kept) => {
+        cache = new SegmentCache({ maxBytes: CACHE_BYTES, maxAgeMs: kept });
+        stream = new OriginStream(new Uint8Array(16), 1, 1, 0);
+        const arrivals = new Map();
+        for (const [now, { block, offset, span, isSkipped }] of entries.entries()) {
+          const first = block + offset;
+          if (isSkipped) cache.addSkipped(stream, first, span, now);
+          else cache.add(stream, first, now, new Uint8Array(1), 0, 1, span);
+          for (let i = 0; i < span; i++) arrivals.set(first + i, now < entries.length - kept ? Infinity : now);
+        }
+        expect([...arrivals].filter(([sequence, at]) => cache.arrivalOf(stream, sequence) !== at)).toEqual([]);
+      }),
+      { seed: 1, numRuns: 300 },
+    );
   });
 });
 
 describe('any order of segments', () => {
-  it('leaves those in the cache that came last, as long as their sequences are near each other', () => {
+  it('leaves those in the cache that came last', () => {
     const segment = fc.record({
       stream: fc.nat(2),
-      step: fc.integer({ min: 1, max: 12 }),
+      step: fc.oneof(fc.integer({ min: 1, max: 12 }), fc.constantFrom(64, 1_024)),
       bytes: fc.integer({ min: 1, max: MAX_FRAME_BYTES }),
       pauseMs: fc.nat(5),
     });

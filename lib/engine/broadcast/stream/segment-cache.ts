@@ -190,17 +190,20 @@ export class SegmentCache {
   private note(stream: OriginStream, sequence: number, number: number): void {
     const index = (stream.cached ??= new SegmentIndex());
     index.held++;
-    while (this.isSlotTaken(index, stream, sequence) && index.mayGrow) this.growIndex(index, stream);
+    while (this.isSlotTaken(index, stream, sequence, number)) {
+      if (!index.mayGrow) return index.noteOverflow(sequence, number);
+      this.growIndex(index, stream);
+    }
     index.note(sequence, number);
   }
 
   /** Whether another cached segment needs the sequence's slot. An unused slot holds 0, which may be an entry too. */
-  private isSlotTaken(index: SegmentIndex, stream: OriginStream, sequence: number): boolean {
+  private isSlotTaken(index: SegmentIndex, stream: OriginStream, sequence: number, number: number): boolean {
     const { entries } = this;
-    const other = index.numberOf(sequence);
+    const other = index.numberInSlot(sequence);
     if (!this.holds(other, stream)) return false;
-    // A fetched segment replaces only its own sequence of a skipped range.
-    if (entries.covers(other, sequence)) return entries.isSkipped(other) && entries.spanOf(other) > index.size;
+    // A later entry replaces only its own sequence of a range, such as a fetched segment of a skipped one.
+    if (entries.covers(other, sequence)) return other !== number && entries.spanOf(other) > index.size;
     return index.nextInSlot(sequence, entries.sequenceOf(other)) <= entries.lastOf(other);
   }
 
@@ -262,7 +265,7 @@ export class SegmentCache {
     entries.clear(oldest);
     if (this.lent.size > 0) this.lent.delete(oldest);
     const span = entries.spanOf(oldest);
-    stream.cached!.held -= span;
+    stream.cached!.remove(oldest, entries.sequenceOf(oldest), span);
     if (stream.cached!.held === 0) stream.cached = undefined;
     this.length -= span;
     this.bytes -= entries.sizeOf(oldest);
