@@ -48,6 +48,24 @@ it('listeners raise missed in time although all their links lack the gossiped ev
   expect(oracle.violations()).toEqual([]);
 });
 
+it.each([100_000, 170_000])('a listener that keeps up at %i bytes/s raises no missed beside a slow one', async rate => {
+  const links = new SlowLinks(1, 25_000);
+  const deployment = createDeployment(1, {}, {}, links);
+  const oracle = new Oracle(deployment);
+  const [emitter, healthy, slow] = await startInstances(deployment, 3);
+  await deployment.pass(3_000);
+  links.limit(deployment, healthy, rate);
+  links.limit(deployment, slow);
+  for (let burst = 0; burst < 8; burst++) {
+    emitEvents(deployment, emitter, 75, 4_000);
+    await deployment.pass(4_000);
+  }
+  expect(healthy.handled).toHaveLength(600);
+  expect(healthy.missed).toEqual([]);
+  expect(slow.missed).not.toEqual([]);
+  expect(oracle.violations()).toEqual([]);
+});
+
 async function startSlowListener(bytesPerSecond: number) {
   const links = new SlowLinks(1, bytesPerSecond);
   const deployment = createDeployment(1, {}, {}, links);
@@ -86,6 +104,24 @@ describe('a listener behind a slow link', () => {
     await load({ ratio: 3, ms: 10_900, bytes: 1_000 });
     emitter.crash();
     expect(await violationsAfter(14_000)).toEqual([]);
+  });
+
+  it.each([14_000, 17_900, 18_900, 28_900])(
+    'raises missed in time if its emitter crashes between two warnings, at %i ms',
+    async ms => {
+      const { emitter, load, violationsAfter } = await startSlowListener(3_000);
+      await load({ ratio: 5, ms, bytes: 1_000 });
+      emitter.crash();
+      expect(await violationsAfter(16_000)).toEqual([]);
+    },
+  );
+
+  it('raises missed only once for a burst, although its emitter is silent afterwards', async () => {
+    const { deployment, emitter, slow } = await startSlowListener(15_000);
+    emitEvents(deployment, emitter, 45, 4_000);
+    await deployment.pass(30_000);
+    expect(unhandledIn(deployment)).toEqual([]);
+    expect(slow.missed).toHaveLength(1);
   });
 
   it('raises missed in time while a repair by another listener still arrives', async () => {

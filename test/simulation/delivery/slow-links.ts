@@ -15,8 +15,8 @@ export class SlowLinks {
     this.random = new SeededRandom(seed).fork();
   }
 
-  limit({ network }, { endpoint }) {
-    const create = () => new Bottleneck(this.bytesPerSecond, this.conditions.bufferMs ?? 100);
+  limit({ network }, { endpoint }, bytesPerSecond = this.bytesPerSecond) {
+    const create = () => new Bottleneck(bytesPerSecond, this.conditions.bufferMs ?? 100);
     this.links.set(network.numberOf(endpoint), { up: create(), down: create() });
   }
 

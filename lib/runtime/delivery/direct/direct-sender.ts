@@ -15,11 +15,10 @@ import { EventLog } from '../log/event-log.js';
 import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
 import { Farewell } from './farewell.js';
-import { FALLBACK_MS, type LateStage, type ListenerHost, type ListenerSender } from './listener-sender.js';
+import { FALLBACK_MS, type ListenerHost, type ListenerSender } from './listener-sender.js';
+import { REVIEW_MS } from '../messages/late-budget.js';
 import { type FenceOptions, Reminders } from './reminders.js';
 import type { Notices } from '../messages/notices.js';
-
-const REVIEW_MS = 1_000;
 
 /** A member is normally heard of within this many ms of its start, and before it is ready. */
 const NOTICED_MS = 2_000;
@@ -194,8 +193,12 @@ export class DirectSender {
     this.pacer.release(listener, this.parts.scheduler.now());
   }
 
-  gossipLate(stage: LateStage, lane: Lane, positions: readonly Position[]): void {
-    this.reminders.addLate(stage, lane, positions);
+  gossipForewarning(lane: Lane, positions: readonly Position[]): void {
+    this.reminders.addForewarning(lane, positions);
+  }
+
+  gossipWarning(lane: Lane): void {
+    this.reminders.addWarning(lane);
   }
 
   canGossip(to: NodeId, since: number): boolean {
@@ -267,13 +270,15 @@ export class DirectSender {
   }
 
   private gossipFence(
-    { name, offset, last }: Lane,
+    { name, offset }: Lane,
     positions: readonly Position[],
     now: number,
-    { to, stage }: FenceOptions = {},
+    { to, late, overdue }: FenceOptions = {},
   ): void {
-    const late = stage && { forewarning: 0, warning: last }[stage];
-    const body = encodePositions({ type: 'fence', origin: this.self, lane: name, positions, offset, late }, now);
+    const body = encodePositions(
+      { type: 'fence', origin: this.self, lane: name, positions, offset, late, overdue },
+      now,
+    );
     this.notices.send(to, Kind.eventPositions, 0, body, name);
   }
 

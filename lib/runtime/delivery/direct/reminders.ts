@@ -1,20 +1,13 @@
 import { type NodeId, put } from '../../../engine/index.js';
 import type { Lane } from '../log/lane.js';
 import type { Position } from '../log/topic.js';
-import { isShort, shortenPositions } from '../messages/positions-messages.js';
-import type { LateStage, ListenerSender } from './listener-sender.js';
+import { WARNING_INTERVAL_MS } from '../messages/late-budget.js';
+import { type Fence, FOREWARNING, isShort, shortenPositions } from '../messages/positions-messages.js';
+import type { ListenerSender } from './listener-sender.js';
 
-/**
- * A listener that nothing else reaches is reminded after this many ms, and then at this interval. It raises `missed` 9 s
- * later, and so within the promised 15 s.
- */
-const UNTOLD_MS = 4_000;
-
-export interface FenceOptions {
+export interface FenceOptions extends Pick<Fence, 'late' | 'overdue'> {
   /** By default, it is for all members. */
   readonly to?: NodeId;
-  /** Set if its events are late. */
-  readonly stage?: LateStage;
 }
 
 /**
@@ -26,56 +19,59 @@ export class Reminders {
   private readonly sentAt = new WeakMap<Lane, number>();
   /** The events that reminders have last named for each listener. */
   private readonly named = new WeakMap<ListenerSender, readonly Position[]>();
-  private readonly late: Record<LateStage, Map<Lane, Map<number, Position>>> = {
-    forewarning: new Map(),
-    warning: new Map(),
-  };
+  /** What the next review gossips, in one message for each lane. */
+  private readonly forewarnings = new Map<Lane, Position[]>();
+  private readonly warnings = new Set<Lane>();
 
   constructor(
     private readonly gossip: (lane: Lane, positions: Position[], now: number, options?: FenceOptions) => void,
   ) {}
 
-  /** The next review names these events in one reminder for the lane. */
-  addLate(stage: LateStage, lane: Lane, positions: readonly Position[]): void {
-    const lanes = this.late[stage];
-    const bySequence = lanes.get(lane) ?? put(lanes, lane, new Map<number, Position>());
-    for (const position of positions) bySequence.set(position.sequence, position);
+  addForewarning(lane: Lane, positions: readonly Position[]): void {
+    const all = this.forewarnings.get(lane) ?? put(this.forewarnings, lane, []);
+    all.push(...positions);
+  }
+
+  addWarning(lane: Lane): void {
+    this.warnings.add(lane);
   }
 
   /** @param listeners all that have something to confirm. */
   review(listeners: ReadonlySet<ListenerSender>, now: number): void {
-    for (const listener of listeners) {
-      const warning = this.late.warning.get(listener.lane);
-      if (warning !== undefined) listener.recordGossipedWarning(warning, now);
-    }
-    this.gossipLate('warning', now);
-    this.gossipLate('forewarning', now);
+    for (const lane of this.warnings) this.warn(lane, listeners, now);
+    this.warnings.clear();
+    for (const [lane, positions] of this.forewarnings)
+      this.gossip(lane, distinct(positions), now, { late: FOREWARNING });
+    this.forewarnings.clear();
     for (const listener of listeners) {
       const { lane } = listener;
-      if (now - (this.sentAt.get(lane) ?? -Infinity) < UNTOLD_MS || this.willNoticeGap(listener)) continue;
-      if (listener.needsReminder(UNTOLD_MS, now) && this.newsFor(listener).length > 0)
-        this.remind(lane, listeners, now);
+      if (now - (this.sentAt.get(lane) ?? -Infinity) < WARNING_INTERVAL_MS || this.willNoticeGap(listener)) continue;
+      if (listener.needsReminder(now) && this.newsFor(listener).length > 0) this.remind(lane, listeners, now);
     }
   }
 
-  private gossipLate(stage: LateStage, now: number): void {
-    for (const [lane, bySequence] of this.late[stage]) this.gossip(lane, [...bySequence.values()], now, { stage });
-    this.late[stage].clear();
+  /** Gossip crosses a full link many times. To be rare, it carries the next warning too, which listeners apply later. */
+  private warn(lane: Lane, listeners: ReadonlySet<ListenerSender>, now: number): void {
+    const ofLane = [...listeners].filter(listener => listener.lane === lane);
+    const warnings = ofLane.flatMap(listener => listener.takeGossipedWarning(now) ?? []);
+    const overdue = distinct(warnings.flatMap(warning => warning.overdue));
+    const nextOverdue = distinct(warnings.flatMap(warning => warning.nextOverdue));
+    this.gossip(lane, nextOverdue, now, { late: lane.last, overdue });
   }
 
   /** Covers the lane's other listeners too. One that has just fallen silent could not wait for the next reminder. */
   private remind(lane: Lane, listeners: ReadonlySet<ListenerSender>, now: number): void {
-    const bySequence = new Map<number, Position>();
+    const shared: Position[] = [];
     for (const listener of listeners) {
       if (listener.lane !== lane) continue;
       const news = this.newsFor(listener);
-      if (isShort(news)) for (const position of news) bySequence.set(position.sequence, position);
+      if (isShort(news)) shared.push(...news);
       // Other members would take the position that stands for older topics as their own.
       else this.gossip(lane, shortenPositions(news), now, { to: listener.member.id });
       this.named.set(listener, listener.lastOwed);
     }
     this.sentAt.set(lane, now);
-    if (bySequence.size > 0) this.gossip(lane, [...bySequence.values()], now);
+    if (shared.length > 0) this.gossip(lane, distinct(shared), now);
   }
 
   /** A member that is down is sent nothing, so the name of one event from that time stands for all later ones. */
@@ -89,4 +85,8 @@ export class Reminders {
     const named = new Set(this.named.get(listener)?.map(({ sequence }) => sequence));
     return listener.lastOwed.filter(({ sequence }) => !named.has(sequence));
   }
+}
+
+function distinct(positions: readonly Position[]): Position[] {
+  return [...new Map(positions.map(position => [position.sequence, position])).values()];
 }

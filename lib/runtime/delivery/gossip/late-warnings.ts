@@ -3,12 +3,11 @@ import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { Lane } from '../log/lane.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { encodeEvents, Flag, QUEUED } from '../messages/direct-messages.js';
+import { LATE_IN_QUEUE_MS } from '../messages/late-budget.js';
 import type { Notices } from '../messages/notices.js';
 
 const TICK_MS = 500;
-
-/** How long an event may wait in the send queue. The rest of the promised 15 s is for the warning to cross the full links. */
-const LATE_TICKS = 6_000 / TICK_MS;
+const LATE_TICKS = LATE_IN_QUEUE_MS / TICK_MS;
 
 interface QueuedEvents {
   /** The tick at which each was queued. */

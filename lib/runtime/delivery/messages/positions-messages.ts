@@ -9,6 +9,9 @@ export const MAX_ORDERING_KEY_BYTES = 32_768;
 /** A list of so many positions is short. With ids of usual length, it fits one datagram. */
 const SHORT_POSITIONS = 8;
 
+/** As a fence's `late`: the emitter forewarns of the events at the positions. */
+export const FOREWARNING = 0;
+
 interface LanePositions {
   /** The emitter. */
   readonly origin: NodeId;
@@ -32,8 +35,13 @@ export interface Fence extends LanePositions {
   readonly type: 'fence';
   /** How many events of the lane were sent directly. */
   readonly offset: number;
-  /** Set if the events at the positions are overdue: the lane's last sequence. 0 forewarns of them. */
+  /** In a warning, the lane's last sequence. Otherwise `FOREWARNING`, or undefined. */
   readonly late?: number | undefined;
+  /**
+   * In a warning, the events that are overdue now. Those at `positions` are overdue after `WARNING_INTERVAL_MS`. Release
+   * 0.9.0 does not know this field, and treats `positions` as overdue now.
+   */
+  readonly overdue?: readonly Position[] | undefined;
 }
 
 /** Gossiped by a closing emitter, before it repeats its last events. The positions are those of the earlier events. */
@@ -103,13 +111,16 @@ export function settledIdOf(member: NodeId, epoch: number): string {
 
 /** The wire has no type. An optional field tells the messages apart. */
 export function encodePositions(message: PositionsMessage, now: number): Uint8Array {
+  const positions = fitPositions(message.positions);
+  const overdue = message.type === 'fence' ? message.overdue : undefined;
   const fields = {
     origin: message.origin,
     lane: message.lane,
-    positions: writePositions(message.positions, now),
+    positions: writePositions(positions, now),
     greeting: message.type === 'greeting' ? [message.knownEpoch, message.sentAt, message.after] : undefined,
     offset: message.type === 'fence' ? message.offset : undefined,
     late: message.type === 'fence' ? message.late : undefined,
+    overdue: overdue && writePositions(fitPositions(overdue), now, positions),
     settled: 'settled' in message ? message.settled : undefined,
     keepers: message.type === 'referral' ? message.keepers : undefined,
     owed: message.type === 'referral' && message.owed.length > 0 ? message.owed : undefined,
@@ -130,6 +141,7 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
     greeting,
     offset,
     late,
+    overdue,
     settled,
     keepers,
     owed = [],
@@ -146,7 +158,8 @@ export function decodePositions(from: NodeId, body: Uint8Array, now: number): Po
   if (typeof asked === 'number') return { type: 'joinQuery', origin, lane, positions, sentAt: asked };
   if (typeof joined === 'number') return { type: 'joinAnswer', origin, lane, positions, joinedAt: joined };
   if (from !== origin) return { type: 'summary', origin, lane, positions };
-  if (offset !== undefined) return { type: 'fence', origin, lane, positions, offset, late };
+  if (offset !== undefined)
+    return { type: 'fence', origin, lane, positions, offset, late, overdue: readPositions(overdue, now, positions) };
   if (isStrings(settled) && isStrings(keepers) && isStrings(owed))
     return { type: 'referral', origin, lane, positions, settled, owed, keepers };
   if (isStrings(settled)) return { type: 'farewell', origin, lane, positions, settled };
@@ -193,19 +206,28 @@ function mergeOlder(positions: readonly Position[]): readonly Position[] {
   return [merged, ...positions.slice(older.length)];
 }
 
-function writePositions(positions: readonly Position[], now: number): unknown[] {
-  return fitPositions(positions).map(({ topic, sequence, at }) => [topic.wireForm, sequence, Math.floor(now - at)]);
+/** @param earlier another list in the same message. A topic that it has is written as its index there. */
+function writePositions(positions: readonly Position[], now: number, earlier: readonly Position[] = []): unknown[] {
+  return positions.map(({ topic, sequence, at }) => {
+    const index = earlier.findIndex(other => other.topic.id === topic.id);
+    return [index < 0 ? topic.wireForm : index, sequence, Math.floor(now - at)];
+  });
 }
 
 /** Undefined if malformed. */
-function readPositions(entries: unknown, now: number): Position[] | undefined {
+function readPositions(entries: unknown, now: number, earlier: readonly Position[] = []): Position[] | undefined {
   if (!Array.isArray(entries)) return undefined;
   const positions: Position[] = [];
   for (const entry of entries as unknown[]) {
-    const [wireForm, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
-    const topic = typeof wireForm === 'string' ? Topic.parse(wireForm) : undefined;
+    const [written, sequence, ageMs] = Array.isArray(entry) ? (entry as unknown[]) : [];
+    const topic = readTopic(written, earlier);
     if (topic === undefined || !isSequence(sequence) || typeof ageMs !== 'number') return undefined;
     positions.push({ topic, sequence, at: now - ageMs });
   }
   return positions;
+}
+
+function readTopic(written: unknown, earlier: readonly Position[]): Topic | undefined {
+  if (typeof written === 'number') return earlier[written]?.topic;
+  return typeof written === 'string' ? Topic.parse(written) : undefined;
 }

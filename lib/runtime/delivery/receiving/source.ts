@@ -3,17 +3,20 @@ import { Kind } from '../../messaging/messages.js';
 import { loggedServiceOf, type Position, type Topic } from '../log/topic.js';
 import type { DeliveryParts } from '../messages/delivery-parts.js';
 import { type EventsMessage, Flag } from '../messages/direct-messages.js';
+import { LATE_MS } from '../messages/late-budget.js';
 import type { Notices } from '../messages/notices.js';
 import {
   encodePositions,
   type Farewell,
   type Fence,
+  FOREWARNING,
   type Greeting,
   settledIdOf,
   type Summary,
 } from '../messages/positions-messages.js';
 import { HeldRequests } from './held-requests.js';
 import { type Arrival, Inbox } from './inbox.js';
+import { LateWatch } from './late-watch.js';
 import { ProgressReports } from './progress-reports.js';
 import type { ServiceReceiver } from './service-receiver.js';
 import { TICK_MS } from './ticks.js';
@@ -23,14 +26,11 @@ const ASK_TICKS = 250 / TICK_MS;
 const ASK_AGAIN_TICKS = 2_000 / TICK_MS;
 
 /** It raises `missed` after this long without progress: while the emitter is alive, and once it seems to have failed. */
-const OVERDUE_TICKS = 9_000 / TICK_MS;
+const LATE_TICKS = LATE_MS / TICK_MS;
 const FAILED_TICKS = 3_000 / TICK_MS;
 
 /** The same if the emitter only may be holding events back. If it is cut off, it may return with them. */
 const OPEN_TICKS = 25_000 / TICK_MS;
-
-/** A forewarned listener that gets no message for this long cannot count on the warning, and raises `missed`. */
-const SILENT_TICKS = 4_000 / TICK_MS;
 
 export interface SourceHost {
   readonly parts: DeliveryParts;
@@ -56,6 +56,7 @@ export class Source {
   readonly inbox: Inbox;
   readonly reports: ProgressReports;
   private readonly requests = new HeldRequests();
+  private readonly lateWatch: LateWatch;
   private greeting: OpenGreeting | undefined;
   /** The epoch of the profile that the emitter was last sent because it used an older one. */
   private sentEpoch = -1;
@@ -67,9 +68,6 @@ export class Source {
   private expectedForService = 0;
   /** What had arrived before the first repair from another service. Such a repair leaves out the events for this one. */
   private beforeForeignRepair = Infinity;
-  /** The last event that the emitter has forewarned of, and the ticks since its last message. */
-  private forewarned = 0;
-  private silentTicks = 0;
   /** How long the inbox has waited without a delivery, and its count of deliveries at the last tick. */
   private stalledTicks = 0;
   private deliveriesAtTick = 0;
@@ -80,6 +78,7 @@ export class Source {
     private readonly host: SourceHost,
   ) {
     this.inbox = new Inbox(id, lane, host.parts, host.service);
+    this.lateWatch = new LateWatch(this.inbox);
     this.reports = new ProgressReports(this.inbox, host.parts, host.notices, () => host.watch(this));
   }
 
@@ -108,7 +107,7 @@ export class Source {
   receiveEvents(message: EventsMessage, epoch: number, arrival: Arrival, isByNotice: boolean, now: number): void {
     const { inbox, reports } = this;
     const { flags, previous, last, count } = message;
-    this.silentTicks = 0;
+    this.lateWatch.recordMessage(message);
     if (flags & Flag.late) return this.receiveWarning(message);
     if (flags & Flag.farewell) return this.receiveRepeated(message, arrival, now);
     reports.way = isByNotice ? 'notice' : 'unicast';
@@ -155,15 +154,18 @@ export class Source {
     this.update();
   }
 
-  receiveFence({ positions, offset, late }: Fence): void {
+  receiveFence({ positions, offset, late, overdue = positions }: Fence): void {
     const { inbox } = this;
     const followsGossip = inbox.firstGossiped !== undefined && this.host.parts.isOrdered(inbox.lane);
     const expected = this.readPositions(positions, followsGossip);
-    // Expecting overdue events would make this node ask for them, over a link that is full already.
-    if (late !== undefined && late > 0) return inbox.reportOverdue(expected, late);
-    this.beginWait(expected);
-    inbox.setFence(offset, expected);
-    if (late === 0) this.forewarn(expected);
+    if (late === undefined || late === FOREWARNING) {
+      this.beginWait(expected);
+      inbox.setFence(offset, expected);
+      if (late === FOREWARNING) this.lateWatch.forewarn(expected);
+    } else {
+      // Expecting overdue events would make this node ask for them, over a link that is full already.
+      this.lateWatch.receiveGossiped(this.readPositions(overdue, followsGossip), expected, late);
+    }
     this.update();
   }
 
@@ -203,7 +205,7 @@ export class Source {
     this.stalledTicks = isStalled ? this.stalledTicks + 1 : 0;
     this.deliveriesAtTick = inbox.deliveries;
     reports.countTick();
-    if (this.isForewarned) this.countSilence();
+    this.lateWatch.tick();
     const isLive = this.host.parts.messenger.isLive(inbox.id);
     if (this.stalledTicks >= this.maxStalledTicks(isLive)) {
       inbox.giveUp(isLive ? 'delayed' : 'lost');
@@ -222,10 +224,6 @@ export class Source {
     return this.inbox.state !== 'complete' || this.greeting !== undefined;
   }
 
-  private get isForewarned(): boolean {
-    return this.forewarned > this.inbox.received;
-  }
-
   private get ownService(): string | undefined {
     const { directory, messenger } = this.host.parts;
     return directory.nameOf(messenger.self.id)?.service;
@@ -234,9 +232,9 @@ export class Source {
   private maxStalledTicks(isLive: boolean): number {
     switch (this.inbox.state) {
       case 'awaitingGossip':
-        return OVERDUE_TICKS;
+        return LATE_TICKS;
       case 'awaitingDirect':
-        return isLive && this.inbox.expected !== this.expectedBySummary ? OVERDUE_TICKS : FAILED_TICKS;
+        return isLive && this.inbox.expected !== this.expectedBySummary ? LATE_TICKS : FAILED_TICKS;
       case 'open':
       case 'complete':
         return OPEN_TICKS;
@@ -249,7 +247,7 @@ export class Source {
     if (greeting !== undefined && inbox.isDue(greeting)) this.answerGreeting(greeting);
     reports.completeAnswer();
     if (!this.holdsRequests) requests.serveAll();
-    if (this.isWaiting || this.isForewarned || reports.isWatchingHandlers) {
+    if (this.isWaiting || this.lateWatch.needsTicks || reports.isWatchingHandlers) {
       host.watch(this);
       if (inbox.heldBytes > 0) host.limitHeldBytes();
     } else {
@@ -262,20 +260,8 @@ export class Source {
   /** A warning that calls no event overdue is a forewarning. */
   private receiveWarning({ previous, last }: EventsMessage): void {
     if (previous > 0) return this.inbox.reportOverdue(previous, last);
-    this.forewarn(last);
+    this.lateWatch.forewarn(last);
     this.update();
-  }
-
-  private forewarn(sequence: number): void {
-    if (!this.isForewarned) this.silentTicks = 0;
-    this.forewarned = Math.max(this.forewarned, sequence);
-  }
-
-  private countSilence(): void {
-    this.silentTicks++;
-    if (this.silentTicks < SILENT_TICKS) return;
-    this.inbox.reportOverdue(this.forewarned, this.forewarned);
-    this.forewarned = 0;
   }
 
   /** The message does not continue what has arrived, and is discarded. */

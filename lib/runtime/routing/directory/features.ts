@@ -1,7 +1,7 @@
 import { announcesInterest, Capability, type NodeId, type Peer } from '../../../engine/index.js';
 
-/** Of the delivery protocol: 1 in release 0.5.0, up to 4 in 0.8.0. Release 0.4.0 announces none, which counts as 0. */
-export const REVISION = 4;
+/** Of the delivery protocol: 1 in release 0.5.0, up to 5 in 0.10.0. Release 0.4.0 announces none, which counts as 0. */
+export const REVISION = 5;
 
 /** A member's `Interest`. Undefined until the member is ready and its profile has arrived, and before release 0.4.0. */
 type Revised = { readonly revision: number } | undefined;
@@ -68,6 +68,9 @@ export const Supports = {
 
   /** 0.8.0: says when it joined. */
   joinQueries: (interest: Revised): boolean => hasRevision(interest, 4),
+
+  /** 0.10.0: after a gossiped warning of late events, raises `missed` again if the emitter falls silent. */
+  awaitingWarnings: (interest: Revised): boolean => hasRevision(interest, 5),
 } as const;
 
 function hasRevision(interest: Revised, revision: number): boolean {

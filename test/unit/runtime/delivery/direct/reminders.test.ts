@@ -18,6 +18,20 @@ function takeReminders() {
 }
 
 describe('a reminder', () => {
+  it.each([
+    { revision: 4, isReminded: true },
+    { revision: 5, isReminded: false },
+  ])('follows a gossiped warning only for a listener of an older release: %j', ({ revision, isReminded }) => {
+    lab.add({ names: ['a'], revision }).setPath('silent');
+    times(35, () => {
+      lab.emit('a');
+      lab.pass(1_000);
+    });
+    const lates = bystander.take('eventPositions').map(({ late }) => late);
+    expect(lates.filter(late => late > 0)).toHaveLength(3);
+    expect(lates.slice(lates.findIndex(late => late > 0)).includes(undefined)).toBe(isReminded);
+  });
+
   it('names an earlier event if the listener stops listening to the last one', () => {
     const listener = lab.add({ names: ['a', 'b'] });
     listener.setPath('silent');

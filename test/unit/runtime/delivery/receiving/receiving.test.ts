@@ -464,3 +464,28 @@ it('a poll for an outdated interest holds requests', () => {
   poll(0);
   expect(request()).toBe(true);
 });
+
+const warn = overdue => emitter.sendPositions({ a: 3 }, { offset: 3, late: 4, overdue });
+
+describe('a gossiped warning', () => {
+  it.each([
+    { received: 1, overdue: [[0, 2, 0]], seconds: [0, 14] },
+    { received: 2, overdue: [[0, 2, 0]], seconds: [4, 14] },
+    { received: 3, overdue: [[0, 2, 0]], seconds: [] },
+    { received: 2, overdue: undefined, seconds: [0, 14] },
+    { received: 2, overdue: [[7, 2, 0]], seconds: [0, 14] },
+  ])('raises missed when a lacking event is overdue, and again if the emitter falls silent: %j', row => {
+    emitter.sendEvent(row.received, { count: row.received });
+    warn(row.overdue);
+    expect(awaitMissed()).toEqual(row.seconds.map(second => `delayed after ${second} s`));
+    expect(lab.isIdle).toBe(true);
+  });
+
+  it('raises no missed for events that arrive before they are overdue', () => {
+    emitter.sendEvent(2, { count: 2 });
+    warn([[0, 2, 0]]);
+    lab.pass(3_900);
+    emitter.sendEvent(3);
+    expect(awaitMissed()).toEqual([]);
+  });
+});
