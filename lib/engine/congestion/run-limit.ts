@@ -3,7 +3,7 @@ import type { Report } from './path-measurement.js';
 /** The limit of `UDP_SEGMENT` on every kernel that has it. */
 const MAX_RUN_DATAGRAMS = 64;
 
-/** Time between a lost run and the next trial, ms. It doubles with each loss until a trial passes. */
+/** Time between a lost run and the next trial, ms. It doubles with each loss until as long a run passes. */
 const MIN_PAUSE_MS = 50;
 export const MAX_PAUSE_MS = 60_000;
 
@@ -26,6 +26,8 @@ export class RunLimit {
   private missing = 0;
   private trialAt = -Infinity;
   private pauseMs = MIN_PAUSE_MS;
+  /** The length of the last run that was lost. */
+  private lostLength = 0;
   private lostPairs = 0;
   private hasReported = false;
 
@@ -58,11 +60,12 @@ export class RunLimit {
     if (length === 0) return false;
     watched.length = 0;
     if (lost < length) {
-      if (length > this.limit) this.pauseMs = MIN_PAUSE_MS;
+      if (length >= this.lostLength) this.pauseMs = MIN_PAUSE_MS;
       this.limit = Math.max(this.limit, length);
       return false;
     }
     this.limit = Math.min(this.limit, length >> 1);
+    this.lostLength = length;
     this.trialAt = now + this.pauseMs;
     this.pauseMs = Math.min(MAX_PAUSE_MS, 2 * this.pauseMs);
     if (length > 2) return false;

@@ -5,8 +5,8 @@ function createLink() {
   const limit = new RunLimit();
   const link = { limit, now: 0, counter: 0, received: 0, verdicts: 0, send };
   /** Sends the longest allowed run, and applies its report 10 ms later. Returns its length. */
-  function send(lostOf = _length => 0) {
-    const length = limit.maxLength(link.now);
+  function send(lostOf = _length => 0, queued = Infinity) {
+    const length = Math.min(queued, limit.maxLength(link.now));
     if (length > 1) limit.onRun(1, link.counter, length);
     // The report request follows in a datagram of its own.
     link.counter += length + 1;
@@ -48,6 +48,13 @@ describe('RunLimit', () => {
     expect(lengths.slice(0, 5)).toEqual([64, 32, 16, 8, 4]);
     expect(new Set(lengths.slice(5))).toEqual(new Set([4, 8]));
     expect(lengths.filter(length => length > 4).length).toBeLessThan(10);
+  });
+
+  it('keeps backing off although shorter runs pass between the lost ones', () => {
+    const { send } = createLink();
+    const lengths = repeat(1_000, () => send(dropAbove(4), 5));
+    expect(lengths.filter(length => length === 5).length).toBeLessThan(10);
+    expect(lengths).toContain(4);
   });
 
   it('ignores a loss that is shorter than the run', () => {
