@@ -7,6 +7,7 @@ export class LossSample {
   settled = 0;
   lost = 0;
   ms = 0;
+  private skippedMs = 0;
   private arrivedBytes = 0;
 
   /** The fraction that is missing, from 0 to 1. */
@@ -14,9 +15,9 @@ export class LossSample {
     return this.missing > 0 ? Math.min(1, this.missing / this.sent) : 0;
   }
 
-  /** Bytes per ms. */
+  /** Bytes per ms in which the sender could send. */
   get arrivalRate(): number {
-    return this.arrivedBytes / this.ms;
+    return this.arrivedBytes / Math.max(1, this.ms - this.skippedMs);
   }
 
   add(round: Round): void {
@@ -25,6 +26,7 @@ export class LossSample {
     this.settled += round.settled;
     this.lost += round.lost;
     this.ms += round.ms;
+    this.skippedMs += round.skippedMs;
     this.arrivedBytes += round.arrivalRate * round.ms;
   }
 
@@ -39,6 +41,7 @@ export class LossSample {
     this.settled = 0;
     this.lost = 0;
     this.ms = 0;
+    this.skippedMs = 0;
     this.arrivedBytes = 0;
   }
 }

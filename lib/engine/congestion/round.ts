@@ -1,6 +1,8 @@
 /** The measurements of one round. */
 export interface Round {
   readonly ms: number;
+  /** The part of `ms` in which the sender was stalled, and which it did not make up for. */
+  readonly skippedMs: number;
   /** From sending to report, without waits for either host, ms. */
   readonly roundTripMs: number;
   /** Queueing delay, and the delay variation without a queue, ms. */
@@ -16,7 +18,7 @@ export interface Round {
   readonly settled: number;
   /** Whether there was more to send than the rate let through. */
   readonly isLimited: boolean;
-  /** Whether data was waiting throughout, for the rate or for a window. */
+  /** Whether data has been waiting since well before the round, for the rate or for a window. */
   readonly isBacklogged: boolean;
   /** Whether the sender was rate-limited throughout, which makes `arrivalRate` a valid sample. */
   readonly isRateSample: boolean;
@@ -56,10 +58,7 @@ export function isLonger(ms: number, queueMs: number, noiseMs: number): boolean 
   return queueMs > ms + QUEUE_DEVIATIONS * noiseMs;
 }
 
-/** Delay variation above which a path counts as jittery, ms. */
-export const JITTER_MS = 5;
-
 /** By how many datagrams `missing` may be wrong, because jitter reorders them. */
 export function reorderedIn({ noiseMs, sent, ms }: Round): number {
-  return noiseMs > JITTER_MS ? (QUEUE_DEVIATIONS * noiseMs * sent) / ms : 0;
+  return (QUEUE_DEVIATIONS * noiseMs * sent) / ms;
 }

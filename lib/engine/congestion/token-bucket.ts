@@ -4,11 +4,19 @@
  */
 export const CATCH_UP_MS = 20;
 
+/** What is always made up: the lateness of a punctual timer, ms, and at least two datagrams. */
+const TICK_MS = 2;
+const MIN_TICK_BYTES = 2_400;
+
 /**
  * Spreads the datagrams for one peer over time. The balance may go negative by one datagram, so that any size
  * eventually passes.
  */
 export class TokenBucket {
+  /** Whether to make up for a late timer. A short buffer would drop that burst at any rate. */
+  catchesUp = true;
+  /** The sending time that was not made up for that reason, ms. The reader resets it. */
+  skippedMs = 0;
   private tokens: number;
   /** Whether something waits for the rate. */
   private isHolding = false;
@@ -45,12 +53,19 @@ export class TokenBucket {
     this.tokens -= bytes;
   }
 
+  private get maxCatchUp(): number {
+    if (this.catchesUp) return Math.max(this.burst, CATCH_UP_MS * this.bytesPerMs);
+    return Math.max(MIN_TICK_BYTES, TICK_MS * this.bytesPerMs);
+  }
+
   private fill(now: number): void {
     const elapsed = this.filledAt === undefined ? 0 : now - this.filledAt;
     this.filledAt = now;
     if (elapsed <= 0) return;
-    const most = this.isHolding ? Math.max(this.burst, CATCH_UP_MS * this.bytesPerMs) : this.burst;
+    const most = this.isHolding ? this.maxCatchUp : this.burst;
+    const earned = this.tokens + elapsed * this.bytesPerMs;
+    if (this.isHolding && !this.catchesUp && earned > most) this.skippedMs += (earned - most) / this.bytesPerMs;
     // Keep catch-up tokens above the burst size until they are spent.
-    this.tokens = Math.max(this.tokens, Math.min(most, this.tokens + elapsed * this.bytesPerMs));
+    this.tokens = Math.max(this.tokens, Math.min(most, earned));
   }
 }

@@ -17,6 +17,7 @@ interface Setting {
   readonly ours?: readonly number[];
   readonly tcps?: readonly number[];
   readonly deafUntil?: number;
+  readonly lateTimers?: number;
   readonly seed?: number;
   readonly warmUpMs?: number;
   readonly ms?: number;
@@ -41,7 +42,7 @@ export function run(setting: Setting) {
     ? new RateLimiter(clock, mbits * 125, bucketBytes)
     : new Bottleneck(clock, mbits * 125, bufferMs, bufferDatagrams);
   const random = new SeededRandom(seed);
-  const path = { latencyMs, jitterMs, loss, deafUntil };
+  const path = { latencyMs, jitterMs, loss, deafUntil, lateTimers: setting.lateTimers };
   const senders = ours.map(startAt => new OurSender(clock, link, random, { ...path, startAt }));
   const rivals = tcps.map(startAt => new TcpSender(clock, link, latencyMs, startAt));
   clock.run(warmUpMs);

@@ -25,3 +25,12 @@ describe.each([1, 2, 3])('a link that drops before it delays, seed %i', seed => 
     expect(Math.min(...shares)).toBeGreaterThan(0.2);
   });
 });
+
+it.each([
+  ['a short buffer', { mbits: 20, bufferMs: 2.6, lateTimers: 0.01 }],
+  ['a rate limiter', { ...LIMITED_PATH, lateTimers: 0.3 }],
+])('a sender whose timers are late uses most of a link with %s', (_, setting) => {
+  const runs = [1, 2, 3, 4, 5, 6, 7, 8].map(seed => run({ ...setting, seed }));
+  expect(runs.reduce((sum, { share }) => sum + share, 0) / runs.length).toBeGreaterThan(0.8);
+  expect(Math.max(...runs.map(({ loss }) => loss))).toBeLessThan(0.1);
+});

@@ -20,6 +20,8 @@ export interface OurSenderOptions {
   /** Share of datagrams and of reports that is lost by chance. */
   readonly loss: number;
   readonly startAt: number;
+  /** Share of the sender's timers that fire 2 to 10 ms late. */
+  readonly lateTimers?: number;
   /** Until then no report comes back, ms: the receiver gets no processor. */
   readonly deafUntil?: number;
   /** What the clock of the receiver shows, less its offset, ms: another time where it is being slewed, or stood still. */
@@ -62,7 +64,9 @@ export class OurSender {
       if (flow.shouldRequestReport(clock.now)) this.send(REQUEST_BYTES, false);
       if (readyAt <= clock.now) this.send(DATAGRAM_BYTES, true);
     } while (readyAt <= clock.now);
-    clock.at(Math.max(clock.now + TIMER_MS, readyAt), () => this.pump());
+    const { lateTimers } = this.options;
+    const lateMs = lateTimers && this.random.unit() < lateTimers ? 2 + 8 * this.random.unit() : 0;
+    clock.at(Math.max(clock.now + TIMER_MS, readyAt) + lateMs, () => this.pump());
   }
 
   private send(bytes: number, isData: boolean): void {

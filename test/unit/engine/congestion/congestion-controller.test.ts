@@ -16,6 +16,7 @@ import { EMPTY_QUEUE_MS, QUEUE_MS, type Round } from '../../../../lib/engine/con
 
 const QUIET: Round = {
   ms: 25,
+  skippedMs: 0,
   roundTripMs: 10,
   queueMs: 0,
   noiseMs: 0,
@@ -191,8 +192,10 @@ describe('a steady link', () => {
     steady();
     rounds(3, { queueMs: QUEUE_MS + 1, arrivalRate: 900 });
     expect(control.mode).toBe('drain');
+    const deliveredRate = control.rate * (1 - flood.missing / flood.sent);
     rounds(1, flood);
     expect(control.rate).toBeLessThanOrEqual(DRAIN_RATIO * 50);
+    expect(control.rate).toBeCloseTo(TRIMMED_RATIO * deliveredRate, 6);
   });
 
   it('ignores a brief process stall', () => {
@@ -278,6 +281,11 @@ describe('loss on a link that has shown no queue for a while', () => {
   ])('of %i in 100 leaves a sender without a backlog in the mode %s', (lost, mode) => {
     lose(5, lost, { isBacklogged: false });
     expect(control.mode).toBe(mode);
+  });
+
+  it('is not inferred from a burst that the report request has overtaken', () => {
+    lose(1, 25, { isBacklogged: false, missing: 90 });
+    expect(control.mode).toBe('steady');
   });
 });
 

@@ -3,7 +3,7 @@ import { LossClassifier, lossesExceed } from '../../../../lib/engine/congestion/
 import { SeededRandom } from '../../../../lib/testing/seeded-random.js';
 
 function roundOf(sent, lost) {
-  return { sent, settled: sent, missing: lost, lost, ms: 100, arrivalRate: 1, isBacklogged: true };
+  return { sent, settled: sent, missing: lost, lost, ms: 100, noiseMs: 0, arrivalRate: 1, isBacklogged: true };
 }
 
 /** Rounds of a hundred datagrams in 100 ms, each lost with this probability. Returns how often they were too many. */

@@ -44,7 +44,8 @@ it.each([
   ['16 reports without a queue', free(16), 0, false],
   ['16 reports without a queue, the last 999 ms ago', free(16), 999, false],
   ['16 reports without a queue, the last a second ago', free(16), 1_000, true],
-  ['one report with a queue among the last 16', [...free(20), 30, ...free(15)], 0, true],
+  ['one report with a queue among the last 16', [...free(20), 30, ...free(15)], 0, false],
+  ['two reports in a row with a queue among the last 17', [...free(20), 30, 30, ...free(15)], 0, true],
 ])('a light stream needs a window unless its link has just shown a free path: %s', (_, queuesMs, ageMs, isNeeded) => {
   const heartbeats = new RoundTrip();
   heartbeats.sample(40, 0);
