@@ -283,8 +283,11 @@ describe('loss on a link that has shown no queue for a while', () => {
     expect(control.mode).toBe(mode);
   });
 
-  it('is not inferred from a burst that the report request has overtaken', () => {
-    lose(1, 25, { isBacklogged: false, missing: 90 });
+  it.each([
+    { missing: 90, lost: 25 },
+    { sent: 49, missing: 21, lost: 7, settled: 8 },
+  ])('is not inferred from a burst that the report request has overtaken: %o', round => {
+    lose(1, 0, { ...round, isBacklogged: false });
     expect(control.mode).toBe('steady');
   });
 });
