@@ -1,3 +1,6 @@
+// Must come first.
+import './nest/internals/load-order.js';
+
 export * from './runtime/index.js';
 
 export { gwyh } from './nest/module/gwyh.bootstrap.js';
