@@ -30,10 +30,20 @@ export function decodeEndpoint(bytes: Uint8Array): Endpoint | undefined {
   const port = readUint(bytes, bytes.length - 2, 2);
   if (port === 0) return undefined;
   const isIpv4 = bytes.length === IPV4_BYTES;
-  const first = bytes[0]!;
-  if (isIpv4 ? first === 0 || first >= 224 : first === 0xff || isUnspecified(bytes) || isMappedIpv4(bytes))
-    return undefined;
+  if (!(isIpv4 ? isUnicastIpv4(bytes) : isUnicastIpv6(bytes))) return undefined;
   return { address: isIpv4 ? formatIpv4(bytes) : formatIpv6(bytes), port };
+}
+
+/** Includes 240.0.0.0/4, which networks that are short of addresses use. */
+function isUnicastIpv4(bytes: Uint8Array): boolean {
+  const first = bytes[0]!;
+  const isMulticast = first >= 224 && first < 240;
+  const isBroadcast = first === 0xff && bytes.subarray(1, 4).every(byte => byte === 0xff);
+  return first !== 0 && !isMulticast && !isBroadcast;
+}
+
+function isUnicastIpv6(bytes: Uint8Array): boolean {
+  return bytes[0] !== 0xff && !isUnspecified(bytes) && !isMappedIpv4(bytes);
 }
 
 function isUnspecified(bytes: Uint8Array): boolean {

@@ -93,7 +93,7 @@ describe('a gossiped address', () => {
     expect(decodeEndpoint(fromHex(bytes))).toBeUndefined();
   });
 
-  it.each(['127.0.0.1', '192.168.0.1', '223.255.255.255', '::1', 'fe80::1', 'fc00::7'])(
+  it.each(['127.0.0.1', '192.168.0.1', '223.255.255.255', '240.0.0.0', '255.255.255.254', '::1', 'fe80::1', 'fc00::7'])(
     'is accepted for %s',
     address => {
       expect(decodeEndpoint(encodeEndpoint({ address, port: 1 })!)).toEqual({ address, port: 1 });
