@@ -91,6 +91,7 @@ export class RunningNode {
       settings,
       () => engine.peerCount > 0,
       () => socket.address.port,
+      () => this.connectivity.isSingleReplica(),
     );
     this.seeds = new SeedResolver(
       network,

@@ -33,6 +33,7 @@ export class ConnectionWarnings {
     private readonly hasPeers: () => boolean,
     /** The port that the node has now. */
     private readonly port: () => number,
+    private readonly isSingleReplica: () => boolean,
   ) {
     this.throttle = new LogThrottle(settings.network, WARN_MS);
     if (settings.peers.length > 0) this.listenForSilence(SILENCE_MS);
@@ -73,13 +74,21 @@ export class ConnectionWarnings {
 
   /** The likely reason why the node has no peers, and the remedy. */
   explainIsolation(): string {
-    const seeds = this.settings.peers.map(formatSeed).join(', ');
     const checks = 'Check that they are running and reachable over UDP, and that keys, cluster name and clocks match.';
-    return `No response from the seeds (${seeds}). ${this.finding ?? checks}`;
+    return `No response from the seeds (${this.seedNames}). ${this.finding ?? checks}`;
   }
 
   stop(): void {
     this.cancelNext();
+  }
+
+  private get seedNames(): string {
+    return this.settings.peers.map(formatSeed).join(', ');
+  }
+
+  private warnOfNoPeers(message: string): void {
+    if (!this.hasWarnedOfNoPeers) this.settings.logger.warn(message);
+    this.hasWarnedOfNoPeers = true;
   }
 
   private warn(finding: string): void {
@@ -100,10 +109,16 @@ export class ConnectionWarnings {
     const isDisplaced = isBindFlexible && this.port() !== bind.port;
     // The first node on a machine is its own default seed, so no reply is expected.
     if (isPeersDefault && !isDisplaced) {
-      if (keys === undefined || this.hasWarnedOfNoPeers) return;
-      this.hasWarnedOfNoPeers = true;
-      logger.warn(
+      if (keys === undefined) return;
+      this.warnOfNoPeers(
         'No peers found and no seeds configured. Set "peers" (GWYH_PEERS), or list this node as a seed on another node.',
+      );
+      return;
+    }
+    if (!isDisplaced && this.isSingleReplica()) {
+      this.warnOfNoPeers(
+        `The seeds (${this.seedNames}) list only this node. That is normal for a single replica. ` +
+          'If other instances are running, check "peers" (GWYH_PEERS).',
       );
       return;
     }

@@ -56,3 +56,33 @@ it('a cache follows the join of a mock that has only the published API', async (
   await cluster.add([{ peers: [node.address.address] }]);
   expect([await read(), await read()]).toEqual([4, 4]);
 });
+
+it('nodes in 240.0.0.0/4 find each other through one seed', async () => {
+  const cluster = new NodeCluster();
+  for (const host of ['240.1.0.1', '247.0.0.2', '255.1.0.3']) {
+    await cluster.start({ bind: `${host}:6969`, peers: ['240.1.0.1'] });
+  }
+  await cluster.pass(10_000, 1_000);
+  expect(cluster.nodes.map(node => node.members().length)).toEqual([2, 2, 2]);
+  expect(cluster.warnings).toEqual([]);
+});
+
+it.each([
+  [{ bind: '0.1.2.3:6969' }, [expect.stringContaining('do not pass on the address 0.1.2.3')]],
+  [{ bind: '0.1.2.3:6969', advertise: '240.1.2.3:6969' }, []],
+])('an address that gossip discards draws a warning unless another is advertised: %j', async (options, expected) => {
+  const cluster = new NodeCluster();
+  await cluster.start(options);
+  expect(cluster.warnings).toEqual(expected);
+});
+
+it('a single replica warns once, and again each minute when a silent seed is listed', async () => {
+  const cluster = new NodeCluster();
+  cluster.network.names.set('shop.test', ['10.9.0.1']);
+  await cluster.start({ bind: '10.9.0.1:6969', peers: ['shop.test'] });
+  await cluster.pass(300_000, 5_000);
+  expect(cluster.warnings).toEqual([expect.stringContaining('(shop.test:6969) list only this node')]);
+  cluster.network.names.set('shop.test', ['10.9.0.1', '10.9.0.2']);
+  await cluster.pass(120_000, 5_000);
+  expect(cluster.warnings.slice(1)).toEqual(Array(2).fill(expect.stringContaining('No response from the seeds')));
+});

@@ -17,6 +17,7 @@ function start(options: GwyhNodeOptions = {}): ConnectionWarnings {
     resolveSettings({ network, logger, ...options }, {}),
     () => hasPeers,
     () => port,
+    () => false,
   );
 }
 

@@ -1,0 +1,20 @@
+import { decodeEndpoint, encodeEndpoint } from '../../../engine/index.js';
+import type { GwyhLogger } from '../../base/logger.js';
+import { isWildcardHost } from '../../network/host-port.js';
+
+/** Names the node's own addresses that members would discard when they hear of them by gossip. */
+export function warnOfDiscardedHosts(hosts: readonly string[], logger: GwyhLogger): void {
+  for (const host of hosts.filter(isDiscarded)) {
+    logger.warn(
+      `Members do not pass on the address ${host}, so some may never find this node, and miss its events. ` +
+        'Set "bind" or "advertise" to an ordinary unicast address.',
+    );
+  }
+}
+
+function isDiscarded(host: string): boolean {
+  // Peers see a mapped address as IPv4.
+  const address = host.replace(/^::ffff:(?=\d+\.)/i, '');
+  const bytes = encodeEndpoint({ address, port: 1 });
+  return bytes !== undefined && !isWildcardHost(address) && decodeEndpoint(bytes) === undefined;
+}
