@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache } from '../../../lib/cache/index.js';
 import { NodeCluster } from '../../support/nodes/node-cluster.js';
@@ -11,6 +12,7 @@ class Shop {
   cluster = new NodeCluster(1, { conditions: { loss: 0.01 } });
   pods = [];
   discovery;
+  lookups = 0;
 
   static async open(discovery) {
     const shop = Object.assign(new Shop(), { discovery });
@@ -24,7 +26,16 @@ class Shop {
   }
 
   get peers() {
+    if (this.discovery === 'a sample') return () => this.sample();
     return { 'a name': [NAME], 'a provider': () => this.hosts, 'fixed seeds': this.hosts.slice(-2) }[this.discovery];
+  }
+
+  /** Three of four hosts, as Consul's DNS answers. */
+  sample() {
+    const [random] = createHash('sha256')
+      .update(String(this.lookups++))
+      .digest();
+    return this.hosts.length < 4 ? this.hosts : this.hosts.toSpliced(random % 4, 1);
   }
 
   async start({ isListed = true, ...options } = {}) {
@@ -128,6 +139,8 @@ const INCIDENTS = [
 const PARTITIONS = [
   [1, 'a name'],
   [2, 'a name'],
+  [1, 'a sample'],
+  [2, 'a sample'],
   [1, 'fixed seeds'],
   [2, 'fixed seeds'],
 ];

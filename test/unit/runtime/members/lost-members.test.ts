@@ -9,7 +9,7 @@ function endpointOf(text) {
   return { address, port: Number(port) };
 }
 
-let lost, members, seconds;
+let lost, members, seconds, lookups;
 
 function change(type, id, fields = {}) {
   const member = { id, zone: 'a', service: 'shop', endpoint: endpointOf(id), ...members.get(id), ...fields };
@@ -26,9 +26,19 @@ function pass(duration) {
   return lost.awaited;
 }
 
+/** Gives the same answer several times, and returns the members that keep the node partitioned. */
+function repeat(times, hosts, interval = 10) {
+  for (let i = 0; i < times; i++) {
+    pass(interval);
+    list(...hosts);
+  }
+  return pass(0);
+}
+
 beforeEach(() => {
   members = new Map();
   seconds = 0;
+  lookups = 0;
   lost = new LostMembers({
     self: { id: 'self', zone: 'a', startedAt: 0 },
     seeds: [SEED],
@@ -38,6 +48,7 @@ beforeEach(() => {
     serviceOf: id => members.get(id)?.service ?? 'shop',
     nameOf: id => id,
     hasLeft: id => members.get(id).state === 'left',
+    lookUpSeeds: () => lookups++,
   });
   change('up', 'a');
   change('up', 'b');
@@ -100,7 +111,41 @@ describe('with a list of replicas, a loss', () => {
     pass(60);
     change('down', 'a');
     list('self', 'b');
-    expect([pass(599), pass(1)]).toEqual([['a'], []]);
+    expect(repeat(59, ['self', 'b'], 60)).toEqual(['a']);
+  });
+
+  it('is not ended by a list that has once omitted this node', () => {
+    change('down', 'a');
+    list('a', 'b');
+    expect(repeat(20, ['self', 'b'])).toEqual(['a']);
+  });
+
+  it.each([
+    ['is ended', 30, []],
+    ['is not ended', 31, ['a']],
+  ])('%s by a list that once omitted a replica %i s after its start', (_name, age, expected) => {
+    change('up', 'c');
+    list('self', 'a', 'b', 'c');
+    repeat(1, ['self', 'a', 'b'], age);
+    repeat(3, ['self', 'a', 'b', 'c'], 60);
+    change('down', 'a');
+    expect(repeat(9, ['self', 'b', 'c'])).toEqual(expected);
+  });
+
+  it('ends after eight answers of full length, and causes lookups only until then', () => {
+    const hosts = ['self', 'b', 'c'];
+    change('down', 'a');
+    expect([repeat(7, hosts), repeat(1, hosts), pass(100), lookups]).toEqual([['a'], [], [], 7]);
+  });
+
+  it('is not ended by a sample that is cached for a minute', () => {
+    change('down', 'a');
+    expect(repeat(60, ['self', 'b', 'c'], 1)).toEqual(['a']);
+  });
+
+  it('is not ended while dropped addresses keep returning', () => {
+    change('down', 'a');
+    for (const host of 'cdcdcd') expect(repeat(3, ['self', 'b', host])).toEqual(['a']);
   });
 
   it('is not ended by the drop of an earlier member at that address', () => {
@@ -128,6 +173,7 @@ describe('with a list of replicas, a loss', () => {
 
 it.each([
   ['has ended if it was short-lived', {}, []],
+  ['is missing until eight answers have omitted it', { earlierAnswers: 6 }, ['c']],
   ['is missing if it ran for two minutes', { lifetime: 120 }, ['c']],
   ['is missing until a lookup is recent enough', { lookupAfter: 29 }, ['c']],
   ['is missing if the list omits another replica', { hosts: ['self', 'a'] }, ['c']],
@@ -137,7 +183,9 @@ it.each([
 ])('a member that was never listed %s', (_name, options, expected) => {
   const { lifetime = 119, lookupAfter = 30, hosts = ['self', 'a', 'b'], service = 'shop' } = options;
   change('up', 'c', { service });
-  pass(lifetime);
+  const { earlierAnswers = 7 } = options;
+  repeat(earlierAnswers, hosts);
+  pass(lifetime - 10 * earlierAnswers);
   change('down', 'c');
   pass(lookupAfter);
   list(...hosts);
