@@ -129,7 +129,7 @@ export class GwyhNode {
    * passphrase.
    */
   start(): Promise<void> {
-    if (this.isClosed) return Promise.reject(new GwyhClosedError('The node was closed. Create a new GwyhNode.'));
+    if (this.isClosed) return Promise.reject(notRunningError(this));
     this.starting ??= this.open();
     return this.starting;
   }
@@ -167,7 +167,7 @@ export class GwyhNode {
   async ready({ timeoutMs }: { timeoutMs?: number | string } = {}): Promise<void> {
     if (typeof timeoutMs !== 'number') timeoutMs = isUnset(timeoutMs) ? undefined : delay(timeoutMs, 'timeoutMs');
     if (this.isReady) return;
-    if (this.isClosed) throw new GwyhClosedError('The node was closed.');
+    if (this.isClosed) throw notRunningError(this);
     const { network, peers } = this.settings;
     await new Promise<void>((resolve, reject) => {
       let cancelTimeout: (() => void) | undefined;
@@ -454,7 +454,7 @@ export class GwyhNode {
 
   private startedRequests(): Messaging {
     const { running } = this;
-    if (running === undefined) throw new GwyhClosedError('The node is not running: await start() first.');
+    if (running === undefined || running.messaging.client.isClosed) throw notRunningError(this);
     return running.messaging;
   }
 
@@ -589,7 +589,7 @@ export class GwyhNode {
 
   private throwIfUnsendable(payload: Uint8Array, isOpen: boolean): void {
     const { observer, maxMessageBytes } = this.settings;
-    if (!isOpen) throw new GwyhClosedError('The node is not running: await start() first.');
+    if (!isOpen) throw notRunningError(this);
     if (observer) throw new GwyhOptionsError('observer', true, 'an observer cannot broadcast. Remove the option.');
     if (!isBytes(payload)) throw new GwyhArgumentError('payload', payload, 'use a Uint8Array or Buffer.');
     if (payload.length > maxMessageBytes) throw new GwyhMessageTooLargeError(payload.length, maxMessageBytes);
@@ -597,3 +597,8 @@ export class GwyhNode {
 }
 
 const OWN_BROADCAST = GwyhNode.prototype.broadcast;
+
+function notRunningError(node: GwyhNode): GwyhClosedError {
+  if (!node.isClosed) return new GwyhClosedError('The node is not running: await start() first.');
+  return new GwyhClosedError(node[INTERNALS].closedMessage ?? 'The node was closed. Create a new GwyhNode.');
+}

@@ -23,6 +23,7 @@ import { OWN, withProviders } from './gwyh.providers.js';
 import { GwyhServer } from '../server/gwyh.server.js';
 import { GwyhShutdownModule, LastShutdownHook } from './gwyh-shutdown.module.js';
 import { setHookOrder } from '../internals/container.js';
+import { onFailedShutdown } from '../internals/failed-shutdown.js';
 import { MissedHooks } from './missed-hooks.js';
 import { ModuleBootstrap } from './module-bootstrap.js';
 import {
@@ -32,9 +33,13 @@ import {
   type GwyhClientRegistration,
 } from './service-clients.js';
 import { identityOf } from '../../runtime/base/identity.js';
+import { internalsOf } from '../../runtime/node-internals.js';
 
 /** Interval at which shutdown polls `httpServer.listening`. Node.js emits `close` only after all requests end. */
 const LISTENING_CHECK_MS = 50;
+
+const SHUT_DOWN =
+  'The node was closed, because the application has shut down. Await this work in a shutdown hook, such as onApplicationShutdown().';
 
 /**
  * Joins the application to a cluster. The module runs the `@EventPattern()` handlers of all controllers, and
@@ -60,7 +65,7 @@ const LISTENING_CHECK_MS = 50;
  * The socket is bound in the last `onApplicationBootstrap` hook. During shutdown the node keeps running while HTTP
  * requests are in flight, since they may read caches and emit. Then, before any other `onApplicationShutdown` hook or
  * when `gracePeriodMs` expires, it stops accepting events and waits for running handlers. It leaves the cluster after
- * the last hook, so that every hook can emit.
+ * the last hook, so that requests and hooks can emit however long they take.
  * Call `app.enableShutdownHooks()` to shut down on signals.
  *
  * @publicApi
@@ -71,7 +76,7 @@ export class GwyhModule
   implements OnApplicationBootstrap, OnModuleDestroy, BeforeApplicationShutdown, OnApplicationShutdown
 {
   private readonly bootstrap: ModuleBootstrap;
-  private leaveTimer: NodeJS.Timeout | undefined;
+  private shutdownTimer: NodeJS.Timeout | undefined;
 
   /** Called by Nest. Import `GwyhModule.forRoot()` instead. */
   constructor(
@@ -140,37 +145,53 @@ export class GwyhModule
   }
 
   /**
-   * Nest closes the HTTP server next and waits for its requests without a timeout, so a timer ensures a graceful leave.
+   * Nest closes the HTTP server next and waits for its requests without a timeout, so a timer prepares for a kill.
    * The timer starts when the server stops listening, which other hooks (such as Terminus's) may delay.
    */
   beforeApplicationShutdown(): void {
+    // The last hook is never reached then, but others may still be running.
+    onFailedShutdown(this.moduleRef, () => this.afterGracePeriod(() => this.leave()));
     const httpServer = this.adapterHost.httpAdapter?.getHttpServer() as { readonly listening: boolean } | undefined;
     if (!httpServer?.listening) return;
-    this.leaveTimer ??= setInterval(() => {
+    this.shutdownTimer ??= setInterval(() => {
       if (httpServer.listening) return;
-      clearInterval(this.leaveTimer);
       this.server.beginGracePeriod();
-      this.leaveTimer = setTimeout(() => void this.leave(), this.settings.gracePeriodMs);
+      this.afterGracePeriod(async () => {
+        await this.prepareForKill();
+        await this.bootstrap.undelivered.settleEvents();
+      });
     }, LISTENING_CHECK_MS);
   }
 
   /** Stops handling events. The node leaves after the last shutdown hook. */
   async onApplicationShutdown(): Promise<void> {
-    clearTimeout(this.leaveTimer);
+    clearTimeout(this.shutdownTimer);
     await this.server.close();
     await this.bootstrap.undelivered.settleEvents();
-    // In case a later hook hangs or throws, so that the last one is never reached.
-    this.leaveTimer = setTimeout(() => void this.leave(), this.settings.gracePeriodMs).unref();
+    this.afterGracePeriod(() => this.prepareForKill());
+  }
+
+  /** Replaces the step that was planned before. */
+  private afterGracePeriod(step: () => Promise<void>): void {
+    clearTimeout(this.shutdownTimer);
+    this.shutdownTimer = setTimeout(() => void step(), this.settings.gracePeriodMs).unref();
+  }
+
+  /** An overdue application may be killed at any moment, or may go on sending for minutes. */
+  private async prepareForKill(): Promise<void> {
+    await this.server.close();
+    await internalsOf(this.node).announceEnd();
   }
 
   private async leave(): Promise<void> {
-    clearTimeout(this.leaveTimer);
+    clearTimeout(this.shutdownTimer);
     this.bootstrap.stop();
     await this.server.close();
     // A test may replace the client with a mock.
     const client: Partial<GwyhClientProxy> = this.client;
     await client.settled?.(this.settings.gracePeriodMs);
     await client.close?.();
+    internalsOf(this.node).closedMessage = SHUT_DOWN;
     await this.node.close();
     // Closing the node fails the emits that are still queued.
     client.flushWarnings?.();

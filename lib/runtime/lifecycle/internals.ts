@@ -32,7 +32,11 @@ export interface NodeInternals {
   readonly connectivity: Pick<Connectivity, 'isPartitioned' | 'partitionedUntil' | 'missing'> | undefined;
   /** See `JoinProgress.wasListConfirmed()`. A node that is not running has nothing to wait for. */
   readonly wasListConfirmed: boolean;
+  /** Whether `announceEnd()` was called. */
+  readonly isEnding: boolean;
 
+  /** The message of the errors after `close()`. `GwyhModule` sets it. */
+  closedMessage?: string;
   /** Lists the application's provider instances: all, or the singletons that have a token. `GwyhModule` sets it. */
   listProviders?: (token?: unknown) => unknown[];
   /** Has each handler call of this process run in an enclosure from now on. The Nest layer sets it. */
@@ -70,6 +74,8 @@ export interface NodeInternals {
   becomeHeir(): void;
   /** See `Messaging.settleEvents()`. */
   settleEvents(): Promise<void>;
+  /** See `Messaging.announceEnd()`. */
+  announceEnd(): Promise<void>;
 
   /** Like `onBroadcast()`, but allocates no payload view. The bytes are valid until the listener returns. */
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void;

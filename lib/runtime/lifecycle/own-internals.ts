@@ -58,6 +58,10 @@ export class OwnInternals implements NodeInternals {
     return this.#host.running()?.messaging.wasListConfirmed ?? true;
   }
 
+  get isEnding(): boolean {
+    return this.#parts.handlers.isEnding;
+  }
+
   emitToService(
     target: ServiceTarget,
     pattern: string,
@@ -93,6 +97,10 @@ export class OwnInternals implements NodeInternals {
 
   async settleEvents(): Promise<void> {
     await this.#host.running()?.messaging.settleEvents();
+  }
+
+  async announceEnd(): Promise<void> {
+    await this.#host.running()?.messaging.announceEnd();
   }
 
   onBroadcastEvent(listener: (event: BroadcastEvent) => void): () => void {

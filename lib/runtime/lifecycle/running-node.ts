@@ -6,6 +6,7 @@ import {
   type GwyhEngine,
   type Keyring,
   type Member,
+  type MemberEvent,
 } from '../../engine/index.js';
 import type { DatagramSocket } from '../network/datagram-network.js';
 import { PortChecker } from '../routing/load-balancing/port-checker.js';
@@ -301,14 +302,26 @@ export class RunningNode {
         parts.joinState.readinessChanged(true);
         return parts.listeners.readiness.emit(true);
       default:
-        parts.joinState.noteMemberChange(event.type === 'down', this.engine.members.length);
-        this.messaging.memberChanged(event);
-        this.portChecker.memberChanged(event);
-        this.connectivity.memberChanged(event);
-        parts.zoneSpellings.note(event.member.zone);
-        parts.joinState.update();
-        if (parts.listeners.member(event.type).all.length === 0) return;
-        parts.listeners.member(event.type).emit(this.describe(event.member));
+        return this.memberChanged(this.withExpectedLeave(event));
     }
+  }
+
+  /** A member that goes down after it has announced its end counts as having left. */
+  private withExpectedLeave(event: MemberEvent): MemberEvent {
+    if (event.type !== 'down' || !this.messaging.directory.isEnding(event.member.id)) return event;
+    return { ...event, type: 'left' };
+  }
+
+  private memberChanged(event: MemberEvent): void {
+    const { parts } = this;
+    parts.joinState.noteMemberChange(event.type === 'down', this.engine.members.length);
+    this.messaging.memberChanged(event);
+    this.portChecker.memberChanged(event);
+    this.connectivity.memberChanged(event);
+    parts.zoneSpellings.note(event.member.zone);
+    parts.joinState.update();
+    if (parts.listeners.member(event.type).all.length === 0) return;
+    const state = event.type === 'left' ? 'left' : event.member.state;
+    parts.listeners.member(event.type).emit({ ...this.describe(event.member), state });
   }
 }

@@ -132,8 +132,8 @@ export class AllCaller {
       .filter(({ id }) => (query.member ?? id) === id && this.parts.router.check(query, id, now) !== 'none')
       .map(({ id }) => this.parts.describe(id))
       .concat(this.findLost(query, listed))
-      // A tool may leave or stall at any time, which must not delay or fail the application's calls.
-      .filter(member => query.member !== undefined || !isVisitor(member));
+      // A tool or an ending member may leave or stall at any time, which must not delay or fail the application's calls.
+      .filter(member => query.member !== undefined || !(isVisitor(member) || this.parts.directory.isEnding(member.id)));
     if (members.length === 0) return Promise.resolve([]);
     const cancellers: (() => void)[] = [];
     const results: MemberResult[] = [];

@@ -34,7 +34,7 @@ export class RequestClient implements CallHost {
   private readonly budget: MemoryBudget;
   /** Number of open calls. */
   size = 0;
-  private isClosed = false;
+  isClosed = false;
 
   constructor(readonly parts: RequestParts) {
     const { settings, messenger, scheduler, join } = parts;
@@ -68,7 +68,7 @@ export class RequestClient implements CallHost {
     this.waitList.wake();
   }
 
-  assertOpen(): void {
+  private assertOpen(): void {
     if (this.isClosed) throw new GwyhClosedError('The node was closed.');
   }
 

@@ -161,12 +161,6 @@ describe('start and stop', () => {
     },
   );
 
-  it('leaves although a shutdown hook hangs', async () => {
-    const { app, node } = await start({ gracePeriodMs: 5, providers: hooks(() => ({ onApplicationShutdown: never })) });
-    void app.close();
-    await expect.poll(() => node.isClosed).toBe(true);
-  });
-
   it('parses the options of a directly constructed server', async () => {
     const { node, sender, logger } = await pair();
     const server = new GwyhServer(node, { gracePeriodMs: '0.01s', logger });

@@ -194,7 +194,7 @@ describe('broadcast()', () => {
     const node = new GwyhNode({ network, logger });
     await expect(node.broadcast(Buffer.from('x'))).rejects.toThrow('await start() first');
     await node.close();
-    await expect(node.broadcast(Buffer.from('x'))).rejects.toThrow('await start() first');
+    await expect(node.broadcast(Buffer.from('x'))).rejects.toThrow('The node was closed');
     await expect(node.start()).rejects.toThrow('The node was closed');
   });
 

@@ -127,6 +127,11 @@ export class Directory {
     return this.unsupported.has(id) || (peer !== undefined && !Supports.unicast(peer));
   }
 
+  /** See `Handling.ending`. */
+  isEnding(id: NodeId): boolean {
+    return this.profileOf(id).catalog.handling.ending === true;
+  }
+
   has(id: NodeId): boolean {
     return this.entries.has(id);
   }

@@ -27,6 +27,8 @@ export interface Handling {
   readonly attempts?: readonly AttemptRule[];
   /** Set once the member has withdrawn its groups. */
   readonly draining?: true;
+  /** Set once the member's shutdown is overdue. It still sends, but serves nothing, and may be killed at any moment. */
+  readonly ending?: true;
   /** Set by a member that is in a group. See `Supports.adoption`. */
   readonly adopts?: true;
   /** Set by such a member if its application takes the events that it gives up. See `Supports.deadLetters`. */
@@ -36,13 +38,14 @@ export interface Handling {
 }
 
 /** Leaves out what is malformed. */
-export function parseHandling({ plain, attempts, draining, adopts, deadLetters, heir }: Handling): Handling {
+export function parseHandling({ plain, attempts, draining, ending, adopts, deadLetters, heir }: Handling): Handling {
   return {
     plain: isStrings(plain?.names) && isStrings(plain.wildcards) ? plain : undefined,
     attempts: Array.isArray(attempts)
       ? attempts.filter(rule => Array.isArray(rule) && typeof rule[1] === 'string' && Number.isInteger(rule[3]))
       : undefined,
     draining,
+    ending,
     adopts,
     deadLetters,
     heir,

@@ -33,6 +33,7 @@ export interface Registration extends Account {
 /** This node's handlers and tags. They can be set before the node starts. */
 export class OwnHandlers {
   isDraining = false;
+  isEnding = false;
   readonly groups = new OwnGroups(this);
   readonly interest: OwnInterest;
   tags: Tags;
@@ -131,6 +132,12 @@ export class OwnHandlers {
     this.changed();
   }
 
+  /** Drains, and announces `Handling.ending`. */
+  end(): void {
+    this.isEnding = true;
+    this.drain();
+  }
+
   changed(): void {
     this.cachedProfile = undefined;
     this.onChange();
@@ -149,6 +156,7 @@ export class OwnHandlers {
       ...(!isEmpty && this.groups.takesDeadLetters() && { deadLetters: true }),
       ...(isHeir && { heir: true }),
       ...(this.isDraining && !isEmpty && { draining: true }),
+      ...(this.isEnding && { ending: true }),
     };
   }
 

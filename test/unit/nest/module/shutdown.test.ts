@@ -87,11 +87,13 @@ describe('an application that closes while a request runs', () => {
     expect(node.listenerCount).toBe(0);
   });
 
-  it('leaves after the grace period, even if the request has not ended', async () => {
+  it('stops handling events after the grace period, and still lets the request emit', async () => {
     const { node, answer, closed, finish } = await closeDuringRequest({ gracePeriodMs: 5 });
-    await vi.waitFor(() => expect(node.closes).toBe(1));
+    await vi.waitFor(() => expect(node.listenerCount).toBe(0));
     finish();
     await Promise.all([answer, closed]);
+    expect(node.sent).toMatchObject([{ pattern: 'changed', data: 0 }]);
+    expect(node.closes).toBe(1);
   });
 });
 
