@@ -121,11 +121,19 @@ describe('an application whose shutdown outlasts the grace period', () => {
     await network.until(writer.cache.invalidate('other'));
     await network.run(100);
     writer.link.isCut = true;
-    await network.until(reader.cache.invalidate('other', { confirm: true }));
+    await network.until(reader.cache.invalidate('other', { confirm: true, timeoutMs: 200 }));
     await network.run(60_000);
     expect(changes).toEqual(['left']);
     expect(reader.cache.has('row')).toBe(true);
     expect(reader.logger.of('warn')).toEqual([]);
+  });
+
+  it('does not partition the last instance when it is killed', async () => {
+    const { network, reader, writer, outlastGracePeriod } = await startPair();
+    await outlastGracePeriod();
+    writer.link.isCut = true;
+    await network.run(60_000);
+    expect(reader.cache.has('row')).toBe(true);
   });
 
   it('hands its earlier and later jobs over before it is killed', async () => {
