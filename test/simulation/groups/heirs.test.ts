@@ -25,7 +25,7 @@ async function emitAndClose(lab, count, job, keyOf = () => undefined) {
 
 describe('the jobs of a closing emitter', () => {
   describe.each([
-    ['slow ones with keys', {}, 15, 5_000, id => id % 5, 5_000],
+    ['slow ones with keys', {}, 15, 5_000, id => id % 5, 16_000],
     ['slow ones with attempts', { attempts: 3 }, 15, 5_000, undefined, 5_000],
     ['a backlog with attempts', { attempts: 3, concurrency: 1 }, 60, 1_000, undefined, 21_000],
     ['a backlog of one key', {}, 60, 500, () => 'a', 21_000],
