@@ -3,9 +3,9 @@ import { Kind, NO_BYTES } from '../messaging/messages.js';
 import { DEAD_LETTER_LANE, decodeDeadLetter } from './base/dead-letter-messages.js';
 import type { LossListener } from './base/lost-events.js';
 
-/** Passes the application the dead letters of departed instances of its service. Their last owners have counted them. */
+/** Passes the application the dead letters of closing and departed instances of its service. Their last owners have counted them. */
 export class Heir {
-  private isClosed = false;
+  isClosed = false;
 
   constructor(private readonly parts: MessagingParts & LossListener) {
     const { messenger } = parts;
@@ -15,12 +15,21 @@ export class Heir {
     });
   }
 
+  /** Goes on taking dead letters, but announces the close: instances that close together must not count on each other. */
+  beginClose(): void {
+    const { handlers } = this.parts;
+    if (this.isClosed || !handlers.groups.takesDeadLetters()) return;
+    // A method in a lazily loaded module has not been announced yet.
+    handlers.groups.isHeir = true;
+    handlers.groups.isClosing = true;
+    handlers.changed();
+  }
+
   /** Refuses further dead letters, since the application is about to close its database. */
   close(): void {
     this.isClosed = true;
     const { handlers } = this.parts;
     if (!handlers.groups.isHeir) return;
-    // Instances that close together must not count on each other.
     handlers.groups.isHeir = false;
     handlers.changed();
   }

@@ -12,11 +12,13 @@ export class Witness {
   constructor(
     private readonly parts: MessagingParts,
     private readonly lost: LostEvents,
+    onRecord: (from: NodeId, record: AdoptionRecord) => void,
   ) {
     parts.messenger.on([Kind.groupsAdopted], ({ from, body }) => {
       const record = decodeAdoptionRecord(body);
-      if (record === undefined) parts.engine.context.counters.drop('malformed');
-      else if (record.counts.length === 0) this.records.delete(from);
+      if (record === undefined) return parts.engine.context.counters.drop('malformed');
+      onRecord(from, record);
+      if (record.counts.length === 0) this.records.delete(from);
       else this.records.set(from, { ...record, name: parts.labels.nameOf(from) });
     });
   }

@@ -229,14 +229,19 @@ export interface AdoptionRecord {
   /** The nodes that keep this record. The first one that is live reports a crash. */
   readonly witnesses: readonly NodeId[];
   readonly counts: readonly AdoptedCount[];
+  /** The live emitters for whose services the sender may still have a dead letter. Since release 0.10.0. */
+  readonly emitters?: readonly NodeId[] | undefined;
 }
 
 /** Undefined if malformed. */
 export function decodeAdoptionRecord(body = NO_BYTES): AdoptionRecord | undefined {
-  const { witnesses, counts } = (parseJson(Buffer.from(body).toString()) ?? {}) as Record<string, unknown>;
-  if (!Array.isArray(witnesses) || !Array.isArray(counts)) return undefined;
-  const isValid = witnesses.every(id => typeof id === 'string') && counts.every(isAdoptedCount);
-  return isValid ? { witnesses, counts } : undefined;
+  const { witnesses, counts, emitters } = (parseJson(Buffer.from(body).toString()) ?? {}) as Record<string, unknown>;
+  if (!isIdList(witnesses) || !Array.isArray(counts) || !counts.every(isAdoptedCount)) return undefined;
+  return emitters === undefined || isIdList(emitters) ? { witnesses, counts, emitters } : undefined;
+}
+
+function isIdList(value: unknown): value is NodeId[] {
+  return Array.isArray(value) && value.every(id => typeof id === 'string');
 }
 
 function isAdoptedCount(value: unknown): value is AdoptedCount {

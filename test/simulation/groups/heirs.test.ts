@@ -33,7 +33,7 @@ describe('the jobs of a closing emitter', () => {
     it.each([
       [3_000, 1],
       [withoutHeirMs, 0],
-    ])('are handed over within %i ms with %i heirs, and run once', async (limitMs, heirs) => {
+    ])('let it leave within %i ms with %i heirs, and run once', async (limitMs, heirs) => {
       const lab = await start(2, extras);
       if (heirs > 0) await addShop(lab);
       expect(await emitAndClose(lab, count, { ms }, keyOf)).toBeLessThan(limitMs);

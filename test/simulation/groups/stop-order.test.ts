@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { GwyhRecordBuilder } from '../../../lib/index.js';
 import { settle, startApp } from '../delivery/applications.js';
-import { numbers } from './servers.js';
+import { numbers, sorted } from './servers.js';
 import { Workers } from './workers.js';
 
 const JOBS = 20;
@@ -61,6 +61,8 @@ describe('a restart with 20 open jobs', () => {
       ['the emitter stops before the workers', 2_000],
       ['the emitter stops between the workers', 2_000],
       ['two emitters stop before the workers', 500],
+      ['two emitters stop before the workers', 2_000],
+      ['two emitters stop in turn before the workers', 2_000],
       ['only the emitter stops', 2_000],
       ['only the emitter stops', 3_000],
       ['only the emitter stops', 5_000],
@@ -77,20 +79,11 @@ describe('a restart with 20 open jobs', () => {
     );
   });
 
-  it.each(['two emitters stop before the workers', 'two emitters stop in turn before the workers'])(
-    'runs every job with a key if %s',
-    async order => {
-      expect(await restart(ORDERS[order], BACKLOGS.keys, 2_000)).toMatchObject({ ran: JOBS, stored: 0, vanished: 0 });
-    },
-  );
-
   it.each([
-    ['each takes longer than closeTimeoutMs', 'the emitter stops before the workers', 'keys', 5_000, 18],
-    ['they outlast the longest wait', 'the emitter stops before the workers', 'keys', 3_000, 6],
-    ["they wait behind another emitter's", 'two emitters stop before the workers', 'no keys', 2_000, 6],
-    ['the heir stops too', 'two emitters stop in turn before the workers', 'attempts and no keys', 2_000, 4],
-  ])('logs the jobs that are lost with the workers because %s', async (_, order, backlog, ms, maxVanished) => {
-    const { vanished, isLogged } = await restart(ORDERS[order], BACKLOGS[backlog], ms);
+    [5_000, 10],
+    [3_000, 6],
+  ])('logs the jobs of %i ms that outlast the longest wait, and are lost with the workers', async (ms, maxVanished) => {
+    const { vanished, isLogged } = await restart(ORDERS['the emitter stops before the workers'], BACKLOGS.keys, ms);
     expect(vanished).toBeLessThanOrEqual(maxVanished);
     expect(isLogged).toBe(true);
   });
@@ -104,7 +97,7 @@ async function startBacklog(toRecord = builder => builder) {
 }
 
 describe('a closing emitter with a backlog', () => {
-  it('hands 5,000 jobs over after the longest wait, on a slow and lossy path', async () => {
+  it('hands 5,000 jobs over on a slow and lossy path', async () => {
     const lab = await start();
     lab.cluster.network.conditions = () => ({ latencyMs: 20, loss: 0.01 });
     for (const id of numbers(5_000)) lab.emit(id % 10, { id, ms: 200 });
@@ -113,7 +106,7 @@ describe('a closing emitter with a backlog', () => {
     expect([lab.done.length, lab.givenUp]).toEqual([5_000, []]);
   });
 
-  it('hands it over as soon as another instance of its service has started', async () => {
+  it('leaves as soon as another instance of its service has started', async () => {
     const lab = await startBacklog();
     const closed = lab.shop.app.close();
     await lab.pass(4_000);
@@ -129,11 +122,38 @@ describe('a closing emitter with a backlog', () => {
     ['belongs to another service', 'other', {}],
     ['stores no dead letters', 'shop', { hasDeadLetters: false }],
     ['is outside the zones of the jobs', 'shop', { zone: 'abroad' }],
-  ])('keeps it if the other instance %s', async (_, service, options) => {
+  ])('stays until its jobs have ended if the other instance %s', async (_, service, options) => {
     const lab = await startBacklog(builder => builder.setZones('default'));
     await startApp(lab.cluster, service, [], options);
-    await lab.close(lab.shop);
-    // The last job is left to its worker.
-    expect(lab.done).toEqual(numbers(9));
+    expect(await lab.close(lab.shop)).toBeLessThan(11_000);
+    expect(lab.done).toEqual(numbers(10));
+  });
+
+  it('stays for the jobs that a worker passes on to another', async () => {
+    const lab = await startBacklog();
+    const closed = lab.shop.app.close();
+    await lab.pass(3_000);
+    await lab.close(lab.runs[0].worker);
+    await settle(lab.cluster, closed);
+    expect(lab.done).toEqual(numbers(10));
+  });
+
+  it.each([0, 0.1])('stores the dead letters of the jobs that it has handed over, at a loss of %d', async loss => {
+    const lab = await start();
+    lab.cluster.network.conditions = () => ({ latencyMs: 5, loss });
+    for (const id of numbers(600)) lab.emit(id % 300, { id, ms: 3_000, failures: 1 });
+    expect(await lab.close(lab.shop)).toBeLessThan(12_000);
+    expect(lab.shop.undelivered.map(({ reason }) => reason)).toEqual(numbers(600).map(() => 'failed'));
+  });
+
+  it('loses no job of a failing key if it is killed', async () => {
+    const lab = await start();
+    for (const id of numbers(10)) lab.emit('a', { id, ms: 900, failures: 1 });
+    void lab.shop.app.close();
+    await lab.pass(5_000);
+    lab.crash(lab.shop);
+    await startApp(lab.cluster, 'shop');
+    await lab.pass(40_000);
+    expect(sorted(lab.givenUp.map(([id]) => id))).toEqual(numbers(10));
   });
 });

@@ -155,7 +155,10 @@ export class GroupReceiver implements HeldEventHost {
   }
 
   hasElsewhere({ owner, message }: HeldEvent): boolean {
-    return this.isAnswering(owner) || this.adopter.hasOtherMember(this.withOrigin(message, owner));
+    const { draining, deadLetters } = this.parts.directory.profileOf(owner.identity.id).catalog.handling;
+    // A member that has adopted the event, and stops too, could neither run nor store it.
+    const isDeadEnd = message.header?.origin !== undefined && draining && !deadLetters;
+    return (this.isAnswering(owner) && !isDeadEnd) || this.adopter.hasOtherMember(this.withOrigin(message, owner));
   }
 
   secureOwner(event: HeldEvent): void {

@@ -2,7 +2,7 @@ import { isObserverId, type NodeId, put, Timer } from '../../../engine/index.js'
 import { Supports } from '../../routing/directory/features.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 import { isVisitor } from '../../members/visitor.js';
-import type { AdoptedCount } from '../../messaging/group-messages.js';
+import { type AdoptedCount, ANSWER_LANE } from '../../messaging/group-messages.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import type { MemberIdentity } from '../../messaging/request-types.js';
 import { OTHER_PATTERNS } from '../../monitoring/statistics/statistics-types.js';
@@ -17,28 +17,39 @@ const MAX_PATTERN_LENGTH = 256;
 /**
  * Tells a few other nodes how many events this node has adopted. Their emitters are gone, so nobody else would know
  * of them if this node crashed. A rise is told at once, and a fall at intervals, so the witnesses have an upper bound.
+ * A closing emitter that stays for its dead letters is told too, so that it knows when it can leave.
  */
 export class AdoptionReports {
   /** By group. */
   private readonly counts = new Map<string, { pattern: string; count: number }>();
+  /** The number of unfinished events and untaken dead letters of each emitter whose service stores dead letters. */
+  private readonly openByEmitter = new Map<NodeId, number>();
   private witnesses: NodeId[] = [];
   private readonly timer = new Timer(() => this.send());
 
   constructor(private readonly parts: MessagingParts) {}
 
-  add({ route: { group }, pattern }: OutgoingEvent): void {
+  add({ route: { group }, pattern, header }: OutgoingEvent): void {
+    if (header?.deadLettersTo !== undefined) this.countOpen(header.origin!.id, 1);
     const entry = this.counts.get(group) ?? put(this.counts, group, { pattern, count: 0 });
     if (entry.pattern !== pattern || pattern.length > MAX_PATTERN_LENGTH) entry.pattern = OTHER_PATTERNS;
     entry.count++;
     this.sendSoon();
   }
 
-  remove({ route: { group } }: OutgoingEvent): void {
+  remove({ route: { group }, header }: OutgoingEvent): void {
+    if (header?.deadLettersTo !== undefined) this.countOpen(header.origin!.id, -1);
     const entry = this.counts.get(group)!;
     entry.count--;
     if (entry.count > 0) return;
     this.counts.delete(group);
     this.sendSoon();
+  }
+
+  countOpen(emitter: NodeId, change: 1 | -1): void {
+    const count = (this.openByEmitter.get(emitter) ?? 0) + change;
+    this.openByEmitter.set(emitter, count);
+    if (count === 0) this.sendSoon();
   }
 
   /** The stream to the member was discarded, perhaps with a record. */
@@ -57,8 +68,13 @@ export class AdoptionReports {
     // One that is only unreachable stays a witness, or it would keep an old record.
     this.witnesses = this.witnesses.filter(id => messenger.isLive(id));
     if (counts.length > 0 && this.witnesses.length < WITNESSES) this.addWitnesses();
-    const body = Buffer.from(JSON.stringify({ witnesses: this.witnesses, counts }));
-    for (const id of this.witnesses) messenger.send(id, Kind.groupsAdopted, 0, body);
+    const liveEmitters = [...this.openByEmitter.keys()].filter(id => messenger.isLive(id));
+    for (const [id, count] of this.openByEmitter) if (count === 0) this.openByEmitter.delete(id);
+    const emitters = liveEmitters.filter(id => this.openByEmitter.has(id));
+    const body = Buffer.from(JSON.stringify({ witnesses: this.witnesses, counts, emitters }));
+    // In this lane, a record cannot overtake the answer to a hand-over.
+    for (const id of new Set([...this.witnesses, ...liveEmitters]))
+      messenger.send(id, Kind.groupsAdopted, 0, body, ANSWER_LANE);
     if (counts.length > 0) scheduler.after(this.timer, KEEP_ALIVE_MS);
   }
 

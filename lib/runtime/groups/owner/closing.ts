@@ -3,6 +3,7 @@ import { type Attempt, isWritten } from '../../routing/load-balancing/attempts.j
 import type { AttemptOutcome } from '../../routing/load-balancing/candidate.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
+import { AwaitedAdopters } from './awaited-adopters.js';
 import { DeadLetterHold } from './dead-letter-hold.js';
 import { REVIEW_MS } from './dispatcher.js';
 import { type HandOver, type HandOverHost, HandOvers } from './hand-over.js';
@@ -11,6 +12,9 @@ import { orderIdOf } from './key-order.js';
 import type { OutgoingEvent } from './outgoing-event.js';
 import type { OwnedEvents } from './owned-events.js';
 import type { Rebalancer } from './rebalancer.js';
+
+/** The warning of a kill follows `closeTimeoutMs` by this many ms, so that it omits the events that end then. */
+const WARNING_DELAY_MS = 500;
 
 /** The events that are at members. */
 interface Sender {
@@ -30,12 +34,14 @@ interface Sender {
 export class Closing implements HandOverHost {
   readonly handOvers: HandOvers;
   readonly hold: DeadLetterHold;
+  readonly awaitedAdopters: AwaitedAdopters;
   /** The attempts whose members were asked to keep them. */
   private readonly released = new WeakSet<Attempt<OutgoingEvent>>();
   /** The members that have taken keys over. The later events of a key must follow the earlier ones. */
   private readonly adopters = new Map<string, NodeId>();
   private readonly introductions: HeirIntroductions;
   private readonly timer = new Timer(now => this.review(now));
+  private readonly warningTimer = new Timer(() => this.warnOfKill());
   /** Until then, this node waits for an event that runs elsewhere than at its key's member. */
   private returnsUntil = 0;
 
@@ -46,6 +52,7 @@ export class Closing implements HandOverHost {
     private readonly rebalancer: Rebalancer,
   ) {
     this.hold = new DeadLetterHold(parts, events);
+    this.awaitedAdopters = new AwaitedAdopters(parts, this.hold);
     this.introductions = new HeirIntroductions(parts, this.hold);
     this.handOvers = new HandOvers(parts, this.hold, this);
   }
@@ -53,16 +60,8 @@ export class Closing implements HandOverHost {
   begin(now: number): void {
     this.returnsUntil = now + this.parts.settings.closeTimeoutMs / 2;
     this.hold.closingSince = now;
+    this.parts.scheduler.at(this.warningTimer, now + this.parts.settings.closeTimeoutMs + WARNING_DELAY_MS);
     this.review(now);
-  }
-
-  /** Hands over the events that have stayed only for lack of an heir. Returns whether there were any. */
-  stopAwaitingProgress(now: number): boolean {
-    const held = this.listUnoffered().filter(event => this.isHeld(event, now));
-    this.hold.awaitsProgress = false;
-    const isFreed = held.some(event => !this.hold.holds(event, now));
-    if (isFreed) this.review(now);
-    return isFreed;
   }
 
   /** Call when the node can wait no longer. Returns whether members may still take events or dead letters. */
@@ -91,7 +90,7 @@ export class Closing implements HandOverHost {
   review(now: number): void {
     const { handOvers, sender } = this;
     const { pauses, dispatcher } = this.events;
-    this.hold.updateHeirs();
+    this.hold.hasHeir = this.hold.hasLastingHeir();
     for (const handOver of handOvers.all()) {
       if (this.isStuck(handOver.member, handOver.sentAt, now)) handOvers.withdraw(handOver);
     }
@@ -184,6 +183,7 @@ export class Closing implements HandOverHost {
 
   handedOver(handOver: HandOver): void {
     this.introductions.handedOver(handOver);
+    this.awaitedAdopters.handedOver(handOver);
     const orderId = orderIdOf(handOver.events[0]);
     if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
     // The followers go first, or each would be let into the queue.
@@ -196,6 +196,19 @@ export class Closing implements HandOverHost {
   declined({ events: [first] }: HandOver): void {
     if (first.state === 'offered') this.events.pauses.add(first, first.pausedUntil);
     else if (first.attempt !== undefined) this.released.delete(first.attempt);
+  }
+
+  /** No other node could report these events. Adopted ones have witnesses, and confirmed ones have callers. */
+  private warnOfKill(): void {
+    const sent = Array.from(this.sender.all(), ({ call }) => call);
+    const offered = this.handOvers.all().flatMap(unfinished);
+    const owned = [...new Set([...sent, ...offered, ...this.events.list()])];
+    const count = owned.filter(event => !event.isAdopted && !event.tracker?.confirm).length;
+    if (count === 0) return;
+    this.parts.settings.logger.warn(
+      `Still closing: up to ${count === 1 ? '1 event' : `${count} events`} will be lost if this process is killed now, ` +
+        'because no member has taken over. Give the process time to stop, or lower "closeTimeoutMs".',
+    );
   }
 
   /** A member that cannot adopt the event still runs it, unless it closes while the event is in its backlog. */

@@ -6,6 +6,7 @@ import type { Account, MemoryBudget } from '../../messaging/memory-budget.js';
 import { Kind } from '../../messaging/messages.js';
 import { DEAD_LETTER_LANE, encodeDeadLetter } from '../base/dead-letter-messages.js';
 import type { Loss } from '../base/lost-events.js';
+import type { AdoptionReports } from './adoption-reports.js';
 import { EVENT_OVERHEAD_BYTES, type OutgoingEvent } from './outgoing-event.js';
 import { type UnstoredCause, UnstoredWarnings } from './unstored-warnings.js';
 
@@ -16,6 +17,7 @@ const RETRY_MS = 250;
 const WINDOW_BYTES = 65_536;
 
 interface Letter {
+  readonly emitter: NodeId;
   readonly eventId: string;
   readonly body: Uint8Array;
   /** Estimated memory. */
@@ -48,6 +50,7 @@ export class DeadLetterForwarder {
   constructor(
     private readonly parts: MessagingParts,
     private readonly budget: MemoryBudget,
+    private readonly reports: AdoptionReports,
   ) {
     this.warnings = new UnstoredWarnings(parts);
     const answers = [Kind.deadLetterTaken, Kind.deadLetterRefused, Kind.deadLetterDropped];
@@ -78,7 +81,8 @@ export class DeadLetterForwarder {
     if (!this.budget.admits(queue, bytes)) return this.warnings.add(service, eventId, 'full');
     this.budget.charge(queue, bytes);
     this.size++;
-    this.enqueue({ eventId, body, bytes, queue });
+    this.reports.countOpen(origin.id, 1);
+    this.enqueue({ emitter: origin.id, eventId, body, bytes, queue });
   }
 
   /** The stream to the member was discarded. It may have stored its dead letters, but twice is better than never. */
@@ -171,7 +175,8 @@ export class DeadLetterForwarder {
     this.warnings.add(letter.queue.service, letter.eventId, cause);
   }
 
-  private remove({ queue, bytes }: Letter): void {
+  private remove({ emitter, queue, bytes }: Letter): void {
+    this.reports.countOpen(emitter, -1);
     this.budget.charge(queue, -bytes);
     this.size--;
   }

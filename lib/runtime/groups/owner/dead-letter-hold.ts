@@ -7,28 +7,18 @@ import type { OwnedEvents } from './owned-events.js';
 /**
  * Decides which events a closing node that stores dead letters holds back from members that store none. Such a member
  * forwards a dead letter to an heir, but there may be no heir. So the events that are likely to be given up stay here.
- * Without an heir, the others stay too while they make progress, since the members may be the next to close.
  */
 export class DeadLetterHold {
   /** Set while the node makes its last hand-overs. */
   isOverdue = false;
   closingSince = Infinity;
-  /** Cleared once the events have stopped finishing, or the longest wait has passed. */
-  awaitsProgress = true;
-  /** The zones in which this node's service has an heir. */
-  private heirZones = new Set<string>();
+  /** As of the last review, since the search walks the members. */
+  hasHeir = false;
 
   constructor(
     private readonly parts: MessagingParts,
     private readonly events: OwnedEvents,
   ) {}
-
-  /** Walks the members, so do not call it for each event. */
-  updateHeirs(): void {
-    const { handlers, messenger } = this.parts;
-    const heirs = this.events.deadLetters.findHeirs(handlers.name.service);
-    this.heirZones = new Set(heirs.map(id => messenger.identify(id).zone));
-  }
 
   /** Whether this node's application stores dead letters, and the member's is not known to. */
   appliesTo(member: NodeId): boolean {
@@ -44,15 +34,27 @@ export class DeadLetterHold {
       const isAwaitedByKey = event.attempt !== undefined && this.events.keys.hasFollowers(event);
       return hasFailed && !isAwaitedByKey;
     }
-    if (hasFailed || event.keyLine?.isFailing || this.holdsWithoutHeir(event)) return true;
+    if (hasFailed || (event.keyLine?.isFailing && this.mayDropDeadLetter(event))) return true;
+    // If all members are closing too, they would give the event up only at their end, which a kill may forestall.
+    if (!this.hasHeir && this.parts.router.candidatesOf(event.route.query).length === 0) return true;
     // The first attempt gets some time to fail. The other half is left for the hand-over.
     return now < Math.max(this.closingSince, event.admittedAt) + this.parts.settings.closeTimeoutMs / 2;
   }
 
-  /** Whether the event stays because no heir could take its dead letter. */
-  private holdsWithoutHeir({ header }: OutgoingEvent): boolean {
-    if (!this.awaitsProgress) return false;
-    if (header?.zones === undefined) return this.heirZones.size === 0;
-    return ![...header.zones, this.parts.messenger.self.zone].some(zone => this.heirZones.has(zone));
+  /** Whether this node's service has an heir that is not closing, for events that are restricted to these zones. */
+  hasLastingHeir(zones?: readonly string[]): boolean {
+    const { directory, handlers, messenger } = this.parts;
+    return this.events.deadLetters
+      .findHeirs(handlers.name.service, zones && [...zones, messenger.self.zone])
+      .some(id => !directory.profileOf(id).catalog.handling.closing);
+  }
+
+  /** Whether the member sends the dead letters of adopted events to an heir. */
+  forwards(member: NodeId): boolean {
+    return Supports.deadLetterForwarding(member, this.parts.directory.profileOf(member).catalog.interest);
+  }
+
+  private mayDropDeadLetter({ route }: OutgoingEvent): boolean {
+    return this.parts.router.candidatesOf(route.query).some(({ member }) => !this.forwards(member.id));
   }
 }

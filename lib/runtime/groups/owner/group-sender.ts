@@ -17,6 +17,7 @@ import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
 import type { Topic } from '../../delivery/log/topic.js';
 import { afterBoth, type Pacer } from '../../delivery/pacing/pacer.js';
+import type { AwaitedAdopters } from './awaited-adopters.js';
 import { Closing } from './closing.js';
 import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from '../member/group-receiver.js';
@@ -84,6 +85,10 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
       parts.messenger.send(from, Kind.groupLeavingAck, 0, NO_BYTES, EVENT_LANE);
       this.rebalancer.membersChanged();
     });
+  }
+
+  get awaitedAdopters(): AwaitedAdopters {
+    return this.closing.awaitedAdopters;
   }
 
   get budget(): MemoryBudget {
@@ -242,11 +247,6 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
     if (this.isClosing) return;
     this.isClosing = true;
     this.closing.begin(this.parts.scheduler.now());
-  }
-
-  /** See `Closing.stopAwaitingProgress()`. */
-  stopAwaitingProgress(): boolean {
-    return this.closing.stopAwaitingProgress(this.parts.scheduler.now());
   }
 
   /** See `Closing.beginLastRound()`. */

@@ -19,7 +19,7 @@ export class HeirIntroductions {
 
   /** Names the service for the dead letters. The profile does too, but that of a short script may not have spread. */
   sendTo(member: NodeId): void {
-    if (this.introduced.has(member) || !this.hold.appliesTo(member) || !this.forwards(member)) return;
+    if (this.introduced.has(member) || !this.hold.appliesTo(member) || !this.hold.forwards(member)) return;
     this.introduced.add(member);
     const { messenger, handlers } = this.parts;
     messenger.send(member, Kind.deadLettersTo, 0, Buffer.from(handlers.name.service), EVENT_LANE);
@@ -32,7 +32,7 @@ export class HeirIntroductions {
 
   handedOver({ member, events }: HandOver): void {
     const { directory, handlers, settings, labels } = this.parts;
-    if (this.hasWarned || this.forwards(member)) return;
+    if (this.hasWarned || this.hold.forwards(member)) return;
     if (Supports.deadLetters(directory.profileOf(member).catalog.handling)) return;
     const isForHeir = events.some(({ header }) => header?.deadLettersTo !== undefined);
     if (!isForHeir && !handlers.groups.takesDeadLetters()) return;
@@ -42,9 +42,5 @@ export class HeirIntroductions {
         "one up, the emitter's service gets no dead letter: see that member's log. Upgrade the members of the queue " +
         'group, or give them an @OnGwyhUndelivered() method.',
     );
-  }
-
-  private forwards(member: NodeId): boolean {
-    return Supports.deadLetterForwarding(member, this.parts.directory.profileOf(member).catalog.interest);
   }
 }

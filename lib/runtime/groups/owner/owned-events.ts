@@ -45,7 +45,7 @@ export class OwnedEvents {
     this.budget = new MemoryBudget(parts.messenger.maxBytes);
     this.routes = new RouteTable(parts, this.budget, receiver, known);
     this.reports = new AdoptionReports(parts);
-    this.deadLetters = new DeadLetterForwarder(parts, this.budget);
+    this.deadLetters = new DeadLetterForwarder(parts, this.budget, this.reports);
     this.dispatcher = new Dispatcher(parts, host);
     this.pauses = new Pauses(parts, event => this.requeue(event));
   }

@@ -48,13 +48,13 @@ export class Delivery {
   readonly services: ServiceEmitter;
   readonly emitter: Emitter;
   readonly groupSender: GroupSender;
+  readonly heir: Heir;
   readonly farewells: FarewellFetcher;
   private readonly serviceReceiver: ServiceReceiver;
   private readonly outcomes: ReplicaOutcomes;
   private readonly order: ServiceOrder;
   private readonly lost: LostEvents;
   private readonly witness: Witness;
-  private readonly heir: Heir;
   private readonly pacer: Pacer;
   private readonly notices: Notices;
   private readonly failedEmitters: FailedEmitters;
@@ -75,7 +75,9 @@ export class Delivery {
     this.sender = sender;
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
-    this.witness = new Witness(parts, this.lost);
+    this.witness = new Witness(parts, this.lost, (from, record) =>
+      this.groupSender.awaitedAdopters.receive(from, record),
+    );
     this.heir = new Heir(parts);
     this.groupReceiver = new GroupReceiver(parts);
     const known = new KnownGroups();
@@ -162,7 +164,6 @@ export class Delivery {
     this.serviceReceiver.close();
     this.outcomes.beginHandOver();
     this.groupReceiver.close();
-    this.heir.close();
     this.groups.beginClose();
     this.groupSender.beginHandOver();
   }

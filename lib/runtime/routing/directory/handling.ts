@@ -35,10 +35,13 @@ export interface Handling {
   readonly deadLetters?: true;
   /** Set by any member whose application stores dead letters. See `Supports.inheritance`. */
   readonly heir?: true;
+  /** Set by an heir that is shutting down. */
+  readonly closing?: true;
 }
 
 /** Leaves out what is malformed. */
-export function parseHandling({ plain, attempts, draining, ending, adopts, deadLetters, heir }: Handling): Handling {
+export function parseHandling(handling: Handling): Handling {
+  const { plain, attempts, draining, ending, adopts, deadLetters, heir, closing } = handling;
   return {
     plain: isStrings(plain?.names) && isStrings(plain.wildcards) ? plain : undefined,
     attempts: Array.isArray(attempts)
@@ -49,6 +52,7 @@ export function parseHandling({ plain, attempts, draining, ending, adopts, deadL
     adopts,
     deadLetters,
     heir,
+    closing,
   };
 }
 

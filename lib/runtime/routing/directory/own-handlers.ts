@@ -155,6 +155,7 @@ export class OwnHandlers {
       ...(!isEmpty && { adopts: true }),
       ...(!isEmpty && this.groups.takesDeadLetters() && { deadLetters: true }),
       ...(isHeir && { heir: true }),
+      ...(isHeir && this.groups.isClosing && { closing: true }),
       ...(this.isDraining && !isEmpty && { draining: true }),
       ...(this.isEnding && { ending: true }),
     };

@@ -40,7 +40,6 @@ describe('an owner whose application takes dead letters', () => {
     times(2, () => lab.emitToGroup());
     close();
     lab.pass(2_500);
-    lab.delivery.groupSender.stopAwaitingProgress();
     lab.answer(member, member.take('groupHandOver'), 'groupAdopted');
     expect(lab.delivery.pending).toBe(0);
     expect(lab.logs).toEqual(times(count, () => expect.stringContaining('no dead letter')));
