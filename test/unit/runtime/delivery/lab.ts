@@ -272,6 +272,7 @@ export class Lab extends Clock {
       maxMessageBytes: 2 ** 24,
       maxSendQueueBytes: 2 ** 27,
       requestTimeoutMs: 30_000,
+      closeTimeoutMs: 4_000,
       repairCache: { maxBytes: cacheBytes, maxAgeMs: 30_000 },
       logger: { log, warn: log },
       network: { wallClock: () => this.time, endOfTurn: queueMicrotask, random: bytes => bytes.set([0, 0, 0, 128]) },
