@@ -1,6 +1,7 @@
 // A stack restarts with 20 jobs open. Only the emitter's service has an @OnGwyhUndelivered() method.
 import { describe, expect, it } from 'vitest';
 import { GwyhRecordBuilder } from '../../../lib/index.js';
+import { limitRate } from '../../support/nodes/request-lab.js';
 import { settle, startApp } from '../delivery/applications.js';
 import { numbers, sorted } from './servers.js';
 import { Workers } from './workers.js';
@@ -155,5 +156,28 @@ describe('a closing emitter with a backlog', () => {
     await startApp(lab.cluster, 'shop');
     await lab.pass(40_000);
     expect(sorted(lab.givenUp.map(([id]) => id))).toEqual(numbers(10));
+  });
+});
+
+describe('the jobs that a slow link keeps from a stopping worker', () => {
+  async function stopSlowWorker(hasReplacement) {
+    const lab = await Workers.start(1);
+    limitRate(lab.cluster.network, 4_000_000);
+    for (const id of numbers(hasReplacement ? 100 : 30)) lab.emit(undefined, { id, text: 'x'.repeat(50_000) });
+    await lab.pass(100);
+    if (hasReplacement) await lab.add();
+    const closeMs = await lab.close(lab.all[0]);
+    await lab.pass(15_000);
+    return { done: lab.done, closeMs };
+  }
+
+  it('move to another worker, and run once', async () => {
+    const { done, closeMs } = await stopSlowWorker(true);
+    expect(sorted(done)).toEqual(numbers(100));
+    expect(closeMs).toBeLessThan(3_500);
+  });
+
+  it('still go to that worker if there is no other', async () => {
+    expect((await stopSlowWorker(false)).done).toEqual(numbers(30));
   });
 });

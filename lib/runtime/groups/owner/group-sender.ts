@@ -25,6 +25,7 @@ import type { Predecessor } from '../member/successors.js';
 import type { Destination, KnownGroups } from '../base/known-groups.js';
 import type { LostEvents } from '../base/lost-events.js';
 import type { GroupEvent, OutgoingEvent, OutgoingRoute } from './outgoing-event.js';
+import { moveUntransmittedLater } from './leaving-members.js';
 import { OwnedEvents } from './owned-events.js';
 import { Rebalancer } from './rebalancer.js';
 import { Registrations } from './registrations.js';
@@ -84,6 +85,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
       parts.router.invalidate();
       parts.messenger.send(from, Kind.groupLeavingAck, 0, NO_BYTES, EVENT_LANE);
       this.rebalancer.membersChanged();
+      moveUntransmittedLater(parts, this, from);
     });
   }
 
