@@ -159,18 +159,18 @@ describe('a closing emitter with a backlog', () => {
   });
 });
 
-describe('the jobs that a slow link keeps from a stopping worker', () => {
-  async function stopSlowWorker(hasReplacement) {
-    const lab = await Workers.start(1);
-    limitRate(lab.cluster.network, 4_000_000);
-    for (const id of numbers(hasReplacement ? 100 : 30)) lab.emit(undefined, { id, text: 'x'.repeat(50_000) });
-    await lab.pass(100);
-    if (hasReplacement) await lab.add();
-    const closeMs = await lab.close(lab.all[0]);
-    await lab.pass(15_000);
-    return { done: lab.done, closeMs };
-  }
+async function stopSlowWorker(hasReplacement) {
+  const lab = await Workers.start(1);
+  limitRate(lab.cluster.network, 4_000_000);
+  for (const id of numbers(hasReplacement ? 100 : 30)) lab.emit(undefined, { id, text: 'x'.repeat(50_000) });
+  await lab.pass(100);
+  if (hasReplacement) await lab.add();
+  const closeMs = await lab.close(lab.all[0]);
+  await lab.pass(15_000);
+  return { done: lab.done, closeMs };
+}
 
+describe('the jobs that a slow link keeps from a stopping worker', () => {
   it('move to another worker, and run once', async () => {
     const { done, closeMs } = await stopSlowWorker(true);
     expect(sorted(done)).toEqual(numbers(100));

@@ -14,7 +14,6 @@ describe('an owner whose application takes dead letters', () => {
   const STORING = { ...RETRYING, handling: { ...RETRYING.handling, deadLetters: true } };
   beforeEach(() => {
     lab.ownGroups.takesDeadLetters = () => true;
-    lab.settings.closeTimeoutMs = 4_000;
   });
 
   it.each([
