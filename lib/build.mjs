@@ -2,11 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { isAbsolute, join, posix, resolve } from 'node:path';
+import { join } from 'node:path';
 
 // TypeScript 7 compiles ten times as fast, but has no API yet for the Nest CLI and TypeDoc, which use `typescript`.
 const TSC = 'node_modules/@typescript/native/bin/tsc';
-/** Not published. It is the bundler's input, and tests import private modules from it. */
+/** Not published. It is the bundlers' input, and tests import private modules from it. */
 const UNBUNDLED = 'dist/unbundled/lib';
 const PAGE = 'dist/lib/dashboard/page';
 const INPUTS = ['lib', 'sample-app', 'package.json', 'package-lock.json', 'tsconfig.json'];
@@ -23,10 +23,9 @@ for (const output of OUTPUTS) rmSync(output, { recursive: true, force: true });
 
 // The page comes first, so that the library overwrites the modules that both emit.
 compile('lib/dashboard/page');
-compile('lib', '--outDir', UNBUNDLED, '--declarationDir', 'dist/lib');
-await bundle();
-compile('lib/tsconfig.cjs.json');
-writeFileSync('dist/cjs/package.json', JSON.stringify({ type: 'commonjs' }));
+compile('lib', '--outDir', UNBUNDLED);
+const { bundlePackage } = await import('./bundle.mjs');
+await bundlePackage(UNBUNDLED);
 compile('sample-app');
 
 for (const file of ['index.html', 'style.css']) {
@@ -53,30 +52,4 @@ function filesIn(path) {
 function compile(project, ...flags) {
   const { status } = spawnSync(process.execPath, [TSC, '-p', project, ...flags], { stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
-}
-
-/** Node.js loads a few large files much faster than hundreds of small ones. All entry points share the same chunks. */
-async function bundle() {
-  const { exports, bin } = JSON.parse(readFileSync('package.json', 'utf8'));
-  const published = [...Object.values(exports).flatMap(target => target.default ?? []), ...Object.values(bin)];
-  const entries = published.map(file => posix.relative('dist/lib', file));
-  // Bundled, these would need `import.meta`, which an application's CommonJS bundle does not have.
-  const commonJs = readdirSync(UNBUNDLED, { recursive: true }).filter(file => file.endsWith('.cjs'));
-  for (const file of commonJs) cpSync(`${UNBUNDLED}/${file}`, `dist/lib/${file}`);
-
-  const { build } = await import('rolldown');
-  await build({
-    cwd: resolve(UNBUNDLED),
-    input: Object.fromEntries(entries.map(file => [file, `./${file}`])),
-    platform: 'node',
-    external: id => id.endsWith('.cjs') || !(id.startsWith('.') || isAbsolute(id)),
-    output: {
-      dir: resolve('dist/lib'),
-      entryFileNames: '[name]',
-      chunkFileNames: 'chunks/[name].js',
-      keepNames: true,
-      minifyInternalExports: false,
-      comments: { jsdoc: false },
-    },
-  });
 }

@@ -1,10 +1,9 @@
 import { readFileSync } from 'node:fs';
-import { join, normalize } from 'node:path';
+import { join } from 'node:path';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
-const LIB = join(ROOT, 'dist/lib');
 const { exports: entries } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const files = Object.values<{ types?: { default: string } }>(entries).flatMap(({ types }) =>
   types === undefined ? [] : join(ROOT, types.default),
@@ -49,6 +48,6 @@ it('every export has a doc comment', () => {
 
 it('the published types have no internal members', () => {
   const sources = program.getSourceFiles();
-  expect(sources.map(({ fileName }) => normalize(fileName))).toContain(join(LIB, 'runtime/gwyh-node.d.ts'));
+  expect(sources.filter(({ text }) => /declare class GwyhNode\b/.test(text))).toHaveLength(1);
   expect(sources.filter(({ text }) => text.includes('@internal')).map(({ fileName }) => fileName)).toEqual([]);
 });

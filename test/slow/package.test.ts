@@ -112,19 +112,34 @@ describe('the package', () => {
   it('loads no exporter and no adapter from its main entry', () => {
     const program = `require('./dist/cjs'); Object.keys(require.cache).join()`;
     const loaded = execFileSync(process.execPath, ['-p', program], { cwd: ROOT, encoding: 'utf8' });
-    expect(loaded).toContain('gwyh-node.js');
-    expect(loaded).not.toMatch(/prom-client|opentelemetry|prometheus|socket\.io|graphql|adapters.error-log/);
+    expect(loaded).toContain('sodium.cjs');
+    expect(loaded).not.toMatch(/prom-client|opentelemetry|prometheus|socket\.io|graphql|chunks.error-log/);
   });
 
-  it('is bundled, with one copy of each class under its own name', () => {
-    const scripts = readdirSync(`${ROOT}dist/lib`, { recursive: true, encoding: 'utf8' }).filter(
+  it.each(['lib', 'cjs'])('has one copy of each class in dist/%s, under its own name', folder => {
+    const scripts = readdirSync(`${ROOT}dist/${folder}`, { recursive: true, encoding: 'utf8' }).filter(
       file => file.endsWith('.js') && !file.includes('page'),
     );
     expect(scripts.length).toBeLessThan(50);
-    const code = scripts.map(file => readFileSync(`${ROOT}dist/lib/${file}`, 'utf8')).join('\n');
+    const code = scripts.map(file => readFileSync(`${ROOT}dist/${folder}/${file}`, 'utf8')).join('\n');
     for (const name of ['GwyhNode', 'GwyhEngine', 'GwyhOptionsError', 'GwyhServer']) {
       expect(code.match(new RegExp(`\\b${name} = class\\b`, 'g'))).toHaveLength(1);
     }
+  });
+
+  it.each([
+    ['.', true],
+    ['./node', false],
+    ['./cache', false],
+    ['./dashboard', false],
+  ])("has types for %s that import Nest's: %s", (entry, importsNest) => {
+    const host = ts.createCompilerHost({});
+    const program = ts.createProgram(
+      [join(ROOT, entries[entry].types.default)],
+      { noLib: true, types: [], module: ts.ModuleKind.NodeNext },
+      { ...host, fileExists: path => !path.includes('node_modules') && host.fileExists(path) },
+    );
+    expect(program.getSourceFiles().some(({ text }) => /^import .*'@nestjs/m.test(text))).toBe(importsNest);
   });
 
   it('has an entry that loads nothing of Nest', () => {

@@ -74,15 +74,19 @@ export interface GwyhModuleExtras {
   name?: string;
 }
 
-export const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN, ASYNC_OPTIONS_TYPE } =
-  new ConfigurableModuleBuilder<GwyhModuleOptionsInput>({ moduleName: 'Gwyh' })
-    .setClassMethodName('forRoot')
-    .setFactoryMethodName('createGwyhOptions')
-    .setExtras<WithStrings<GwyhModuleExtras>>({ isGlobal: undefined, name: undefined }, (definition, extras) => ({
-      ...definition,
-      global: readOptions(MODULE_EXTRAS, extras, process.env).isGlobal,
-    }))
-    .build();
+const moduleHost = new ConfigurableModuleBuilder<GwyhModuleOptionsInput>({ moduleName: 'Gwyh' })
+  .setClassMethodName('forRoot')
+  .setFactoryMethodName('createGwyhOptions')
+  .setExtras<WithStrings<GwyhModuleExtras>>({ isGlobal: undefined, name: undefined }, (definition, extras) => ({
+    ...definition,
+    global: readOptions(MODULE_EXTRAS, extras, process.env).isGlobal,
+  }))
+  .build();
+
+// The bundler of the declarations cannot read a destructured export.
+export const ConfigurableModuleClass = moduleHost.ConfigurableModuleClass;
+export const MODULE_OPTIONS_TOKEN = moduleHost.MODULE_OPTIONS_TOKEN;
+export const ASYNC_OPTIONS_TYPE = moduleHost.ASYNC_OPTIONS_TYPE;
 
 /**
  * Implemented by the class passed to `forRootAsync()` as `useClass` or `useExisting`.

@@ -1,7 +1,8 @@
 // Installs the package into a fresh application outside the checkout and runs README.md's example there.
 // With --matrix, also tries pnpm, a git URL, and the oldest and newest peer dependencies.
+// With --lint, only inspects the tarball.
 //
-//   npm run test:system -- package [--matrix] [<paths of the node executables to test, oldest first; default: this one>]
+//   npm run test:system -- package [--lint | --matrix] [<paths of the node executables to test, oldest first; default: this one>]
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -22,8 +23,12 @@ const { name, exports, devDependencies: own } = manifest;
 /** What README.md, the licence and the types are allowed to come with. */
 const PACKED =
   /^(package\.json|README\.md|LICENSE(\.md)?|docs\/.+\.(md|svg|png|pv)|docs\/operations\/deployment\/.+|dist\/lib\/dashboard\/page\/.+|dist\/(lib|cjs)\/.+\.(c?js|d\.c?ts)|dist\/cjs\/package\.json)$/;
+const MAX_FILES = 300;
 
-const { values, positionals } = parseArgs({ allowPositionals: true, options: { matrix: { type: 'boolean' } } });
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { lint: { type: 'boolean' }, matrix: { type: 'boolean' } },
+});
 const NODES = positionals.length > 0 ? positionals.map(path => resolve(path)) : [process.execPath];
 /** These need optional peers, which the other entry points must do without. */
 const WITH_PEERS = ['prometheus', 'opentelemetry', 'socket.io', 'graphql'].map(entry => `${name}/${entry}`);
@@ -53,11 +58,19 @@ process.once('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
 
 try {
-  const example = readExample();
   const tarball = await pack();
   await npx(temporary, 'publint@0.3.25', 'run', '--strict', tarball);
   await npx(temporary, '@arethetypeswrong/cli@0.18.5', '--no-definitely-typed', tarball);
   console.log('  publint and attw find no problem');
+  if (!values.lint) await checkApplications(tarball);
+  console.log('\nOK');
+} catch (error) {
+  console.error(`\nFAILED: ${error.message}`);
+  process.exit(1);
+}
+
+async function checkApplications(tarball) {
+  const example = readExample();
   if (values.matrix) await checkMatrix(tarball, example);
 
   console.log('"nest new" of Nest 11: npm, tarball');
@@ -70,10 +83,6 @@ try {
   }
   await checkBundles(stock, NODES[0], DEFAULT_SOCKET);
   console.log('  CommonJS and ES module bundles use the default socket');
-  console.log('\nOK');
-} catch (error) {
-  console.error(`\nFAILED: ${error.message}`);
-  process.exit(1);
 }
 
 async function checkMatrix(tarball, example) {
@@ -159,6 +168,7 @@ async function pack() {
   const [{ filename, files, size }] = JSON.parse(output);
   const stray = files.map(({ path }) => path).filter(path => !PACKED.test(path));
   if (stray.length > 0) throw new Error(`The tarball holds files that nobody needs: ${stray.join(', ')}.`);
+  if (files.length > MAX_FILES) throw new Error(`The tarball has ${files.length} files. The limit is ${MAX_FILES}.`);
   console.log(`  ${files.length} files, ${Math.round(size / 1024)} KiB`);
   return join(temporary, filename);
 }

@@ -11,6 +11,7 @@ import { acceptedProblems } from '../types/upgrade-steps.mjs';
 export const PROGRAMS = {
   '0.6.0': ['server-subclass.mts'],
   '0.7.0': ['cache-stats.mts', 'wrap-options.mts'],
+  '0.9.0': ['augmentation.mts'],
 };
 
 /** Code that compiles against the release, its fixtures and stubs included, compiles against the current package. */
