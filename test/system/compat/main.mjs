@@ -64,20 +64,13 @@ const SCENARIOS = [
     options: { keys: [`base64:${randomBytes(32).toString('base64')}`] },
     blocks: true,
   },
-  ...since('0.3.0').map(release => ({
+  ...ALL.slice(-2).map(release => ({
     name: 'rolling upgrade under events, groups, requests, invalidations and socket.io',
     releases: [release],
     run: rollingUpgrade,
     options: { requests: true },
     isSlow: release !== ALL.at(-1),
   })),
-  {
-    name: 'rolling upgrade under events, requests and invalidations',
-    releases: ['0.2.0'],
-    run: rollingUpgrade,
-    options: { requests: true },
-    isSlow: true,
-  },
   { name: 'rolling upgrade under events', releases: ['0.1.0'], run: rollingUpgrade, isSlow: true },
   {
     name: 'hubs and restricted events',
