@@ -11,7 +11,7 @@ beforeAll(async () => {
   fleet = await startFleet(2 * REPLICAS + 4, REPLICAS);
   [replicas, bystanders] = [fleet.members.slice(0, REPLICAS), fleet.members.slice(REPLICAS)];
   await fleet.cluster.pass(8_000);
-}, 300_000);
+});
 
 const takeEvents = () => replicas.map(({ got }) => got.splice(0));
 
@@ -40,7 +40,7 @@ it('events stay complete and in order when a burst exceeds what the emitter may 
   expect(takeEvents()).toEqual(replicas.map(() => numbers(12)));
   expect(bytes).toBeGreaterThan(text.length);
   expect(cluster.missed).toEqual([]);
-}, 120_000);
+});
 
 it('after a crash, the one replica that has the last event repairs the others, with few handshakes', async () => {
   const { cluster, bytesTo } = fleet;
@@ -59,4 +59,4 @@ it('after a crash, the one replica that has the last event repairs the others, w
   expect(cluster.missed).toEqual([]);
   // A summary from each replica to each other would be 40 kB.
   expect(bytes).toBeLessThan(20_000);
-}, 120_000);
+});
