@@ -18,21 +18,27 @@ scratch=$(mktemp -d)
 declare -A jobs
 trap 'for job in "${jobs[@]}"; do kill -- "-$job" 2> /dev/null || true; done; rm -rf "$scratch"' EXIT
 
-# Holds a file for each step that has passed.
-passed="$scratch/passed"
-mkdir "$passed"
-# Keeps those files for later runs on the same commit.
+# The file that exists once a step has passed.
+declare -A passed
+for name in $known; do passed[$name]="$scratch/$name.passed"; done
+# Keeps those files for later runs. The argument is a function that prints a step's inputs, given its name.
 remember_passed_steps() {
   if [[ -n "$(git status --porcelain)" ]]; then
     echo 'The working tree has changes, so this run cannot be continued. Commit them first if you need that.' >&2
     return 0
   fi
-  passed="$PWD/dist/passed/$(git rev-parse HEAD)"
-  mkdir -p "$passed"
+  mkdir -p dist/passed
+  local name digest
+  for name in $known; do
+    digest=$("$1" "$name" | git hash-object --stdin)
+    passed[$name]="$PWD/dist/passed/$name-$digest"
+  done
 }
+# Prints the names and digests of the files that match these pathspecs of git.
+files() { git ls-files --stage -- "$@"; }
 report_open_steps() {
   local name open=()
-  for name in $known; do [[ -e "$passed/$name" ]] || open+=("$name"); done
+  for name in $known; do [[ -e "${passed[$name]}" ]] || open+=("$name"); done
   if [[ ${#open[@]} == 0 ]]; then echo 'All steps have passed.'; else echo "Steps that have not passed yet: ${open[*]}"; fi
 }
 
@@ -46,12 +52,12 @@ recorded() { "${@:2}" > >(tee "$scratch/$1.output") 2>&1; }
 step() {
   is_selected "$1" || return 0
   # A step that is named runs again.
-  if [[ ${#selected[@]} == 0 && -e "$passed/$1" ]]; then
-    echo "== $1: has passed on this commit"
+  if [[ ${#selected[@]} == 0 && -e "${passed[$1]}" ]]; then
+    echo "== $1: has passed with these inputs"
     return 0
   fi
-  rm -f "$passed/$1"
-  if timed "$1" recorded "$@"; then touch "$passed/$1"; else echo "$1" >> "$scratch/failed"; fi
+  rm -f "${passed[$1]}"
+  if timed "$1" recorded "$@"; then touch "${passed[$1]}"; else echo "$1" >> "$scratch/failed"; fi
 }
 # `background <name> <command>` runs a command as a job, and `finish <name>` prints its output and returns its status.
 background() {
@@ -111,5 +117,7 @@ export PATH="$PATH:$scratch/debian/usr/bin:$scratch/debian/usr/sbin:$scratch/pos
 newest=(env PATH="$scratch/newest:$PATH" NODE_COMPILE_CACHE="$scratch/compile-cache")
 # For steps that download nothing. Loading extra certificates can cost each process a tenth of a second.
 offline=(env --unset NODE_EXTRA_CA_CERTS)
+# For steps that only compute. Linux runs them only on a core that nothing else wants, so they delay no other step.
+idle=(chrt --idle 0)
 with_redis=(env LD_LIBRARY_PATH="$scratch/debian/usr/lib/$(uname -m)-linux-gnu")
 project=(node_modules/.bin/vitest run --config test/vitest.config.ts --project)
