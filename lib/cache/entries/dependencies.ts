@@ -40,10 +40,10 @@ export function tagsCoveredBy({ kind, id }: Invalidation): [own: string, any: st
 export class Dependencies {
   /** For each tag, the sequence number of its first read. The value held all that was invalidated before. */
   readonly tags = new Map<string, number>();
-  /** The earliest time at which one of the values must be loaded again because of `sourceLagMs`. */
+  /** The earliest time at which one of the values expires because of `sourceLagMs`. */
+  trustedUntil = Infinity;
+  /** The earliest recheck of one of the values. */
   recheckAt = Infinity;
-  /** The same for `commitLagMs`. */
-  commitRecheckAt = Infinity;
   /** When the load of the oldest value began, on the node's clock. */
   oldestAt = Infinity;
   private state: 'collecting' | 'overflowed' | 'ended' = 'collecting';
@@ -59,10 +59,10 @@ export class Dependencies {
     this.state = 'overflowed';
   }
 
-  addOutcome({ tags, recheckAt, commitRecheckAt, since }: LoadOutcome, sequence: number): void {
+  addOutcome({ tags, trustedUntil, recheckAt, since }: LoadOutcome, sequence: number): void {
     this.add(tags, sequence);
+    this.trustedUntil = Math.min(this.trustedUntil, trustedUntil);
     this.recheckAt = Math.min(this.recheckAt, recheckAt);
-    this.commitRecheckAt = Math.min(this.commitRecheckAt, commitRecheckAt);
     this.oldestAt = Math.min(this.oldestAt, since.at);
   }
 

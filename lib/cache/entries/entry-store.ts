@@ -9,6 +9,7 @@ import type { DropReason, UnstoredReason } from '../bus/uncached-log.js';
 import type { Counters } from '../base/cache-stats.js';
 import { keyTag } from './dependencies.js';
 import { dropReasonOf, type Entry, EntryTable, idOfSlot, slotOfId } from './entry-table.js';
+import { LostClassWarning } from './lost-classes.js';
 import type { LoadOutcome } from './outcome.js';
 import type { Read } from './read.js';
 import type { RecentInvalidations } from './recent-invalidations.js';
@@ -16,6 +17,7 @@ import type { RecentInvalidations } from './recent-invalidations.js';
 /** Decides which values a `GwyhCache` stores, and for how long it serves them. */
 export class EntryStore {
   readonly table: EntryTable;
+  private readonly lostClasses: LostClassWarning;
 
   constructor(
     readonly settings: CacheSettings,
@@ -26,6 +28,7 @@ export class EntryStore {
   ) {
     const { maxEntries, maxBytes } = settings;
     this.table = new EntryTable({ maxEntries, maxBytes, node, now: () => performance.now() });
+    this.lostClasses = new LostClassWarning(settings.logger);
   }
 
   /** A hidden entry is stored and kept like any other, but not served. See `Freshness.hides()`. */
@@ -35,15 +38,20 @@ export class EntryStore {
 
   /** Whether the entry may be served within its TTL. */
   isFresh(entry: Entry): boolean {
-    return performance.now() < Math.min(entry.freshUntil, entry.commitRecheckAt) && this.isTrusted(entry);
+    return performance.now() < Math.min(entry.freshUntil, entry.recheckAt) && this.isTrusted(entry);
   }
 
   /** Whether the entry may be served, fresh or stale. */
   isUsable(entry: Entry): boolean {
-    return performance.now() < Math.min(entry.staleUntil, entry.commitRecheckAt) && this.isTrusted(entry);
+    return (entry.hasFailedRecheck || performance.now() < entry.recheckAt) && this.isUsableAfterFailure(entry);
   }
 
-  /** For a transaction's own entry, which no invalidation drops. A recheck would read the same snapshot again. */
+  /** Whether the entry may be served if its recheck fails. */
+  isUsableAfterFailure(entry: Entry): boolean {
+    return performance.now() < Math.min(entry.staleUntil, entry.recheckAt + entry.staleMs) && this.isTrusted(entry);
+  }
+
+  /** For the own entry of a transaction or handler, which no invalidation drops. A recheck would read the same snapshot again. */
   isStillValid(id: string, entry: Entry): boolean {
     const isFresh = performance.now() < entry.freshUntil && this.isTrusted(entry);
     return isFresh && !this.recent.hasTagSince(entry.since.sequence, [keyTag(id), ...entry.tags]);
@@ -89,9 +97,9 @@ export class EntryStore {
   /** Discards a value that cannot be stored, and returns undefined. Throws if a function among the options fails. */
   createEntry(read: Read, outcome: LoadOutcome): Entry | undefined {
     const { settings } = read;
-    const { kind, value, tags, ownTagCount, since, recheckAt, commitRecheckAt, isPrivate, copy } = outcome;
+    const { kind, value, tags, ownTagCount, since, trustedUntil, recheckAt, isPrivate, isExclusive, copy } = outcome;
     if (kind === 'single-use') return this.discard('single-use', read);
-    if (isPrivate) return this.discard('writer', read);
+    if (isExclusive) return this.discard('writer', read);
     if (!this.isTrusted(outcome)) return this.discard(this.client.isBypassing ? 'bypass' : 'expired', read);
     const ttlMs = lifetimeOf(value, settings);
     if (ttlMs === 0) return this.discard('ttl', read);
@@ -104,27 +112,31 @@ export class EntryStore {
     const releaseAt = releaseTime(now, staleUntil);
     // An ORM may still hold the loader's object, and let its request change it.
     const stored = copy === undefined ? value : copy(value);
+    if (copy !== undefined) this.lostClasses.check(read.key, value, stored);
     return {
       kind,
       value: stored,
       tags,
       ownTagCount,
       since,
+      trustedUntil,
       recheckAt,
-      commitRecheckAt,
       isPrivate,
+      isExclusive,
       copy,
       bytes,
       loadedAt: this.node.clock.now(),
       freshUntil,
       staleUntil,
       releaseAt,
+      staleMs: settings.staleMs,
+      hasFailedRecheck: false,
     };
   }
 
-  private isTrusted({ since, recheckAt }: LoadOutcome): boolean {
+  private isTrusted({ since, trustedUntil }: LoadOutcome): boolean {
     if (this.client.freshness.hasOutlived(since, this.settings.partitionTtlMs)) return false;
-    return (recheckAt === Infinity || this.node.clock.now() < recheckAt) && !this.client.isBypassing;
+    return (trustedUntil === Infinity || this.node.clock.now() < trustedUntil) && !this.client.isBypassing;
   }
 
   /** At least 1, as lru-cache requires. */

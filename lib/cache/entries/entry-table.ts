@@ -22,6 +22,9 @@ export interface Entry extends LoadOutcome {
   readonly freshUntil: number;
   readonly staleUntil: number;
   readonly releaseAt: number;
+  readonly staleMs: number;
+  /** If so, the entry is served as a stale one, for `staleMs` after `recheckAt`. */
+  hasFailedRecheck: boolean;
 }
 
 /** Holds entries by slot instead of by id. Most keys are their own slot, so that a hit builds and hashes no string. */

@@ -13,22 +13,24 @@ export interface LoadOutcome {
   readonly ownTagCount: number;
   /** The start of the load, or of its transaction. The value holds all that was invalidated before. */
   readonly since: Moment;
-  /** On the node's clock. Infinity unless the source may have lagged. */
-  readonly recheckAt: number;
+  /** The end of `sourceLagMs` on the node's clock, or Infinity. After it, the value counts as invalidated. */
+  readonly trustedUntil: number;
   /** On `performance.now()`. Infinity unless the load may have come before the end of a transaction. */
-  readonly commitRecheckAt: number;
-  /** Whether the caller of the loader is changing this key or one of its tags. Nobody else may then get the value. */
+  readonly recheckAt: number;
+  /** Whether the caller of the loader is changing this key or one of its tags. The cache then does not store the value. */
   readonly isPrivate: boolean;
+  /** Whether a private value belongs to this one read. Otherwise the reads of its handler share it. */
+  readonly isExclusive: boolean;
   readonly copy: ValueFunction | undefined;
 }
 
 /** What a reader gets. Throws the error of a failed load. */
 export function valueOf(outcome: LoadOutcome, ownCopy: ValueFunction | undefined): unknown {
-  const { kind, value, isPrivate } = outcome;
+  const { kind, value, isExclusive } = outcome;
   if (kind === 'error') throw value;
   const copy = ownCopy ?? outcome.copy;
   // A writer needs the original, since its ORM may track that object.
-  if (copy === undefined || isPrivate || kind === 'single-use' || value === undefined) return value;
+  if (copy === undefined || isExclusive || kind === 'single-use' || value === undefined) return value;
   return copy(value);
 }
 

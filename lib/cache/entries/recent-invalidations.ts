@@ -3,7 +3,7 @@ import type { Invalidation } from '../base/invalidation.js';
 import { type Moment, nextSequence } from '../base/moment.js';
 import { keyTag } from './dependencies.js';
 import { LastInvalidations } from './last-invalidations.js';
-import { CommitRechecks, nextRecheck } from './rechecks.js';
+import { CommitRechecks } from './rechecks.js';
 
 /** What a `GwyhCache` remembers of its invalidations, to check a value when its load or its transaction has ended. */
 export class RecentInvalidations {
@@ -38,12 +38,12 @@ export class RecentInvalidations {
     return tags.length > 0 && this.sequences.latestOf(tags) > sequence;
   }
 
-  /** When a value must be loaded again because its source may have lagged at `startedAt`, or Infinity. */
-  recheckAt(id: string, tags: readonly string[], startedAt: number, lagMs: number): number {
+  /** When a value expires because its source may have lagged at `startedAt`, or Infinity. */
+  trustedUntil(id: string, tags: readonly string[], startedAt: number, lagMs: number): number {
     if (lagMs === 0) return Infinity;
     const changedAt = this.times.latestOf([keyTag(id), ...tags]);
     // Only the last invalidation's time is kept. If that came during the load, assume that the source lagged.
     if (changedAt > startedAt) return startedAt;
-    return nextRecheck(changedAt, startedAt, lagMs);
+    return startedAt < changedAt + lagMs ? changedAt + lagMs : Infinity;
   }
 }

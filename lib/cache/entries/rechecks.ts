@@ -8,14 +8,12 @@ export const FIRST_RECHECK_MS = 1_000;
 const GROWTH = 4;
 
 /**
- * A load that begins within `lagMs` of an invalidation may still get the old value, because its source lags or a
- * transaction has not ended. Returns when that value must be loaded again, or Infinity.
- *
- * @param firstMs the first such time after the invalidation. Further ones follow at growing intervals, up to `lagMs`.
+ * A load that begins within `lagMs` of an invalidation may still get the old value, because a transaction has not ended.
+ * Returns when that value must be loaded again, or Infinity.
  */
-export function nextRecheck(changedAt: number, startedAt: number, lagMs: number, firstMs = lagMs): number {
+function nextRecheck(changedAt: number, startedAt: number, lagMs: number): number {
   if (startedAt >= changedAt + lagMs) return Infinity;
-  let delayMs = firstMs;
+  let delayMs = FIRST_RECHECK_MS;
   while (changedAt + delayMs <= startedAt) delayMs *= GROWTH;
   return changedAt + Math.min(delayMs, lagMs);
 }
@@ -25,46 +23,53 @@ export function nextRecheck(changedAt: number, startedAt: number, lagMs: number,
  * skips the network's time.
  */
 export class CommitRechecks {
-  private readonly followed: LastInvalidations;
-  private readonly unfollowed: LastInvalidations;
+  /** The invalidations, by what their sender sees: the commit, only the end of its handler, or neither. */
+  private readonly logs: Record<'commit' | 'handler' | 'neither', LastInvalidations>;
 
   constructor(
     private readonly lagMs: number,
     maxIds: number,
   ) {
-    this.followed = new LastInvalidations(maxIds);
-    this.unfollowed = new LastInvalidations(maxIds);
-    this.followed.rememberIds();
-    this.unfollowed.rememberIds();
+    this.logs = {
+      commit: new LastInvalidations(maxIds),
+      handler: new LastInvalidations(maxIds),
+      neither: new LastInvalidations(maxIds),
+    };
+    for (const log of Object.values(this.logs)) log.rememberIds();
   }
 
   record(invalidation: Invalidation): void {
-    const log = invalidation.isFollowed ? this.followed : this.unfollowed;
-    log.record(invalidation, performance.now());
+    const seen = invalidation.seesCommit ? 'commit' : invalidation.isFollowed ? 'handler' : 'neither';
+    this.logs[seen].record(invalidation, performance.now());
   }
 
   /** Invalidations may have been lost. */
   recordLoss(): void {
-    this.unfollowed.recordUnknown(performance.now());
+    this.logs.neither.recordUnknown(performance.now());
   }
 
   /** The last invalidation that may concern one of the tags. */
   latestOf(tags: readonly string[]): number {
-    return Math.max(this.followed.latestOf(tags), this.unfollowed.latestOf(tags));
+    return Math.max(...Object.values(this.logs).map(log => log.latestOf(tags)));
   }
 
   /** @param handlerStartedAt when the handler began that runs the load, if one does. */
   recheckAt(tags: readonly string[], startedAt: number, handlerStartedAt = Infinity): number {
-    // A handler may be in a transaction that still reads its snapshot from before the commit.
-    const mayReadSnapshot = handlerStartedAt < this.followed.latestKnownOf(tags);
+    const { commit, handler, neither } = this.logs;
+    // An older handler may be in a transaction that still reads its snapshot from before the commit.
+    const predatesCommit = handlerStartedAt < commit.latestOf(tags);
+    const predatesHandler = handlerStartedAt < handler.latestKnownOf(tags);
     // A commit that nobody awaits can come just after its handler's end.
-    const followedLagMs = mayReadSnapshot ? this.lagMs : Math.min(this.lagMs, FIRST_RECHECK_MS);
-    const afterFollowed = this.nextOf(this.followed, tags, startedAt, followedLagMs);
-    return Math.min(afterFollowed, this.nextOf(this.unfollowed, tags, startedAt, this.lagMs));
+    const handlerLagMs = predatesHandler ? this.lagMs : Math.min(this.lagMs, FIRST_RECHECK_MS);
+    return Math.min(
+      predatesCommit ? this.nextOf(commit, tags, startedAt, this.lagMs) : Infinity,
+      this.nextOf(handler, tags, startedAt, handlerLagMs),
+      this.nextOf(neither, tags, startedAt, this.lagMs),
+    );
   }
 
   private nextOf(log: LastInvalidations, tags: readonly string[], startedAt: number, lagMs: number): number {
-    const afterKnown = nextRecheck(log.latestKnownOf(tags), startedAt, lagMs, FIRST_RECHECK_MS);
+    const afterKnown = nextRecheck(log.latestKnownOf(tags), startedAt, lagMs);
     // An unknown invalidation concerns all values, so early rechecks would multiply the loads in a flood of writes.
     const afterUnknown = startedAt < log.latestUnknownOf(tags) + lagMs ? startedAt + this.lagMs : Infinity;
     return Math.min(afterKnown, afterUnknown);

@@ -92,15 +92,18 @@ export function storageOf(cache: GwyhCacheNamespace): LoadingCache | undefined {
   return storage instanceof LoadingCache ? storage : undefined;
 }
 
-/** Runs a method that will invalidate these keys and tags. Its reads of them call their loaders. */
+/**
+ * Runs a method that will invalidate these keys and tags. Its reads of them call their loaders. If its result names
+ * further ones, any entry may be among those.
+ */
 export function runWrite(
   cache: GwyhCacheNamespace,
-  keys: readonly string[],
-  tags: readonly string[],
+  { keys, tags, resultNamesMore }: { keys: readonly string[]; tags: readonly string[]; resultNamesMore: boolean },
   method: () => Promise<unknown>,
 ): Promise<unknown> {
   const storage = storageOf(cache);
   if (storage === undefined) return method();
+  if (resultNamesMore) return storage.writer.write([ALL], method);
   const invalidationsOf = (kind: 'key' | 'tag', names: readonly string[]): Invalidation[] =>
     names.map(name => ({ kind, id: idOf(cache['path'], name) }));
   return storage.writer.write([...invalidationsOf('key', keys), ...invalidationsOf('tag', tags)], method);

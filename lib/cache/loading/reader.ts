@@ -50,9 +50,10 @@ export class Reader {
       tags: computeTags === undefined ? tags : [...tags, ANY_TAG],
       ownTagCount: tags.length,
       since: momentOf(this.parts.node.clock),
+      trustedUntil: Infinity,
       recheckAt: Infinity,
-      commitRecheckAt: Infinity,
       isPrivate: false,
+      isExclusive: false,
       copy: undefined,
     };
     return this.timeout;

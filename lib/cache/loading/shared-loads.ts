@@ -13,6 +13,7 @@ import { GwyhLoadTimeoutError } from './load-timeout-error.js';
 import { Load, loadAlone, type LoadParts } from './load.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
+import type { OwnLoads } from './own-loads.js';
 import type { Reader } from './reader.js';
 import { RefreshPauses } from './refresh-pauses.js';
 import { isChanging, type Scope } from '../writing/scope.js';
@@ -36,6 +37,7 @@ export class SharedLoads {
   constructor(
     private readonly parts: LoadParts,
     private readonly entries: EntryStore,
+    private readonly ownLoads: OwnLoads,
   ) {
     this.rows = new TaggedTable(maxLoads(entries.settings));
     this.limit = new LoadLimit(maxLoads(entries.settings), entries.settings.maxLoadMs);
@@ -67,10 +69,21 @@ export class SharedLoads {
   refresh(stale: Entry, read: Read, scope: Scope): void {
     if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read)) return;
     void this.start(read, scope).then(({ kind, value }) => {
-      if (kind !== 'error') return;
-      this.pauses.recordFailure(stale);
-      this.warnOfFailedRefresh(read.key, value);
+      if (kind === 'error') this.recordFailure(stale, read, value);
     });
+  }
+
+  /** Returns the entry whose recheck has failed, if `staleMs` allows that. From then on it is refreshed like any stale one. */
+  async fallBack(entry: Entry, read: Read, failure: LoadOutcome): Promise<LoadOutcome> {
+    if (entry.staleMs === 0 || isAbortError(failure.value)) return failure;
+    const { client } = this.parts;
+    await client.whenInputHandled();
+    client.flushIfThawed();
+    const isHeld = this.entries.unlessHidden(this.entries.table.peek(read.slot)) === entry;
+    if (!isHeld || performance.now() < entry.recheckAt || !this.entries.isUsableAfterFailure(entry)) return failure;
+    if (!entry.hasFailedRecheck) this.recordFailure(entry, read, failure.value);
+    entry.hasFailedRecheck = true;
+    return entry;
   }
 
   drop(invalidation: Invalidation): void {
@@ -93,7 +106,7 @@ export class SharedLoads {
     const followsInvalidation = this.parts.recent.hasAnySince(load.since);
     const outcome = await load.outcome!;
     if (load.hasTimedOut) return outcome;
-    const wasInvalid = (followsInvalidation && load.invalidatedTag !== undefined) || joinedAt >= outcome.recheckAt;
+    const wasInvalid = (followsInvalidation && load.invalidatedTag !== undefined) || joinedAt >= outcome.trustedUntil;
     return wasInvalid ? this.loadNext(reader) : this.share(outcome, reader);
   }
 
@@ -119,9 +132,8 @@ export class SharedLoads {
   private share(outcome: LoadOutcome, reader: Reader): LoadOutcome | Promise<LoadOutcome> {
     if (reader.timeout !== undefined) return reader.timeout;
     const { read, scope } = reader;
-    const isWriter = isChanging(scope, read.id, outcome.tags);
-    if (isWriter || outcome.kind === 'single-use')
-      return loadAlone(this.parts, read, scope, isWriter ? 'writer' : 'single-use');
+    if (isChanging(scope, read.id, outcome.tags)) return this.ownLoads.load(reader, outcome.tags);
+    if (outcome.kind === 'single-use') return loadAlone(this.parts, read, scope, 'single-use');
     if (outcome.isPrivate) return this.loadNext(reader);
     const isAborted = outcome.kind === 'error' && isAbortError(outcome.value);
     return isAborted && reader.admitRetry() ? this.loadNext(reader) : outcome;
@@ -163,6 +175,7 @@ export class SharedLoads {
     if (outcome.value === undefined) return this.parts.client.uncached.recordUnstored('undefined', read);
     if (invalidatedTag === 'computed') return this.entries.discard('overtaken', read);
     if (invalidatedTag === 'inherited') return this.entries.discard('inner-overtaken', read);
+    if (outcome.isPrivate) return this.ownLoads.keepForHandler(row.load, outcome);
     const entry = this.entries.createEntry(read, outcome);
     if (entry === undefined) return;
     this.rows.delete(read.id);
@@ -179,7 +192,8 @@ export class SharedLoads {
     return this.rows.peek(load.read.id)?.series === series;
   }
 
-  private warnOfFailedRefresh(key: string, error: unknown): void {
+  private recordFailure(stale: Entry, { key }: Read, error: unknown): void {
+    this.pauses.recordFailure(stale);
     // A timeout has its own warning.
     if (error instanceof GwyhLoadTimeoutError && error.key === key) return;
     const cause = error instanceof Error ? error.message : typeof error === 'string' ? error : 'Unknown error';

@@ -70,8 +70,8 @@ export class Verifier {
 }
 
 /** A value that awaits a recheck is known to be doubtful. */
-function isFinal({ kind, isPrivate, recheckAt, commitRecheckAt }: LoadOutcome): boolean {
-  return kind === 'value' && !isPrivate && recheckAt === Infinity && commitRecheckAt === Infinity;
+function isFinal({ kind, isPrivate, trustedUntil, recheckAt }: LoadOutcome): boolean {
+  return kind === 'value' && !isPrivate && trustedUntil === Infinity && recheckAt === Infinity;
 }
 
 /** A copy may have lost its class. */

@@ -135,7 +135,7 @@ export function GwyhCached<Args extends unknown[] = any[]>(
 /**
  * Invalidates keys and tags on all instances after a method has ended, also if it throws: it may have written by then.
  * The method's promise waits for that, as for `invalidate()`. Within the method, a read of those keys or tags calls its
- * loader, and gets a value of its own.
+ * loader, and gets a value of its own. With `keysOf` or `tagsOf`, every read does.
  *
  * ```ts
  * @GwyhInvalidates({ keys: (id: string) => [`price:${id}`] })
@@ -156,6 +156,8 @@ export function GwyhInvalidates<Args extends unknown[] = any[]>(
     );
   }
 
+  const resultNamesMore = (keysOf ?? tagsOf) !== undefined;
+
   async function invalidateAfter(call: Call): Promise<unknown> {
     // These come first, so that nothing is written that could not be invalidated.
     let callKeys = namesOf(keys, 'keys()', call);
@@ -167,7 +169,7 @@ export function GwyhInvalidates<Args extends unknown[] = any[]>(
       ]);
     let result: unknown;
     try {
-      result = await runWrite(call.cache, callKeys, callTags, call.proceed);
+      result = await runWrite(call.cache, { keys: callKeys, tags: callTags, resultNamesMore }, call.proceed);
       if (result !== undefined && result !== null) {
         const withResult = { ...call, args: [result, ...call.args] };
         callKeys = callKeys.concat(namesOf(keysOf, 'keysOf()', withResult));

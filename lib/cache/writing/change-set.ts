@@ -21,7 +21,7 @@ export class ChangeSet {
   }
 }
 
-/** Those of one call of a method. It can be running without any, if only its result will name them. */
+/** The keys and tags that one call of a write method changes. */
 export class WriteChanges extends ChangeSet {
   isRunning = true;
 

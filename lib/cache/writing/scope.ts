@@ -9,15 +9,15 @@ import type { Transaction } from './transaction.js';
 
 /** What the code that calls the cache is part of. It can outlive each of these, which then have ended. */
 export interface Scope {
-  /** Of the `@GwyhInvalidates()` methods. */
+  /** The changes of the enclosing `@GwyhInvalidates()` methods. */
   readonly writes: readonly WriteChanges[];
-  /** The innermost one. */
+  /** The innermost transaction. */
   readonly transaction: Transaction | undefined;
   /** Whether this is the ORM's code around the transaction's callback. Its pool opens connections there. */
   readonly isOrmCode?: boolean;
   /** Undefined until the handler has invalidated something. */
   readonly handlerChanges?: HandlerChanges;
-  /** Of the innermost loader. */
+  /** What the innermost loader has read. */
   readonly dependencies: Dependencies | undefined;
 }
 
@@ -52,6 +52,12 @@ export function isChanging(
   tags: readonly string[],
 ): boolean {
   return [...writes, transaction, handlerChanges].some(changes => changes?.covers(id, tags));
+}
+
+/** Whether the scope may modify the value, or write its row again without another invalidation. Such a read shares no load. */
+export function needsOwnValue(scope: Scope, id: string, tags: readonly string[]): boolean {
+  if (scope.transaction !== undefined) return isChanging(scope, id, tags);
+  return scope.writes.some(write => write.covers(id, tags));
 }
 
 export function runningHandler(): HandlerCall | undefined {

@@ -1,7 +1,7 @@
 import { isPromise } from '../../runtime/base/is-promise.js';
 import type { GwyhNode } from '../../runtime/index.js';
 import type { CacheSettings, InvalidateSettings } from '../base/cache-options.js';
-import { asFollowed, type Invalidation } from '../base/invalidation.js';
+import { type Invalidation, withSeenCommit } from '../base/invalidation.js';
 import { momentOf } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { WriteChanges } from './change-set.js';
@@ -111,7 +111,10 @@ export class Writer {
   }
 
   private sendFollowed(invalidation: Invalidation, settings: InvalidateSettings): Promise<void> {
-    return this.client.invalidate(this.settings.commitLagMs > 0 ? asFollowed(invalidation) : invalidation, settings);
+    return this.client.invalidate(
+      this.settings.commitLagMs > 0 ? withSeenCommit(invalidation) : invalidation,
+      settings,
+    );
   }
 
   private warnOfObservable(): void {

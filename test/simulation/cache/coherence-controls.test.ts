@@ -51,7 +51,7 @@ it.each([
   ['the race guard', SharedLoads, 'isCurrent', () => true],
   ['the check of computed tags', RecentInvalidations, 'hasTagSince', () => false],
   ['the check for readers that join a load', SharedLoads, 'join', load => load.outcome],
-  ['the rule for a lagging source', RecentInvalidations, 'recheckAt', () => Infinity],
+  ['the rule for a lagging source', RecentInvalidations, 'trustedUntil', () => Infinity],
   ['the flush after a freeze', BusClient, 'flushIfThawed', () => undefined],
 ])('the options of GwyhCache serve an invalidated value without %s', async (_name, owner, method, replacement) => {
   vi.spyOn(owner.prototype, method).mockImplementation(replacement);

@@ -231,7 +231,7 @@ it.each([
 });
 
 it.each([
-  [15_000, ['first'], 2],
+  [14_000, ['first'], 2],
   [17_000, ['first'], 1],
   [17_000, [], 2],
 ])('%i ms after its invalidation, a stream that has sent %j loads %i times for two reads', async (ms, sent, loads) => {
@@ -240,6 +240,8 @@ it.each([
     await cache.invalidate('row');
     vi.advanceTimersByTime(ms);
     await cache.wrap('row', loader);
+    // The handler's own value expires.
+    vi.advanceTimersByTime(1_000);
     return cache.wrap('row', loader);
   };
   const { call, cache } = await start('request', { handle: () => of(...sent).pipe(concatWith(defer(poll))) });

@@ -19,6 +19,7 @@ const message = fc.record({
 it.each([
   ['cache', { kind: 'key', id: '/k' }, '0000 2f6b ff ff'],
   ['cache', { kind: 'key', id: '/k', isFollowed: true }, '0000 2f6b ff ff 01'],
+  ['cache', { kind: 'key', id: '/k', isFollowed: true, seesCommit: true }, '0000 2f6b ff ff 03'],
   ['cache', { kind: 'all', id: '' }, '0002 ff ff'],
   ['keyv', { kind: 'tag', id: 'éÿ€', digest: 'd' }, '0101 e9 fe00ff fe20ac ff 64 ff'],
 ])('writes the documented bytes for %s %j', (topic, invalidation, hex) => {
@@ -28,7 +29,7 @@ it.each([
 it('reads what it wrote, whatever follows', () => {
   fc.assert(
     fc.property(message, fc.uint8Array(), (sent, trailing) => {
-      // The first further byte holds the flags, of which only this one has a meaning.
+      // The first further byte holds the flags, which mean nothing without this one.
       if (!sent.invalidation.isFollowed) trailing[0] &= ~1;
       expect(decode(Buffer.concat([encode(sent.topic, sent.invalidation), trailing]))).toEqual(sent);
     }),

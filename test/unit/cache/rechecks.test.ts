@@ -27,7 +27,7 @@ it.each([
   ['30s', 'its tag', [0, 1, 4, 16, 30], a => a.invalidateTag('tag of k')],
   ['16s', 'everything', [0, 1, 4, 16], a => a.clear()],
   ['16s', 'another key', [0], a => a.invalidate('other')],
-  ['16s', 'its key in a transaction', [0, 1], a => a.transaction(() => a.invalidate('k'))],
+  ['16s', 'its key in a transaction', [0], a => a.transaction(() => a.invalidate('k'))],
   ['16s', 'both kinds', [0, 1, 4, 16], a => a.invalidate('k').then(() => a.transaction(() => a.invalidate('k')))],
 ])('with commitLagMs %j and an invalidation of %s, a value loads at %j s', async (lag, _name, times, invalidate) => {
   const { a, b, settle } = await start(lag);
