@@ -261,3 +261,98 @@ it('a handler that commits while its confirmation is on the way, and awaits a la
   await call();
   expect(await countSent()).toBe(4);
 });
+
+describe('a handler that has invalidated an entry', () => {
+  const forms = {
+    'by its key': (cache, loader) => cache.wrap('row', loader),
+    'by a computed tag': (cache, loader) => cache.wrap('list', loader, { tags: () => ['rows'] }),
+    'through an inner entry': (cache, loader) => cache.wrap('page', () => cache.wrap('row', () => 0).then(loader)),
+  };
+
+  it.each(Object.keys(forms))('%s shares one load for a second, or until it invalidates again', async form => {
+    let loads = 0;
+    const { call } = await start('route', {
+      async handle({ cache }) {
+        const change = () => Promise.all([cache.invalidate('row'), cache.invalidateTag('rows')]);
+        const read = () => forms[form](cache, () => turn(++loads));
+        await change();
+        const values = [await read()];
+        vi.advanceTimersByTime(999);
+        values.push(await read());
+        vi.advanceTimersByTime(1);
+        values.push(await read());
+        await change();
+        values.push(Math.min(...(await Promise.all(Array.from({ length: 20 }, read)))));
+        return [...values, await outside(() => forms[form](cache, () => 'committed'))];
+      },
+    });
+    expect(JSON.parse(await call())).toEqual([1, 1, 2, 3, 'committed']);
+    // Only the end of the first load shows a tag that is computed or inherited.
+    expect(loads).toBe(form === 'by its key' ? 3 : 4);
+  });
+
+  it('does not join a load from before its next invalidation', async () => {
+    const loaded = gate();
+    const { call } = await start('route', {
+      async handle({ cache }) {
+        await cache.invalidate('row');
+        const first = cache.wrap('row', () => loaded.promise);
+        await cache.invalidate('row');
+        const second = cache.wrap('row', () => 'new');
+        loaded.open('old');
+        return [await first, await second, await cache.wrap('row', () => 'new')];
+      },
+    });
+    expect(await call()).toBe('["old","new","new"]');
+  });
+
+  it('gets a copy for each read, if it asks for one', async () => {
+    const { call } = await start('route', {
+      async handle({ cache }) {
+        const take = async () => (await cache.wrap('row', () => [1, 2, 3], { copy: structuredClone })).pop();
+        await cache.invalidate('row');
+        return [...(await Promise.all([take(), take()])), await take()];
+      },
+    });
+    expect(await call()).toBe('[3,3,3]');
+  });
+});
+
+/** Whether the other instance rechecks a value that it loads 2 s from now. */
+async function isRecheckedLate({ cluster, readAll }) {
+  await cluster.network.run(20);
+  vi.advanceTimersByTime(2_000);
+  await readAll();
+  vi.advanceTimersByTime(2_000);
+  return !cluster.apps[1].get(GwyhCache).has('row');
+}
+
+it.each([
+  ['succeeds', false, () => 'done'],
+  ['fails', true, () => Promise.reject(new RpcException('timeout'))],
+])('after a handler that %s, the later rechecks remain: %s', async (_name, remain, end) => {
+  const shop = await start('route', { handle: () => shop.invalidate().then(turn).then(end) });
+  await shop.call();
+  expect(await isRecheckedLate(shop)).toBe(remain);
+});
+
+it.each([
+  [999, 'before', false],
+  [1_000, 'before', true],
+  [999, 'after', false],
+  [1_000, 'after', true],
+])('if a handler takes %i ms and invalidates %s that, the later rechecks remain: %s', async (ms, order, remain) => {
+  const shop = await start('route', {
+    async handle({ cache }) {
+      const timers = vi.spyOn(globalThis, 'setTimeout').mockReturnValue(0);
+      const sending = cache.invalidate(order === 'before' ? 'row' : 'other');
+      const due = timers.mock.calls.filter(([, delayMs]) => delayMs <= ms);
+      timers.mockRestore();
+      await sending;
+      for (const [callback] of due) callback();
+      if (order === 'after') await cache.invalidate('row');
+      return outside(() => isRecheckedLate(shop));
+    },
+  });
+  expect(await shop.call()).toBe(String(remain));
+});

@@ -70,3 +70,50 @@ it('a long transaction loads a value once, and others do not get it after its re
   expect(await a.transaction(() => loadTimes(a))).toEqual([0]);
   expect(a.has('k')).toBe(false);
 });
+
+const fail = () => Promise.reject(new Error('down'));
+
+/** The entry's first recheck is due. */
+async function startDue(staleMs) {
+  const pair = await start('16s');
+  const read = loader => pair.a.wrap('k', loader, { staleMs }).catch(error => error.message);
+  await pair.a.invalidate('k');
+  await read(() => 'held');
+  vi.advanceTimersByTime(1_000);
+  return { ...pair, read };
+}
+
+it.each([
+  [0, 0, 'down'],
+  [5_000, 4_999, 'held'],
+  [5_000, 5_000, 'down'],
+])('with staleMs %i, a recheck that fails %i ms after it was due gives %j', async (staleMs, ms, expected) => {
+  const { read } = await startDue(staleMs);
+  vi.advanceTimersByTime(ms);
+  expect(await Promise.all([read(fail), read(fail)])).toEqual([expected, expected]);
+});
+
+it('a reader waits for a recheck despite staleMs', async () => {
+  const { read } = await startDue(5_000);
+  expect(await read(() => 'new')).toBe('new');
+});
+
+it('a failed recheck draws a warning, and is repeated after a pause', async () => {
+  const { read, warnings, settle } = await startDue(5_000);
+  await read(fail);
+  expect(await read(() => 'too early')).toBe('held');
+  vi.advanceTimersByTime(500);
+  await read(() => 'new');
+  await settle();
+  expect([await read(fail), warnings]).toEqual(['new', [expect.stringContaining('"staleMs"')]]);
+});
+
+it('a value that is invalidated during its failing recheck is not served', async () => {
+  const { a, read } = await startDue(5_000);
+  expect(await read(() => a.invalidate('k').then(fail))).toBe('down');
+});
+
+it('a transaction gets the error of a failed recheck', async () => {
+  const { a, read } = await startDue(5_000);
+  expect(await a.transaction(() => read(fail))).toBe('down');
+});

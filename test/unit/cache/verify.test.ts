@@ -109,10 +109,11 @@ class Row {
 
 it.each([
   [
-    'a copy that loses its class',
+    'the check of a copy that loses its class',
     { copy: structuredClone },
-    async ({ a }) => {
+    async ({ a, warnings }) => {
       for (let read = 0; read < 2; read++) (await a.wrap('k', () => new Row())).id++;
+      expect(warnings.splice(0)).toEqual([expect.stringContaining('"copy"')]);
     },
   ],
   [

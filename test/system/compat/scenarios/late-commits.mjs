@@ -5,7 +5,7 @@ import { CURRENT } from '../installations.mjs';
 /** Entries of app/cache.mjs. */
 const KINDS = ['key', 'hashedKey', 'tag', 'namespace', 'everything'];
 
-/** An instance with `commitLagMs` adds a flag to the invalidations of its transactions. The release knows neither. */
+/** An instance with `commitLagMs` adds flags to the invalidations of its transactions, which the release may not know. */
 export async function lateCommits(cluster, [release]) {
   const [old, current] = await cluster.add(
     { version: release },
