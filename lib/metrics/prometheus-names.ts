@@ -39,4 +39,8 @@ export const CACHE: Record<keyof GwyhCacheStats, Definition> = {
   sendErrors: ['gwyh_cache_send_errors_total', 'Invalidations that could not be sent.'],
   checks: ['gwyh_cache_checks_total', 'Hits that verify compared with the source.'],
   findings: ['gwyh_cache_findings_total', 'Entries that verify found to be wrong.'],
+  matchedChecks: ['gwyh_cache_matched_checks_total', 'Checks whose two values were equal.'],
+  explainedChecks: ['gwyh_cache_explained_checks_total', 'Checks that differed for a known reason.'],
+  wrongChecks: ['gwyh_cache_wrong_checks_total', 'Checks whose entry became a finding.'],
+  uncomparedChecks: ['gwyh_cache_uncompared_checks_total', 'Checks that prove nothing.'],
 };

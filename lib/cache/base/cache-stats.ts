@@ -28,6 +28,14 @@ export interface GwyhCacheStats {
   checks?: number;
   /** Entries that a check has found to be wrong. Present only with `verify`. */
   findings?: number;
+  /** Checks whose two values were equal. Present only with `verify`. */
+  matchedChecks?: number;
+  /** Checks that differed because of an invalidation, a transaction, a lag or a partition. Present only with `verify`. */
+  explainedChecks?: number;
+  /** Checks that differed, and whose entry became a finding. Present only with `verify`. */
+  wrongChecks?: number;
+  /** Checks that prove nothing, as when the loader fails or its value differs on every load. Present only with `verify`. */
+  uncomparedChecks?: number;
 }
 
 export class Counters {
@@ -39,9 +47,13 @@ export class Counters {
   loadTimeouts = 0;
   invalidated = 0;
   flushes = 0;
-  /** Both are absent until `verify` is used. */
+  /** These are absent until `verify` is used. */
   declare checks?: number;
   declare findings?: number;
+  declare matchedChecks?: number;
+  declare explainedChecks?: number;
+  declare wrongChecks?: number;
+  declare uncomparedChecks?: number;
 }
 
 export function statsOf(

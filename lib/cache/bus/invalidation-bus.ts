@@ -63,6 +63,7 @@ export class InvalidationBus {
     serveKeys(node, tag => this.keysWithTag(tag));
     serveTools(node, {
       find: name => ({ ...lookUp([...this.subscribers], name, node.clock.now()), ...this.freshness.report() }),
+      checks: () => this.totals.cache.checks.list(),
       broadcast: ({ topic, invalidation }) => {
         this.deliver(topic, invalidation, node.id);
         return this.broadcast(topic, invalidation);

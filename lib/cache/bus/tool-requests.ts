@@ -2,6 +2,7 @@
 import type { GwyhNode, IncomingRequest } from '../../runtime/index.js';
 import { replyJson, requestJson } from '../../runtime/requests/status/json-requests.js';
 import { type CacheName, type Target, targetsOf } from '../base/cache-name.js';
+import type { PrefixChecks } from '../base/check-counts.js';
 import { CACHE_NAMESPACE, type MemberId } from '../base/invalidation.js';
 import { CONFIRM_REQUEST } from './confirmation.js';
 import type { FreshnessReport } from './freshness.js';
@@ -10,12 +11,14 @@ import type { Lookup } from './lookup.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 
 const FIND_REQUEST = 'find';
+const CHECKS_REQUEST = 'checks';
 const BROADCAST_REQUEST = 'broadcast';
 
 export type FindReply = Lookup & FreshnessReport;
 
 interface ToolHandlers {
   find(name: CacheName): FindReply;
+  checks(): PrefixChecks[];
   broadcast(target: Target): Promise<void>;
 }
 
@@ -32,6 +35,7 @@ export function serveTools(node: GwyhNode, handlers: ToolHandlers): void {
   };
   const options = { namespace: CACHE_NAMESPACE, advertise: false };
   internalsOf(node).serveReserved(FIND_REQUEST, find, options);
+  internalsOf(node).serveReserved(CHECKS_REQUEST, request => replyJson(request, handlers.checks()), options);
   internalsOf(node).serveReserved(BROADCAST_REQUEST, broadcast, options);
 }
 
@@ -50,6 +54,11 @@ export class RemoteCaches {
   /** Releases before 0.8.0 have no handler for this. */
   find(name: CacheName): Promise<FindReply> {
     return requestJson(this.node, FIND_REQUEST, name, this.options);
+  }
+
+  /** Releases before 0.10.0 have no handler for this. */
+  checks(): Promise<PrefixChecks[]> {
+    return requestJson(this.node, CHECKS_REQUEST, {}, this.options);
   }
 
   drop(name: CacheName): Promise<void> {

@@ -1,4 +1,5 @@
 import type { GwyhCacheStats } from '../base/cache-stats.js';
+import { CheckCounts } from '../base/check-counts.js';
 import { FlushLog } from './flush-log.js';
 import type { CacheStatus, GwyhNode } from '../../runtime/index.js';
 import { CACHE_TYPES, type CacheTopic } from '../base/invalidation.js';
@@ -12,6 +13,7 @@ export class Totals {
   invalidationsReceived = 0;
   readonly flushes: FlushLog;
   readonly uncached: UncachedCounts = {};
+  readonly checks = new CheckCounts();
   /** The counters of closed caches. Without them a sum would fall, which Prometheus takes for a restart. */
   private closed: GwyhCacheStats | undefined;
   /** What each cache has added to that. */

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { HandlerEnclosure, HandlerEnding } from '../../runtime/base/handler-enclosure.js';
 import type { GwyhNode } from '../../runtime/index.js';
+import { nextSequence } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
 import type { WriteChanges } from './change-set.js';
 import type { Dependencies } from '../entries/dependencies.js';
@@ -71,6 +72,7 @@ export function beginHandler(): HandlerCall {
 /** One call of a route, resolver or message handler. Most only read, and allocate nothing further. */
 class HandlerCall implements HandlerEnclosure {
   readonly startedAt = performance.now();
+  readonly sequence = nextSequence();
   private state: 'begun' | 'replied' | 'ended' = 'begun';
   private changesByNode: Map<string, HandlerChanges> | undefined;
   /** The outermost call that has started this one. Either may hold the transaction, and either may end first. */

@@ -3,8 +3,9 @@ import type { CacheStatus } from '../../runtime/index.js';
 import type { GlobalFlags } from '../arguments.js';
 import { CommandError, Exit } from '../exit.js';
 import { formatDuration, print, printError, printTable, toJson } from '../output.js';
-import { type MemberReport, NO_STATUS, survey } from '../survey.js';
+import { mapConcurrently, type MemberReport, NO_STATUS, survey } from '../survey.js';
 import { ASKING, join, visit } from '../visit.js';
+import { askForChecks, type InstanceChecks, printChecks } from './checks.js';
 import { mayHaveOlderCache } from './cluster-caches.js';
 import { describePartition, NO_CACHE } from './names.js';
 
@@ -26,7 +27,7 @@ interface CacheRow extends CacheStatus {
   readonly hitRatio?: number;
 }
 
-interface InstanceRow extends Pick<MemberReport, 'answer'> {
+interface InstanceRow extends Pick<MemberReport, 'answer'>, InstanceChecks {
   readonly id: string;
   readonly service: string;
   readonly host?: string;
@@ -35,7 +36,14 @@ interface InstanceRow extends Pick<MemberReport, 'answer'> {
 }
 
 export async function stats(flags: GlobalFlags): Promise<number> {
-  const reports = await visit(flags, ASKING, node => join(node, flags).then(() => survey(node, flags.timeout)));
+  const reports = await visit(flags, ASKING, async node => {
+    await join(node, flags);
+    const surveyed = await survey(node, flags.timeout);
+    return mapConcurrently(surveyed, async report => ({
+      ...report,
+      ...(await askForChecks(node, report, flags.timeout)),
+    }));
+  });
   // A release without a status has no cache either.
   const rows = reports
     .filter(({ answer }) => answer !== 'unsupported')
@@ -49,14 +57,22 @@ export async function stats(flags: GlobalFlags): Promise<number> {
   return Exit.ok;
 }
 
-function rowOf(report: MemberReport): InstanceRow {
-  const { member, status } = report;
+function rowOf(report: MemberReport & InstanceChecks): InstanceRow {
+  const { member, status, checksByPrefix } = report;
   const caches = (status?.caches ?? []).map(cache => {
     const reads = cache.hits + cache.misses;
     return { ...cache, hitRatio: reads === 0 ? undefined : cache.hits / reads };
   });
   const answer = mayHaveOlderCache(status) ? 'unsupported' : report.answer;
-  return { id: member.id, service: serviceOf(report), host: hostOf(report), address: member.address, answer, caches };
+  return {
+    id: member.id,
+    service: serviceOf(report),
+    host: hostOf(report),
+    address: member.address,
+    answer,
+    caches,
+    checksByPrefix,
+  };
 }
 
 function printRows(rows: readonly InstanceRow[]): void {
@@ -66,6 +82,7 @@ function printRows(rows: readonly InstanceRow[]): void {
     columns.map(([, valueOf]) => String((cache && valueOf(cache)) ?? '-'));
   const lines = rows.flatMap(row => linesOf(row).map((line, index) => [...line, ...cellsOf(row.caches[index])]));
   printTable([...HEAD, ...columns.map(([title]) => title)], lines);
+  printChecks(rows);
 }
 
 /** The most frequent ones, as in `40 undefined, 2 size`. */

@@ -2,6 +2,7 @@ import { Keyv } from 'keyv';
 import { describe, expect, it } from 'vitest';
 import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { watchInvalidations } from '../../../lib/cache/tools.js';
+import { askForChecks } from '../../../lib/cli/cache/checks.js';
 import { dropEverywhere, findEverywhere } from '../../../lib/cli/cache/cluster-caches.js';
 import { checkCaches } from '../../../lib/cli/doctor/cache-checks.js';
 import { survey } from '../../../lib/cli/survey.js';
@@ -309,4 +310,16 @@ it('doctor names an instance that is cut off and one that keeps flushing, until 
   cluster.network.heal();
   await cluster.pass(300_000);
   expect(await check()).toMatchObject([{ level: 'ok' }]);
+});
+
+it('an instance lists its checks for 100 masked prefixes, and adds up the others', async () => {
+  const { cluster, visit, fill } = await start(1, { cacheOptions: { verify: 1 } });
+  const { node } = await visit();
+  const words = Array.from({ length: 110 }, (_, i) => String(i).replace(/\d/g, digit => 'abcdefghij'[digit]));
+  for (let read = 0; read < 2; read++) await fill('user:1', 'user:2', 'xKqLmZZsecretTvBnRR', ...words);
+  const [report] = await cluster.outcome(survey(node, 5_000));
+  const { checksByPrefix } = await cluster.outcome(askForChecks(node, report, 5_000));
+  expect(checksByPrefix[0]).toEqual({ prefix: 'user', matched: 2, explained: 0, wrong: 0, uncompared: 0 });
+  expect(checksByPrefix.slice(100)).toMatchObject([{ prefix: '(other)', matched: 12 }]);
+  expect(JSON.stringify(checksByPrefix)).not.toContain('secret');
 });

@@ -61,6 +61,7 @@ it('the dashboard and "cache stats" show a finding of verify', async () => {
   await site.run([process.execPath, '--input-type=module', '-e', program]).prints(/"price:7" differs/);
   const { stdout } = await site.cli(['cache', 'stats']).ended;
   expect(stdout).toMatch(/CHECKS +FINDINGS +UNCACHED\n.* 2 +1 +1 undefined\n/);
+  expect(stdout).toMatch(/PREFIX +MATCHED +EXPLAINED +WRONG +UNCOMPARED\ncatalog +price +1 +0 +1 +0\n/);
   await page.goto(await site.cli(['dashboard', '--port', '0']).prints(/http:\S+/));
   await page.click('#to-caches');
   await expect.poll(text('#cache-checks')).toBe('1 finding in 2 checks');

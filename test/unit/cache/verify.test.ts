@@ -33,8 +33,8 @@ it('a difference without an invalidation is counted, named without its value, an
 it.each([
   [0, 3_500, 0],
   [0, 5_000, 1],
-  [8_000, 7_500, 0],
-  [8_000, 9_000, 1],
+  [8_000, 3_500, 0],
+  [8_000, 5_000, 1],
 ])('with commitLagMs %i, an invalidation after %i ms leaves %i findings', async (commitLagMs, delayMs, findings) => {
   const { a, b, pass, differ } = await start({ commitLagMs });
   await differ();
@@ -197,4 +197,121 @@ it.each([
   expect([...first, ...(await read())]).toEqual([1, 2, 1, 2]);
   await pass();
   expect(a.stats().findings).toBe(findings);
+});
+
+it('each check ends as matched, explained, wrong or uncompared', async () => {
+  const { a, pass, differ } = await start();
+  for (let read = 0; read < 2; read++) await a.wrap('right', () => 1);
+  await differ('written');
+  await a.invalidate('written');
+  await differ('forgotten');
+  await a.wrap('forgotten', () => 'newer');
+  await a.wrap('right', () => Promise.reject(new Error('down'))).catch(() => undefined);
+  await a.transaction(() => a.wrap('right', () => 2));
+  for (let read = 0; read < 2; read++) await a.wrap('random', () => Symbol('id'));
+  await pass();
+  const results = { matchedChecks: 1, explainedChecks: 1, wrongChecks: 2, uncomparedChecks: 3 };
+  expect(a.stats()).toMatchObject({ hits: 7, findings: 1, ...results });
+});
+
+it('a forgotten null is found although the new row awaits a recheck', async () => {
+  const { a, pass } = await start({ commitLagMs: '16s' });
+  const read = user => a.wrap('email:ann', () => user, { tags: found => (found ? ['users'] : []) });
+  await read(null);
+  await a.invalidateTag('users');
+  await read({ id: 1 });
+  await pass();
+  expect(a.stats().findings).toBe(1);
+});
+
+it.each([
+  [2, 1_500, 3_000, 0],
+  [3, 1_500, 3_000, 1],
+  [3, 800, 3_000, 0],
+  [3, 1_500, 125_000, 0],
+])(
+  '%i batches that invalidate %i ms late, %i ms apart, cause %i findings',
+  async (batches, lateMs, pauseMs, findings) => {
+    const { a, b, pass, differ } = await start();
+    for (let batch = 0; batch < batches; batch++) {
+      for (let row = 0; row < 5; row++) await differ(`row:${row}`);
+      await pass(lateMs);
+      await b.clear();
+      await pass(pauseMs);
+    }
+    expect(a.stats()).toMatchObject({ findings, explainedChecks: 5 * batches - findings });
+  },
+);
+
+it('invalidations that the network keeps delaying cause no finding', async () => {
+  const { a, b, network, instances, pass, differ } = await start();
+  for (let write = 0; write < 4; write++) {
+    network.partition([instances[0].host]);
+    await b.invalidate('k');
+    await differ();
+    await pass(2_000);
+    network.heal();
+    await pass(10_000);
+  }
+  expect(a.stats()).toMatchObject({ findings: 0, explainedChecks: 4 });
+});
+
+class Money {
+  #cents;
+  constructor(cents, formatted) {
+    this.#cents = cents;
+    this.formatted = formatted;
+  }
+  toJSON() {
+    return { cents: this.#cents };
+  }
+}
+
+function cyclic(title) {
+  const author = { posts: [] };
+  author.posts.push({ author, title });
+  return author;
+}
+
+async function compare(cached, loaded) {
+  const { a, warnings, pass } = await start();
+  for (const value of [cached, loaded]) await a.wrap('k', () => value);
+  await pass();
+  return { warnings, ...a.stats() };
+}
+
+const TOKEN = 'x9Kq2LmZ7secretT4vB8nR1';
+const mapOf = fields => new Map(Object.entries(fields));
+
+it.each([
+  ['at ".author.biography"', { author: { biography: 'secret' } }, { author: { biography: 'top secret' } }],
+  ['at ".comments.length"', { comments: [] }, { comments: ['secret'] }],
+  ['at ".posts[0].title"', cyclic('secret'), cyclic('')],
+  ['at ".added"', {}, { added: null }],
+  ['at ".cents"', new Money(1n), new Money(2n)],
+  ['at ".date"', { date: new Date(0) }, { date: new Date(1) }],
+  ['at ".bytes"', { bytes: Buffer.from('a') }, { bytes: Buffer.from('b') }],
+  ['at ".roles"', { roles: new Set(['secret']) }, { roles: new Set(['other']) }],
+  ['at ".size"', mapOf({}), mapOf({ a: 1 })],
+  ['at ".x9Kq…', mapOf({ [TOKEN]: 1 }), mapOf({ [TOKEN]: 2 })],
+  ['at ".a\\nb"', { 'a\nb': 1 }, { 'a\nb': 2 }],
+  ['at "[1]"', [1, 1, 2], [1, 2, 2]],
+  ['at ".total"', { rows: [1, 2], total: 1 }, { rows: [2, 1], total: 2 }],
+  ['of ".rows" differ only in their order', { rows: [{ id: 1 }, { id: 2 }] }, { rows: [{ id: 2 }, { id: 1 }] }],
+  ['as a whole', null, { name: 'secret' }],
+])('a finding says %s, and shows no value', async (text, cached, loaded) => {
+  const { warnings } = await compare(cached, loaded);
+  expect(warnings).toEqual([expect.stringContaining(text)]);
+  expect(warnings[0]).not.toContain('secret');
+});
+
+it.each([
+  ['a field that toJSON() leaves out', [new Money(1n, '$0.01')], [new Money(1n)]],
+  ['a function', { id: 1, save() {} }, { id: 1, save() {} }],
+  ['a lazy relation that was read', { id: 1, __author__: {} }, { id: 1 }],
+  ['the order of a Set', new Set([new Money(1, ''), 2]), new Set([2, new Money(1)])],
+  ['the order of a Map', mapOf({ a: NaN, b: 2 }), mapOf({ b: 2, a: NaN })],
+  ['a cycle', cyclic('a'), cyclic('a')],
+])('%s is no difference', async (_name, cached, loaded) => {
+  expect(await compare(cached, loaded)).toMatchObject({ warnings: [], matchedChecks: 1 });
 });

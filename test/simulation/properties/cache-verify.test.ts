@@ -1,12 +1,12 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { Suspects } from '../../../lib/cache/loading/suspects.js';
+import { CheckLog } from '../../../lib/cache/loading/check-log.js';
 import { Verifier } from '../../../lib/cache/loading/verifier.js';
 import { Writer } from '../../../lib/cache/writing/writer.js';
 import { seedsUpTo } from '../../support/seeds.js';
-import { runOptionsWorkload } from './options-workload.js';
-import { CACHES, runRandomWorkload } from './random-workload.js';
-import { runTransactionsWorkload } from './transactions-workload.js';
-import { runUnfollowedWorkload } from './unfollowed-workload.js';
+import { runOptionsWorkload } from '../cache/options-workload.js';
+import { CACHES, runRandomWorkload } from '../cache/random-workload.js';
+import { runTransactionsWorkload } from '../cache/transactions-workload.js';
+import { runUnfollowedWorkload } from '../cache/unfollowed-workload.js';
 
 afterEach(() => vi.clearAllMocks().restoreAllMocks());
 
@@ -24,9 +24,10 @@ const WORKLOADS = {
  */
 async function verify(name, seed) {
   const reports = [];
-  vi.spyOn(Suspects.prototype, 'report').mockImplementation(function ({ key }) {
-    reports.push({ key, nodeId: this.parts.node.id });
-  });
+  for (const method of ['reportFinding', 'reportUnstable'])
+    vi.spyOn(CheckLog.prototype, method).mockImplementation(function ({ key }) {
+      reports.push({ key, nodeId: this.parts.node.id });
+    });
   const { stale, invalid, faults, writesOfStrangers } = await WORKLOADS[name](seed, {
     verify: 1,
     logger: { warn() {} },

@@ -1,0 +1,74 @@
+import { maskKey } from '../../runtime/base/mask-key.js';
+import { parseId } from '../base/cache-name.js';
+import { CHECK_RESULTS, type CheckResult } from '../base/check-counts.js';
+import { prefixOf } from '../base/key-prefix.js';
+import type { NamedKey } from '../bus/key-warnings.js';
+import type { LoadParts } from './load.js';
+import { describeDifference, type Difference } from './difference.js';
+
+const CAUSES =
+  'Likely causes: a write does not invalidate this exact key or one of its tags ("*" is no wildcard), or does so before ' +
+  'its commit or over a second after it; the key lacks an argument or the tenant; a caller has modified the cached object; ' +
+  'the writer has never joined this cluster. If only its TTL keeps it fresh, set "verify: 0" for it.';
+
+const ORDER_REMEDY = 'Sort them by a unique column, and let no caller sort the cached array.';
+
+const UNSTABLE_REMEDY = 'It may hold the current time or a random id. Remove that, or set "verify: 0" for this key.';
+
+const EVIDENCE = {
+  lasting: 'and no invalidation explains that',
+  repeated: 'as entries with this prefix keep doing well before any invalidation',
+  alternating: 'and matches it in turn',
+};
+
+export type Evidence = keyof typeof EVIDENCE;
+
+export type CheckedKey = Required<NamedKey>;
+
+type DifferingKey = CheckedKey & { readonly difference: Difference };
+
+/** Counts the results of checks, and warns of findings. */
+export class CheckLog {
+  constructor(private readonly parts: LoadParts) {}
+
+  /** The counters are absent from `stats()` until this is called. */
+  showCounters(): void {
+    const { counters } = this.parts;
+    if (counters.checks !== undefined) return;
+    counters.checks = 0;
+    counters.findings = 0;
+    for (const result of CHECK_RESULTS) counters[`${result}Checks`] = 0;
+  }
+
+  countComparison(): void {
+    this.showCounters();
+    this.parts.counters.checks!++;
+  }
+
+  count(key: CheckedKey, result: CheckResult, checks = 1): void {
+    const { counters, client } = this.parts;
+    this.showCounters();
+    counters[`${result}Checks`]! += checks;
+    client.bus.totals.cache.checks.add(maskedPrefixOf(key), result, checks);
+  }
+
+  reportFinding(key: DifferingKey, evidence: Evidence): void {
+    const { counters, client } = this.parts;
+    counters.findings!++;
+    const finding = `differs from what its loader returns, ${EVIDENCE[evidence]}, so the entry is dropped.`;
+    client.keyWarnings.warn('wrong', key, `${finding} ${explain(key.difference, CAUSES)}`);
+  }
+
+  reportUnstable(key: DifferingKey): void {
+    const text = `differs on every load, so it cannot be verified. ${explain(key.difference, UNSTABLE_REMEDY)}`;
+    this.parts.client.keyWarnings.warn('unstable', key, text, Infinity);
+  }
+}
+
+export function maskedPrefixOf({ id, key }: CheckedKey): string {
+  return prefixOf(maskKey(key), parseId('cache', id).namespace.map(maskKey));
+}
+
+function explain(difference: Difference, remedy: string): string {
+  return `${describeDifference(difference)} ${difference.kind === 'order' ? ORDER_REMEDY : remedy}`;
+}
