@@ -156,10 +156,7 @@ export class GwyhModule
     this.shutdownTimer ??= setInterval(() => {
       if (httpServer.listening) return;
       this.server.beginGracePeriod();
-      this.afterGracePeriod(async () => {
-        await this.prepareForKill();
-        await this.bootstrap.undelivered.settleEvents();
-      });
+      this.afterGracePeriod(() => this.prepareForKill());
     }, LISTENING_CHECK_MS);
   }
 

@@ -1,7 +1,8 @@
-import { type NodeId, Timer } from '../../../engine/index.js';
+import { type NodeId, put, Timer } from '../../../engine/index.js';
 import { type Attempt, isWritten } from '../../routing/load-balancing/attempts.js';
 import type { AttemptOutcome } from '../../routing/load-balancing/candidate.js';
 import type { MessagingParts } from '../../routing/load-balancing/messaging-parts.js';
+import type { Target } from '../../routing/load-balancing/router.js';
 import { KEEP_ALIVE_MS, Kind } from '../../messaging/messages.js';
 import { AwaitedAdopters } from './awaited-adopters.js';
 import { DeadLetterHold } from './dead-letter-hold.js';
@@ -16,8 +17,12 @@ import type { Rebalancer } from './rebalancer.js';
 /** The warning of a kill follows `closeTimeoutMs` by this many ms, so that it omits the events that end then. */
 const WARNING_DELAY_MS = 500;
 
+/** An ending node may go on emitting new keys. The oldest entries go first. */
+const MAX_ADOPTED_KEYS = 100_000;
+
 /** The events that are at members. */
 interface Sender {
+  begin(event: OutgoingEvent, target: Target, now: number): unknown;
   all(): Iterable<Attempt<OutgoingEvent>>;
   takeId(): number;
   end(attempt: Attempt<OutgoingEvent>, outcome: AttemptOutcome): void;
@@ -41,7 +46,8 @@ export class Closing implements HandOverHost {
   private readonly adopters = new Map<string, NodeId>();
   private readonly introductions: HeirIntroductions;
   private readonly timer = new Timer(now => this.review(now));
-  private readonly warningTimer = new Timer(() => this.warnOfKill());
+  private readonly warningTimer = new Timer(now => void this.warnOfKill(now));
+  private warnedCount = 0;
   /** Until then, this node waits for an event that runs elsewhere than at its key's member. */
   private returnsUntil = 0;
 
@@ -86,6 +92,45 @@ export class Closing implements HandOverHost {
     return hasChanged;
   }
 
+  /** Gives up the events from before `cutoff` that have failed or reach no member, if their dead letters can be stored. */
+  giveUpStranded(cutoff: number, now: number): void {
+    const { deadLetters, keys } = this.events;
+    const isStoredHere = this.parts.handlers.groups.takesDeadLetters();
+    const isDue = (event: OutgoingEvent): boolean =>
+      event.admittedAt <= cutoff &&
+      !event.tracker?.confirm &&
+      (isStoredHere || deadLetters.serviceOf(event) !== undefined);
+    for (const handOver of this.handOvers.all()) {
+      if (isDue(handOver.events[0]) && this.isStuck(handOver.member, handOver.sentAt, now)) this.cancel(handOver);
+    }
+    for (const event of this.listUnoffered().filter(isDue)) {
+      if (!this.isStranded(event, now)) continue;
+      const followers = event.route.hasResponsiveMember ? [] : keys.followersOf(event).filter(isDue);
+      for (const each of [event, ...followers]) this.sender.giveUp(each, 'closed');
+    }
+  }
+
+  /**
+   * Logs the events from before `cutoff` that no other node could report, if their number has grown. Adopted ones have
+   * witnesses, and confirmed ones have callers. Returns whether it has logged.
+   */
+  warnOfKill(cutoff: number): boolean {
+    const sent = Array.from(this.sender.all(), ({ call }) => call);
+    const offered = this.handOvers.all().flatMap(unfinished);
+    const owned = [...new Set([...sent, ...offered, ...this.events.list()])];
+    const count = owned.filter(
+      event => event.admittedAt <= cutoff && !event.isAdopted && !event.tracker?.confirm,
+    ).length;
+    const hasGrown = count > this.warnedCount;
+    this.warnedCount = count;
+    if (!hasGrown) return false;
+    this.parts.settings.logger.warn(
+      `Still closing: up to ${count === 1 ? '1 event' : `${count} events`} will be lost if this process is killed now, ` +
+        'because no member has taken over. Give the process time to stop, or lower "closeTimeoutMs".',
+    );
+    return true;
+  }
+
   /** Passes on what it can, now and at intervals. */
   review(now: number): void {
     const { handOvers, sender } = this;
@@ -127,7 +172,7 @@ export class Closing implements HandOverHost {
   /** Begins the hand-over of an event and its followers, if a member can adopt them. Returns whether it did. */
   offer(event: OutgoingEvent, now: number): boolean {
     if (event.tracker?.confirm || event.route.query.member !== undefined) return false;
-    const member = this.adopters.get(orderIdOf(event)!) ?? this.handOvers.findAdopter(event, now);
+    const member = this.adopterOf(event) ?? this.handOvers.findAdopter(event, now);
     if (member === undefined || !this.handOvers.canAdopt(member, event, now)) return false;
     const followers = this.events.keys.followersOf(event);
     if (followers.some(({ tracker }) => tracker?.confirm)) return false;
@@ -142,8 +187,14 @@ export class Closing implements HandOverHost {
 
   /** Passes an event on, or has it wait, if a member has taken its key over. Returns whether one has. */
   followKey(event: OutgoingEvent, now: number): boolean {
-    if (!this.adopters.has(orderIdOf(event)!)) return false;
-    if (!this.offer(event, now)) this.events.pauses.add(event, now + REVIEW_MS);
+    const adopter = this.adopterOf(event);
+    if (adopter === undefined) return false;
+    if (this.offer(event, now)) return true;
+    // A confirmed event keeps its owner. The member runs it after the events of its key that it has adopted.
+    const isAwaited = [event, ...this.events.keys.followersOf(event)].some(({ tracker }) => tracker?.confirm);
+    const target = isAwaited ? this.parts.router.targetOf(event.route.query, adopter) : undefined;
+    if (target === undefined) this.events.pauses.add(event, now + REVIEW_MS);
+    else this.sender.begin(event, target, now);
     return true;
   }
 
@@ -185,7 +236,7 @@ export class Closing implements HandOverHost {
     this.introductions.handedOver(handOver);
     this.awaitedAdopters.handedOver(handOver);
     const orderId = orderIdOf(handOver.events[0]);
-    if (orderId !== undefined) this.adopters.set(orderId, handOver.member);
+    if (orderId !== undefined) put(this.adopters, orderId, handOver.member, MAX_ADOPTED_KEYS);
     // The followers go first, or each would be let into the queue.
     for (const event of unfinished(handOver).toReversed()) {
       if (event.attempt !== undefined) this.sender.end(event.attempt, 'withdrawn');
@@ -198,17 +249,10 @@ export class Closing implements HandOverHost {
     else if (first.attempt !== undefined) this.released.delete(first.attempt);
   }
 
-  /** No other node could report these events. Adopted ones have witnesses, and confirmed ones have callers. */
-  private warnOfKill(): void {
-    const sent = Array.from(this.sender.all(), ({ call }) => call);
-    const offered = this.handOvers.all().flatMap(unfinished);
-    const owned = [...new Set([...sent, ...offered, ...this.events.list()])];
-    const count = owned.filter(event => !event.isAdopted && !event.tracker?.confirm).length;
-    if (count === 0) return;
-    this.parts.settings.logger.warn(
-      `Still closing: up to ${count === 1 ? '1 event' : `${count} events`} will be lost if this process is killed now, ` +
-        'because no member has taken over. Give the process time to stop, or lower "closeTimeoutMs".',
-    );
+  /** A member that has left has passed its keys on. */
+  private adopterOf(event: OutgoingEvent): NodeId | undefined {
+    const member = this.adopters.get(orderIdOf(event)!);
+    return member !== undefined && this.parts.messenger.isLive(member) ? member : undefined;
   }
 
   /** A member that cannot adopt the event still runs it, unless it closes while the event is in its backlog. */
@@ -266,6 +310,11 @@ export class Closing implements HandOverHost {
   /** A closing node cannot wait until a member is declared down. */
   private isStuck(member: NodeId, sentAt: number, now: number): boolean {
     return this.parts.reachability.pathOf(member) !== 'responsive' && now - sentAt >= KEEP_ALIVE_MS;
+  }
+
+  private isStranded({ attempt, runs, route }: OutgoingEvent, now: number): boolean {
+    if (attempt !== undefined) return this.isStuck(attempt.member.id, attempt.sentAt, now);
+    return runs > 0 || !route.hasResponsiveMember;
   }
 
   private isRepeatable({ events, member }: HandOver): boolean {

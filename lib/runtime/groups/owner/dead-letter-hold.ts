@@ -11,6 +11,8 @@ import type { OwnedEvents } from './owned-events.js';
 export class DeadLetterHold {
   /** Set while the node makes its last hand-overs. */
   isOverdue = false;
+  /** Set once the shutdown has outlasted its grace period. */
+  expectsKill = false;
   closingSince = Infinity;
   /** As of the last review, since the search walks the members. */
   hasHeir = false;
@@ -37,6 +39,7 @@ export class DeadLetterHold {
     if (hasFailed || (event.keyLine?.isFailing && this.mayDropDeadLetter(event))) return true;
     // If all members are closing too, they would give the event up only at their end, which a kill may forestall.
     if (!this.hasHeir && this.parts.router.candidatesOf(event.route.query).length === 0) return true;
+    if (this.expectsKill && !this.mayDropDeadLetter(event)) return false;
     // The first attempt gets some time to fail. The other half is left for the hand-over.
     return now < Math.max(this.closingSince, event.admittedAt) + this.parts.settings.closeTimeoutMs / 2;
   }

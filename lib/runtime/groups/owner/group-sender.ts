@@ -17,7 +17,6 @@ import { Kind, NO_BYTES } from '../../messaging/messages.js';
 import type { WaitingDelivery } from '../../monitoring/statistics/delivery-table.js';
 import type { Topic } from '../../delivery/log/topic.js';
 import { afterBoth, type Pacer } from '../../delivery/pacing/pacer.js';
-import type { AwaitedAdopters } from './awaited-adopters.js';
 import { Closing } from './closing.js';
 import type { DispatcherHost } from './dispatcher.js';
 import type { Adopter, GroupReceiver } from '../member/group-receiver.js';
@@ -60,7 +59,7 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
   /** Set by the emitters, which are created later. */
   expectsEarlierEvents = (_member: NodeId): boolean => false;
   private readonly rebalancer: Rebalancer;
-  private readonly closing: Closing;
+  readonly closing: Closing;
   /** The attempts that were written off with their member. A success of one of them still ends its event. */
   private readonly writtenOff = new Map<number, Attempt<OutgoingEvent>>();
   private readonly writtenOffIds = new Map<OutgoingEvent, number[]>();
@@ -87,10 +86,6 @@ export class GroupSender extends Attempts<OutgoingEvent> implements Adopter, Dis
       this.rebalancer.membersChanged();
       moveUntransmittedLater(parts, this, from);
     });
-  }
-
-  get awaitedAdopters(): AwaitedAdopters {
-    return this.closing.awaitedAdopters;
   }
 
   get budget(): MemoryBudget {

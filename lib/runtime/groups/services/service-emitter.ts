@@ -125,9 +125,9 @@ export class ServiceEmitter implements ServiceEventHost {
     if (this.unfinished.size > 0) this.parts.scheduler.after(this.reviewTimer, 0);
   }
 
-  giveUpWaiting(): void {
+  giveUpWaiting(isDue: (event: ServiceEvent) => boolean = () => true): void {
     for (const { events } of this.services.values())
-      for (const event of events) this.giveUpExceptCopies(event, 'closed');
+      for (const event of events) if (isDue(event)) this.giveUpExceptCopies(event, 'closed');
   }
 
   /** Gives up the events that wait for their service or for a replica. */

@@ -76,7 +76,7 @@ export class Delivery {
     this.gossip = new GossipSender(parts, sender, this.notices, pacer);
     this.lost = new LostEvents(parts);
     this.witness = new Witness(parts, this.lost, (from, record) =>
-      this.groupSender.awaitedAdopters.receive(from, record),
+      this.groupSender.closing.awaitedAdopters.receive(from, record),
     );
     this.heir = new Heir(parts);
     this.groupReceiver = new GroupReceiver(parts);
