@@ -31,6 +31,7 @@ export const CACHE: Record<keyof GwyhCacheStats, Definition> = {
   staleHits: ['gwyh_cache_stale_hits_total', 'Hits after the TTL, within staleMs.'],
   misses: ['gwyh_cache_misses_total', 'Reads not answered from the cache.'],
   loads: ['gwyh_cache_loads_total', 'Loader calls.'],
+  fetches: ['gwyh_cache_fetches_total', 'Values that came from another replica instead of the loader.'],
   discardedLoads: ['gwyh_cache_discarded_loads_total', 'Loads that were not stored.'],
   loadTimeouts: ['gwyh_cache_load_timeouts_total', 'Loads that took longer than loadTimeoutMs.'],
   invalidated: ['gwyh_cache_invalidated_total', 'Entries dropped by an invalidation or flush.'],

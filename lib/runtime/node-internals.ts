@@ -60,6 +60,7 @@ function createStandIn(mock: Mock & Partial<Omit<NodeInternals, 'emitEvent'>>): 
     onPartition: () => doNothing,
     trackGaps: doNothing,
     whenInputHandled: doNothing,
+    findReplicaByKey: doNothing,
     advertisedBy: () => [],
     explainFailedJoin: doNothing,
   };

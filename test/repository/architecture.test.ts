@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 const PARTS: Record<string, { parts: string[]; packages: RegExp }> = {
   engine: { parts: [], packages: /^$/ },
   runtime: { parts: ['engine'], packages: /^(node:|koffi$)/ },
-  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(async_hooks|crypto|events|util))$/ },
+  cache: { parts: ['runtime'], packages: /^(keyv|lru-cache|node:(async_hooks|crypto|events|util|v8))$/ },
   adapters: {
     parts: ['index.ts', 'runtime'],
     packages:
@@ -95,7 +95,7 @@ const NEST_LAYERS = [
   'module',
 ].map(folder => posix.join('nest', folder));
 
-const CACHE_LAYERS = ['base', 'bus', 'keyv', 'entries', 'writing', 'loading', 'nest', '.'].map(folder =>
+const CACHE_LAYERS = ['base', 'bus', 'keyv', 'entries', 'writing', 'distribution', 'loading', 'nest', '.'].map(folder =>
   posix.join('cache', folder),
 );
 

@@ -12,6 +12,8 @@ export interface GwyhCacheStats {
   misses: number;
   /** Calls of a loader. */
   loads: number;
+  /** Values that came from another replica instead of the loader. Present only with `distribute`. */
+  fetches?: number;
   /** Loads that were not stored, typically because an invalidation overtook them. */
   discardedLoads: number;
   /** Loads that took longer than `loadTimeoutMs`. */
@@ -47,6 +49,8 @@ export class Counters {
   loadTimeouts = 0;
   invalidated = 0;
   flushes = 0;
+  /** Absent until `distribute` is used. */
+  declare fetches?: number;
   /** These are absent until `verify` is used. */
   declare checks?: number;
   declare findings?: number;

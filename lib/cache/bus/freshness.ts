@@ -36,7 +36,7 @@ export class Freshness implements GapListener {
   }
 
   /** Whether a value was older than `partitionTtlMs` during a partition. It does not count again afterwards. */
-  hasOutlived(since: Moment, partitionTtlMs: number): boolean {
+  hasOutlived(since: Pick<Moment, 'at'>, partitionTtlMs: number): boolean {
     if (partitionTtlMs === Infinity) return false;
     const expiresAt = since.at + partitionTtlMs;
     const partitionedUntil = internalsOf(this.node).connectivity?.partitionedUntil ?? -Infinity;

@@ -29,6 +29,8 @@ export class InvalidationBus {
   readonly freshness: Freshness;
   readonly joinState: NodeInternals['joinState'];
   readonly totals: Readonly<Record<CacheTopic, Totals>>;
+  /** The highest `sourceLagMs` of any load on this node. */
+  longestSourceLagMs = 0;
   private readonly channel: GwyhChannel;
   private readonly gaps: GapTracking | undefined;
   private readonly sentWhileIsolated: Uint8Array[] = [];

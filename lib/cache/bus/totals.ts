@@ -13,6 +13,8 @@ export class Totals {
   invalidationsReceived = 0;
   readonly flushes: FlushLog;
   readonly uncached: UncachedCounts = {};
+  /** The loads that stayed local despite `distribute`, by reason. */
+  readonly unshared: Record<string, number> = {};
   readonly checks = new CheckCounts();
   /** The counters of closed caches. Without them a sum would fall, which Prometheus takes for a restart. */
   private closed: GwyhCacheStats | undefined;

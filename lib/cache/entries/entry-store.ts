@@ -107,7 +107,7 @@ export class EntryStore {
     const bytes = this.sizeOf(value);
     if (bytes > maxBytes) return this.discard('size', read, `it takes more than ${maxBytes} bytes`);
     const now = performance.now();
-    const freshUntil = now + ttlMs;
+    const freshUntil = Math.min(now + ttlMs, outcome.expiresAt ?? Infinity);
     const staleUntil = freshUntil + settings.staleMs;
     const releaseAt = releaseTime(now, staleUntil);
     // An ORM may still hold the loader's object, and let its request change it.

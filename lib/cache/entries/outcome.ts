@@ -17,6 +17,8 @@ export interface LoadOutcome {
   readonly trustedUntil: number;
   /** On `performance.now()`. Infinity unless the load may have come before the end of a transaction. */
   readonly recheckAt: number;
+  /** On `performance.now()`. Set for a fetched value, whose TTL has begun on another replica. */
+  readonly expiresAt?: number;
   /** Whether the caller of the loader is changing this key or one of its tags. The cache then does not store the value. */
   readonly isPrivate: boolean;
   /** Whether a private value belongs to this one read. Otherwise the reads of its handler share it. */

@@ -1,5 +1,12 @@
 import { GwyhArgumentError, parseOptions } from '../../runtime/index.js';
-import { checkString, type LoadSettings, parseShare, parseStrings, WRAP_OPTIONS } from '../base/cache-options.js';
+import {
+  checkString,
+  type LoadSettings,
+  parseShare,
+  parseStrings,
+  type ValueFunction,
+  WRAP_OPTIONS,
+} from '../base/cache-options.js';
 import { idOf, namespaceTag } from '../base/invalidation.js';
 import { slotOf } from './entry-table.js';
 
@@ -14,6 +21,7 @@ export interface Read {
   readonly tags: readonly string[];
   readonly computeTags: ((value: unknown) => readonly string[]) | undefined;
   readonly inherit: boolean;
+  readonly revive: ValueFunction | undefined;
   readonly settings: LoadSettings;
   /** The call's own option, without the cache's default. */
   readonly copy: LoadSettings['copy'];
@@ -35,7 +43,7 @@ export function parseRead(
 ): Read {
   checkString('key', key);
   if (typeof loader !== 'function') throw new GwyhArgumentError('loader', loader, 'use a function.');
-  const { tags = [], inherit = true, ...own } = parseOptions(options, WRAP_OPTIONS);
+  const { tags = [], inherit = true, revive, ...own } = parseOptions(options, WRAP_OPTIONS);
   const path = paths.at(-1) ?? '';
   const idsOf = (names: readonly string[]): string[] => names.map(name => idOf(path, name));
   const isComputed = typeof tags === 'function';
@@ -47,6 +55,7 @@ export function parseRead(
     tags: paths.map(namespaceTag).concat(isComputed ? [] : idsOf(tags)),
     computeTags: isComputed ? value => idsOf(parseStrings(tags(value), 'tags()')) : undefined,
     inherit,
+    revive,
     settings: { ...defaults, ...own },
     copy: own.copy,
   };

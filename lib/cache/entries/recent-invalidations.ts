@@ -11,6 +11,8 @@ export class RecentInvalidations {
   readonly sequences: LastInvalidations;
   /** Undefined without `commitLagMs`. */
   readonly commits: CommitRechecks | undefined;
+  /** The last flush, on the node's clock. Earlier invalidations may have been missed. */
+  completeSince: number;
   private lastSequence = 0;
 
   constructor(
@@ -19,6 +21,7 @@ export class RecentInvalidations {
     commitLagMs: number,
   ) {
     this.commits = commitLagMs > 0 ? new CommitRechecks(commitLagMs, maxIds) : undefined;
+    this.completeSince = clock?.now() ?? 0;
     this.times = new LastInvalidations(maxIds);
     this.sequences = new LastInvalidations(maxIds);
   }
@@ -27,6 +30,10 @@ export class RecentInvalidations {
     this.lastSequence = nextSequence();
     this.sequences.record(invalidation, this.lastSequence);
     this.times.record(invalidation, this.clock.now());
+  }
+
+  recordFlush(): void {
+    this.completeSince = this.clock.now();
   }
 
   hasAnySince({ sequence }: Moment): boolean {

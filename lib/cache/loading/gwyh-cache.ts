@@ -6,14 +6,15 @@ import type { GwyhCacheStats } from '../base/cache-stats.js';
 import { LoadingCache } from './loading-cache.js';
 
 /**
- * An in-process cache whose invalidations reach all instances. Values never leave the process.
+ * An in-process cache whose invalidations reach all instances. Values leave the process only with `distribute`.
  *
  * @publicApi
  */
 export class GwyhCache extends GwyhCacheNamespace {
   /** Throws a GwyhOptionsError for an unknown or invalid option. */
   constructor(node: GwyhNode, options: GwyhCacheOptions = {}) {
-    const { namespace, ...settings } = parseOptions(options, CACHE_OPTIONS);
+    const settings = parseOptions(options, CACHE_OPTIONS);
+    const { namespace } = settings;
     const storage = new LoadingCache(node, withCacheDefaults(node, settings));
     super(storage, namespace === undefined ? [] : [pathOf('', namespace)]);
   }
@@ -35,6 +36,6 @@ export class GwyhCache extends GwyhCacheNamespace {
 
   /** Releases a cache that its node outlives. Afterwards every read calls its loader; invalidations are still sent. */
   close(): void {
-    this.storage.client.close();
+    this.storage.close();
   }
 }

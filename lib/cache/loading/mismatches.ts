@@ -176,7 +176,11 @@ export class Mismatches {
 
   /** Includes the entries that were built from it. */
   private drop({ id, entry }: Mismatch): void {
-    if (this.entries.table.peek(slotOfId(id)) === entry) ignoreErrors(() => this.entries.drop({ kind: 'key', id }));
+    const { node, recent, counters } = this.parts;
+    if (this.entries.table.peek(slotOfId(id)) !== entry) return;
+    // With `distribute`, the next miss must not fetch the same value again.
+    if (counters.fetches !== undefined) recent.times.record({ kind: 'key', id }, node.clock.now());
+    ignoreErrors(() => this.entries.drop({ kind: 'key', id }));
   }
 }
 

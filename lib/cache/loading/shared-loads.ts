@@ -7,6 +7,7 @@ import { TaggedTable } from '../base/tagged-table.js';
 import { isAbortError } from './abort-error.js';
 import type { EntryStore } from '../entries/entry-store.js';
 import type { Entry } from '../entries/entry-table.js';
+import type { Fetch } from '../distribution/fetch.js';
 import { HangWarning } from './hang-warning.js';
 import { LoadLimit } from './load-limit.js';
 import { GwyhLoadTimeoutError } from './load-timeout-error.js';
@@ -38,6 +39,7 @@ export class SharedLoads {
     private readonly parts: LoadParts,
     private readonly entries: EntryStore,
     private readonly ownLoads: OwnLoads,
+    private readonly createFetch: (read: Read, scope: Scope) => Fetch | undefined,
   ) {
     this.rows = new TaggedTable(maxLoads(entries.settings));
     this.limit = new LoadLimit(maxLoads(entries.settings), entries.settings.maxLoadMs);
@@ -61,7 +63,7 @@ export class SharedLoads {
 
   /** Runs the reader's own loader at once. Its value is stored if it would have started a load anyway. */
   loadOwn(read: Read, scope: Scope): Promise<LoadOutcome> {
-    if (this.findRunning(read.id) === undefined && this.limit.allows(read)) return this.start(read, scope);
+    if (this.findRunning(read.id) === undefined && this.limit.allows(read)) return this.startLoad(read, scope);
     return loadAlone(this.parts, read, scope, 'duplicate');
   }
 
@@ -154,6 +156,10 @@ export class SharedLoads {
   }
 
   private start(read: Read, scope: Scope): Promise<LoadOutcome> {
+    return this.startLoad(read, scope, read.settings.distribute ? this.createFetch(read, scope) : undefined);
+  }
+
+  private startLoad(read: Read, scope: Scope, fetch?: Fetch): Promise<LoadOutcome> {
     const { id, tags } = read;
     const previous = this.rows.peek(id);
     // The table watches only the tags of the newest load.
@@ -162,7 +168,7 @@ export class SharedLoads {
     const row: Row = { load, tags, series: isRepeat ? previous.series : Symbol() };
     this.rows.set(id, row);
     this.hangWarning.watch(load);
-    const outcome = load.start({ onValue: value => this.store(row, value), onEnd: () => this.forget(load) });
+    const outcome = load.start({ onValue: value => this.store(row, value), onEnd: () => this.forget(load) }, fetch);
     this.limit.add(load, outcome);
     return outcome;
   }
@@ -180,6 +186,7 @@ export class SharedLoads {
     if (entry === undefined) return;
     this.rows.delete(read.id);
     this.entries.set(read.id, entry, read.slot);
+    row.load.offer(outcome.value, entry);
   }
 
   private forget(load: Load): void {

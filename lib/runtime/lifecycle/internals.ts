@@ -106,6 +106,8 @@ export interface NodeInternals {
   /** See `EnginePump.whenInputHandled()`. */
   whenInputHandled(): Promise<void> | undefined;
 
+  /** See `RequestClient.findByKey()`. Considers the members of this service and zone that advertise the name. */
+  findReplicaByKey(namespace: string, name: string, key: string): NodeId | undefined;
   /** The requests and queue groups that a member advertises. Needs no answer from it, and works with release 0.2.0. */
   advertisedBy(id: NodeId): PatternInfo[];
   /** See `RunningNode.explainFailedJoin()`. */

@@ -10,6 +10,7 @@ import type { GapListener } from '../preambles/gaps.js';
 import type { BroadcastOptions } from '../monitoring/node-listeners.js';
 import type { GapTracking } from '../preambles/preambles.js';
 import type { RequestHandler, ServeOptions } from '../messaging/request-types.js';
+import { NO_BYTES } from '../messaging/messages.js';
 import { ACCEPTED } from '../messaging/pump/broadcast-queue.js';
 import type { Meters } from '../monitoring/statistics/meters.js';
 import { patternOfName } from '../monitoring/statistics/pattern-of-name.js';
@@ -151,6 +152,12 @@ export class OwnInternals implements NodeInternals {
 
   whenInputHandled(): Promise<void> | undefined {
     return this.#host.started()?.pump.whenInputHandled();
+  }
+
+  findReplicaByKey(namespace: string, name: string, key: string): NodeId | undefined {
+    const { queries, instance, settings } = this.#parts;
+    const query = queries.parse(name, NO_BYTES, { namespace, key, service: instance.service, zones: [settings.zone] });
+    return this.#host.running()?.messaging.client.findByKey(query);
   }
 
   advertisedBy(id: NodeId): PatternInfo[] {

@@ -204,6 +204,14 @@ export class RequestClient implements CallHost {
     return undefined;
   }
 
+  /** The member that would get a keyed request now. Undefined if it would wait, or if only this node matches. */
+  findByKey(query: Query): NodeId | undefined {
+    const { router, messenger } = this.parts;
+    if (router.candidatesOf(query).every(({ member }) => member.id === messenger.self.id)) return undefined;
+    const choice = this.choose({ query, excluded: undefined }, query.startedAt);
+    return typeof choice === 'string' ? undefined : choice.member.id;
+  }
+
   timeOut(call: Call, now: number): void {
     const { router, labels } = this.parts;
     const { query, attempt } = call;
@@ -230,7 +238,7 @@ export class RequestClient implements CallHost {
   }
 
   /** A caller is waiting, so a key does not hold a request to a silent member. */
-  private choose({ query, excluded }: Call, now: number): ReturnType<Router['choose']> {
+  private choose({ query, excluded }: Pick<Call, 'query' | 'excluded'>, now: number): ReturnType<Router['choose']> {
     const { router } = this.parts;
     if (query.key === undefined || query.member !== undefined) return router.choose(query, excluded, now);
     const silent = router.candidatesOf(query).filter(({ health }) => health.path !== 'responsive');

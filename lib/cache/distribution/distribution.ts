@@ -1,0 +1,67 @@
+import { LRUCache } from 'lru-cache';
+import { UNKNOWN_SERVICE } from '../../runtime/base/reserved-names.js';
+import { GwyhArgumentError } from '../../runtime/index.js';
+import { internalsOf } from '../../runtime/node-internals.js';
+import { maxLoads } from '../base/cache-options.js';
+import { CACHE_NAMESPACE, digestOf } from '../base/invalidation.js';
+import type { EntryStore } from '../entries/entry-store.js';
+import type { Read } from '../entries/read.js';
+import type { Scope } from '../writing/scope.js';
+import { type CacheParts, Fetch, type FetchParts } from './fetch.js';
+import { Home } from './home.js';
+import { Homes } from './homes.js';
+import { UnsharedLog } from './unshared-log.js';
+import { Validity } from './validity.js';
+
+/** Shares the loads of one cache with the other replicas. It exists from the cache's first use of `distribute`. */
+export class Distribution implements FetchParts {
+  readonly homes: Homes;
+  readonly validity: Validity;
+  readonly unshared: UnsharedLog;
+  readonly localIds: LRUCache<string, true>;
+  readonly home: Home;
+  private readonly stopServing: (() => void) | undefined;
+
+  constructor(
+    readonly cache: CacheParts,
+    entries: EntryStore,
+  ) {
+    const { node, client, recent, counters } = cache;
+    const { settings } = entries;
+    const requestName = settings.namespace === undefined ? 'fetch' : `fetch ${digestOf(settings.namespace)}`;
+    counters.fetches = 0;
+    this.homes = new Homes(node, requestName);
+    this.validity = new Validity(client, recent, settings.partitionTtlMs);
+    this.unshared = new UnsharedLog(client.bus.totals.cache.unshared, client.keyWarnings);
+    this.localIds = new LRUCache({ maxSize: maxLoads(settings), sizeCalculation: () => 1 });
+    this.home = new Home(node, client, entries);
+    this.stopServing = this.serve(requestName);
+  }
+
+  /** Undefined if the read must load for itself. */
+  createFetch(read: Read, scope: Scope): Fetch | undefined {
+    // A caller that writes must see its own changes, and only the value shows which tags it has.
+    if (scope.writes.length > 0 || scope.handlerChanges !== undefined) return undefined;
+    if (this.stopServing === undefined) return this.unshared.record('second-cache', read);
+    const { client } = this.cache;
+    const home = client.isBypassing || client.bus.joinState.isAlone ? undefined : this.homes.find(read.id);
+    if (home === undefined) return undefined;
+    if (this.cache.node.instance.service === UNKNOWN_SERVICE) return this.unshared.record('no-service', read);
+    return new Fetch(this, read, home);
+  }
+
+  close(): void {
+    this.stopServing?.();
+  }
+
+  /** Returns undefined if another cache of the node has the name. */
+  private serve(name: string): (() => void) | undefined {
+    try {
+      const options = { namespace: CACHE_NAMESPACE };
+      return internalsOf(this.cache.node).serveReserved(name, request => this.home.serve(request), options);
+    } catch (error) {
+      if (error instanceof GwyhArgumentError) return undefined;
+      throw error;
+    }
+  }
+}

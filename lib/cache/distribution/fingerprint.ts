@@ -1,0 +1,56 @@
+import { types } from 'node:util';
+import { digestOf } from '../base/invalidation.js';
+
+/** A `#private` member as it is written, and as TypeScript and SWC compile it for older targets. */
+const PRIVATE_MEMBER = /\bthis\.#|__classPrivateField|_class_private_field/;
+
+const classNames = new WeakMap<object, string>();
+
+/**
+ * A digest of a value's data and classes, which two processes can compare. Unlike `isDeepStrictEqual()`, it includes
+ * properties that are not enumerable. Throws if the value has state that cannot be read, such as a function.
+ */
+export function fingerprintOf(root: unknown): string {
+  const seen = new Map<object, number>();
+
+  function describe(value: unknown): string {
+    if (typeof value === 'string') return `${value.length}"${value}`;
+    if (typeof value === 'function' || typeof value === 'symbol') throw new TypeError('Not data');
+    if (typeof value !== 'object' || value === null) return `${typeof value} ${String(value)}`;
+    const className = classNameOf(Object.getPrototypeOf(value) as object | null);
+    if (types.isDate(value)) return `${className}(${value.getTime()})${describeProperties(value)}`;
+    if (ArrayBuffer.isView(value)) {
+      return `${className}(${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64')})`;
+    }
+    if (seen.has(value)) return `@${seen.get(value)}`;
+    seen.set(value, seen.size);
+    const members = types.isMap(value) || types.isSet(value) ? [...value].map(describe) : [];
+    return `${className}(${members.join()})${describeProperties(value)}`;
+  }
+
+  function describeProperties(object: object): string {
+    if (Object.getOwnPropertySymbols(object).length > 0) throw new TypeError('Not data');
+    // A constructor can define the fields in another order than a loader did.
+    const names = Object.getOwnPropertyNames(object).toSorted();
+    const properties = names.map(name => {
+      const { value, get, enumerable } = Object.getOwnPropertyDescriptor(object, name)!;
+      return `${describe(name)}${enumerable ? ':' : '~'}${describe(get ?? value)}`;
+    });
+    return `{${properties.join()}}`;
+  }
+
+  return digestOf(describe(root));
+}
+
+/** The names of a class and its base classes. */
+function classNameOf(prototype: object | null): string {
+  if (prototype === null) return '';
+  if (!classNames.has(prototype)) {
+    const constructor: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;
+    if (typeof constructor !== 'function' || PRIVATE_MEMBER.test(Function.prototype.toString.call(constructor))) {
+      throw new TypeError('Not data');
+    }
+    classNames.set(prototype, `${constructor.name}<${classNameOf(Object.getPrototypeOf(prototype) as object | null)}`);
+  }
+  return classNames.get(prototype)!;
+}

@@ -1,0 +1,57 @@
+import { releaseTime } from '../base/expiring-table.js';
+import type { Moment } from '../base/moment.js';
+import { keyTag } from '../entries/dependencies.js';
+import type { EntryStore } from '../entries/entry-store.js';
+import { slotOfId } from '../entries/entry-table.js';
+import type { Instant } from './instant.js';
+import type { ValueHeader } from './messages.js';
+
+export interface HeldValue {
+  /** When its lease began. */
+  readonly start: Instant;
+  readonly header: ValueHeader;
+  readonly body: Uint8Array;
+}
+
+/** The serialized values of a home. They are entries of its cache, so they share its limits, invalidations and flushes. */
+export class HeldValues {
+  constructor(private readonly entries: EntryStore) {}
+
+  get(id: string): HeldValue | undefined {
+    const entry = this.entries.table.get(slotOf(id));
+    return entry !== undefined && this.entries.isFresh(entry) ? (entry.value as HeldValue) : undefined;
+  }
+
+  set(id: string, value: HeldValue, since: Moment, bytes: number): void {
+    const { maxBytes } = this.entries.settings;
+    if (bytes > (maxBytes ?? Infinity)) return;
+    const { start, header } = value;
+    // Readers check the inherited tags, which could be thousands.
+    const tags = [keyTag(id), ...header.own.tags];
+    const freshUntil = start.processAt + header.freshUntilMs;
+    this.entries.table.set(slotOf(id), {
+      kind: 'value',
+      value,
+      tags,
+      ownTagCount: tags.length,
+      since,
+      trustedUntil: start.nodeAt + header.trustedUntilMs,
+      recheckAt: start.processAt + header.recheckMs,
+      isPrivate: false,
+      isExclusive: false,
+      copy: undefined,
+      bytes: maxBytes === undefined ? 1 : bytes,
+      loadedAt: start.nodeAt,
+      freshUntil,
+      staleUntil: freshUntil,
+      releaseAt: releaseTime(performance.now(), freshUntil),
+      staleMs: 0,
+      hasFailedRecheck: false,
+    });
+  }
+}
+
+/** No key has such an id. Tools take it for a hashed one, and so do not list it. */
+function slotOf(id: string): string {
+  return slotOfId(`#held ${id}`);
+}

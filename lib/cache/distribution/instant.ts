@@ -1,0 +1,29 @@
+import type { GwyhNode } from '../../runtime/index.js';
+import type { Age } from './messages.js';
+
+/** The clocks of two hosts may differ in pace by this ratio. NTP slews each by up to 0.05 %. */
+const CLOCK_DRIFT = 0.001;
+
+/** A time on the node's clock and on `performance.now()`. */
+export interface Instant {
+  readonly nodeAt: number;
+  readonly processAt: number;
+}
+
+export function instantOf({ clock }: GwyhNode): Instant {
+  return { nodeAt: clock.now(), processAt: performance.now() };
+}
+
+/** Rounded up, so that it also holds on another host's clock. Negative if the start is later. */
+export function ageOf(start: Instant, now: Instant): Age {
+  return { nodeMs: roundUp(now.nodeAt - start.nodeAt), processMs: roundUp(now.processAt - start.processAt) };
+}
+
+function roundUp(ms: number): number {
+  return ms + CLOCK_DRIFT * Math.abs(ms);
+}
+
+/** The earliest time at which a lease can have begun that had this age when the question arrived. */
+export function startOf(age: Age, asked: Instant): Instant {
+  return { nodeAt: asked.nodeAt - age.nodeMs, processAt: asked.processAt - age.processMs };
+}

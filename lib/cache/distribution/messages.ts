@@ -1,0 +1,71 @@
+/** The requests between a reader and a key's home. See docs/internals/protocol/cache.md. */
+
+const LENGTH_BYTES = 4;
+
+/** What a value holds of some tags: all that was invalidated before `startedMs`. */
+export interface Basis {
+  readonly tags: readonly string[];
+  readonly startedMs: number;
+  /** When the handler began that ran the loader. Its transaction may have read a snapshot of that time. */
+  readonly handlerStartedMs: number;
+  readonly sourceLagMs: number;
+}
+
+/** Describes a loaded value. Its times are in ms from the start of the lease, so no clock time travels. */
+export interface ValueHeader {
+  readonly fingerprint: string;
+  readonly own: Basis;
+  readonly inherited: Basis;
+  /** As in `Entry`. */
+  readonly freshUntilMs: number;
+  readonly trustedUntilMs: number;
+  readonly recheckMs: number;
+}
+
+/** On the node's clock and on `performance.now()`, which differ in tests. */
+export interface Age {
+  readonly nodeMs: number;
+  readonly processMs: number;
+}
+
+export type Question =
+  | { readonly type: 'fetch'; readonly id: string; readonly maxAgeMs: number }
+  | { readonly type: 'renew' | 'release'; readonly id: string; readonly lease: number }
+  | { readonly type: 'offer'; readonly id: string; readonly lease: number; readonly header: ValueHeader };
+
+export type Answer =
+  /** The age is that of the value's lease when the question arrived. */
+  | { readonly type: 'value'; readonly age: Age; readonly header: ValueHeader }
+  | { readonly type: 'granted'; readonly lease: number }
+  | { readonly type: 'pending' }
+  | { readonly type: 'declined' };
+
+export interface Packet<Message> {
+  readonly message: Message;
+  /** The serialized value, or empty. */
+  readonly body: Uint8Array;
+}
+
+/** JSON has no infinities, so the largest numbers stand for them. */
+function limitNumber(_name: string, value: unknown): unknown {
+  return value === Infinity || value === -Infinity ? Math.sign(value) * Number.MAX_VALUE : value;
+}
+
+function restoreNumber(_name: string, value: unknown): unknown {
+  return value === Number.MAX_VALUE || value === -Number.MAX_VALUE ? Math.sign(value) * Infinity : value;
+}
+
+export function encodePacket(message: Question | Answer, body: Uint8Array = new Uint8Array()): Uint8Array {
+  const json = Buffer.from(JSON.stringify(message, limitNumber));
+  const length = Buffer.alloc(LENGTH_BYTES);
+  length.writeUInt32BE(json.length);
+  return Buffer.concat([length, json, body]);
+}
+
+/** Copies the body. Throws if the payload is malformed. */
+export function decodePacket<Message extends Question | Answer>(payload: Uint8Array): Packet<Message> {
+  const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+  const end = LENGTH_BYTES + bytes.readUInt32BE();
+  const message = JSON.parse(bytes.toString('utf8', LENGTH_BYTES, end), restoreNumber) as Message;
+  return { message, body: new Uint8Array(bytes.subarray(end)) };
+}

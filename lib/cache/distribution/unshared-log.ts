@@ -1,0 +1,34 @@
+import type { KeyWarnings, NamedKey } from '../bus/key-warnings.js';
+
+/** Why a replica loads for itself despite `distribute`. A reason without advice passes by itself. */
+const ADVICE = {
+  class:
+    'it would not arrive the same (reason: class). Pass a "revive" function that rebuilds its classes, nested ones too. ' +
+    'If it has functions, symbols or #private fields, cache plain data or set "distribute: false".',
+  size: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
+  'second-cache':
+    'another cache of this node distributes the same keys (reason: second-cache). Give each cache its own "namespace".',
+  'no-service': 'this node cannot tell which members are its replicas (reason: no-service). Set "service".',
+  home: undefined,
+  'slow-load': undefined,
+  'too-old': undefined,
+  'not-stored': undefined,
+};
+
+export type UnsharedReason = keyof typeof ADVICE;
+
+/** Counts the loads whose values stay local, by reason. */
+export class UnsharedLog {
+  /** @param totals shared by the node's caches. */
+  constructor(
+    private readonly totals: Record<string, number>,
+    private readonly warnings: KeyWarnings,
+  ) {}
+
+  record(reason: UnsharedReason, key: NamedKey): undefined {
+    this.totals[reason] = (this.totals[reason] ?? 0) + 1;
+    const advice = ADVICE[reason];
+    if (advice !== undefined)
+      this.warnings.warn(`unshared ${reason}`, key, `is loaded by each replica, because ${advice}`);
+  }
+}

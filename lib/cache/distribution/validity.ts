@@ -1,0 +1,48 @@
+import type { BusClient } from '../bus/bus-client.js';
+import { keyTag } from '../entries/dependencies.js';
+import type { LoadOutcome } from '../entries/outcome.js';
+import type { RecentInvalidations } from '../entries/recent-invalidations.js';
+import type { Instant } from './instant.js';
+import type { ValueHeader } from './messages.js';
+
+export type Deadlines = Required<Pick<LoadOutcome, 'expiresAt' | 'trustedUntil' | 'recheckAt'>>;
+
+/**
+ * The one rule of `distribute`: a fetched value counts as a local load that began when the value's load did. Only what
+ * this replica knows decides, because the home and the loading replica may both have missed an invalidation.
+ */
+export class Validity {
+  constructor(
+    private readonly client: BusClient,
+    private readonly recent: RecentInvalidations,
+    private readonly partitionTtlMs: number,
+  ) {
+    recent.times.rememberIds();
+    recent.sequences.rememberIds();
+  }
+
+  /** A load must have begun after this time to serve a miss. A later invalidation overtakes it like a local one. */
+  earliestStart(tags: readonly string[], miss: Instant): number {
+    return Math.min(miss.nodeAt, Math.max(this.recent.completeSince, this.recent.times.latestOf(tags)));
+  }
+
+  /** Undefined if a local load from `start` would not have served the miss. */
+  judge(id: string, header: ValueHeader, start: Instant, miss: Instant): Deadlines | undefined {
+    const { client, recent } = this;
+    const expiresAt = start.processAt + header.freshUntilMs;
+    let trustedUntil = start.nodeAt + header.trustedUntilMs;
+    let recheckAt = start.processAt + header.recheckMs;
+    const own = { ...header.own, tags: [keyTag(id), ...header.own.tags] };
+    for (const { tags, startedMs, handlerStartedMs, sourceLagMs } of [own, header.inherited]) {
+      if (tags.length === 0) continue;
+      const startedAt = start.nodeAt + startedMs;
+      if (startedAt <= this.earliestStart(tags, miss)) return undefined;
+      if (client.freshness.hasOutlived({ at: startedAt }, this.partitionTtlMs)) return undefined;
+      trustedUntil = Math.min(trustedUntil, recent.trustedUntil(id, tags, startedAt, sourceLagMs));
+      const dueAt = recent.commits?.recheckAt(tags, start.processAt + startedMs, start.processAt + handlerStartedMs);
+      recheckAt = Math.min(recheckAt, dueAt ?? Infinity);
+    }
+    const wasFresh = miss.nodeAt < trustedUntil && miss.processAt < Math.min(expiresAt, recheckAt);
+    return wasFresh ? { expiresAt, trustedUntil, recheckAt } : undefined;
+  }
+}
