@@ -24,8 +24,8 @@ export const OPEN_RATIO = 1 / 4;
 
 /** Holds local messages back while most links are full, because the bottleneck is then this node or its network. */
 export class Backpressure {
-  /** Flow control's verdict on a member. The link to one that is not followed may overflow. */
-  isFollowed: (id: NodeId) => boolean = () => true;
+  /** Flow control's verdict on a member. The link to one that does not set the pace may overflow. */
+  setsPace: (id: NodeId) => boolean = () => true;
 
   constructor(private readonly peers: PeerTable) {}
 
@@ -42,7 +42,7 @@ export class Backpressure {
       const isSentTo = mode === ForwardingMode.eager || (mode === ForwardingMode.unset && !isLarge);
       if (!isSentTo || isWithheld(own, peer, zones, now)) continue;
       if (hasCapacity(peer)) open++;
-      else if (peer.flow.silentFor(now) <= SILENCE_MS && this.isFollowed(peer.id)) full++;
+      else if (peer.flow.silentFor(now) <= SILENCE_MS && this.setsPace(peer.id)) full++;
       else ignored++;
     }
     // At least one link must have capacity, unless all have pruned this stream.

@@ -26,7 +26,7 @@ const HEADER_BYTES = 48;
 export class Poller {
   /** Set by the host: the listeners that polls tell so, and all members whose links may overflow. */
   leftBehind: readonly NodeId[] = [];
-  unfollowed: ReadonlySet<NodeId> = new Set();
+  unpaced: ReadonlySet<NodeId> = new Set();
   /** Set by the host to poll with the next datagram. */
   isRequested = false;
   /** The number of polls so far. */
@@ -50,7 +50,7 @@ export class Poller {
     const { maxMessageBytes, repairCache } = context.options;
     this.maxLeadBytes = LEAD_SHARE * Math.min(outboxCapacity(maxMessageBytes), repairCache.maxBytes);
     this.polledAt = now;
-    dissemination.backpressure.isFollowed = id => !this.unfollowed.has(id);
+    dissemination.backpressure.setsPace = id => !this.unpaced.has(id);
   }
 
   /** Call for each accepted message. */

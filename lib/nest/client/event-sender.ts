@@ -29,7 +29,7 @@ export class EventSender {
   readonly counters = { emitsAccepted: 0, emitsFailed: 0, emitsLost: 0 };
   readonly lost: ThrottledWarning;
   /** Accepted emits that only pause the sender share one promise, and so can share its Observable. */
-  private followed: { readonly sending: Promise<void>; readonly result: Observable<unknown> } | undefined;
+  private shared: { readonly sending: Promise<void>; readonly result: Observable<unknown> } | undefined;
   /** Emits that wait for the connection. While there are any, later ones queue up behind them. */
   private waiting = 0;
 
@@ -43,9 +43,9 @@ export class EventSender {
 
   /** Counts an emit, and returns its Observable. */
   observe<TResult>(pattern: unknown, sending: Promise<void>): Observable<TResult> {
-    if (sending !== ACCEPTED && sending !== this.followed?.sending) return this.follow<TResult>(pattern, sending);
+    if (sending !== ACCEPTED && sending !== this.shared?.sending) return this.follow<TResult>(pattern, sending);
     this.counters.emitsAccepted++;
-    return (sending === ACCEPTED ? ACCEPTED_EMIT : this.followed!.result) as Observable<TResult>;
+    return (sending === ACCEPTED ? ACCEPTED_EMIT : this.shared!.result) as Observable<TResult>;
   }
 
   /** Encodes and sends synchronously where possible, and returns {@link ACCEPTED} in that case. */
@@ -108,7 +108,7 @@ export class EventSender {
       },
     );
     const result = outcome.asObservable();
-    this.followed = { sending, result };
+    this.shared = { sending, result };
     return result;
   }
 

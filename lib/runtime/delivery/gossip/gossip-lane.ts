@@ -32,7 +32,7 @@ export class GossipLane extends Consumer {
     return this.pending > 0;
   }
 
-  isFollowed(): boolean {
+  setsPace(): boolean {
     return true;
   }
 }

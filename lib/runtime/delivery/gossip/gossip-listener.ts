@@ -15,7 +15,7 @@ export const POLL_MS = 200;
 /** A listener that has not answered a poll for this long has paused, ms. */
 const PAUSE_MS = 500;
 
-/** A listener that was left behind is followed again when it has kept up for this long, ms. */
+/** A listener that was left behind sets the pace again when it has kept up for this long, ms. */
 const RECOVERY_MS = 3_000;
 
 /** Earlier releases do not say how many events wait for handlers. They keep at least so many. */
@@ -105,8 +105,8 @@ export class GossipListener extends PacedListener {
   }
 
   /** Polls do not cross members of release 0.2.0 or earlier, so silence alone is no cause for a warning. */
-  override isFollowed(now: number): boolean {
-    return (!this.isUnreachable(SILENT_MS) || this.settled < this.parts.engine.poller.evicted) && super.isFollowed(now);
+  override setsPace(now: number): boolean {
+    return (!this.isUnreachable(SILENT_MS) || this.settled < this.parts.engine.poller.evicted) && super.setsPace(now);
   }
 
   isUnreachable(forMs: number): boolean {

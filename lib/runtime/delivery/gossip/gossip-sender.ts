@@ -40,7 +40,7 @@ export class GossipSender {
   /** Members that have reported, and want none of these events. */
   private readonly bystanders = new Set<NodeId>();
   private readonly timer = new Timer(now => this.review(now));
-  /** No followed listener's backlog is full before this sequence. */
+  /** No pace-setting listener's backlog is full before this sequence. */
   private limit = Infinity;
   private readonly toolPolls: ToolPolls;
   private readonly lateWarnings: LateWarnings;
@@ -104,7 +104,7 @@ export class GossipSender {
   }
 
   /**
-   * Whether a message may be sent now. Only a burst is held back, and only when a followed listener's backlog is
+   * Whether a message may be sent now. Only a burst is held back, and only when a pace-setting listener's backlog is
    * full. A steady stream that is too fast for a listener leaves it behind instead, or its delay would grow without end.
    */
   admits(zones: readonly string[] | undefined, now: number): boolean {
@@ -121,7 +121,7 @@ export class GossipSender {
         if (listener.leftBehind !== undefined) continue;
         limit = Math.min(limit, listener.areHandlersFull ? 0 : listener.limit);
         const isFull = listener.isOverflowing || (listener.areHandlersFull && isEvent && !this.isClosing);
-        if (!isFull || (isEvent && zones?.includes(listener.member.zone) === false) || !listener.isFollowed(now))
+        if (!isFull || (isEvent && zones?.includes(listener.member.zone) === false) || !listener.setsPace(now))
           continue;
         if (isBurst) {
           this.heldFor = listener;
@@ -209,7 +209,7 @@ export class GossipSender {
     }
     for (const id of this.bystanders) if (!this.direct.audiences.get(id)) this.bystanders.delete(id);
     poller.leftBehind = [...leftBehind];
-    poller.unfollowed = new Set([...leftBehind, ...this.bystanders]);
+    poller.unpaced = new Set([...leftBehind, ...this.bystanders]);
     if (queue.length > 0) pump.drainSoon();
   }
 }

@@ -36,7 +36,7 @@ export abstract class Consumer {
   abstract isBehind(share: number, unsent: number, now: number): boolean;
 
   /** Whether emits wait for the consumer when it is behind. */
-  abstract isFollowed(now: number): boolean;
+  abstract setsPace(now: number): boolean;
 
   /** Its name in the log. Without one, waits are neither logged nor counted. */
   describe?(): string;

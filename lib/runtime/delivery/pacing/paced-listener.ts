@@ -66,7 +66,7 @@ export abstract class PacedListener extends Consumer {
     return bytes > share * minBytes && bytes > share * this.highWaterMarkAt(now);
   }
 
-  isFollowed(now: number): boolean {
+  setsPace(now: number): boolean {
     if (this.member.isDown) return false;
     if (this.member.isVisitor) this.leaveBehind('slow');
     else if (this.isUnreachable(SILENT_MS, now)) this.leaveBehind('silent');

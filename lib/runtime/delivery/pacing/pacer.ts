@@ -21,7 +21,7 @@ const RAISED_LIMIT_MS = 500;
 type Verdict = 'ineffective' | 'memoryShort' | 'slow';
 
 /**
- * Decides when the promise of an emit waits: while one of the event's consumers is behind, is still followed, and has more
+ * Decides when the promise of an emit waits: while one of the event's consumers is behind, still sets the pace, and has more
  * pending than its raised limit. `WaitState` says when a wait ends. See docs/internals/protocol/flow-control.md.
  */
 export class Pacer {
@@ -90,7 +90,7 @@ export class Pacer {
     const state = this.waits.get(consumer)?.state;
     const mustDrain = state === 'holding' || state === 'draining';
     const isWithinLimit = !mustDrain && consumer.pending <= consumer.raisedLimit;
-    if (hasCaughtUp || isWithinLimit || !consumer.isFollowed(now)) this.release(consumer, now);
+    if (hasCaughtUp || isWithinLimit || !consumer.setsPace(now)) this.release(consumer, now);
     if (hasCaughtUp) consumer.resetLimit();
   }
 
@@ -121,7 +121,7 @@ export class Pacer {
   }
 
   private mustWait(consumer: Consumer, unsent: number, now: number): boolean {
-    if (!consumer.isBehind(1, unsent, now) || !consumer.isFollowed(now)) return false;
+    if (!consumer.isBehind(1, unsent, now) || !consumer.setsPace(now)) return false;
     // A limit that was raised while memory was plentiful no longer applies, or a loop of emits would lose events.
     if (consumer.isMemoryShort && !consumer.wasMemoryShort) consumer.raisedLimit = 0;
     return consumer.pending + unsent > consumer.raisedLimit;
@@ -170,7 +170,7 @@ export class Pacer {
     this.charge(wait, now, 0);
     wait.chargedUntil = now;
     wait.lastPending = pending;
-    if (wait.consumer.isFollowed(now)) this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
+    if (wait.consumer.setsPace(now)) this.scheduler.at(wait.timer, now + MAX_WAIT_MS);
     else this.release(wait.consumer, now);
   }
 

@@ -13,7 +13,7 @@ export const MAX_WAIT_MS = 1_000;
  * | `draining` | Emits, above the normal limit     | The same                                |                             |
  * | `capping`  | Emits, above a raised limit       | The backlog is back at the raised limit |                             |
  *
- * Each also ends when the consumer is no longer followed, or by a timeout.
+ * Each also ends when the consumer no longer sets the pace, or by a timeout.
  */
 export type WaitState = 'holding' | 'draining' | 'capping';
 

@@ -141,12 +141,12 @@ export class GroupReceiver implements HeldEventHost {
   }
 
   ended(event: HeldEvent, hasRun: boolean, kind: number | undefined, body: Uint8Array): void {
-    const { owner, id, isFollowed, message } = event;
+    const { owner, id, needsOutcome, message } = event;
     const { group } = message;
     if (hasRun) this.running.set(group, this.countRunning(group) - 1);
     if (group !== NO_GROUP) this.size--;
     this.successors.remove(event);
-    if (kind !== undefined && isFollowed) {
+    if (kind !== undefined && needsOutcome) {
       const isSuccess = kind === Kind.groupDone && body.length === 0;
       if (isSuccess && !this.isAwaited(event)) this.answerUnawaited(owner, id);
       else this.answer(owner, kind, id, body);
@@ -275,7 +275,7 @@ export class GroupReceiver implements HeldEventHost {
     if (isOwn && !event.hasStarted && event.message.group !== NO_GROUP) return event.takeBack(Kind.groupRefused);
     this.answer(event.owner, Kind.groupDone, event.id);
     if (this.isAdoptable(event)) this.adopt(event);
-    else event.isFollowed = false;
+    else event.needsOutcome = false;
   }
 
   /** After one event that does not fit, the hand-over is declined. */

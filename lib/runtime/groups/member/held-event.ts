@@ -40,7 +40,7 @@ export class HeldEvent implements IncomingGroupEvent {
   /** Where it waits. */
   line: WaitingLine | undefined;
   /** False once its owner has left it to this node for good. */
-  isFollowed = true;
+  needsOutcome = true;
   /** Whether its owner has given this attempt up. */
   isWithdrawn = false;
   private removers: (() => void)[] | undefined;

@@ -45,7 +45,7 @@ export class BlockedEvents extends WindowedConsumer {
     return this.size > 0 && this.fillsWindow(this.size, this.bytes);
   }
 
-  isFollowed(now: number): boolean {
+  setsPace(now: number): boolean {
     return !this.isStuck(now) && (this.isMemoryShort ? this.route.hasMember : this.route.hasResponsiveMember);
   }
 

@@ -120,7 +120,7 @@ export class GroupRoute<Event extends RoutedEvent> extends WindowedConsumer {
     return load !== undefined && load.events > 0 && this.fillsWindow(load.events, load.bytes);
   }
 
-  isFollowed(now: number): boolean {
+  setsPace(now: number): boolean {
     const { query } = this;
     if (this.isStuck(now)) return false;
     if (query.member !== undefined) return this.isWorthWaitingFor(query.member);

@@ -67,7 +67,7 @@ class Replica extends WindowedConsumer {
     return this.fillsWindow(this.events.size, this.bytes);
   }
 
-  isFollowed(now: number): boolean {
+  setsPace(now: number): boolean {
     return !this.isStuck(now) && this.isWorthWaitingFor(this.id);
   }
 

@@ -100,7 +100,7 @@ describe('a local message', () => {
 
     it('waits, unless a full link leads to a member that is not followed', () => {
       expect(isThere()).toBe(false);
-      room.isFollowed = id => id !== links[0]!.id;
+      room.setsPace = id => id !== links[0]!.id;
       expect(isThere()).toBe(true);
     });
 

@@ -248,12 +248,12 @@ describe('a slow listener', () => {
     [20, { waiting: 1 }, false],
     [20, { room: 5 }, false],
   ])(
-    'is left behind, and after confirming %i of 20 with %j is followed again: %s',
-    async (last, report, isFollowed) => {
+    'is left behind, and after confirming %i of 20 with %j sets the pace again: %s',
+    async (last, report, setsPace) => {
       race();
       listener.confirm(last, report);
       lab.pass(1_000);
-      expect([await isPending(burst(22)), lab.leftBehind]).toEqual([isFollowed, ['slow']]);
+      expect([await isPending(burst(22)), lab.leftBehind]).toEqual([setsPace, ['slow']]);
     },
   );
 

@@ -161,7 +161,7 @@ describe('a listener', () => {
   it('that is a tool is told when it is behind', () => {
     start({}, TOOL);
     lab.pass(200);
-    expect([poller.leftBehind, [...poller.unfollowed]]).toEqual([[], [listener.id]]);
+    expect([poller.leftBehind, [...poller.unpaced]]).toEqual([[], [listener.id]]);
     listener.reportGossip(1, FULL);
     lab.pass(200);
     expect([poller.leftBehind, lab.leftBehind]).toEqual([[listener.id], []]);
@@ -173,7 +173,7 @@ describe('a listener', () => {
     fast.reportGossip(BYSTANDER_POSITION);
     gone.become('left');
     lab.pass(200);
-    expect([...poller.unfollowed]).toEqual([bystander.id, deaf.id, fast.id]);
+    expect([...poller.unpaced]).toEqual([bystander.id, deaf.id, fast.id]);
   });
 });
 

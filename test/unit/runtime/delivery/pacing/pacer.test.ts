@@ -11,7 +11,7 @@ class Worker extends Consumer {
   polls = 0;
   handlers = Infinity;
   isBehind = (share, unsent) => this.pending + unsent > 100 * share;
-  isFollowed = () => this.leftBehind === undefined;
+  setsPace = () => this.leftBehind === undefined;
   isBlockedBy = callers => callers >= this.handlers;
   describe = () => 'worker';
   poll = () => void this.polls++;
