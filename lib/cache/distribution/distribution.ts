@@ -1,6 +1,5 @@
 import { LRUCache } from 'lru-cache';
 import { UNKNOWN_SERVICE } from '../../runtime/base/reserved-names.js';
-import { GwyhArgumentError } from '../../runtime/index.js';
 import { internalsOf } from '../../runtime/node-internals.js';
 import { maxLoads } from '../base/cache-options.js';
 import { CACHE_NAMESPACE, digestOf } from '../base/invalidation.js';
@@ -22,9 +21,11 @@ export class Distribution implements FetchParts {
   readonly home: Home;
   private readonly stopServing: (() => void) | undefined;
 
+  /** @param isFirst whether the node has no older cache with this namespace. The order of use differs among replicas. */
   constructor(
     readonly cache: CacheParts,
     entries: EntryStore,
+    isFirst: boolean,
   ) {
     const { node, client, recent, counters } = cache;
     const { settings } = entries;
@@ -35,7 +36,7 @@ export class Distribution implements FetchParts {
     this.unshared = new UnsharedLog(client.bus.totals.cache.unshared, client.keyWarnings);
     this.localIds = new LRUCache({ maxSize: maxLoads(settings), sizeCalculation: () => 1 });
     this.home = new Home(node, client, entries);
-    this.stopServing = this.serve(requestName);
+    this.stopServing = isFirst ? this.serve(requestName) : undefined;
   }
 
   /** Undefined if the read must load for itself. */
@@ -54,14 +55,8 @@ export class Distribution implements FetchParts {
     this.stopServing?.();
   }
 
-  /** Returns undefined if another cache of the node has the name. */
-  private serve(name: string): (() => void) | undefined {
-    try {
-      const options = { namespace: CACHE_NAMESPACE };
-      return internalsOf(this.cache.node).serveReserved(name, request => this.home.serve(request), options);
-    } catch (error) {
-      if (error instanceof GwyhArgumentError) return undefined;
-      throw error;
-    }
+  private serve(name: string): () => void {
+    const options = { namespace: CACHE_NAMESPACE };
+    return internalsOf(this.cache.node).serveReserved(name, request => this.home.serve(request), options);
   }
 }

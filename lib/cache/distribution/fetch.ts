@@ -5,12 +5,13 @@ import type { MemberId } from '../base/invalidation.js';
 import type { Moment } from '../base/moment.js';
 import type { BusClient } from '../bus/bus-client.js';
 import { keyTag } from '../entries/dependencies.js';
+import { lifetimeOf } from '../entries/entry-store.js';
 import type { Entry } from '../entries/entry-table.js';
 import type { LoadOutcome } from '../entries/outcome.js';
 import type { Read } from '../entries/read.js';
 import type { RecentInvalidations } from '../entries/recent-invalidations.js';
 import type { Homes } from './homes.js';
-import { type Instant, instantOf, startOf } from './instant.js';
+import { type Instant, instantOf, roundUp, startOf } from './instant.js';
 import { type Basis, encodePacket, type ValueHeader } from './messages.js';
 import { MAX_WAIT_MS, OwnLease } from './own-lease.js';
 import type { UnsharedLog, UnsharedReason } from './unshared-log.js';
@@ -130,7 +131,8 @@ export class Fetch {
       if (client.freshness.isBehind) return 'too-old';
       const value = decodeValue({ body, fingerprint: message.header.fingerprint }, read.revive);
       if (value === undefined) return 'class';
-      const outcome = this.accept(value, message.header, startOf(message.age, asked), since);
+      const header = this.applyOwnOptions(value, message.header);
+      const outcome = header && this.accept(value, header, startOf(message.age, asked), since);
       if (outcome !== undefined) return outcome;
       // Only the value has shown all its tags. The second question asks for a load that begins after the miss.
       if (earliestStart === miss.nodeAt) return 'too-old';
@@ -139,14 +141,28 @@ export class Fetch {
     return 'slow-load';
   }
 
+  /** The replica that has loaded may run other code, as in a deploy. Undefined if its value does not suit this read. */
+  private applyOwnOptions(value: unknown, header: ValueHeader): ValueHeader | undefined {
+    const { tags, computeTags, inherit, settings } = this.read;
+    if (inherit && header.omitsInherited) return undefined;
+    try {
+      const own = {
+        ...header.own,
+        tags: [...new Set([...tags, ...(computeTags?.(value) ?? []), ...header.own.tags])],
+        sourceLagMs: Math.max(settings.sourceLagMs, header.own.sourceLagMs),
+      };
+      const freshUntilMs = Math.min(header.freshUntilMs, header.loadedMs + lifetimeOf(value, settings));
+      return { ...header, own, freshUntilMs };
+    } catch {
+      // If `tags` or `ttlOf` also throws for the reader's own value, the reader gets that error.
+      return undefined;
+    }
+  }
+
   private accept(value: unknown, header: ValueHeader, start: Instant, since: Moment): LoadOutcome | undefined {
-    const { id, tags, computeTags, settings } = this.read;
-    const own = {
-      ...header.own,
-      tags: [...new Set([...tags, ...(computeTags?.(value) ?? []), ...header.own.tags])],
-      sourceLagMs: Math.max(settings.sourceLagMs, header.own.sourceLagMs),
-    };
-    const deadlines = this.parts.validity.judge(id, { ...header, own }, start, this.miss);
+    const { id, settings } = this.read;
+    const { own } = header;
+    const deadlines = this.parts.validity.judge(id, header, start, this.miss);
     if (deadlines === undefined) return undefined;
     return {
       kind: 'value',
@@ -171,16 +187,18 @@ export class Fetch {
     };
     // Inner entries keep neither their handler nor their lag, so the worst is assumed.
     const innerLoads: Omit<Basis, 'tags'> = {
-      startedMs: Math.min(0, oldestAt - start.nodeAt),
+      startedMs: -roundUp(Math.max(0, start.nodeAt - oldestAt)),
       handlerStartedMs: -Infinity,
       sourceLagMs: this.parts.cache.client.bus.longestSourceLagMs,
     };
     // Without `inherit`, the entry's own tags also stand for what its loader has read.
-    const coversInner = !inherit && oldestAt !== Infinity;
+    const omitsInherited = !inherit && oldestAt !== Infinity;
     return {
       fingerprint,
-      own: { ...(coversInner ? innerLoads : ownLoad), tags: entry.tags.slice(0, entry.ownTagCount) },
+      own: { ...(omitsInherited ? innerLoads : ownLoad), tags: entry.tags.slice(0, entry.ownTagCount) },
       inherited: { ...innerLoads, tags: entry.tags.slice(entry.ownTagCount) },
+      omitsInherited,
+      loadedMs: performance.now() - start.processAt,
       freshUntilMs: entry.freshUntil - start.processAt,
       trustedUntilMs: entry.trustedUntil - start.nodeAt,
       recheckMs: entry.recheckAt - start.processAt,

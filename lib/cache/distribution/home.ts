@@ -18,9 +18,9 @@ const LEASE_MS = 500;
 
 /** The right of one replica to load a key for all. It is no lock: any replica may load for itself. */
 interface Lease {
-  readonly number: number;
   readonly holder: MemberId;
   readonly start: Instant;
+  /** Its sequence number names the lease, so that an offer to an earlier cache of this node fits none. */
   readonly since: Moment;
   expiresAt: number;
   readonly waiters: Set<Waiter>;
@@ -37,7 +37,6 @@ export class Home {
   private readonly values: HeldValues;
   /** The newest lease of each key. */
   private readonly leases: LRUCache<string, Lease>;
-  private lastLease = 0;
 
   constructor(
     private readonly node: GwyhNode,
@@ -55,7 +54,7 @@ export class Home {
     if (message.type === 'fetch') return this.serveFetch(request, message);
     request.end();
     const lease = this.leases.get(message.id);
-    if (lease?.number !== message.lease) return;
+    if (lease?.since.sequence !== message.lease) return;
     if (message.type === 'renew') {
       lease.expiresAt = this.node.clock.now() + LEASE_MS;
       return;
@@ -86,17 +85,16 @@ export class Home {
   }
 
   private grant(id: string, request: IncomingRequest, start: Instant): void {
-    this.lastLease++;
+    const since = momentOf(this.node.clock);
     this.leases.set(id, {
-      number: this.lastLease,
       holder: request.from.id,
       start,
-      since: momentOf(this.node.clock),
+      since,
       expiresAt: start.nodeAt + LEASE_MS,
       // A later load serves them too.
       waiters: this.leases.peek(id)?.waiters ?? new Set(),
     });
-    request.end(encodePacket({ type: 'granted', lease: this.lastLease }));
+    request.end(encodePacket({ type: 'granted', lease: since.sequence }));
   }
 
   private addWaiter({ waiters }: Lease, request: IncomingRequest, arrival: Instant): void {

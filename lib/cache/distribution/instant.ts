@@ -19,7 +19,8 @@ export function ageOf(start: Instant, now: Instant): Age {
   return { nodeMs: roundUp(now.nodeAt - start.nodeAt), processMs: roundUp(now.processAt - start.processAt) };
 }
 
-function roundUp(ms: number): number {
+/** A duration that is long enough on the clock of any host. */
+export function roundUp(ms: number): number {
   return ms + CLOCK_DRIFT * Math.abs(ms);
 }
 

@@ -16,7 +16,10 @@ export interface ValueHeader {
   readonly fingerprint: string;
   readonly own: Basis;
   readonly inherited: Basis;
+  /** Whether `inherit: false` has left out the tags of inner entries. */
+  readonly omitsInherited: boolean;
   /** As in `Entry`. */
+  readonly loadedMs: number;
   readonly freshUntilMs: number;
   readonly trustedUntilMs: number;
   readonly recheckMs: number;

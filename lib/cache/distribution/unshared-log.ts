@@ -7,7 +7,7 @@ const ADVICE = {
     'If it has functions, symbols or #private fields, cache plain data or set "distribute: false".',
   size: 'it is over 256 KiB or "maxMessageBytes" (reason: size). Cache smaller parts, or set "distribute: false".',
   'second-cache':
-    'another cache of this node distributes the same keys (reason: second-cache). Give each cache its own "namespace".',
+    'an older cache of this node has the same keys (reason: second-cache). Give each cache its own "namespace".',
   'no-service': 'this node cannot tell which members are its replicas (reason: no-service). Set "service".',
   home: undefined,
   'slow-load': undefined,

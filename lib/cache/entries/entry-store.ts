@@ -150,7 +150,7 @@ export class EntryStore {
 }
 
 /** In milliseconds, or 0 for a value that is not to be stored. */
-function lifetimeOf(value: unknown, { ttlOf, ttlMs }: LoadSettings): number {
+export function lifetimeOf(value: unknown, { ttlOf, ttlMs }: LoadSettings): number {
   if (ttlOf === undefined) return ttlMs;
   const result = ttlOf(value, ttlMs) ?? ttlMs;
   // A token may have expired during its load.
