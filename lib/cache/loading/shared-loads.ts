@@ -70,7 +70,9 @@ export class SharedLoads {
   /** Loads in the background, unless a load is running or has just failed. */
   refresh(stale: Entry, read: Read, scope: Scope): void {
     if (this.findRunning(read.id) !== undefined || this.pauses.isPaused(stale) || !this.limit.allows(read)) return;
-    void this.start(read, scope).then(({ kind, value }) => {
+    // The caller does not wait. After a fetch, its loader could read what an unfollowed transaction has written since.
+    const loading = this.entries.settings.commitLagMs > 0 ? this.startLoad(read, scope) : this.start(read, scope);
+    void loading.then(({ kind, value }) => {
       if (kind === 'error') this.recordFailure(stale, read, value);
     });
   }

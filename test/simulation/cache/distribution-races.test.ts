@@ -103,3 +103,15 @@ it.each([
     expect(await read(b, () => 'own')).toEqual([expected]);
   },
 );
+
+it("with commitLagMs, a refresh does not see what its caller's transaction writes afterwards", async () => {
+  const { a, b, network, read } = await start({ commitLagMs: '16s', ttlMs: 1_000, staleMs: Infinity });
+  await read(a, () => 'committed');
+  await network.run(1_000);
+  let rowInTransaction = 'committed';
+  await a.wrap(KEYS[0], () => rowInTransaction);
+  rowInTransaction = 'rolled back';
+  await network.run(50);
+  expect(await read(b, () => 'committed')).toEqual(['committed']);
+  expect(await read(a, () => 'committed')).toEqual(['committed']);
+});
