@@ -17,6 +17,9 @@ import { runTransactionsWorkload } from './transactions-workload.js';
 import { runUnfollowedWorkload } from './unfollowed-workload.js';
 import { HandlerChanges } from '../../../lib/cache/writing/handler-changes.js';
 import { CommitRechecks } from '../../../lib/cache/entries/rechecks.js';
+import { Validity } from '../../../lib/cache/distribution/validity.js';
+import { runOvertakingWorkload } from './overtaking-workload.js';
+import { DistributingReplicas } from './replicas.js';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -78,4 +81,25 @@ it.each([
 ])('unfollowed transactions leave wrong rows without %s', async (_name, owner, method, result) => {
   vi.spyOn(owner.prototype, method).mockReturnValue(result);
   expect((await runUnfollowedWorkload(1)).faults).not.toEqual([]);
+});
+
+it.each([
+  ['network faults', (seed, replicas) => runRandomWorkload(seed, CACHES.GwyhCache, replicas)],
+  ['random options', (seed, replicas) => runOptionsWorkload(seed, {}, replicas)],
+  ['transactions', (seed, replicas) => runTransactionsWorkload(seed, {}, replicas)],
+  ['unfollowed transactions', (seed, replicas) => runUnfollowedWorkload(seed, {}, replicas)],
+  ['messages', (seed, replicas) => runOvertakingWorkload(seed, 6, { loss: 0.1, haveAllCaches: true, replicas })],
+])('distribute serves old values without the age rule, in the workload with %s', async (_name, run) => {
+  vi.spyOn(Validity.prototype, 'earliestStart').mockReturnValue(-Infinity);
+  vi.spyOn(Validity.prototype, 'judge').mockReturnValue({
+    expiresAt: Infinity,
+    trustedUntil: Infinity,
+    recheckAt: Infinity,
+  });
+  let old = [];
+  for (let seed = 1; seed <= 5 && old.length === 0; seed++) {
+    const { stale, invalid, faults } = await run(seed, new DistributingReplicas(seed, { allowsOld: false }));
+    old = stale ?? invalid ?? faults;
+  }
+  expect(old).not.toEqual([]);
 });

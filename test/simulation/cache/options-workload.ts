@@ -1,7 +1,6 @@
 import { vi } from 'vitest';
-import { GwyhCache } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { startCaches } from '../../support/nodes/cache-cluster.js';
+import { Replicas } from './replicas.js';
 
 const KEYS = 6;
 const STEP_MS = 10;
@@ -10,16 +9,16 @@ const tagOf = key => `group-${key % 3}`;
 const countUntil = (list, time) => list.findLast(({ at }) => at <= time)?.version ?? 0;
 
 /**
- * Two instances read and write a database through their caches, with random options, slow and failing loads, and
+ * Instances read and write a database through their caches, with random options, slow and failing loads, and
  * freezes. Odd keys are read from a replica that lags. Returns the reads that got a version which their instance had
  * invalidated before they began: for odd keys, at least the lag before, or twice the lag while invalidations follow
  * each other.
  */
-export async function runOptionsWorkload(seed, cacheOptions = {}) {
+export async function runOptionsWorkload(seed, cacheOptions = {}, replicas = new Replicas()) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const options = { logger: { warn() {} }, maxBytes: 500, sizeOf: () => pick([50, 100, 150, 501]), ...cacheOptions };
-  const { caches, network } = await startCaches(2, node => new GwyhCache(node, options));
+  const { caches, network } = await replicas.start(node => replicas.createCache(node, options));
   const writes = Array.from({ length: KEYS }, () => []);
   /** For each instance and key, the versions whose invalidation it has applied, and when. */
   const applied = caches.map(() => writes.map(() => []));
@@ -60,7 +59,7 @@ export async function runOptionsWorkload(seed, cacheOptions = {}) {
     const markApplied = each => applied[each][key].push({ version, at: network.now() });
     const kind = pick(['key', 'key', 'key', 'tag', 'tag', 'tag', 'all', 'freeze']);
     if (kind === 'freeze') {
-      // No invalidation is sent, as if both instances had slept through it.
+      // No invalidation is sent, as if all instances had slept through it.
       result.freezes++;
       wallClockStep += 60_000;
       caches.forEach(cache => cache.has(''));
@@ -80,8 +79,8 @@ export async function runOptionsWorkload(seed, cacheOptions = {}) {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
   try {
     for (let step = 0; step < 1_000; step++) {
-      for (let count = 0; count < 4; count++) read(random.below(2), random.below(KEYS));
-      if (random.unit() < 0.15) await write(random.below(2), random.below(KEYS));
+      for (let count = 0; count < 4; count++) read(random.below(caches.length), random.below(KEYS));
+      if (random.unit() < 0.15) await write(random.below(caches.length), random.below(KEYS));
       network.advance(STEP_MS);
       await vi.advanceTimersByTimeAsync(STEP_MS);
     }

@@ -1,9 +1,10 @@
 import { createCache as createManager } from 'cache-manager';
 import { Keyv } from 'keyv';
-import { GwyhCache, GwyhKeyvStore } from '../../../lib/cache/index.js';
+import { GwyhKeyvStore } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
 import { createDeployment } from '../../support/nodes/deployment.js';
 import { watchFlushes } from './flush-rule.js';
+import { Replicas } from './replicas.js';
 import { SharedStore } from './shared-store.js';
 
 const logger = { warn() {} };
@@ -13,8 +14,8 @@ const keysOf = tag => KEYS.filter(key => tagOf(key) === tag).map(String);
 
 /** Each has `peek()`, which returns what the instance itself holds. */
 export const CACHES = {
-  GwyhCache(node, _shared, options = {}) {
-    const cache = new GwyhCache(node, { ttlMs: Infinity, ...options });
+  GwyhCache(node, _shared, options = {}, replicas = new Replicas()) {
+    const cache = replicas.createCache(node, { ttlMs: Infinity, ...options });
     return Object.assign(cache, {
       peek: key => (cache.has(key) ? cache.wrap(key, () => undefined, { verify: 0 }) : undefined),
     });
@@ -49,7 +50,7 @@ const peek = async (keyv, key) => ((await keyv.has(key)) ? keyv.get(key) : undef
  * 45 to 150 s. Compares all entries with the database 15 s after each fault has ended, and those of a frozen node
  * as soon as it runs again. Entries never expire.
  */
-export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
+export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache, replicas = new Replicas()) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const conditions = { loss: pick([0, 0.02, 0.1, 0.2, 0.3]), latencyMs: pick([0.3, 2, 30]), jitterMs: pick([0, 3]) };
@@ -77,13 +78,13 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
     }
   };
   async function join() {
-    const instance = await deployment.start();
+    const instance = await deployment.start(replicas.nextOptions());
     instance.node.serve('ask', request => request.end());
     const { node } = instance;
     known.set(node, new Set([node, ...node.members()].map(({ id }) => id)));
     node.on('up', ({ id }) => known.get(node).add(id));
-    caches.set(instance, createCache(instance.node, shared));
-    flushWatches.push(watchFlushes(instance.node, () => result.reads > 0));
+    caches.set(instance, createCache(instance.node, shared, {}, replicas));
+    if (!replicas.isOld(node)) flushWatches.push(watchFlushes(instance.node, () => result.reads > 0));
     return instance;
   }
   function read(instance, key) {
@@ -111,6 +112,7 @@ export async function runRandomWorkload(seed, createCache = CACHES.GwyhCache) {
       if (random.unit() < writeRatio) write(pick(awake()), written);
       await deployment.pass(50);
       read(pick(awake()), written);
+      if (replicas.isDistributed) for (const instance of awake()) read(instance, lastKey);
       lastKey = key;
       await deployment.pass(ms / 20 - 50);
     }

@@ -1,9 +1,8 @@
 import { Test } from '@nestjs/testing';
 import { vi } from 'vitest';
-import { GwyhCache, GwyhInvalidates, GwyhLoadTimeoutError } from '../../../lib/cache/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { startCaches } from '../../support/nodes/cache-cluster.js';
 import { ModelDatabase } from './model-database.js';
+import { Replicas } from './replicas.js';
 
 const ROWS = 8;
 const CLIENTS = 8;
@@ -12,42 +11,43 @@ const FAILURE = new Error('a planned failure');
 const tagOf = row => `group:${row % 4}`;
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 
-class Writes {
-  @GwyhInvalidates({ keys: row => [`0:${row}`] })
-  byKey(_row, work) {
-    return work();
-  }
+async function createWrites(cache, { GwyhCache, GwyhInvalidates }) {
+  class Writes {
+    @GwyhInvalidates({ keys: row => [`0:${row}`] })
+    byKey(_row, work) {
+      return work();
+    }
 
-  @GwyhInvalidates({ tags: row => [tagOf(row)] })
-  byTag(_row, work) {
-    return work();
+    @GwyhInvalidates({ tags: row => [tagOf(row)] })
+    byTag(_row, work) {
+      return work();
+    }
   }
+  const providers = [Writes, { provide: GwyhCache, useValue: cache }];
+  return (await Test.createTestingModule({ providers }).compile()).get(Writes);
 }
 
 function ignorePlanned(error) {
-  if (error !== FAILURE && !(error instanceof GwyhLoadTimeoutError)) throw error;
+  if (error !== FAILURE && error.name !== 'GwyhLoadTimeoutError') throw error;
 }
 
 /**
- * Clients of two instances read and write a model database through nested loads with random options, in and outside
+ * Clients of several instances read and write a model database through nested loads with random options, in and outside
  * transactions that nest, roll back and leave work behind. Returns what went wrong.
  */
-export async function runTransactionsWorkload(seed, options = {}) {
+export async function runTransactionsWorkload(seed, options = {}, replicas = new Replicas()) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const pause = () => sleep(pick([0, 0, 5, 20]));
   const database = new ModelDatabase(ROWS, pause);
-  const { caches, network } = await startCaches(
-    2,
-    node => new GwyhCache(node, { logger: { warn() {} }, maxEntries: 20, ...options }),
+  const { caches, network, nodes } = await replicas.start(node =>
+    replicas.createCache(node, { logger: { warn() {} }, maxEntries: 20, ...options }),
   );
   const instances = [];
-  for (const cache of caches) {
-    const app = await Test.createTestingModule({
-      providers: [Writes, { provide: GwyhCache, useValue: cache }],
-    }).compile();
+  for (const [index, cache] of caches.entries()) {
+    const writes = await createWrites(cache, replicas.exportsOf(nodes[index]));
     // For each row, `oldestValid` is the last commit that this instance must know of.
-    instances.push({ cache, writes: app.get(Writes), oldestValid: Array(ROWS).fill(0) });
+    instances.push({ cache, writes, oldestValid: Array(ROWS).fill(0) });
   }
   const faults = [];
 
@@ -124,7 +124,8 @@ export async function runTransactionsWorkload(seed, options = {}) {
 
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
   try {
-    for (let i = 0; i < CLIENTS; i++) runClient(instances[i % 2]).catch(error => faults.push(String(error)));
+    for (let i = 0; i < CLIENTS; i++)
+      runClient(instances[i % instances.length]).catch(error => faults.push(String(error)));
     for (let step = 0; step < 3_000; step++) {
       isOver = step >= 2_000;
       network.advance(STEP_MS);

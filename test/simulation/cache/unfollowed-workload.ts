@@ -1,10 +1,9 @@
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { vi } from 'vitest';
-import { GwyhCache } from '../../../lib/cache/index.js';
 import { GwyhServer } from '../../../lib/index.js';
 import { SeededRandom } from '../../../lib/testing/seeded-random.js';
-import { startCaches } from '../../support/nodes/cache-cluster.js';
 import { ModelDatabase } from './model-database.js';
+import { Replicas } from './replicas.js';
 
 const ROWS = 8;
 const STEP_MS = 10;
@@ -15,19 +14,19 @@ const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 const inHandler = work => new InterceptorsConsumer().intercept([], [], {}, work, work);
 
 /**
- * Two instances write in transactions that their caches do not follow, while both read. The rules:
+ * Instances write in transactions that their caches do not follow, while all read. The rules:
  *
  * - After a handler's end, nobody reads a row from before its commit.
  * - After any commit, that takes at most a second, or three times as long as the commit came after its invalidation.
  * - A handler reads its own write, and nobody else does before the commit.
  */
-export async function runUnfollowedWorkload(seed, options = {}) {
+export async function runUnfollowedWorkload(seed, options = {}, replicas = new Replicas()) {
   const random = new SeededRandom(seed);
   const pick = list => list[random.below(list.length)];
   const database = new ModelDatabase(ROWS, () => sleep(STEP_MS));
-  const { caches, network } = await startCaches(2, node => {
+  const { caches, network } = await replicas.start(node => {
     const server = new GwyhServer(node);
-    return new GwyhCache(server.unwrap(), { commitLagMs: '16s', ...options });
+    return replicas.createCache(server.unwrap(), { commitLagMs: '16s', ...options });
   });
   const oldestValid = Array(ROWS).fill(0);
   const faults = [];

@@ -8,13 +8,14 @@ export async function startServer(
   cluster: NodeCluster,
   handlers = [],
   { server: serverOptions = {}, ...options } = {},
+  classes = { GwyhServer, GwyhClientProxy },
 ) {
   const { node, logger } = cluster.createInstance(options);
-  const server = new GwyhServer(node, { wildcards: true, logger, ...serverOptions });
+  const server = new classes.GwyhServer(node, { wildcards: true, logger, ...serverOptions });
   for (const [pattern, queue, handle, extras] of handlers)
     server.addHandler(pattern, handle, true, { queue, ...extras });
   await new Promise((resolve, reject) => server.listen(error => (error ? reject(error) : resolve(undefined))));
-  const client = new GwyhClientProxy(node, { logger });
+  const client = new classes.GwyhClientProxy(node, { logger });
   return {
     node,
     server,

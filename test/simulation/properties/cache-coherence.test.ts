@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seedsUpTo } from '../../support/seeds.js';
 import { runOptionsWorkload } from '../cache/options-workload.js';
 import { CACHES, runRandomWorkload } from '../cache/random-workload.js';
+import { DistributingReplicas } from '../cache/replicas.js';
 import { runTransactionsWorkload } from '../cache/transactions-workload.js';
 import { runUnfollowedWorkload } from '../cache/unfollowed-workload.js';
 
@@ -37,4 +38,32 @@ it.each(seedsUpTo(1))('unfollowed transactions leave no wrong row for long, seed
   expect(faults).toEqual([]);
   expect(commits).toBeGreaterThan(40);
   expect(stats.hits).toBeGreaterThan(3 * stats.loads);
+});
+
+describe.each(seedsUpTo(1))('with distribute, seed %i', seed => {
+  it('no entry is stale on waking, or 15 s after the network heals', async () => {
+    const replicas = new DistributingReplicas(seed);
+    const { stale, checked, needlessFlushes } = await runRandomWorkload(seed, CACHES.GwyhCache, replicas);
+    expect(stale).toEqual([]);
+    expect(needlessFlushes).toEqual([]);
+    expect(Math.min(checked, replicas.total('fetches'))).toBeGreaterThan(0);
+  });
+
+  it.each([
+    ['no option serves an invalidated value', runOptionsWorkload, {}, true],
+    [
+      'transactions and nested loads get the right rows',
+      runTransactionsWorkload,
+      { commitLagMs: seed % 4 < 2 ? 0 : '16s' },
+      true,
+    ],
+    // Two releases in one process would both enclose Nest's handlers.
+    ['unfollowed transactions leave no wrong row for long', runUnfollowedWorkload, {}, false],
+  ])('%s', async (_title, run, options, allowsOld) => {
+    const replicas = new DistributingReplicas(seed, { allowsOld });
+    const { invalid, faults } = await run(seed, options, replicas);
+    expect(invalid ?? faults).toEqual([]);
+    expect(replicas.total('findings')).toBe(0);
+    expect(replicas.total('fetches')).toBeGreaterThan(0);
+  });
 });

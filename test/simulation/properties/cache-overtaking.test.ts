@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seedsUpTo } from '../../support/seeds.js';
 import { runOvertakingWorkload, WAYS } from '../cache/overtaking-workload.js';
+import { DistributingReplicas } from '../cache/replicas.js';
 
 const LOSSES = [0.1, 0.2, 0, 0.02];
 
@@ -29,4 +30,14 @@ describe.each(seedsUpTo(1))('seed %i', seed => {
       expect([...ways].toSorted()).toEqual(WAYS.toSorted());
     },
   );
+
+  it.each([6, 20])('no handler fetches a value that its sender has invalidated, among %i instances', async size => {
+    const replicas = new DistributingReplicas(seed);
+    const options = { loss: LOSSES[(seed - 1) % LOSSES.length], haveAllCaches: true, replicas };
+    const { ways, ...faults } = await runOvertakingWorkload(seed, size, options);
+    expect(faults).toEqual({ stale: [], needlessFlushes: [], needlessLoads: 0 });
+    expect([...ways].toSorted()).toEqual(WAYS.toSorted());
+    // The warm-up accounts for less than one fetch per instance.
+    expect(replicas.total('fetches')).toBeGreaterThan(size);
+  });
 });
